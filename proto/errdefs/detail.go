@@ -20,7 +20,7 @@ var (
 )
 
 // Format implements fmt.Formatter. %+v prints the error and below it the Python traceback and
-// its notes, or the last lines of the process's standard error. All other verbs print what
+// its notes, or the last lines of the process's standard error, and the diagnosis. All other verbs print what
 // they print for any error.
 func (e *Error) Format(f fmt.State, verb rune) {
 	type plain Error // without methods
@@ -46,6 +46,9 @@ func (e *Error) detail() string {
 	case e.Exit != nil:
 		text = e.Exit.stderr()
 	}
+	if e.Diagnosis != nil {
+		text = strings.TrimLeft(text+"\n"+e.Diagnosis.Text(e.Diagnosis.Stack), "\n")
+	}
 	if text == "" {
 		return ""
 	}
@@ -64,7 +67,7 @@ func (x *Exception) traceback() string {
 func (x Exit) stderr() string { return lastBytes(strings.Join(x.Stderr, "\n"), maxTraceback) }
 
 // LogValue implements slog.LogValuer: a group with reason and message, and with those of
-// path, hint, may_have_run, retry_after, where, exception, traceback, exit and stderr that
+// path, hint, may_have_run, retry_after, where, exception, traceback, exit, stderr and diagnosis that
 // the error has.
 func (e *Error) LogValue() slog.Value {
 	if e == nil {
@@ -92,6 +95,9 @@ func (e *Error) LogValue() slog.Value {
 	if x := e.Exit; x != nil {
 		text("exit", x.String())
 		text("stderr", x.stderr())
+	}
+	if d := e.Diagnosis; d != nil {
+		text("diagnosis", lastBytes(d.Text(d.OwnFrames()), maxTraceback))
 	}
 	return slog.GroupValue(attrs...)
 }

@@ -19,6 +19,8 @@ type Error struct {
 	Exception  *Exception    // for PythonException and StartFailed
 	Exit       *Exit         // for WorkerCrashed and StartFailed
 	RetryAfter time.Duration // zero: not known
+	Diagnosis  *Diagnosis    // for Deadline, WorkerHung and WorkerCrashed
+	Horizon    time.Duration // for CallNotFound: a call that was first sent within this time has never run
 
 	class error // set for reasons that this program doesn't know
 	cause error // stays on this side of the wire
@@ -36,6 +38,11 @@ type Exception struct {
 	Message   string
 	Traceback string
 	Notes     []string
+	// Details are what its message says: "kind" is "shape", "device" or "out_of_memory"; "shapes" is
+	// JSON, "devices" has commas, "bytes" is what couldn't be allocated.
+	Details map[string]string
+	Causes []*Exception // what it was raised from or during, nearest first; at most 8, without tracebacks
+	Members []*Exception // those of a group, in the same form
 }
 
 // Exit is how a process ended.
@@ -45,14 +52,16 @@ type Exit struct {
 	Stderr []string // its last lines
 }
 
-// New makes an error of a reason.
+// New makes an error of a reason. The verb %q cuts strings of more than 256 bytes.
 func New(r Reason, format string, args ...any) *Error {
+	shorten(args)
 	return &Error{Reason: r, Message: fmt.Sprintf(format, args...)}
 }
 
 // Wrap makes an error of a reason with a cause, which errors.Is and errors.As
-// find and which doesn't cross the wire except as text.
+// find and which doesn't cross the wire except as text. Strings are cut as by [New].
 func Wrap(r Reason, cause error, format string, args ...any) *Error {
+	shorten(args)
 	return &Error{Reason: r, Message: fmt.Sprintf(format, args...) + ": " + cause.Error(), cause: cause}
 }
 
@@ -69,6 +78,9 @@ func (e *Error) Error() string {
 	b.WriteString(e.text())
 	if w := e.Where.String(); w != "" {
 		b.WriteString(" (" + w + ")")
+	}
+	if frames := e.Diagnosis.OwnFrames(); len(frames) > 0 {
+		b.WriteString("; it was at " + frames[len(frames)-1].String())
 	}
 	if e.MayHaveRun {
 		b.WriteString("; it may have run")
@@ -101,11 +113,12 @@ func (e *Error) Unwrap() []error {
 	return []error{class, e.cause}
 }
 
-// At fills those fields of Where that are still empty and returns e.
+// At fills those fields of Where that are still empty, with the beginning of what is too long
+// for a name, and returns e.
 func (e *Error) At(w Where) *Error {
 	fill := func(dst *string, src string) {
 		if *dst == "" {
-			*dst = src
+			*dst = cut(src)
 		}
 	}
 	fill(&e.Where.Node, w.Node)

@@ -23,6 +23,7 @@ const (
 	SessionExpired           Reason = "session_expired"
 	SessionLost              Reason = "session_lost"
 	WorkerNotFound           Reason = "worker_not_found"
+	CallNotFound             Reason = "call_not_found"
 	Exists                   Reason = "exists"
 	Conflict                 Reason = "conflict"
 	CallCycle                Reason = "call_cycle"
@@ -74,7 +75,7 @@ func rowOf(r Reason) (row, bool) {
 		return row{r, ErrExhausted, codes.ResourceExhausted, 503}, true
 	case WorkerBusy, RateLimited:
 		return row{r, ErrExhausted, codes.ResourceExhausted, 429}, true
-	case PoolNotFound, ToolNotFound, SessionNotFound, SessionExpired, SessionLost, WorkerNotFound:
+	case PoolNotFound, ToolNotFound, SessionNotFound, SessionExpired, SessionLost, WorkerNotFound, CallNotFound:
 		return row{r, ErrNotFound, codes.NotFound, 404}, true
 	case Exists:
 		return row{r, ErrExists, codes.AlreadyExists, 409}, true
@@ -121,7 +122,7 @@ func rowOf(r Reason) (row, bool) {
 func Reasons() []Reason {
 	return []Reason{
 		QueueTimeout, QueueFull, WorkerBusy, SessionQuota, RateLimited, DiskFull,
-		PoolNotFound, ToolNotFound, SessionNotFound, SessionExpired, SessionLost, WorkerNotFound,
+		PoolNotFound, ToolNotFound, SessionNotFound, SessionExpired, SessionLost, WorkerNotFound, CallNotFound,
 		Exists, Conflict, CallCycle,
 		SessionWorkerUnavailable, SessionMoved, NoWorkers, PoolStarting, Draining, StartFailed,
 		WorkerCrashed, WorkerHung, CircuitOpen, NoQuorum, OutcomeUnknown, HostUnreachable,

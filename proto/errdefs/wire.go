@@ -47,13 +47,15 @@ func ToProto(err error) *snakepitv1.Error {
 		MayHaveRun:   e.MayHaveRun,
 		Path:         e.Path,
 		Hint:         e.Hint,
-		RetryAfterUs: uint64(max(e.RetryAfter, 0).Microseconds()), //nolint:gosec // not negative
+		RetryAfterUs: Microseconds(e.RetryAfter),
+		Diagnosis:    e.Diagnosis.toProto(),
+		HorizonUs:    Microseconds(e.Horizon),
 	}
 	if w := e.Where; w != (Where{}) {
 		out.Where = &snakepitv1.Where{Node: w.Node, Pool: w.Pool, Worker: w.Worker, Session: w.Session, Tool: w.Tool, Call: w.Call}
 	}
 	if x := e.Exception; x != nil {
-		out.Exception = &snakepitv1.Exception{Type: x.Type, Bases: x.Bases, Message: x.Message, Traceback: x.Traceback, Notes: x.Notes}
+		out.Exception = x.toProto()
 	}
 	if x := e.Exit; x != nil {
 		out.Exit = &snakepitv1.Exit{Code: int32(x.Code), Signal: x.Signal, Stderr: x.Stderr} //nolint:gosec // an exit code is 0 to 255, or -1
@@ -73,13 +75,15 @@ func FromProto(in *snakepitv1.Error) *Error {
 		MayHaveRun: in.GetMayHaveRun(),
 		Path:       in.GetPath(),
 		Hint:       in.GetHint(),
-		RetryAfter: time.Duration(min(in.GetRetryAfterUs(), maxMicroseconds)) * time.Microsecond, //nolint:gosec // bounded by the min
+		RetryAfter: Duration(in.GetRetryAfterUs()),
+		Diagnosis:  diagnosisOf(in.GetDiagnosis()),
+		Horizon:    Duration(in.GetHorizonUs()),
 	}
 	if w := in.GetWhere(); w != nil {
 		e.Where = Where{Node: w.GetNode(), Pool: w.GetPool(), Worker: w.GetWorker(), Session: w.GetSession(), Tool: w.GetTool(), Call: w.GetCall()}
 	}
 	if x := in.GetException(); x != nil {
-		e.Exception = &Exception{Type: x.GetType(), Bases: x.GetBases(), Message: x.GetMessage(), Traceback: x.GetTraceback(), Notes: x.GetNotes()}
+		e.Exception = exceptionOf(x)
 	}
 	if x := in.GetExit(); x != nil {
 		e.Exit = &Exit{Code: int(x.GetCode()), Signal: x.GetSignal(), Stderr: x.GetStderr()}
@@ -91,23 +95,42 @@ func FromProto(in *snakepitv1.Error) *Error {
 	return e
 }
 
+func (x *Exception) toProto() *snakepitv1.Exception {
+	return &snakepitv1.Exception{
+		Type: x.Type, Bases: x.Bases, Message: x.Message, Traceback: x.Traceback, Notes: x.Notes, Details: x.Details,
+		Causes: convertAll(x.Causes, (*Exception).toProto), Members: convertAll(x.Members, (*Exception).toProto),
+	}
+}
+
+func exceptionOf(x *snakepitv1.Exception) *Exception {
+	return &Exception{
+		Type: x.GetType(), Bases: x.GetBases(), Message: x.GetMessage(), Traceback: x.GetTraceback(), Notes: x.GetNotes(), Details: x.GetDetails(),
+		Causes: convertAll(x.GetCauses(), exceptionOf), Members: convertAll(x.GetMembers(), exceptionOf),
+	}
+}
+
+func convertAll[A, B any](all []A, convert func(A) B) (out []B) {
+	for _, one := range all {
+		out = append(out, convert(one))
+	}
+	return out
+}
+
 // maxMicroseconds is one year: no wait is longer, and the product can't overflow.
 const maxMicroseconds = 365 * 24 * 3600 * 1_000_000
 
+// Microseconds is a time as the wire has it; a negative one is zero.
+func Microseconds(d time.Duration) uint64 { return uint64(max(d.Microseconds(), 0)) }
+
+// Duration is the inverse of [Microseconds], up to a year.
+func Duration(us uint64) time.Duration {
+	return time.Duration(min(us, maxMicroseconds)) * time.Microsecond //nolint:gosec // bounded by the min
+}
+
 // ToStatus converts err to a gRPC status error with a snakepit.v1.Error as its
 // detail; nil stays nil. Whatever may have run is Aborted, since proxies and
-// clients retry Unavailable.
-func ToStatus(err error) error {
-	if err == nil {
-		return nil
-	}
-	e := Of(err)
-	st := status.New(codeOf(e), e.text())
-	if d, derr := st.WithDetails(ToProto(e)); derr == nil {
-		st = d
-	}
-	return st.Err()
-}
+// clients retry Unavailable. Long texts are cut, and say so: see [ToWholeStatus].
+func ToStatus(err error) error { return toStatus(err, maxTrailer) }
 
 func codeOf(e *Error) codes.Code {
 	if e.MayHaveRun {

@@ -8,6 +8,7 @@ package names
 
 import (
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -80,4 +81,15 @@ func Cut(s string) string {
 		s = s[:MaxName] + "…"
 	}
 	return strings.ToValidUTF8(s, "\uFFFD")
+}
+
+// Line makes text from outside one line of UTF-8 that drives no terminal, of at most limit bytes.
+// It's a copy, so that keeping it doesn't keep a longer text.
+func Line(s string, limit int) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || DrivesTerminal(r) {
+			return ' '
+		}
+		return r
+	}, strings.ToValidUTF8(strings.Clone(s[:min(len(s), limit)]), ""))
 }

@@ -44,6 +44,18 @@ func TestIDsAreUpTo256BytesOfUTF8(t *testing.T) {
 	}
 }
 
+func TestNothingThatIsShownDrivesATerminal(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"plain\ttext\n": "plain\ttext\n", "Grün 🐍 עברית": "Grün 🐍 עברית",
+		"\x1b[2J": "\uFFFD[2J", "\u009b2J": "\uFFFD2J", "\x9b2J": "\uFFFD2J", "a\u202eb\u2066c\x7f\r": "a\uFFFDb\uFFFDc\uFFFD\uFFFD",
+	} {
+		if got := names.Shown(text); got != want {
+			t.Errorf("%q is shown as %q, want %q", text, got, want)
+		}
+	}
+}
+
 func TestMetadataIsBounded(t *testing.T) {
 	t.Parallel()
 	many := map[string]string{}

@@ -4,24 +4,35 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+
+	"github.com/vmihailenco/msgpack/v5"
 )
 
 // Decode decodes data, exactly one value, into out, a pointer. proto/VALUES.md
 // says what fits where; what doesn't is an error with the path. On an error, out
 // may be partly filled in.
-func Decode(data []byte, out any) error { return decodeInto(data, out, false) }
+func Decode(data []byte, out any) error { return decodeInto(newReader(data, 0), out, false) }
+
+// DecodeOwned is Decode for data that the caller gives away: bytes that are most of it aren't
+// copied.
+func DecodeOwned(data []byte, out any) error {
+	r := newReader(data, 0)
+	r.owned = true
+	return decodeInto(r, out, false)
+}
 
 // DecodeStrict is Decode for arguments: a field that a struct doesn't have is an
 // error, and so is a missing one, unless it's a pointer, an interface, or marked omitempty
 // or omitzero.
-func DecodeStrict(data []byte, out any) error { return decodeInto(data, out, true) }
+func DecodeStrict(data []byte, out any) error { return decodeInto(newReader(data, 0), out, true) }
 
-func decodeInto(data []byte, out any, strict bool) error {
+func decodeInto(r *reader, out any, strict bool) error {
+	defer msgpack.PutDecoder(r.in)
 	v := reflect.ValueOf(out)
 	if v.Kind() != reflect.Pointer || v.IsNil() {
 		return &Error{Path: "$", Message: fmt.Sprintf("can't decode into %T: it's no pointer", out)}
 	}
-	d := decoder{newReader(data, 0), strict}
+	d := decoder{r, strict}
 	if err := d.value(v.Elem()); err != nil {
 		return final(err)
 	}
@@ -105,6 +116,10 @@ func (d decoder) plain(k kind, v reflect.Value) (done bool, err error) {
 		}
 		v.SetInt(n)
 		return true, short(err)
+	case k == kindBytes && v.Type() == reflect.TypeFor[[]byte]():
+		b, err := d.bytes()
+		v.SetBytes(d.keep(b))
+		return true, err
 	case k == kindString && v.Kind() == reflect.String:
 		s, err := d.string()
 		v.SetString(s)

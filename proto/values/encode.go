@@ -14,12 +14,28 @@ import (
 // map; nil pointers and interfaces are nil. Functions, channels, cycles and what
 // is nested too deep are errors.
 func Encode(v any) ([]byte, error) {
-	var buf bytes.Buffer
-	if err := newEncoder(&buf, 0).encode(v); err != nil {
-		return nil, final(err)
+	e := encoder{buf: new(bytes.Buffer)}
+	if err := e.whole(v); err != nil {
+		return nil, err
 	}
-	return buf.Bytes(), nil
+	return e.buf.Bytes(), nil
 }
+
+// EncodeParts is Encode without a copy of large bytes and arrays. The encoding is first and
+// then each of more, which refer to the memory of v.
+func EncodeParts(v any) (first []byte, more [][]byte, err error) {
+	e := encoder{buf: new(bytes.Buffer), inParts: true}
+	if err := e.whole(v); err != nil {
+		return nil, nil, err
+	}
+	if len(e.parts) == 0 {
+		return e.buf.Bytes(), nil, nil
+	}
+	return e.parts[0], append(e.parts[1:], e.buf.Bytes()), nil
+}
+
+// minPart is the size from which EncodeParts doesn't copy bytes.
+const minPart = 32 << 10
 
 // An encoder writes msgpack. Writing to a buffer can't fail, so the errors of
 // the msgpack package are not looked at where only a buffer is written to.
@@ -27,10 +43,33 @@ type encoder struct {
 	buf   *bytes.Buffer
 	out   *msgpack.Encoder
 	depth int
+
+	inParts bool
+	parts   [][]byte // what comes before buf
 }
 
 func newEncoder(buf *bytes.Buffer, depth int) *encoder {
 	return &encoder{buf: buf, out: msgpack.NewEncoder(buf), depth: depth}
+}
+
+func (e *encoder) whole(v any) error {
+	e.out = msgpack.GetEncoder()
+	defer msgpack.PutEncoder(e.out)
+	e.out.Reset(e.buf)
+	if err := e.encode(v); err != nil {
+		return final(err)
+	}
+	return nil
+}
+
+// raw writes bytes as they are.
+func (e *encoder) raw(data []byte) {
+	if !e.inParts || len(data) < minPart {
+		e.buf.Write(data)
+		return
+	}
+	e.parts = append(e.parts, e.buf.Bytes(), data)
+	*e.buf = bytes.Buffer{}
 }
 
 func (e *encoder) encode(v any) error {

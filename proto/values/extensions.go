@@ -10,15 +10,21 @@ import (
 	"unicode/utf8"
 )
 
-// ext writes an extension.
-func (e *encoder) ext(code int8, data []byte) error {
-	if len(data) > math.MaxUint32 {
-		return faultf("%d bytes are too many", len(data))
+// ext writes an extension of the parts, one after the other.
+func (e *encoder) ext(code int8, parts ...[]byte) error {
+	size := 0
+	for _, part := range parts {
+		size += len(part)
 	}
-	if err := e.out.EncodeExtHeader(code, len(data)); err != nil {
+	if size > math.MaxUint32 {
+		return faultf("%d bytes are too many", size)
+	}
+	if err := e.out.EncodeExtHeader(code, size); err != nil {
 		return err
 	}
-	e.buf.Write(data)
+	for _, part := range parts {
+		e.raw(part)
+	}
 	return nil
 }
 
@@ -42,10 +48,9 @@ func (e *encoder) nested(code int8, write func(*encoder) error) error {
 }
 
 func (e *encoder) bytes(b []byte) error {
-	if b == nil {
-		b = []byte{}
-	}
-	return e.out.EncodeBytes(b)
+	err := e.out.EncodeBytesLen(len(b))
+	e.raw(b)
+	return err
 }
 
 // string writes text; what isn't UTF-8 goes as an extension.
@@ -121,26 +126,32 @@ func (e *encoder) array(a Array) error {
 	if _, err := a.check(); err != nil {
 		return err
 	}
-	return e.nested(a.Kind.code(), func(e *encoder) error {
-		if err := e.out.EncodeArrayLen(3); err != nil {
-			return err
-		}
-		if err := e.out.EncodeString(a.DType); err != nil {
-			return err
-		}
-		shape := make([]any, len(a.Shape))
-		for i, n := range a.Shape {
-			shape[i] = n
-		}
-		if err := e.list(shape); err != nil {
-			return err
-		}
-		// bin 32 whatever the size, as Python writes it.
-		e.buf.WriteByte(0xc6)
-		e.buf.Write(binary.BigEndian.AppendUint32(nil, uint32(len(a.Data)))) //nolint:gosec // the extension's length is checked
-		e.buf.Write(a.Data)
-		return nil
-	})
+	var head bytes.Buffer
+	if err := newEncoder(&head, e.depth).arrayHead(a); err != nil {
+		return err
+	}
+	return e.ext(a.Kind.code(), head.Bytes(), a.Data)
+}
+
+// arrayHead writes what stands before an array's elements.
+func (e *encoder) arrayHead(a Array) error {
+	if err := e.out.EncodeArrayLen(3); err != nil {
+		return err
+	}
+	if err := e.out.EncodeString(a.DType); err != nil {
+		return err
+	}
+	shape := make([]any, len(a.Shape))
+	for i, n := range a.Shape {
+		shape[i] = n
+	}
+	if err := e.list(shape); err != nil {
+		return err
+	}
+	// bin 32 whatever the size, as Python writes it.
+	e.buf.WriteByte(0xc6)
+	e.buf.Write(binary.BigEndian.AppendUint32(nil, uint32(len(a.Data)))) //nolint:gosec // the extension's length is checked
+	return nil
 }
 
 func (e *encoder) scalar(s Scalar) error {
@@ -150,12 +161,13 @@ func (e *encoder) scalar(s Scalar) error {
 	return e.nested(codeScalar, func(e *encoder) error { return e.list([]any{s.DType, s.Data}) })
 }
 
-func (e *encoder) arrow(a Arrow) error {
-	kind := byte('T')
+func (e *encoder) arrow(a Arrow) error { return e.ext(codeArrow, []byte{a.kind()}, a.IPC) }
+
+func (a Arrow) kind() byte {
 	if a.Batch {
-		kind = 'B'
+		return 'B'
 	}
-	return e.ext(codeArrow, append([]byte{kind}, a.IPC...))
+	return 'T'
 }
 
 func (e *encoder) marker(m Marker) error {

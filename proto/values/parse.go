@@ -41,7 +41,7 @@ func (p parser) any() (any, error) {
 		return p.string()
 	case kindBytes:
 		b, err := p.bytes()
-		return append([]byte{}, b...), err
+		return p.keep(b), err
 	case kindArray:
 		return p.list()
 	case kindMap:
@@ -158,7 +158,9 @@ func (p parser) extension(code int8, data []byte) (any, error) {
 		}
 		return t.untyped(), nil
 	case codeNDArray, codeMemoryView, codePyArray:
-		return parseArray(code, data)
+		a, err := arrayView(code, data)
+		a.Data = p.keep(a.Data)
+		return a, err
 	case codeScalar:
 		return parseScalar(data)
 	case codeMarker:
@@ -208,12 +210,6 @@ func (p parser) pairList(data []byte) (m Map, strings bool, err error) {
 
 // The layouts below are read field by field. They hold no other values, so they count as no containers: an
 // array and a marker fit wherever a number does.
-
-func parseArray(code int8, data []byte) (any, error) {
-	a, err := arrayView(code, data)
-	a.Data = append([]byte{}, a.Data...)
-	return a, err
-}
 
 // arrayView reads an array whose elements stay where they are, in data.
 func arrayView(code int8, data []byte) (Array, error) {

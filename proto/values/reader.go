@@ -16,11 +16,14 @@ type reader struct {
 	src   *bytes.Reader
 	in    *msgpack.Decoder
 	depth int
+	owned bool // decoded values may keep parts of data
 }
 
 func newReader(data []byte, depth int) *reader {
 	src := bytes.NewReader(data)
-	return &reader{data: data, src: src, in: msgpack.NewDecoder(src), depth: depth}
+	in := msgpack.GetDecoder()
+	in.Reset(src)
+	return &reader{data: data, src: src, in: in, depth: depth}
 }
 
 // kind is what comes next.
@@ -66,6 +69,15 @@ func (r *reader) take(n int) ([]byte, error) {
 		return nil, err
 	}
 	return r.data[start : start+n : start+n], nil
+}
+
+// keep gives a part of the data for a decoded value. A small part is always copied, since it
+// would keep all of the data in memory.
+func (r *reader) keep(part []byte) []byte {
+	if r.owned && len(part) > len(r.data)/2 {
+		return part
+	}
+	return append([]byte{}, part...)
 }
 
 // bytes reads a str or bin.

@@ -30,6 +30,7 @@ const (
 	codeMarker     = 19
 	codeMap        = 20
 	codeTable      = 21
+	codeShared     = 22
 )
 
 // Decimal is a decimal number as text: "1.50", "-1E+5", "NaN", "Infinity".

@@ -9,6 +9,7 @@ package snakepitv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -103,9 +104,12 @@ type ClusterStatusResponse struct {
 	Advice string `protobuf:"bytes,15,opt,name=advice,proto3" json:"advice,omitempty"`
 	// The generation of the cluster's epochs: what a later restore of an older backup must
 	// exceed. It's raised whenever a log is lost.
-	Generation    uint64 `protobuf:"varint,16,opt,name=generation,proto3" json:"generation,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Generation uint64 `protobuf:"varint,16,opt,name=generation,proto3" json:"generation,omitempty"`
+	// Names of clients that have connected with a certificate that has no role, and so
+	// allows everything.
+	ClientsWithoutRole []string `protobuf:"bytes,95,rep,name=clients_without_role,json=clientsWithoutRole,proto3" json:"clients_without_role,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ClusterStatusResponse) Reset() {
@@ -250,6 +254,13 @@ func (x *ClusterStatusResponse) GetGeneration() uint64 {
 	return 0
 }
 
+func (x *ClusterStatusResponse) GetClientsWithoutRole() []string {
+	if x != nil {
+		return x.ClientsWithoutRole
+	}
+	return nil
+}
+
 // ClusterLease is a node's right to own sessions.
 type ClusterLease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -355,7 +366,11 @@ type ClusterNode struct {
 	// The disk under its registry.
 	Disk *ClusterDisk `protobuf:"bytes,18,opt,name=disk,proto3" json:"disk,omitempty"`
 	// It has its lease; only of nodes that answered.
-	LeaseHeld     bool `protobuf:"varint,19,opt,name=lease_held,json=leaseHeld,proto3" json:"lease_held,omitempty"`
+	LeaseHeld bool `protobuf:"varint,19,opt,name=lease_held,json=leaseHeld,proto3" json:"lease_held,omitempty"`
+	// Its timing: "lan", "slow" or "wan"; empty: unknown.
+	Timing string `protobuf:"bytes,20,opt,name=timing,proto3" json:"timing,omitempty"`
+	// How long its leases last, in microseconds; 0: unknown.
+	LeaseLengthUs uint64 `protobuf:"varint,21,opt,name=lease_length_us,json=leaseLengthUs,proto3" json:"lease_length_us,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -521,6 +536,20 @@ func (x *ClusterNode) GetLeaseHeld() bool {
 		return x.LeaseHeld
 	}
 	return false
+}
+
+func (x *ClusterNode) GetTiming() string {
+	if x != nil {
+		return x.Timing
+	}
+	return ""
+}
+
+func (x *ClusterNode) GetLeaseLengthUs() uint64 {
+	if x != nil {
+		return x.LeaseLengthUs
+	}
+	return 0
 }
 
 // ClusterDisk is the disk under a registry.
@@ -1195,6 +1224,134 @@ func (x *ClusterBackupResponse) GetData() []byte {
 	return nil
 }
 
+// ClusterRestoreRequest has a piece of a backup.
+type ClusterRestoreRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The next bytes.
+	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	// In the first message: only the sessions with these ids; none: all.
+	Sessions []string `protobuf:"bytes,2,rep,name=sessions,proto3" json:"sessions,omitempty"`
+	// In the first message: sessions that are open get the backup's state too.
+	Replace       bool `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterRestoreRequest) Reset() {
+	*x = ClusterRestoreRequest{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterRestoreRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterRestoreRequest) ProtoMessage() {}
+
+func (x *ClusterRestoreRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterRestoreRequest.ProtoReflect.Descriptor instead.
+func (*ClusterRestoreRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ClusterRestoreRequest) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *ClusterRestoreRequest) GetSessions() []string {
+	if x != nil {
+		return x.Sessions
+	}
+	return nil
+}
+
+func (x *ClusterRestoreRequest) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
+}
+
+// ClusterRestoreResponse counts the sessions so far.
+type ClusterRestoreResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many there are to be looked at.
+	Total uint64 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"`
+	// How many have the backup's state now.
+	Restored uint64 `protobuf:"varint,2,opt,name=restored,proto3" json:"restored,omitempty"`
+	// How many were open, and stay as they are.
+	Kept          uint64 `protobuf:"varint,3,opt,name=kept,proto3" json:"kept,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterRestoreResponse) Reset() {
+	*x = ClusterRestoreResponse{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterRestoreResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterRestoreResponse) ProtoMessage() {}
+
+func (x *ClusterRestoreResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterRestoreResponse.ProtoReflect.Descriptor instead.
+func (*ClusterRestoreResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ClusterRestoreResponse) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *ClusterRestoreResponse) GetRestored() uint64 {
+	if x != nil {
+		return x.Restored
+	}
+	return 0
+}
+
+func (x *ClusterRestoreResponse) GetKept() uint64 {
+	if x != nil {
+		return x.Kept
+	}
+	return 0
+}
+
 // ClusterMoveSessionRequest says which session is to go where.
 type ClusterMoveSessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1208,7 +1365,7 @@ type ClusterMoveSessionRequest struct {
 
 func (x *ClusterMoveSessionRequest) Reset() {
 	*x = ClusterMoveSessionRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1220,7 +1377,7 @@ func (x *ClusterMoveSessionRequest) String() string {
 func (*ClusterMoveSessionRequest) ProtoMessage() {}
 
 func (x *ClusterMoveSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1233,7 +1390,7 @@ func (x *ClusterMoveSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMoveSessionRequest.ProtoReflect.Descriptor instead.
 func (*ClusterMoveSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ClusterMoveSessionRequest) GetSession() string {
@@ -1261,7 +1418,7 @@ type ClusterMoveSessionResponse struct {
 
 func (x *ClusterMoveSessionResponse) Reset() {
 	*x = ClusterMoveSessionResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1273,7 +1430,7 @@ func (x *ClusterMoveSessionResponse) String() string {
 func (*ClusterMoveSessionResponse) ProtoMessage() {}
 
 func (x *ClusterMoveSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1286,7 +1443,7 @@ func (x *ClusterMoveSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMoveSessionResponse.ProtoReflect.Descriptor instead.
 func (*ClusterMoveSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ClusterMoveSessionResponse) GetFrom() string {
@@ -1311,7 +1468,7 @@ type ClusterRebalanceRequest struct {
 
 func (x *ClusterRebalanceRequest) Reset() {
 	*x = ClusterRebalanceRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1323,7 +1480,7 @@ func (x *ClusterRebalanceRequest) String() string {
 func (*ClusterRebalanceRequest) ProtoMessage() {}
 
 func (x *ClusterRebalanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1336,7 +1493,7 @@ func (x *ClusterRebalanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRebalanceRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRebalanceRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ClusterRebalanceRequest) GetPool() string {
@@ -1376,7 +1533,7 @@ type ClusterRebalanceResponse struct {
 
 func (x *ClusterRebalanceResponse) Reset() {
 	*x = ClusterRebalanceResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1545,7 @@ func (x *ClusterRebalanceResponse) String() string {
 func (*ClusterRebalanceResponse) ProtoMessage() {}
 
 func (x *ClusterRebalanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1558,7 @@ func (x *ClusterRebalanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRebalanceResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRebalanceResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ClusterRebalanceResponse) GetKind() isClusterRebalanceResponse_Kind {
@@ -1462,7 +1619,7 @@ type ClusterBalance struct {
 
 func (x *ClusterBalance) Reset() {
 	*x = ClusterBalance{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1474,7 +1631,7 @@ func (x *ClusterBalance) String() string {
 func (*ClusterBalance) ProtoMessage() {}
 
 func (x *ClusterBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1487,7 +1644,7 @@ func (x *ClusterBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterBalance.ProtoReflect.Descriptor instead.
 func (*ClusterBalance) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ClusterBalance) GetMoves() uint64 {
@@ -1528,7 +1685,7 @@ type ClusterKept struct {
 
 func (x *ClusterKept) Reset() {
 	*x = ClusterKept{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1540,7 +1697,7 @@ func (x *ClusterKept) String() string {
 func (*ClusterKept) ProtoMessage() {}
 
 func (x *ClusterKept) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1553,7 +1710,7 @@ func (x *ClusterKept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterKept.ProtoReflect.Descriptor instead.
 func (*ClusterKept) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ClusterKept) GetPool() string {
@@ -1597,7 +1754,7 @@ type ClusterLeftOut struct {
 
 func (x *ClusterLeftOut) Reset() {
 	*x = ClusterLeftOut{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1766,7 @@ func (x *ClusterLeftOut) String() string {
 func (*ClusterLeftOut) ProtoMessage() {}
 
 func (x *ClusterLeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1779,7 @@ func (x *ClusterLeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterLeftOut.ProtoReflect.Descriptor instead.
 func (*ClusterLeftOut) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ClusterLeftOut) GetNode() string {
@@ -1658,7 +1815,7 @@ type ClusterShift struct {
 
 func (x *ClusterShift) Reset() {
 	*x = ClusterShift{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1670,7 +1827,7 @@ func (x *ClusterShift) String() string {
 func (*ClusterShift) ProtoMessage() {}
 
 func (x *ClusterShift) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1683,7 +1840,7 @@ func (x *ClusterShift) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterShift.ProtoReflect.Descriptor instead.
 func (*ClusterShift) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ClusterShift) GetSession() string {
@@ -1721,13 +1878,462 @@ func (x *ClusterShift) GetError() *Error {
 	return nil
 }
 
+// ClusterEventsRequest asks what has happened.
+type ClusterEventsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterEventsRequest) Reset() {
+	*x = ClusterEventsRequest{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterEventsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterEventsRequest) ProtoMessage() {}
+
+func (x *ClusterEventsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterEventsRequest.ProtoReflect.Descriptor instead.
+func (*ClusterEventsRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{28}
+}
+
+// ClusterEventsResponse is what has happened.
+type ClusterEventsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Oldest first, at most 1,000.
+	Events        []*ClusterEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterEventsResponse) Reset() {
+	*x = ClusterEventsResponse{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterEventsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterEventsResponse) ProtoMessage() {}
+
+func (x *ClusterEventsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterEventsResponse.ProtoReflect.Descriptor instead.
+func (*ClusterEventsResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *ClusterEventsResponse) GetEvents() []*ClusterEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+// ClusterEvent is something that happened to the cluster.
+type ClusterEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// When the node learned of it.
+	At *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
+	// What happened, such as "node_down".
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the node that it's about; where sessions came from, or the former leader.
+	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	// That node's id.
+	NodeId string `protobuf:"bytes,4,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// The name of the node that got sessions, or leads now.
+	To string `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
+	// That node's id.
+	ToId string `protobuf:"bytes,6,opt,name=to_id,json=toId,proto3" json:"to_id,omitempty"`
+	// How many sessions were moved.
+	Sessions uint32 `protobuf:"varint,7,opt,name=sessions,proto3" json:"sessions,omitempty"`
+	// How many of them had a worker, which may have kept something of them in memory.
+	Homes         uint32 `protobuf:"varint,8,opt,name=homes,proto3" json:"homes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterEvent) Reset() {
+	*x = ClusterEvent{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterEvent) ProtoMessage() {}
+
+func (x *ClusterEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterEvent.ProtoReflect.Descriptor instead.
+func (*ClusterEvent) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *ClusterEvent) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *ClusterEvent) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *ClusterEvent) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *ClusterEvent) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+func (x *ClusterEvent) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *ClusterEvent) GetToId() string {
+	if x != nil {
+		return x.ToId
+	}
+	return ""
+}
+
+func (x *ClusterEvent) GetSessions() uint32 {
+	if x != nil {
+		return x.Sessions
+	}
+	return 0
+}
+
+func (x *ClusterEvent) GetHomes() uint32 {
+	if x != nil {
+		return x.Homes
+	}
+	return 0
+}
+
+// ClusterListTokensRequest asks for the tokens.
+type ClusterListTokensRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterListTokensRequest) Reset() {
+	*x = ClusterListTokensRequest{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterListTokensRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterListTokensRequest) ProtoMessage() {}
+
+func (x *ClusterListTokensRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterListTokensRequest.ProtoReflect.Descriptor instead.
+func (*ClusterListTokensRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{31}
+}
+
+// ClusterListTokensResponse lists the tokens.
+type ClusterListTokensResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The oldest first.
+	Tokens        []*ClusterToken `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterListTokensResponse) Reset() {
+	*x = ClusterListTokensResponse{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterListTokensResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterListTokensResponse) ProtoMessage() {}
+
+func (x *ClusterListTokensResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterListTokensResponse.ProtoReflect.Descriptor instead.
+func (*ClusterListTokensResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *ClusterListTokensResponse) GetTokens() []*ClusterToken {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
+}
+
+// ClusterToken is a token with which nodes may join.
+type ClusterToken struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Names it; no secret can be told from it.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// For people.
+	Label string `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	// How many nodes may join with it.
+	Uses uint32 `protobuf:"varint,3,opt,name=uses,proto3" json:"uses,omitempty"`
+	// The ids of those that did.
+	Spent []string `protobuf:"bytes,4,rep,name=spent,proto3" json:"spent,omitempty"`
+	// How much longer it may be used, in seconds.
+	LeftSeconds   uint64 `protobuf:"varint,5,opt,name=left_seconds,json=leftSeconds,proto3" json:"left_seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterToken) Reset() {
+	*x = ClusterToken{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterToken) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterToken) ProtoMessage() {}
+
+func (x *ClusterToken) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterToken.ProtoReflect.Descriptor instead.
+func (*ClusterToken) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *ClusterToken) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ClusterToken) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *ClusterToken) GetUses() uint32 {
+	if x != nil {
+		return x.Uses
+	}
+	return 0
+}
+
+func (x *ClusterToken) GetSpent() []string {
+	if x != nil {
+		return x.Spent
+	}
+	return nil
+}
+
+func (x *ClusterToken) GetLeftSeconds() uint64 {
+	if x != nil {
+		return x.LeftSeconds
+	}
+	return 0
+}
+
+// ClusterRevokeTokenRequest names a token to forget.
+type ClusterRevokeTokenRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its id, or the beginning that no other has.
+	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterRevokeTokenRequest) Reset() {
+	*x = ClusterRevokeTokenRequest{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterRevokeTokenRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterRevokeTokenRequest) ProtoMessage() {}
+
+func (x *ClusterRevokeTokenRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterRevokeTokenRequest.ProtoReflect.Descriptor instead.
+func (*ClusterRevokeTokenRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *ClusterRevokeTokenRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+// ClusterRevokeTokenResponse says which one it was.
+type ClusterRevokeTokenResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The token.
+	Token         *ClusterToken `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterRevokeTokenResponse) Reset() {
+	*x = ClusterRevokeTokenResponse{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterRevokeTokenResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterRevokeTokenResponse) ProtoMessage() {}
+
+func (x *ClusterRevokeTokenResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterRevokeTokenResponse.ProtoReflect.Descriptor instead.
+func (*ClusterRevokeTokenResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *ClusterRevokeTokenResponse) GetToken() *ClusterToken {
+	if x != nil {
+		return x.Token
+	}
+	return nil
+}
+
 var File_snakepit_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x19snakepit/v1/cluster.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\"3\n" +
+	"\x19snakepit/v1/cluster.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17snakepit/v1/error.proto\"3\n" +
 	"\x14ClusterStatusRequest\x12\x1b\n" +
-	"\there_only\x18\x01 \x01(\bR\bhereOnly\"\xe7\x03\n" +
+	"\there_only\x18\x01 \x01(\bR\bhereOnly\"\x99\x04\n" +
 	"\x15ClusterStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -1747,11 +2353,12 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x06advice\x18\x0f \x01(\tR\x06advice\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x10 \x01(\x04R\n" +
-	"generation\"U\n" +
+	"generation\x120\n" +
+	"\x14clients_without_role\x18_ \x03(\tR\x12clientsWithoutRole\"U\n" +
 	"\fClusterLease\x12\x12\n" +
 	"\x04held\x18\x01 \x01(\bR\x04held\x12\x18\n" +
 	"\aendless\x18\x02 \x01(\bR\aendless\x12\x17\n" +
-	"\aleft_us\x18\x03 \x01(\x04R\x06leftUs\"\xa6\x04\n" +
+	"\aleft_us\x18\x03 \x01(\x04R\x06leftUs\"\xe6\x04\n" +
 	"\vClusterNode\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1777,7 +2384,9 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"unverified\x12,\n" +
 	"\x04disk\x18\x12 \x01(\v2\x18.snakepit.v1.ClusterDiskR\x04disk\x12\x1d\n" +
 	"\n" +
-	"lease_held\x18\x13 \x01(\bR\tleaseHeldB\r\n" +
+	"lease_held\x18\x13 \x01(\bR\tleaseHeld\x12\x16\n" +
+	"\x06timing\x18\x14 \x01(\tR\x06timing\x12&\n" +
+	"\x0flease_length_us\x18\x15 \x01(\x04R\rleaseLengthUsB\r\n" +
 	"\v_renewed_us\"f\n" +
 	"\vClusterDisk\x12\x1d\n" +
 	"\n" +
@@ -1811,7 +2420,15 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x17ClusterTransferResponse\"\x16\n" +
 	"\x14ClusterBackupRequest\"+\n" +
 	"\x15ClusterBackupResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"I\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"a\n" +
+	"\x15ClusterRestoreRequest\x12\x12\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1a\n" +
+	"\bsessions\x18\x02 \x03(\tR\bsessions\x12\x18\n" +
+	"\areplace\x18\x03 \x01(\bR\areplace\"^\n" +
+	"\x16ClusterRestoreResponse\x12\x14\n" +
+	"\x05total\x18\x01 \x01(\x04R\x05total\x12\x1a\n" +
+	"\brestored\x18\x02 \x01(\x04R\brestored\x12\x12\n" +
+	"\x04kept\x18\x03 \x01(\x04R\x04kept\"I\n" +
 	"\x19ClusterMoveSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\"0\n" +
@@ -1842,7 +2459,32 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
 	"\x04from\x18\x03 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x04 \x01(\tR\x02to\x12(\n" +
-	"\x05error\x18\x05 \x01(\v2\x12.snakepit.v1.ErrorR\x05error2\x89\x06\n" +
+	"\x05error\x18\x05 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\"\x16\n" +
+	"\x14ClusterEventsRequest\"J\n" +
+	"\x15ClusterEventsResponse\x121\n" +
+	"\x06events\x18\x01 \x03(\v2\x19.snakepit.v1.ClusterEventR\x06events\"\xd2\x01\n" +
+	"\fClusterEvent\x12*\n" +
+	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\x12\x17\n" +
+	"\anode_id\x18\x04 \x01(\tR\x06nodeId\x12\x0e\n" +
+	"\x02to\x18\x05 \x01(\tR\x02to\x12\x13\n" +
+	"\x05to_id\x18\x06 \x01(\tR\x04toId\x12\x1a\n" +
+	"\bsessions\x18\a \x01(\rR\bsessions\x12\x14\n" +
+	"\x05homes\x18\b \x01(\rR\x05homes\"\x1a\n" +
+	"\x18ClusterListTokensRequest\"N\n" +
+	"\x19ClusterListTokensResponse\x121\n" +
+	"\x06tokens\x18\x01 \x03(\v2\x19.snakepit.v1.ClusterTokenR\x06tokens\"\x81\x01\n" +
+	"\fClusterToken\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\x12\x12\n" +
+	"\x04uses\x18\x03 \x01(\rR\x04uses\x12\x14\n" +
+	"\x05spent\x18\x04 \x03(\tR\x05spent\x12!\n" +
+	"\fleft_seconds\x18\x05 \x01(\x04R\vleftSeconds\"+\n" +
+	"\x19ClusterRevokeTokenRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"M\n" +
+	"\x1aClusterRevokeTokenResponse\x12/\n" +
+	"\x05token\x18\x01 \x01(\v2\x19.snakepit.v1.ClusterTokenR\x05token2\xef\b\n" +
 	"\aCluster\x12O\n" +
 	"\x06Status\x12!.snakepit.v1.ClusterStatusRequest\x1a\".snakepit.v1.ClusterStatusResponse\x12U\n" +
 	"\bNewToken\x12#.snakepit.v1.ClusterNewTokenRequest\x1a$.snakepit.v1.ClusterNewTokenResponse\x12N\n" +
@@ -1852,7 +2494,12 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\bTransfer\x12#.snakepit.v1.ClusterTransferRequest\x1a$.snakepit.v1.ClusterTransferResponse\x12Q\n" +
 	"\x06Backup\x12!.snakepit.v1.ClusterBackupRequest\x1a\".snakepit.v1.ClusterBackupResponse0\x01\x12^\n" +
 	"\vMoveSession\x12&.snakepit.v1.ClusterMoveSessionRequest\x1a'.snakepit.v1.ClusterMoveSessionResponse\x12Z\n" +
-	"\tRebalance\x12$.snakepit.v1.ClusterRebalanceRequest\x1a%.snakepit.v1.ClusterRebalanceResponse0\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\tRebalance\x12$.snakepit.v1.ClusterRebalanceRequest\x1a%.snakepit.v1.ClusterRebalanceResponse0\x01\x12O\n" +
+	"\x06Events\x12!.snakepit.v1.ClusterEventsRequest\x1a\".snakepit.v1.ClusterEventsResponse\x12[\n" +
+	"\n" +
+	"ListTokens\x12%.snakepit.v1.ClusterListTokensRequest\x1a&.snakepit.v1.ClusterListTokensResponse\x12^\n" +
+	"\vRevokeToken\x12&.snakepit.v1.ClusterRevokeTokenRequest\x1a'.snakepit.v1.ClusterRevokeTokenResponse\x12V\n" +
+	"\aRestore\x12\".snakepit.v1.ClusterRestoreRequest\x1a#.snakepit.v1.ClusterRestoreResponse(\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_cluster_proto_rawDescOnce sync.Once
@@ -1866,7 +2513,7 @@ func file_snakepit_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_cluster_proto_rawDescData
 }
 
-var file_snakepit_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_snakepit_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_snakepit_v1_cluster_proto_goTypes = []any{
 	(*ClusterStatusRequest)(nil),       // 0: snakepit.v1.ClusterStatusRequest
 	(*ClusterStatusResponse)(nil),      // 1: snakepit.v1.ClusterStatusResponse
@@ -1886,49 +2533,72 @@ var file_snakepit_v1_cluster_proto_goTypes = []any{
 	(*ClusterTransferResponse)(nil),    // 15: snakepit.v1.ClusterTransferResponse
 	(*ClusterBackupRequest)(nil),       // 16: snakepit.v1.ClusterBackupRequest
 	(*ClusterBackupResponse)(nil),      // 17: snakepit.v1.ClusterBackupResponse
-	(*ClusterMoveSessionRequest)(nil),  // 18: snakepit.v1.ClusterMoveSessionRequest
-	(*ClusterMoveSessionResponse)(nil), // 19: snakepit.v1.ClusterMoveSessionResponse
-	(*ClusterRebalanceRequest)(nil),    // 20: snakepit.v1.ClusterRebalanceRequest
-	(*ClusterRebalanceResponse)(nil),   // 21: snakepit.v1.ClusterRebalanceResponse
-	(*ClusterBalance)(nil),             // 22: snakepit.v1.ClusterBalance
-	(*ClusterKept)(nil),                // 23: snakepit.v1.ClusterKept
-	(*ClusterLeftOut)(nil),             // 24: snakepit.v1.ClusterLeftOut
-	(*ClusterShift)(nil),               // 25: snakepit.v1.ClusterShift
-	(*Error)(nil),                      // 26: snakepit.v1.Error
+	(*ClusterRestoreRequest)(nil),      // 18: snakepit.v1.ClusterRestoreRequest
+	(*ClusterRestoreResponse)(nil),     // 19: snakepit.v1.ClusterRestoreResponse
+	(*ClusterMoveSessionRequest)(nil),  // 20: snakepit.v1.ClusterMoveSessionRequest
+	(*ClusterMoveSessionResponse)(nil), // 21: snakepit.v1.ClusterMoveSessionResponse
+	(*ClusterRebalanceRequest)(nil),    // 22: snakepit.v1.ClusterRebalanceRequest
+	(*ClusterRebalanceResponse)(nil),   // 23: snakepit.v1.ClusterRebalanceResponse
+	(*ClusterBalance)(nil),             // 24: snakepit.v1.ClusterBalance
+	(*ClusterKept)(nil),                // 25: snakepit.v1.ClusterKept
+	(*ClusterLeftOut)(nil),             // 26: snakepit.v1.ClusterLeftOut
+	(*ClusterShift)(nil),               // 27: snakepit.v1.ClusterShift
+	(*ClusterEventsRequest)(nil),       // 28: snakepit.v1.ClusterEventsRequest
+	(*ClusterEventsResponse)(nil),      // 29: snakepit.v1.ClusterEventsResponse
+	(*ClusterEvent)(nil),               // 30: snakepit.v1.ClusterEvent
+	(*ClusterListTokensRequest)(nil),   // 31: snakepit.v1.ClusterListTokensRequest
+	(*ClusterListTokensResponse)(nil),  // 32: snakepit.v1.ClusterListTokensResponse
+	(*ClusterToken)(nil),               // 33: snakepit.v1.ClusterToken
+	(*ClusterRevokeTokenRequest)(nil),  // 34: snakepit.v1.ClusterRevokeTokenRequest
+	(*ClusterRevokeTokenResponse)(nil), // 35: snakepit.v1.ClusterRevokeTokenResponse
+	(*Error)(nil),                      // 36: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 37: google.protobuf.Timestamp
 }
 var file_snakepit_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: snakepit.v1.ClusterStatusResponse.lease:type_name -> snakepit.v1.ClusterLease
 	3,  // 1: snakepit.v1.ClusterStatusResponse.nodes:type_name -> snakepit.v1.ClusterNode
 	5,  // 2: snakepit.v1.ClusterStatusResponse.warnings:type_name -> snakepit.v1.ClusterWarning
 	4,  // 3: snakepit.v1.ClusterNode.disk:type_name -> snakepit.v1.ClusterDisk
-	22, // 4: snakepit.v1.ClusterRebalanceResponse.plan:type_name -> snakepit.v1.ClusterBalance
-	25, // 5: snakepit.v1.ClusterRebalanceResponse.shift:type_name -> snakepit.v1.ClusterShift
-	23, // 6: snakepit.v1.ClusterBalance.kept:type_name -> snakepit.v1.ClusterKept
-	24, // 7: snakepit.v1.ClusterBalance.left_out:type_name -> snakepit.v1.ClusterLeftOut
-	26, // 8: snakepit.v1.ClusterShift.error:type_name -> snakepit.v1.Error
-	0,  // 9: snakepit.v1.Cluster.Status:input_type -> snakepit.v1.ClusterStatusRequest
-	6,  // 10: snakepit.v1.Cluster.NewToken:input_type -> snakepit.v1.ClusterNewTokenRequest
-	8,  // 11: snakepit.v1.Cluster.Leave:input_type -> snakepit.v1.ClusterLeaveRequest
-	10, // 12: snakepit.v1.Cluster.Remove:input_type -> snakepit.v1.ClusterRemoveRequest
-	12, // 13: snakepit.v1.Cluster.Forget:input_type -> snakepit.v1.ClusterForgetRequest
-	14, // 14: snakepit.v1.Cluster.Transfer:input_type -> snakepit.v1.ClusterTransferRequest
-	16, // 15: snakepit.v1.Cluster.Backup:input_type -> snakepit.v1.ClusterBackupRequest
-	18, // 16: snakepit.v1.Cluster.MoveSession:input_type -> snakepit.v1.ClusterMoveSessionRequest
-	20, // 17: snakepit.v1.Cluster.Rebalance:input_type -> snakepit.v1.ClusterRebalanceRequest
-	1,  // 18: snakepit.v1.Cluster.Status:output_type -> snakepit.v1.ClusterStatusResponse
-	7,  // 19: snakepit.v1.Cluster.NewToken:output_type -> snakepit.v1.ClusterNewTokenResponse
-	9,  // 20: snakepit.v1.Cluster.Leave:output_type -> snakepit.v1.ClusterLeaveResponse
-	11, // 21: snakepit.v1.Cluster.Remove:output_type -> snakepit.v1.ClusterRemoveResponse
-	13, // 22: snakepit.v1.Cluster.Forget:output_type -> snakepit.v1.ClusterForgetResponse
-	15, // 23: snakepit.v1.Cluster.Transfer:output_type -> snakepit.v1.ClusterTransferResponse
-	17, // 24: snakepit.v1.Cluster.Backup:output_type -> snakepit.v1.ClusterBackupResponse
-	19, // 25: snakepit.v1.Cluster.MoveSession:output_type -> snakepit.v1.ClusterMoveSessionResponse
-	21, // 26: snakepit.v1.Cluster.Rebalance:output_type -> snakepit.v1.ClusterRebalanceResponse
-	18, // [18:27] is the sub-list for method output_type
-	9,  // [9:18] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	24, // 4: snakepit.v1.ClusterRebalanceResponse.plan:type_name -> snakepit.v1.ClusterBalance
+	27, // 5: snakepit.v1.ClusterRebalanceResponse.shift:type_name -> snakepit.v1.ClusterShift
+	25, // 6: snakepit.v1.ClusterBalance.kept:type_name -> snakepit.v1.ClusterKept
+	26, // 7: snakepit.v1.ClusterBalance.left_out:type_name -> snakepit.v1.ClusterLeftOut
+	36, // 8: snakepit.v1.ClusterShift.error:type_name -> snakepit.v1.Error
+	30, // 9: snakepit.v1.ClusterEventsResponse.events:type_name -> snakepit.v1.ClusterEvent
+	37, // 10: snakepit.v1.ClusterEvent.at:type_name -> google.protobuf.Timestamp
+	33, // 11: snakepit.v1.ClusterListTokensResponse.tokens:type_name -> snakepit.v1.ClusterToken
+	33, // 12: snakepit.v1.ClusterRevokeTokenResponse.token:type_name -> snakepit.v1.ClusterToken
+	0,  // 13: snakepit.v1.Cluster.Status:input_type -> snakepit.v1.ClusterStatusRequest
+	6,  // 14: snakepit.v1.Cluster.NewToken:input_type -> snakepit.v1.ClusterNewTokenRequest
+	8,  // 15: snakepit.v1.Cluster.Leave:input_type -> snakepit.v1.ClusterLeaveRequest
+	10, // 16: snakepit.v1.Cluster.Remove:input_type -> snakepit.v1.ClusterRemoveRequest
+	12, // 17: snakepit.v1.Cluster.Forget:input_type -> snakepit.v1.ClusterForgetRequest
+	14, // 18: snakepit.v1.Cluster.Transfer:input_type -> snakepit.v1.ClusterTransferRequest
+	16, // 19: snakepit.v1.Cluster.Backup:input_type -> snakepit.v1.ClusterBackupRequest
+	20, // 20: snakepit.v1.Cluster.MoveSession:input_type -> snakepit.v1.ClusterMoveSessionRequest
+	22, // 21: snakepit.v1.Cluster.Rebalance:input_type -> snakepit.v1.ClusterRebalanceRequest
+	28, // 22: snakepit.v1.Cluster.Events:input_type -> snakepit.v1.ClusterEventsRequest
+	31, // 23: snakepit.v1.Cluster.ListTokens:input_type -> snakepit.v1.ClusterListTokensRequest
+	34, // 24: snakepit.v1.Cluster.RevokeToken:input_type -> snakepit.v1.ClusterRevokeTokenRequest
+	18, // 25: snakepit.v1.Cluster.Restore:input_type -> snakepit.v1.ClusterRestoreRequest
+	1,  // 26: snakepit.v1.Cluster.Status:output_type -> snakepit.v1.ClusterStatusResponse
+	7,  // 27: snakepit.v1.Cluster.NewToken:output_type -> snakepit.v1.ClusterNewTokenResponse
+	9,  // 28: snakepit.v1.Cluster.Leave:output_type -> snakepit.v1.ClusterLeaveResponse
+	11, // 29: snakepit.v1.Cluster.Remove:output_type -> snakepit.v1.ClusterRemoveResponse
+	13, // 30: snakepit.v1.Cluster.Forget:output_type -> snakepit.v1.ClusterForgetResponse
+	15, // 31: snakepit.v1.Cluster.Transfer:output_type -> snakepit.v1.ClusterTransferResponse
+	17, // 32: snakepit.v1.Cluster.Backup:output_type -> snakepit.v1.ClusterBackupResponse
+	21, // 33: snakepit.v1.Cluster.MoveSession:output_type -> snakepit.v1.ClusterMoveSessionResponse
+	23, // 34: snakepit.v1.Cluster.Rebalance:output_type -> snakepit.v1.ClusterRebalanceResponse
+	29, // 35: snakepit.v1.Cluster.Events:output_type -> snakepit.v1.ClusterEventsResponse
+	32, // 36: snakepit.v1.Cluster.ListTokens:output_type -> snakepit.v1.ClusterListTokensResponse
+	35, // 37: snakepit.v1.Cluster.RevokeToken:output_type -> snakepit.v1.ClusterRevokeTokenResponse
+	19, // 38: snakepit.v1.Cluster.Restore:output_type -> snakepit.v1.ClusterRestoreResponse
+	26, // [26:39] is the sub-list for method output_type
+	13, // [13:26] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_cluster_proto_init() }
@@ -1938,7 +2608,7 @@ func file_snakepit_v1_cluster_proto_init() {
 	}
 	file_snakepit_v1_error_proto_init()
 	file_snakepit_v1_cluster_proto_msgTypes[3].OneofWrappers = []any{}
-	file_snakepit_v1_cluster_proto_msgTypes[21].OneofWrappers = []any{
+	file_snakepit_v1_cluster_proto_msgTypes[23].OneofWrappers = []any{
 		(*ClusterRebalanceResponse_Plan)(nil),
 		(*ClusterRebalanceResponse_Shift)(nil),
 	}
@@ -1948,7 +2618,7 @@ func file_snakepit_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_cluster_proto_rawDesc), len(file_snakepit_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

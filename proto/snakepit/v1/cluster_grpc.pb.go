@@ -28,6 +28,10 @@ const (
 	Cluster_Backup_FullMethodName      = "/snakepit.v1.Cluster/Backup"
 	Cluster_MoveSession_FullMethodName = "/snakepit.v1.Cluster/MoveSession"
 	Cluster_Rebalance_FullMethodName   = "/snakepit.v1.Cluster/Rebalance"
+	Cluster_Events_FullMethodName      = "/snakepit.v1.Cluster/Events"
+	Cluster_ListTokens_FullMethodName  = "/snakepit.v1.Cluster/ListTokens"
+	Cluster_RevokeToken_FullMethodName = "/snakepit.v1.Cluster/RevokeToken"
+	Cluster_Restore_FullMethodName     = "/snakepit.v1.Cluster/Restore"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -61,6 +65,16 @@ type ClusterClient interface {
 	// above another. The stream says what is to be moved, then what became of each; when
 	// it's cancelled no further move is begun.
 	Rebalance(ctx context.Context, in *ClusterRebalanceRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ClusterRebalanceResponse], error)
+	// Events tells what has happened to the cluster since the start of the node that is asked.
+	Events(ctx context.Context, in *ClusterEventsRequest, opts ...grpc.CallOption) (*ClusterEventsResponse, error)
+	// ListTokens lists the tokens with which nodes may join or have joined, without their
+	// secrets.
+	ListTokens(ctx context.Context, in *ClusterListTokensRequest, opts ...grpc.CallOption) (*ClusterListTokensResponse, error)
+	// RevokeToken forgets a token. Nodes that have joined with it stay.
+	RevokeToken(ctx context.Context, in *ClusterRevokeTokenRequest, opts ...grpc.CallOption) (*ClusterRevokeTokenResponse, error)
+	// Restore takes sessions from a backup while the cluster runs. Nothing changes before the
+	// whole backup has been read. The stream tells how far it has come.
+	Restore(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ClusterRestoreRequest, ClusterRestoreResponse], error)
 }
 
 type clusterClient struct {
@@ -188,6 +202,49 @@ func (c *clusterClient) Rebalance(ctx context.Context, in *ClusterRebalanceReque
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Cluster_RebalanceClient = grpc.ServerStreamingClient[ClusterRebalanceResponse]
 
+func (c *clusterClient) Events(ctx context.Context, in *ClusterEventsRequest, opts ...grpc.CallOption) (*ClusterEventsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ClusterEventsResponse)
+	err := c.cc.Invoke(ctx, Cluster_Events_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) ListTokens(ctx context.Context, in *ClusterListTokensRequest, opts ...grpc.CallOption) (*ClusterListTokensResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ClusterListTokensResponse)
+	err := c.cc.Invoke(ctx, Cluster_ListTokens_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) RevokeToken(ctx context.Context, in *ClusterRevokeTokenRequest, opts ...grpc.CallOption) (*ClusterRevokeTokenResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ClusterRevokeTokenResponse)
+	err := c.cc.Invoke(ctx, Cluster_RevokeToken_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) Restore(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ClusterRestoreRequest, ClusterRestoreResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Cluster_ServiceDesc.Streams[3], Cluster_Restore_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ClusterRestoreRequest, ClusterRestoreResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Cluster_RestoreClient = grpc.BidiStreamingClient[ClusterRestoreRequest, ClusterRestoreResponse]
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
@@ -219,6 +276,16 @@ type ClusterServer interface {
 	// above another. The stream says what is to be moved, then what became of each; when
 	// it's cancelled no further move is begun.
 	Rebalance(*ClusterRebalanceRequest, grpc.ServerStreamingServer[ClusterRebalanceResponse]) error
+	// Events tells what has happened to the cluster since the start of the node that is asked.
+	Events(context.Context, *ClusterEventsRequest) (*ClusterEventsResponse, error)
+	// ListTokens lists the tokens with which nodes may join or have joined, without their
+	// secrets.
+	ListTokens(context.Context, *ClusterListTokensRequest) (*ClusterListTokensResponse, error)
+	// RevokeToken forgets a token. Nodes that have joined with it stay.
+	RevokeToken(context.Context, *ClusterRevokeTokenRequest) (*ClusterRevokeTokenResponse, error)
+	// Restore takes sessions from a backup while the cluster runs. Nothing changes before the
+	// whole backup has been read. The stream tells how far it has come.
+	Restore(grpc.BidiStreamingServer[ClusterRestoreRequest, ClusterRestoreResponse]) error
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -255,6 +322,18 @@ func (UnimplementedClusterServer) MoveSession(context.Context, *ClusterMoveSessi
 }
 func (UnimplementedClusterServer) Rebalance(*ClusterRebalanceRequest, grpc.ServerStreamingServer[ClusterRebalanceResponse]) error {
 	return status.Error(codes.Unimplemented, "method Rebalance not implemented")
+}
+func (UnimplementedClusterServer) Events(context.Context, *ClusterEventsRequest) (*ClusterEventsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Events not implemented")
+}
+func (UnimplementedClusterServer) ListTokens(context.Context, *ClusterListTokensRequest) (*ClusterListTokensResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListTokens not implemented")
+}
+func (UnimplementedClusterServer) RevokeToken(context.Context, *ClusterRevokeTokenRequest) (*ClusterRevokeTokenResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevokeToken not implemented")
+}
+func (UnimplementedClusterServer) Restore(grpc.BidiStreamingServer[ClusterRestoreRequest, ClusterRestoreResponse]) error {
+	return status.Error(codes.Unimplemented, "method Restore not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 func (UnimplementedClusterServer) testEmbeddedByValue()                 {}
@@ -418,6 +497,67 @@ func _Cluster_Rebalance_Handler(srv interface{}, stream grpc.ServerStream) error
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Cluster_RebalanceServer = grpc.ServerStreamingServer[ClusterRebalanceResponse]
 
+func _Cluster_Events_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ClusterEventsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).Events(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_Events_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).Events(ctx, req.(*ClusterEventsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_ListTokens_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ClusterListTokensRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).ListTokens(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_ListTokens_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).ListTokens(ctx, req.(*ClusterListTokensRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_RevokeToken_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ClusterRevokeTokenRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).RevokeToken(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_RevokeToken_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).RevokeToken(ctx, req.(*ClusterRevokeTokenRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_Restore_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(ClusterServer).Restore(&grpc.GenericServerStream[ClusterRestoreRequest, ClusterRestoreResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Cluster_RestoreServer = grpc.BidiStreamingServer[ClusterRestoreRequest, ClusterRestoreResponse]
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -449,6 +589,18 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "MoveSession",
 			Handler:    _Cluster_MoveSession_Handler,
 		},
+		{
+			MethodName: "Events",
+			Handler:    _Cluster_Events_Handler,
+		},
+		{
+			MethodName: "ListTokens",
+			Handler:    _Cluster_ListTokens_Handler,
+		},
+		{
+			MethodName: "RevokeToken",
+			Handler:    _Cluster_RevokeToken_Handler,
+		},
 	},
 	Streams: []grpc.StreamDesc{
 		{
@@ -465,6 +617,12 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 			StreamName:    "Rebalance",
 			Handler:       _Cluster_Rebalance_Handler,
 			ServerStreams: true,
+		},
+		{
+			StreamName:    "Restore",
+			Handler:       _Cluster_Restore_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
 		},
 	},
 	Metadata: "snakepit/v1/cluster.proto",

@@ -43,7 +43,11 @@ type Error struct {
 	// How long to wait before trying again, in microseconds; 0 when that isn't known.
 	RetryAfterUs uint64 `protobuf:"varint,9,opt,name=retry_after_us,json=retryAfterUs,proto3" json:"retry_after_us,omitempty"`
 	// The error's class, for readers that don't know the reason: "invalid", "not_found", …
-	Class         string `protobuf:"bytes,10,opt,name=class,proto3" json:"class,omitempty"`
+	Class string `protobuf:"bytes,10,opt,name=class,proto3" json:"class,omitempty"`
+	// What the tool was doing, for deadline, worker_hung and worker_crashed.
+	Diagnosis *Diagnosis `protobuf:"bytes,11,opt,name=diagnosis,proto3" json:"diagnosis,omitempty"`
+	// For call_not_found: a call that was first sent within so many microseconds has never run.
+	HorizonUs     uint64 `protobuf:"varint,12,opt,name=horizon_us,json=horizonUs,proto3" json:"horizon_us,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -148,6 +152,157 @@ func (x *Error) GetClass() string {
 	return ""
 }
 
+func (x *Error) GetDiagnosis() *Diagnosis {
+	if x != nil {
+		return x.Diagnosis
+	}
+	return nil
+}
+
+func (x *Error) GetHorizonUs() uint64 {
+	if x != nil {
+		return x.HorizonUs
+	}
+	return 0
+}
+
+// Diagnosis is the state of a tool when its call ended.
+type Diagnosis struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 100 frames, the most recent one last.
+	Stack []*StackFrame `protobuf:"bytes,1,rep,name=stack,proto3" json:"stack,omitempty"`
+	// The last lines of its worker's log.
+	Log []string `protobuf:"bytes,2,rep,name=log,proto3" json:"log,omitempty"`
+	// The last sample of its worker's resident memory, in bytes; 0 for none.
+	Memory uint64 `protobuf:"varint,3,opt,name=memory,proto3" json:"memory,omitempty"`
+	// How long its worker had the call, in microseconds.
+	RunTimeUs     uint64 `protobuf:"varint,4,opt,name=run_time_us,json=runTimeUs,proto3" json:"run_time_us,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Diagnosis) Reset() {
+	*x = Diagnosis{}
+	mi := &file_snakepit_v1_error_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Diagnosis) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Diagnosis) ProtoMessage() {}
+
+func (x *Diagnosis) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_error_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Diagnosis.ProtoReflect.Descriptor instead.
+func (*Diagnosis) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Diagnosis) GetStack() []*StackFrame {
+	if x != nil {
+		return x.Stack
+	}
+	return nil
+}
+
+func (x *Diagnosis) GetLog() []string {
+	if x != nil {
+		return x.Log
+	}
+	return nil
+}
+
+func (x *Diagnosis) GetMemory() uint64 {
+	if x != nil {
+		return x.Memory
+	}
+	return 0
+}
+
+func (x *Diagnosis) GetRunTimeUs() uint64 {
+	if x != nil {
+		return x.RunTimeUs
+	}
+	return 0
+}
+
+// StackFrame is a function that hasn't returned.
+type StackFrame struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its source file.
+	File string `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
+	// The line at which it stands.
+	Line int64 `protobuf:"varint,2,opt,name=line,proto3" json:"line,omitempty"`
+	// Its name.
+	Function      string `protobuf:"bytes,3,opt,name=function,proto3" json:"function,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StackFrame) Reset() {
+	*x = StackFrame{}
+	mi := &file_snakepit_v1_error_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StackFrame) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StackFrame) ProtoMessage() {}
+
+func (x *StackFrame) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_error_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StackFrame.ProtoReflect.Descriptor instead.
+func (*StackFrame) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *StackFrame) GetFile() string {
+	if x != nil {
+		return x.File
+	}
+	return ""
+}
+
+func (x *StackFrame) GetLine() int64 {
+	if x != nil {
+		return x.Line
+	}
+	return 0
+}
+
+func (x *StackFrame) GetFunction() string {
+	if x != nil {
+		return x.Function
+	}
+	return ""
+}
+
 // Where says which part of the system an error is about. Empty fields don't apply.
 type Where struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -169,7 +324,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_snakepit_v1_error_proto_msgTypes[1]
+	mi := &file_snakepit_v1_error_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -181,7 +336,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_error_proto_msgTypes[1]
+	mi := &file_snakepit_v1_error_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -194,7 +349,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{1}
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Where) GetNode() string {
@@ -251,14 +406,21 @@ type Exception struct {
 	// The formatted traceback, causes included.
 	Traceback string `protobuf:"bytes,4,opt,name=traceback,proto3" json:"traceback,omitempty"`
 	// What add_note attached.
-	Notes         []string `protobuf:"bytes,5,rep,name=notes,proto3" json:"notes,omitempty"`
+	Notes []string `protobuf:"bytes,5,rep,name=notes,proto3" json:"notes,omitempty"`
+	// What its message says: "kind" is "shape", "device" or "out_of_memory"; "shapes" is JSON,
+	// "devices" has commas, "bytes" is what couldn't be allocated.
+	Details map[string]string `protobuf:"bytes,6,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// What it was raised from or during, nearest first: at most 8, with type, short message and details.
+	Causes []*Exception `protobuf:"bytes,7,rep,name=causes,proto3" json:"causes,omitempty"`
+	// The exceptions in a group and its groups, in the same form.
+	Members       []*Exception `protobuf:"bytes,8,rep,name=members,proto3" json:"members,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Exception) Reset() {
 	*x = Exception{}
-	mi := &file_snakepit_v1_error_proto_msgTypes[2]
+	mi := &file_snakepit_v1_error_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -270,7 +432,7 @@ func (x *Exception) String() string {
 func (*Exception) ProtoMessage() {}
 
 func (x *Exception) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_error_proto_msgTypes[2]
+	mi := &file_snakepit_v1_error_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -283,7 +445,7 @@ func (x *Exception) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exception.ProtoReflect.Descriptor instead.
 func (*Exception) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{2}
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Exception) GetType() string {
@@ -321,6 +483,27 @@ func (x *Exception) GetNotes() []string {
 	return nil
 }
 
+func (x *Exception) GetDetails() map[string]string {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+func (x *Exception) GetCauses() []*Exception {
+	if x != nil {
+		return x.Causes
+	}
+	return nil
+}
+
+func (x *Exception) GetMembers() []*Exception {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
 // Exit is how a process ended.
 type Exit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -336,7 +519,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_snakepit_v1_error_proto_msgTypes[3]
+	mi := &file_snakepit_v1_error_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -348,7 +531,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_error_proto_msgTypes[3]
+	mi := &file_snakepit_v1_error_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -361,7 +544,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{3}
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -389,7 +572,7 @@ var File_snakepit_v1_error_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_error_proto_rawDesc = "" +
 	"\n" +
-	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\xc6\x02\n" +
+	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\x9b\x03\n" +
 	"\x05Error\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12 \n" +
@@ -402,20 +585,39 @@ const file_snakepit_v1_error_proto_rawDesc = "" +
 	"\x04exit\x18\b \x01(\v2\x11.snakepit.v1.ExitR\x04exit\x12$\n" +
 	"\x0eretry_after_us\x18\t \x01(\x04R\fretryAfterUs\x12\x14\n" +
 	"\x05class\x18\n" +
-	" \x01(\tR\x05class\"\x89\x01\n" +
+	" \x01(\tR\x05class\x124\n" +
+	"\tdiagnosis\x18\v \x01(\v2\x16.snakepit.v1.DiagnosisR\tdiagnosis\x12\x1d\n" +
+	"\n" +
+	"horizon_us\x18\f \x01(\x04R\thorizonUs\"\x84\x01\n" +
+	"\tDiagnosis\x12-\n" +
+	"\x05stack\x18\x01 \x03(\v2\x17.snakepit.v1.StackFrameR\x05stack\x12\x10\n" +
+	"\x03log\x18\x02 \x03(\tR\x03log\x12\x16\n" +
+	"\x06memory\x18\x03 \x01(\x04R\x06memory\x12\x1e\n" +
+	"\vrun_time_us\x18\x04 \x01(\x04R\trunTimeUs\"P\n" +
+	"\n" +
+	"StackFrame\x12\x12\n" +
+	"\x04file\x18\x01 \x01(\tR\x04file\x12\x12\n" +
+	"\x04line\x18\x02 \x01(\x03R\x04line\x12\x1a\n" +
+	"\bfunction\x18\x03 \x01(\tR\bfunction\"\x89\x01\n" +
 	"\x05Where\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06worker\x18\x03 \x01(\tR\x06worker\x12\x18\n" +
 	"\asession\x18\x04 \x01(\tR\asession\x12\x12\n" +
 	"\x04tool\x18\x05 \x01(\tR\x04tool\x12\x12\n" +
-	"\x04call\x18\x06 \x01(\tR\x04call\"\x83\x01\n" +
+	"\x04call\x18\x06 \x01(\tR\x04call\"\xe0\x02\n" +
 	"\tException\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x14\n" +
 	"\x05bases\x18\x02 \x03(\tR\x05bases\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\x12\x1c\n" +
 	"\ttraceback\x18\x04 \x01(\tR\ttraceback\x12\x14\n" +
-	"\x05notes\x18\x05 \x03(\tR\x05notes\"J\n" +
+	"\x05notes\x18\x05 \x03(\tR\x05notes\x12=\n" +
+	"\adetails\x18\x06 \x03(\v2#.snakepit.v1.Exception.DetailsEntryR\adetails\x12.\n" +
+	"\x06causes\x18\a \x03(\v2\x16.snakepit.v1.ExceptionR\x06causes\x120\n" +
+	"\amembers\x18\b \x03(\v2\x16.snakepit.v1.ExceptionR\amembers\x1a:\n" +
+	"\fDetailsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"J\n" +
 	"\x04Exit\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\x12\x16\n" +
 	"\x06signal\x18\x02 \x01(\tR\x06signal\x12\x16\n" +
@@ -433,22 +635,30 @@ func file_snakepit_v1_error_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_error_proto_rawDescData
 }
 
-var file_snakepit_v1_error_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_snakepit_v1_error_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_snakepit_v1_error_proto_goTypes = []any{
-	(*Error)(nil),     // 0: snakepit.v1.Error
-	(*Where)(nil),     // 1: snakepit.v1.Where
-	(*Exception)(nil), // 2: snakepit.v1.Exception
-	(*Exit)(nil),      // 3: snakepit.v1.Exit
+	(*Error)(nil),      // 0: snakepit.v1.Error
+	(*Diagnosis)(nil),  // 1: snakepit.v1.Diagnosis
+	(*StackFrame)(nil), // 2: snakepit.v1.StackFrame
+	(*Where)(nil),      // 3: snakepit.v1.Where
+	(*Exception)(nil),  // 4: snakepit.v1.Exception
+	(*Exit)(nil),       // 5: snakepit.v1.Exit
+	nil,                // 6: snakepit.v1.Exception.DetailsEntry
 }
 var file_snakepit_v1_error_proto_depIdxs = []int32{
-	1, // 0: snakepit.v1.Error.where:type_name -> snakepit.v1.Where
-	2, // 1: snakepit.v1.Error.exception:type_name -> snakepit.v1.Exception
-	3, // 2: snakepit.v1.Error.exit:type_name -> snakepit.v1.Exit
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	3, // 0: snakepit.v1.Error.where:type_name -> snakepit.v1.Where
+	4, // 1: snakepit.v1.Error.exception:type_name -> snakepit.v1.Exception
+	5, // 2: snakepit.v1.Error.exit:type_name -> snakepit.v1.Exit
+	1, // 3: snakepit.v1.Error.diagnosis:type_name -> snakepit.v1.Diagnosis
+	2, // 4: snakepit.v1.Diagnosis.stack:type_name -> snakepit.v1.StackFrame
+	6, // 5: snakepit.v1.Exception.details:type_name -> snakepit.v1.Exception.DetailsEntry
+	4, // 6: snakepit.v1.Exception.causes:type_name -> snakepit.v1.Exception
+	4, // 7: snakepit.v1.Exception.members:type_name -> snakepit.v1.Exception
+	8, // [8:8] is the sub-list for method output_type
+	8, // [8:8] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_error_proto_init() }
@@ -462,7 +672,7 @@ func file_snakepit_v1_error_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_error_proto_rawDesc), len(file_snakepit_v1_error_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -62,7 +62,22 @@ type Invocation struct {
 	// How long the call may take, in microseconds; zero: as long as the request. A request
 	// that lasts a little longer still gets the answer that the call's time is over, and
 	// whether the call has run.
-	TimeoutUs     uint64 `protobuf:"varint,15,opt,name=timeout_us,json=timeoutUs,proto3" json:"timeout_us,omitempty"`
+	TimeoutUs uint64 `protobuf:"varint,15,opt,name=timeout_us,json=timeoutUs,proto3" json:"timeout_us,omitempty"`
+	// The client can call other nodes of the cluster. A node that can't serve the session
+	// says so at once, instead of waiting until it can.
+	OtherNodes bool `protobuf:"varint,16,opt,name=other_nodes,json=otherNodes,proto3" json:"other_nodes,omitempty"`
+	// The call's id, at most 256 bytes; empty: the host makes one. The tool "snakepit.result" runs
+	// nothing, and gives what the call with this id gives.
+	CallId string `protobuf:"bytes,17,opt,name=call_id,json=callId,proto3" json:"call_id,omitempty"`
+	// The id is an idempotency key: a call that repeats it gets the first one's result. With
+	// "snakepit.result": the call goes on when this request is cancelled.
+	Named bool `protobuf:"varint,18,opt,name=named,proto3" json:"named,omitempty"`
+	// The client asks for the call by its id when the host is lost, so the call goes on meanwhile.
+	Resumable bool `protobuf:"varint,19,opt,name=resumable,proto3" json:"resumable,omitempty"`
+	// With "snakepit.result": how many chunks the client has already.
+	Skip uint64 `protobuf:"varint,20,opt,name=skip,proto3" json:"skip,omitempty"`
+	// With "snakepit.result": the call's tool, so that the host can tell that it has never run.
+	ResumedTool   string `protobuf:"bytes,21,opt,name=resumed_tool,json=resumedTool,proto3" json:"resumed_tool,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -200,6 +215,48 @@ func (x *Invocation) GetTimeoutUs() uint64 {
 		return x.TimeoutUs
 	}
 	return 0
+}
+
+func (x *Invocation) GetOtherNodes() bool {
+	if x != nil {
+		return x.OtherNodes
+	}
+	return false
+}
+
+func (x *Invocation) GetCallId() string {
+	if x != nil {
+		return x.CallId
+	}
+	return ""
+}
+
+func (x *Invocation) GetNamed() bool {
+	if x != nil {
+		return x.Named
+	}
+	return false
+}
+
+func (x *Invocation) GetResumable() bool {
+	if x != nil {
+		return x.Resumable
+	}
+	return false
+}
+
+func (x *Invocation) GetSkip() uint64 {
+	if x != nil {
+		return x.Skip
+	}
+	return 0
+}
+
+func (x *Invocation) GetResumedTool() string {
+	if x != nil {
+		return x.ResumedTool
+	}
+	return ""
 }
 
 // HostCallRequest runs a tool.
@@ -1056,7 +1113,9 @@ type ServeCall struct {
 	Session string `protobuf:"bytes,5,opt,name=session,proto3" json:"session,omitempty"`
 	// For Invocation.parent of the calls that the function makes: the host sees by it when one
 	// waits for a call that waits for it. At most 64 bytes.
-	Parent        string `protobuf:"bytes,6,opt,name=parent,proto3" json:"parent,omitempty"`
+	Parent string `protobuf:"bytes,6,opt,name=parent,proto3" json:"parent,omitempty"`
+	// The W3C trace context of the call.
+	Metadata      map[string]string `protobuf:"bytes,7,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1131,6 +1190,13 @@ func (x *ServeCall) GetParent() string {
 		return x.Parent
 	}
 	return ""
+}
+
+func (x *ServeCall) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
 }
 
 // HostPingRequest asks for an answer.
@@ -1264,7 +1330,17 @@ type StatusResponse struct {
 	// The data directory; empty for a private host.
 	DataDir string `protobuf:"bytes,8,opt,name=data_dir,json=dataDir,proto3" json:"data_dir,omitempty"`
 	// Calls that failed before they had a pool, and those of host tools, by reason.
-	Refused       map[string]uint64 `protobuf:"bytes,9,rep,name=refused,proto3" json:"refused,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Refused map[string]uint64 `protobuf:"bytes,9,rep,name=refused,proto3" json:"refused,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Where clients reach the other nodes of its cluster; empty: nowhere.
+	OtherNodes []string `protobuf:"bytes,10,rep,name=other_nodes,json=otherNodes,proto3" json:"other_nodes,omitempty"`
+	// What an operator should see to, one sentence each.
+	Warnings []string `protobuf:"bytes,12,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The host knows Invocation.call_id.
+	CallIds bool `protobuf:"varint,13,opt,name=call_ids,json=callIds,proto3" json:"call_ids,omitempty"`
+	// How long resumable calls wait for the next host, in microseconds; 0: they end with this one.
+	ResumeWaitUs uint64 `protobuf:"varint,14,opt,name=resume_wait_us,json=resumeWaitUs,proto3" json:"resume_wait_us,omitempty"`
+	// The host is a node of a cluster.
+	IsNode        bool `protobuf:"varint,15,opt,name=is_node,json=isNode,proto3" json:"is_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1362,6 +1438,41 @@ func (x *StatusResponse) GetRefused() map[string]uint64 {
 	return nil
 }
 
+func (x *StatusResponse) GetOtherNodes() []string {
+	if x != nil {
+		return x.OtherNodes
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetCallIds() bool {
+	if x != nil {
+		return x.CallIds
+	}
+	return false
+}
+
+func (x *StatusResponse) GetResumeWaitUs() uint64 {
+	if x != nil {
+		return x.ResumeWaitUs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetIsNode() bool {
+	if x != nil {
+		return x.IsNode
+	}
+	return false
+}
+
 // PoolStatus is how a pool is. Of its calls each is counted once, whatever it
 // went through: received = ok + all errors + open.
 type PoolStatus struct {
@@ -1423,7 +1534,9 @@ type PoolStatus struct {
 	// The latest 64 things that happened, the oldest first.
 	Events []*Event `protobuf:"bytes,27,rep,name=events,proto3" json:"events,omitempty"`
 	// Knobs that are set for all hosts of the cluster, and hold here, with their values.
-	Overrides     map[string]string `protobuf:"bytes,28,rep,name=overrides,proto3" json:"overrides,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Overrides map[string]string `protobuf:"bytes,28,rep,name=overrides,proto3" json:"overrides,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Started workers that stand by, to take the place of those that die.
+	Spare         uint32 `protobuf:"varint,29,opt,name=spare,proto3" json:"spare,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1652,6 +1765,13 @@ func (x *PoolStatus) GetOverrides() map[string]string {
 		return x.Overrides
 	}
 	return nil
+}
+
+func (x *PoolStatus) GetSpare() uint32 {
+	if x != nil {
+		return x.Spare
+	}
+	return 0
 }
 
 // Histogram is how long things took, in microseconds.
@@ -2254,7 +2374,13 @@ type WorkerStatus struct {
 	// How long its slots were taken, calls that still run not included.
 	RunTimeUs uint64 `protobuf:"varint,14,opt,name=run_time_us,json=runTimeUs,proto3" json:"run_time_us,omitempty"`
 	// The devices that it has for itself.
-	Devices       []string `protobuf:"bytes,15,rep,name=devices,proto3" json:"devices,omitempty"`
+	Devices []string `protobuf:"bytes,15,rep,name=devices,proto3" json:"devices,omitempty"`
+	// Its language and version: "cpython 3.11.7".
+	Runtime string `protobuf:"bytes,16,opt,name=runtime,proto3" json:"runtime,omitempty"`
+	// The version of its SDK.
+	Sdk string `protobuf:"bytes,17,opt,name=sdk,proto3" json:"sdk,omitempty"`
+	// The program that it was started with.
+	Executable    string `protobuf:"bytes,18,opt,name=executable,proto3" json:"executable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2392,6 +2518,27 @@ func (x *WorkerStatus) GetDevices() []string {
 		return x.Devices
 	}
 	return nil
+}
+
+func (x *WorkerStatus) GetRuntime() string {
+	if x != nil {
+		return x.Runtime
+	}
+	return ""
+}
+
+func (x *WorkerStatus) GetSdk() string {
+	if x != nil {
+		return x.Sdk
+	}
+	return ""
+}
+
+func (x *WorkerStatus) GetExecutable() string {
+	if x != nil {
+		return x.Executable
+	}
+	return ""
 }
 
 // ListSessionsRequest asks for sessions.
@@ -2595,6 +2742,289 @@ func (x *SessionStatus) GetAway() bool {
 	return false
 }
 
+// GetSessionRequest asks for one session.
+type GetSessionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session's id.
+	Session       string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetSessionRequest) Reset() {
+	*x = GetSessionRequest{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetSessionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetSessionRequest) ProtoMessage() {}
+
+func (x *GetSessionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetSessionRequest.ProtoReflect.Descriptor instead.
+func (*GetSessionRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *GetSessionRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+// GetSessionResponse is one session.
+type GetSessionResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What the list has of it. It's known when it expires, also where another node owns it.
+	Status *SessionStatus `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// What it's doing; unset when the node that owns it doesn't answer.
+	Use *SessionUse `protobuf:"bytes,2,opt,name=use,proto3" json:"use,omitempty"`
+	// What becomes of its calls when its worker is busy or gone, as in Invocation.
+	Affinity string `protobuf:"bytes,3,opt,name=affinity,proto3" json:"affinity,omitempty"`
+	// Its calls run beside each other.
+	Concurrent bool `protobuf:"varint,4,opt,name=concurrent,proto3" json:"concurrent,omitempty"`
+	// As in Invocation.
+	Availability string `protobuf:"bytes,5,opt,name=availability,proto3" json:"availability,omitempty"`
+	// How long it lasts without a use, in microseconds; 0: for ever.
+	TtlUs uint64 `protobuf:"varint,6,opt,name=ttl_us,json=ttlUs,proto3" json:"ttl_us,omitempty"`
+	// The state that the host keeps for it, sorted by key: at most 64 KiB.
+	State         []*SessionValue `protobuf:"bytes,7,rep,name=state,proto3" json:"state,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetSessionResponse) Reset() {
+	*x = GetSessionResponse{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetSessionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetSessionResponse) ProtoMessage() {}
+
+func (x *GetSessionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetSessionResponse.ProtoReflect.Descriptor instead.
+func (*GetSessionResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *GetSessionResponse) GetStatus() *SessionStatus {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+func (x *GetSessionResponse) GetUse() *SessionUse {
+	if x != nil {
+		return x.Use
+	}
+	return nil
+}
+
+func (x *GetSessionResponse) GetAffinity() string {
+	if x != nil {
+		return x.Affinity
+	}
+	return ""
+}
+
+func (x *GetSessionResponse) GetConcurrent() bool {
+	if x != nil {
+		return x.Concurrent
+	}
+	return false
+}
+
+func (x *GetSessionResponse) GetAvailability() string {
+	if x != nil {
+		return x.Availability
+	}
+	return ""
+}
+
+func (x *GetSessionResponse) GetTtlUs() uint64 {
+	if x != nil {
+		return x.TtlUs
+	}
+	return 0
+}
+
+func (x *GetSessionResponse) GetState() []*SessionValue {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+// SessionUse is how a session is used. Only the node that owns it knows.
+type SessionUse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// When it was used last; now, while a call runs.
+	UsedAt *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=used_at,json=usedAt,proto3" json:"used_at,omitempty"`
+	// When it expires unless it's used before; unset: never.
+	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	// Its calls that are on a worker.
+	Running uint32 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
+	// Its calls that wait, for their turn or for a worker.
+	Waiting       uint32 `protobuf:"varint,4,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SessionUse) Reset() {
+	*x = SessionUse{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SessionUse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SessionUse) ProtoMessage() {}
+
+func (x *SessionUse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SessionUse.ProtoReflect.Descriptor instead.
+func (*SessionUse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *SessionUse) GetUsedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.UsedAt
+	}
+	return nil
+}
+
+func (x *SessionUse) GetExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return nil
+}
+
+func (x *SessionUse) GetRunning() uint32 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *SessionUse) GetWaiting() uint32 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+// SessionValue is the value of a key in a session's state.
+type SessionValue struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The value, msgpack where a tool has set it.
+	Value []byte `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// Grows with each change.
+	Version       uint64 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SessionValue) Reset() {
+	*x = SessionValue{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SessionValue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SessionValue) ProtoMessage() {}
+
+func (x *SessionValue) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SessionValue.ProtoReflect.Descriptor instead.
+func (*SessionValue) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *SessionValue) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *SessionValue) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *SessionValue) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
 // CloseSessionRequest ends a session.
 type CloseSessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2610,7 +3040,7 @@ type CloseSessionRequest struct {
 
 func (x *CloseSessionRequest) Reset() {
 	*x = CloseSessionRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[30]
+	mi := &file_snakepit_v1_host_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2622,7 +3052,7 @@ func (x *CloseSessionRequest) String() string {
 func (*CloseSessionRequest) ProtoMessage() {}
 
 func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[30]
+	mi := &file_snakepit_v1_host_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2635,7 +3065,7 @@ func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSessionRequest.ProtoReflect.Descriptor instead.
 func (*CloseSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{30}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CloseSessionRequest) GetSession() string {
@@ -2668,7 +3098,7 @@ type CloseSessionResponse struct {
 
 func (x *CloseSessionResponse) Reset() {
 	*x = CloseSessionResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[31]
+	mi := &file_snakepit_v1_host_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2680,7 +3110,7 @@ func (x *CloseSessionResponse) String() string {
 func (*CloseSessionResponse) ProtoMessage() {}
 
 func (x *CloseSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[31]
+	mi := &file_snakepit_v1_host_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2693,7 +3123,7 @@ func (x *CloseSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSessionResponse.ProtoReflect.Descriptor instead.
 func (*CloseSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{31}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{35}
 }
 
 // UpgradeRequest asks a host to let a new process take over.
@@ -2705,7 +3135,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[32]
+	mi := &file_snakepit_v1_host_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2717,7 +3147,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[32]
+	mi := &file_snakepit_v1_host_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2730,7 +3160,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{32}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{36}
 }
 
 // UpgradeResponse says who takes over.
@@ -2744,7 +3174,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[33]
+	mi := &file_snakepit_v1_host_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2756,7 +3186,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[33]
+	mi := &file_snakepit_v1_host_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2769,7 +3199,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{33}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UpgradeResponse) GetPid() int32 {
@@ -2790,7 +3220,7 @@ type ReloadRequest struct {
 
 func (x *ReloadRequest) Reset() {
 	*x = ReloadRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[34]
+	mi := &file_snakepit_v1_host_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2802,7 +3232,7 @@ func (x *ReloadRequest) String() string {
 func (*ReloadRequest) ProtoMessage() {}
 
 func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[34]
+	mi := &file_snakepit_v1_host_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2815,7 +3245,7 @@ func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadRequest.ProtoReflect.Descriptor instead.
 func (*ReloadRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{34}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ReloadRequest) GetPool() string {
@@ -2842,7 +3272,7 @@ type ReloadResponse struct {
 
 func (x *ReloadResponse) Reset() {
 	*x = ReloadResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[35]
+	mi := &file_snakepit_v1_host_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2854,7 +3284,7 @@ func (x *ReloadResponse) String() string {
 func (*ReloadResponse) ProtoMessage() {}
 
 func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[35]
+	mi := &file_snakepit_v1_host_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2867,7 +3297,7 @@ func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadResponse.ProtoReflect.Descriptor instead.
 func (*ReloadResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{35}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReloadResponse) GetPool() string {
@@ -2909,7 +3339,7 @@ type DrainWorkerRequest struct {
 
 func (x *DrainWorkerRequest) Reset() {
 	*x = DrainWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[36]
+	mi := &file_snakepit_v1_host_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2921,7 +3351,7 @@ func (x *DrainWorkerRequest) String() string {
 func (*DrainWorkerRequest) ProtoMessage() {}
 
 func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[36]
+	mi := &file_snakepit_v1_host_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2934,7 +3364,7 @@ func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerRequest.ProtoReflect.Descriptor instead.
 func (*DrainWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{36}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DrainWorkerRequest) GetWorker() string {
@@ -2953,7 +3383,7 @@ type DrainWorkerResponse struct {
 
 func (x *DrainWorkerResponse) Reset() {
 	*x = DrainWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	mi := &file_snakepit_v1_host_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2965,7 +3395,7 @@ func (x *DrainWorkerResponse) String() string {
 func (*DrainWorkerResponse) ProtoMessage() {}
 
 func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	mi := &file_snakepit_v1_host_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2978,7 +3408,7 @@ func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerResponse.ProtoReflect.Descriptor instead.
 func (*DrainWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{37}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{41}
 }
 
 // KillWorkerRequest says which worker is to go.
@@ -2992,7 +3422,7 @@ type KillWorkerRequest struct {
 
 func (x *KillWorkerRequest) Reset() {
 	*x = KillWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	mi := &file_snakepit_v1_host_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3004,7 +3434,7 @@ func (x *KillWorkerRequest) String() string {
 func (*KillWorkerRequest) ProtoMessage() {}
 
 func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	mi := &file_snakepit_v1_host_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3017,7 +3447,7 @@ func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerRequest.ProtoReflect.Descriptor instead.
 func (*KillWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{38}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *KillWorkerRequest) GetWorker() string {
@@ -3036,7 +3466,7 @@ type KillWorkerResponse struct {
 
 func (x *KillWorkerResponse) Reset() {
 	*x = KillWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3048,7 +3478,7 @@ func (x *KillWorkerResponse) String() string {
 func (*KillWorkerResponse) ProtoMessage() {}
 
 func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3061,7 +3491,7 @@ func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerResponse.ProtoReflect.Descriptor instead.
 func (*KillWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{39}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
 }
 
 // ReloadConfigRequest asks a host to read its configuration again.
@@ -3073,7 +3503,7 @@ type ReloadConfigRequest struct {
 
 func (x *ReloadConfigRequest) Reset() {
 	*x = ReloadConfigRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3085,7 +3515,7 @@ func (x *ReloadConfigRequest) String() string {
 func (*ReloadConfigRequest) ProtoMessage() {}
 
 func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3098,7 +3528,7 @@ func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigRequest.ProtoReflect.Descriptor instead.
 func (*ReloadConfigRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{40}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
 }
 
 // ReloadConfigResponse says what came of it.
@@ -3116,7 +3546,7 @@ type ReloadConfigResponse struct {
 
 func (x *ReloadConfigResponse) Reset() {
 	*x = ReloadConfigResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[41]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3128,7 +3558,7 @@ func (x *ReloadConfigResponse) String() string {
 func (*ReloadConfigResponse) ProtoMessage() {}
 
 func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[41]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3141,7 +3571,7 @@ func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigResponse.ProtoReflect.Descriptor instead.
 func (*ReloadConfigResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{41}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ReloadConfigResponse) GetChanges() []*ConfigChange {
@@ -3185,7 +3615,7 @@ type ConfigChange struct {
 
 func (x *ConfigChange) Reset() {
 	*x = ConfigChange{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[42]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3197,7 +3627,7 @@ func (x *ConfigChange) String() string {
 func (*ConfigChange) ProtoMessage() {}
 
 func (x *ConfigChange) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[42]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3210,7 +3640,7 @@ func (x *ConfigChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigChange.ProtoReflect.Descriptor instead.
 func (*ConfigChange) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{42}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ConfigChange) GetPool() string {
@@ -3261,7 +3691,7 @@ type SetPoolOverridesRequest struct {
 
 func (x *SetPoolOverridesRequest) Reset() {
 	*x = SetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3273,7 +3703,7 @@ func (x *SetPoolOverridesRequest) String() string {
 func (*SetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3286,7 +3716,7 @@ func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetPoolOverridesRequest) GetPool() string {
@@ -3316,7 +3746,7 @@ type SetPoolOverridesResponse struct {
 
 func (x *SetPoolOverridesResponse) Reset() {
 	*x = SetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3328,7 +3758,7 @@ func (x *SetPoolOverridesResponse) String() string {
 func (*SetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3341,7 +3771,7 @@ func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SetPoolOverridesResponse) GetKnobs() map[string]string {
@@ -3371,7 +3801,7 @@ type UnsetPoolOverridesRequest struct {
 
 func (x *UnsetPoolOverridesRequest) Reset() {
 	*x = UnsetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3383,7 +3813,7 @@ func (x *UnsetPoolOverridesRequest) String() string {
 func (*UnsetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3396,7 +3826,7 @@ func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *UnsetPoolOverridesRequest) GetPool() string {
@@ -3424,7 +3854,7 @@ type UnsetPoolOverridesResponse struct {
 
 func (x *UnsetPoolOverridesResponse) Reset() {
 	*x = UnsetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3436,7 +3866,7 @@ func (x *UnsetPoolOverridesResponse) String() string {
 func (*UnsetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3449,7 +3879,7 @@ func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *UnsetPoolOverridesResponse) GetKnobs() []string {
@@ -3468,7 +3898,7 @@ type ListPoolOverridesRequest struct {
 
 func (x *ListPoolOverridesRequest) Reset() {
 	*x = ListPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3480,7 +3910,7 @@ func (x *ListPoolOverridesRequest) String() string {
 func (*ListPoolOverridesRequest) ProtoMessage() {}
 
 func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3493,7 +3923,7 @@ func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
 }
 
 // ListPoolOverridesResponse lists it.
@@ -3507,7 +3937,7 @@ type ListPoolOverridesResponse struct {
 
 func (x *ListPoolOverridesResponse) Reset() {
 	*x = ListPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3949,7 @@ func (x *ListPoolOverridesResponse) String() string {
 func (*ListPoolOverridesResponse) ProtoMessage() {}
 
 func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3532,7 +3962,7 @@ func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListPoolOverridesResponse) GetOverrides() []*PoolOverride {
@@ -3565,7 +3995,7 @@ type PoolOverride struct {
 
 func (x *PoolOverride) Reset() {
 	*x = PoolOverride{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3577,7 +4007,7 @@ func (x *PoolOverride) String() string {
 func (*PoolOverride) ProtoMessage() {}
 
 func (x *PoolOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3590,7 +4020,7 @@ func (x *PoolOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolOverride.ProtoReflect.Descriptor instead.
 func (*PoolOverride) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PoolOverride) GetPool() string {
@@ -3646,7 +4076,7 @@ var File_snakepit_v1_host_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/worker.proto\"\x93\x04\n" +
+	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/worker.proto\"\xb8\x05\n" +
 	"\n" +
 	"Invocation\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
@@ -3670,7 +4100,14 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x06tables\x18\r \x01(\bR\x06tables\x12\x16\n" +
 	"\x06parent\x18\x0e \x01(\tR\x06parent\x12\x1d\n" +
 	"\n" +
-	"timeout_us\x18\x0f \x01(\x04R\ttimeoutUs\x1a;\n" +
+	"timeout_us\x18\x0f \x01(\x04R\ttimeoutUs\x12\x1f\n" +
+	"\vother_nodes\x18\x10 \x01(\bR\n" +
+	"otherNodes\x12\x17\n" +
+	"\acall_id\x18\x11 \x01(\tR\x06callId\x12\x14\n" +
+	"\x05named\x18\x12 \x01(\bR\x05named\x12\x1c\n" +
+	"\tresumable\x18\x13 \x01(\bR\tresumable\x12\x12\n" +
+	"\x04skip\x18\x14 \x01(\x04R\x04skip\x12!\n" +
+	"\fresumed_tool\x18\x15 \x01(\tR\vresumedTool\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"d\n" +
@@ -3724,7 +4161,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x04kind\"L\n" +
 	"\fOfferRefused\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
-	"\x05error\x18\x02 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\"\x9a\x01\n" +
+	"\x05error\x18\x02 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\"\x99\x02\n" +
 	"\tServeCall\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -3732,10 +4169,14 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"timeout_us\x18\x04 \x01(\x04R\ttimeoutUs\x12\x18\n" +
 	"\asession\x18\x05 \x01(\tR\asession\x12\x16\n" +
-	"\x06parent\x18\x06 \x01(\tR\x06parent\"\x11\n" +
+	"\x06parent\x18\x06 \x01(\tR\x06parent\x12@\n" +
+	"\bmetadata\x18\a \x03(\v2$.snakepit.v1.ServeCall.MetadataEntryR\bmetadata\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x11\n" +
 	"\x0fHostPingRequest\"\x12\n" +
 	"\x10HostPingResponse\"\x0f\n" +
-	"\rStatusRequest\"\x90\x03\n" +
+	"\rStatusRequest\"\xa7\x04\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x10\n" +
 	"\x03pid\x18\x02 \x01(\x05R\x03pid\x12\x18\n" +
@@ -3746,10 +4187,17 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x05pools\x18\x06 \x03(\v2\x17.snakepit.v1.PoolStatusR\x05pools\x12#\n" +
 	"\rsession_count\x18\a \x01(\rR\fsessionCount\x12\x19\n" +
 	"\bdata_dir\x18\b \x01(\tR\adataDir\x12B\n" +
-	"\arefused\x18\t \x03(\v2(.snakepit.v1.StatusResponse.RefusedEntryR\arefused\x1a:\n" +
+	"\arefused\x18\t \x03(\v2(.snakepit.v1.StatusResponse.RefusedEntryR\arefused\x12\x1f\n" +
+	"\vother_nodes\x18\n" +
+	" \x03(\tR\n" +
+	"otherNodes\x12\x1a\n" +
+	"\bwarnings\x18\f \x03(\tR\bwarnings\x12\x19\n" +
+	"\bcall_ids\x18\r \x01(\bR\acallIds\x12$\n" +
+	"\x0eresume_wait_us\x18\x0e \x01(\x04R\fresumeWaitUs\x12\x17\n" +
+	"\ais_node\x18\x0f \x01(\bR\x06isNode\x1a:\n" +
 	"\fRefusedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xe0\b\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xf6\b\n" +
 	"\n" +
 	"PoolStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
@@ -3781,7 +4229,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\abreaker\x18\x19 \x01(\v2\x14.snakepit.v1.BreakerR\abreaker\x12A\n" +
 	"\brecycled\x18\x1a \x03(\v2%.snakepit.v1.PoolStatus.RecycledEntryR\brecycled\x12*\n" +
 	"\x06events\x18\x1b \x03(\v2\x12.snakepit.v1.EventR\x06events\x12D\n" +
-	"\toverrides\x18\x1c \x03(\v2&.snakepit.v1.PoolStatus.OverridesEntryR\toverrides\x1a9\n" +
+	"\toverrides\x18\x1c \x03(\v2&.snakepit.v1.PoolStatus.OverridesEntryR\toverrides\x12\x14\n" +
+	"\x05spare\x18\x1d \x01(\rR\x05spare\x1a9\n" +
 	"\vErrorsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +
@@ -3825,7 +4274,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x12ListWorkersRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"J\n" +
 	"\x13ListWorkersResponse\x123\n" +
-	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\x9c\x03\n" +
+	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\xe8\x03\n" +
 	"\fWorkerStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -3844,7 +4293,12 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"last_error\x18\r \x01(\tR\tlastError\x12\x1e\n" +
 	"\vrun_time_us\x18\x0e \x01(\x04R\trunTimeUs\x12\x18\n" +
-	"\adevices\x18\x0f \x03(\tR\adevices\")\n" +
+	"\adevices\x18\x0f \x03(\tR\adevices\x12\x18\n" +
+	"\aruntime\x18\x10 \x01(\tR\aruntime\x12\x10\n" +
+	"\x03sdk\x18\x11 \x01(\tR\x03sdk\x12\x1e\n" +
+	"\n" +
+	"executable\x18\x12 \x01(\tR\n" +
+	"executable\")\n" +
 	"\x13ListSessionsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"N\n" +
 	"\x14ListSessionsResponse\x126\n" +
@@ -3858,7 +4312,30 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x127\n" +
 	"\topened_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\bopenedAt\x12\x12\n" +
-	"\x04away\x18\b \x01(\bR\x04away\"e\n" +
+	"\x04away\x18\b \x01(\bR\x04away\"-\n" +
+	"\x11GetSessionRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\"\x9b\x02\n" +
+	"\x12GetSessionResponse\x122\n" +
+	"\x06status\x18\x01 \x01(\v2\x1a.snakepit.v1.SessionStatusR\x06status\x12)\n" +
+	"\x03use\x18\x02 \x01(\v2\x17.snakepit.v1.SessionUseR\x03use\x12\x1a\n" +
+	"\baffinity\x18\x03 \x01(\tR\baffinity\x12\x1e\n" +
+	"\n" +
+	"concurrent\x18\x04 \x01(\bR\n" +
+	"concurrent\x12\"\n" +
+	"\favailability\x18\x05 \x01(\tR\favailability\x12\x15\n" +
+	"\x06ttl_us\x18\x06 \x01(\x04R\x05ttlUs\x12/\n" +
+	"\x05state\x18\a \x03(\v2\x19.snakepit.v1.SessionValueR\x05state\"\xb0\x01\n" +
+	"\n" +
+	"SessionUse\x123\n" +
+	"\aused_at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x06usedAt\x129\n" +
+	"\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12\x18\n" +
+	"\arunning\x18\x03 \x01(\rR\arunning\x12\x18\n" +
+	"\awaiting\x18\x04 \x01(\rR\awaiting\"P\n" +
+	"\fSessionValue\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"e\n" +
 	"\x13CloseSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1c\n" +
 	"\tterminate\x18\x02 \x01(\bR\tterminate\x12\x16\n" +
@@ -3920,8 +4397,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x03own\x18\x04 \x01(\tR\x03own\x12\x19\n" +
 	"\bown_from\x18\x05 \x01(\tR\aownFrom\x12\x14\n" +
 	"\x05holds\x18\x06 \x01(\bR\x05holds\x12\x12\n" +
-	"\x04note\x18\a \x01(\tR\x04note2\xdb\n" +
-	"\n" +
+	"\x04note\x18\a \x01(\tR\x04note2\xaa\v\n" +
 	"\x04Host\x12C\n" +
 	"\x04Call\x12\x1c.snakepit.v1.HostCallRequest\x1a\x1d.snakepit.v1.HostCallResponse\x12M\n" +
 	"\x06Stream\x12\x1e.snakepit.v1.HostStreamRequest\x1a\x1f.snakepit.v1.HostStreamResponse(\x010\x01\x12B\n" +
@@ -3930,7 +4406,9 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x06Status\x12\x1a.snakepit.v1.StatusRequest\x1a\x1b.snakepit.v1.StatusResponse\x12J\n" +
 	"\tListTools\x12\x1d.snakepit.v1.ListToolsRequest\x1a\x1e.snakepit.v1.ListToolsResponse\x12P\n" +
 	"\vListWorkers\x12\x1f.snakepit.v1.ListWorkersRequest\x1a .snakepit.v1.ListWorkersResponse\x12S\n" +
-	"\fListSessions\x12 .snakepit.v1.ListSessionsRequest\x1a!.snakepit.v1.ListSessionsResponse\x12S\n" +
+	"\fListSessions\x12 .snakepit.v1.ListSessionsRequest\x1a!.snakepit.v1.ListSessionsResponse\x12M\n" +
+	"\n" +
+	"GetSession\x12\x1e.snakepit.v1.GetSessionRequest\x1a\x1f.snakepit.v1.GetSessionResponse\x12S\n" +
 	"\fCloseSession\x12 .snakepit.v1.CloseSessionRequest\x1a!.snakepit.v1.CloseSessionResponse\x12D\n" +
 	"\aUpgrade\x12\x1b.snakepit.v1.UpgradeRequest\x1a\x1c.snakepit.v1.UpgradeResponse\x12S\n" +
 	"\fReloadConfig\x12 .snakepit.v1.ReloadConfigRequest\x1a!.snakepit.v1.ReloadConfigResponse\x12_\n" +
@@ -3954,7 +4432,7 @@ func file_snakepit_v1_host_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_host_proto_rawDescData
 }
 
-var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_snakepit_v1_host_proto_goTypes = []any{
 	(*Invocation)(nil),                 // 0: snakepit.v1.Invocation
 	(*HostCallRequest)(nil),            // 1: snakepit.v1.HostCallRequest
@@ -3986,115 +4464,128 @@ var file_snakepit_v1_host_proto_goTypes = []any{
 	(*ListSessionsRequest)(nil),        // 27: snakepit.v1.ListSessionsRequest
 	(*ListSessionsResponse)(nil),       // 28: snakepit.v1.ListSessionsResponse
 	(*SessionStatus)(nil),              // 29: snakepit.v1.SessionStatus
-	(*CloseSessionRequest)(nil),        // 30: snakepit.v1.CloseSessionRequest
-	(*CloseSessionResponse)(nil),       // 31: snakepit.v1.CloseSessionResponse
-	(*UpgradeRequest)(nil),             // 32: snakepit.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),            // 33: snakepit.v1.UpgradeResponse
-	(*ReloadRequest)(nil),              // 34: snakepit.v1.ReloadRequest
-	(*ReloadResponse)(nil),             // 35: snakepit.v1.ReloadResponse
-	(*DrainWorkerRequest)(nil),         // 36: snakepit.v1.DrainWorkerRequest
-	(*DrainWorkerResponse)(nil),        // 37: snakepit.v1.DrainWorkerResponse
-	(*KillWorkerRequest)(nil),          // 38: snakepit.v1.KillWorkerRequest
-	(*KillWorkerResponse)(nil),         // 39: snakepit.v1.KillWorkerResponse
-	(*ReloadConfigRequest)(nil),        // 40: snakepit.v1.ReloadConfigRequest
-	(*ReloadConfigResponse)(nil),       // 41: snakepit.v1.ReloadConfigResponse
-	(*ConfigChange)(nil),               // 42: snakepit.v1.ConfigChange
-	(*SetPoolOverridesRequest)(nil),    // 43: snakepit.v1.SetPoolOverridesRequest
-	(*SetPoolOverridesResponse)(nil),   // 44: snakepit.v1.SetPoolOverridesResponse
-	(*UnsetPoolOverridesRequest)(nil),  // 45: snakepit.v1.UnsetPoolOverridesRequest
-	(*UnsetPoolOverridesResponse)(nil), // 46: snakepit.v1.UnsetPoolOverridesResponse
-	(*ListPoolOverridesRequest)(nil),   // 47: snakepit.v1.ListPoolOverridesRequest
-	(*ListPoolOverridesResponse)(nil),  // 48: snakepit.v1.ListPoolOverridesResponse
-	(*PoolOverride)(nil),               // 49: snakepit.v1.PoolOverride
-	nil,                                // 50: snakepit.v1.Invocation.MetadataEntry
-	nil,                                // 51: snakepit.v1.StatusResponse.RefusedEntry
-	nil,                                // 52: snakepit.v1.PoolStatus.ErrorsEntry
-	nil,                                // 53: snakepit.v1.PoolStatus.RecycledEntry
-	nil,                                // 54: snakepit.v1.PoolStatus.OverridesEntry
-	nil,                                // 55: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	nil,                                // 56: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	(*Progress)(nil),                   // 57: snakepit.v1.Progress
-	(*Tool)(nil),                       // 58: snakepit.v1.Tool
-	(*Error)(nil),                      // 59: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 60: google.protobuf.Timestamp
+	(*GetSessionRequest)(nil),          // 30: snakepit.v1.GetSessionRequest
+	(*GetSessionResponse)(nil),         // 31: snakepit.v1.GetSessionResponse
+	(*SessionUse)(nil),                 // 32: snakepit.v1.SessionUse
+	(*SessionValue)(nil),               // 33: snakepit.v1.SessionValue
+	(*CloseSessionRequest)(nil),        // 34: snakepit.v1.CloseSessionRequest
+	(*CloseSessionResponse)(nil),       // 35: snakepit.v1.CloseSessionResponse
+	(*UpgradeRequest)(nil),             // 36: snakepit.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),            // 37: snakepit.v1.UpgradeResponse
+	(*ReloadRequest)(nil),              // 38: snakepit.v1.ReloadRequest
+	(*ReloadResponse)(nil),             // 39: snakepit.v1.ReloadResponse
+	(*DrainWorkerRequest)(nil),         // 40: snakepit.v1.DrainWorkerRequest
+	(*DrainWorkerResponse)(nil),        // 41: snakepit.v1.DrainWorkerResponse
+	(*KillWorkerRequest)(nil),          // 42: snakepit.v1.KillWorkerRequest
+	(*KillWorkerResponse)(nil),         // 43: snakepit.v1.KillWorkerResponse
+	(*ReloadConfigRequest)(nil),        // 44: snakepit.v1.ReloadConfigRequest
+	(*ReloadConfigResponse)(nil),       // 45: snakepit.v1.ReloadConfigResponse
+	(*ConfigChange)(nil),               // 46: snakepit.v1.ConfigChange
+	(*SetPoolOverridesRequest)(nil),    // 47: snakepit.v1.SetPoolOverridesRequest
+	(*SetPoolOverridesResponse)(nil),   // 48: snakepit.v1.SetPoolOverridesResponse
+	(*UnsetPoolOverridesRequest)(nil),  // 49: snakepit.v1.UnsetPoolOverridesRequest
+	(*UnsetPoolOverridesResponse)(nil), // 50: snakepit.v1.UnsetPoolOverridesResponse
+	(*ListPoolOverridesRequest)(nil),   // 51: snakepit.v1.ListPoolOverridesRequest
+	(*ListPoolOverridesResponse)(nil),  // 52: snakepit.v1.ListPoolOverridesResponse
+	(*PoolOverride)(nil),               // 53: snakepit.v1.PoolOverride
+	nil,                                // 54: snakepit.v1.Invocation.MetadataEntry
+	nil,                                // 55: snakepit.v1.ServeCall.MetadataEntry
+	nil,                                // 56: snakepit.v1.StatusResponse.RefusedEntry
+	nil,                                // 57: snakepit.v1.PoolStatus.ErrorsEntry
+	nil,                                // 58: snakepit.v1.PoolStatus.RecycledEntry
+	nil,                                // 59: snakepit.v1.PoolStatus.OverridesEntry
+	nil,                                // 60: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	nil,                                // 61: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	(*Progress)(nil),                   // 62: snakepit.v1.Progress
+	(*Tool)(nil),                       // 63: snakepit.v1.Tool
+	(*Error)(nil),                      // 64: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 65: google.protobuf.Timestamp
 }
 var file_snakepit_v1_host_proto_depIdxs = []int32{
-	50, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
+	54, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
 	0,  // 1: snakepit.v1.HostCallRequest.invocation:type_name -> snakepit.v1.Invocation
 	4,  // 2: snakepit.v1.HostStreamRequest.open:type_name -> snakepit.v1.HostStreamOpen
 	0,  // 3: snakepit.v1.HostStreamOpen.invocation:type_name -> snakepit.v1.Invocation
-	57, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
+	62, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
 	7,  // 5: snakepit.v1.ServeRequest.offer:type_name -> snakepit.v1.HostTool
 	8,  // 6: snakepit.v1.ServeRequest.result:type_name -> snakepit.v1.ServeResult
-	58, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
-	59, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
+	63, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
+	64, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
 	11, // 9: snakepit.v1.ServeResponse.call:type_name -> snakepit.v1.ServeCall
 	10, // 10: snakepit.v1.ServeResponse.refused:type_name -> snakepit.v1.OfferRefused
-	59, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
-	60, // 12: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
-	16, // 13: snakepit.v1.StatusResponse.pools:type_name -> snakepit.v1.PoolStatus
-	51, // 14: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
-	52, // 15: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
-	17, // 16: snakepit.v1.PoolStatus.queue_time:type_name -> snakepit.v1.Histogram
-	17, // 17: snakepit.v1.PoolStatus.run_time:type_name -> snakepit.v1.Histogram
-	19, // 18: snakepit.v1.PoolStatus.breaker:type_name -> snakepit.v1.Breaker
-	53, // 19: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
-	20, // 20: snakepit.v1.PoolStatus.events:type_name -> snakepit.v1.Event
-	54, // 21: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
-	18, // 22: snakepit.v1.Histogram.buckets:type_name -> snakepit.v1.HistogramBucket
-	60, // 23: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
-	60, // 24: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
-	23, // 25: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
-	58, // 26: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
-	26, // 27: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
-	60, // 28: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
-	29, // 29: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
-	60, // 30: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
-	60, // 31: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
-	42, // 32: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
-	59, // 33: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
-	55, // 34: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	56, // 35: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	49, // 36: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
-	1,  // 37: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
-	3,  // 38: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
-	6,  // 39: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
-	12, // 40: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
-	14, // 41: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
-	21, // 42: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
-	24, // 43: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
-	27, // 44: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
-	30, // 45: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
-	32, // 46: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
-	40, // 47: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
-	43, // 48: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
-	45, // 49: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
-	47, // 50: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
-	34, // 51: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
-	36, // 52: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
-	38, // 53: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
-	2,  // 54: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
-	5,  // 55: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
-	9,  // 56: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
-	13, // 57: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
-	15, // 58: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
-	22, // 59: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
-	25, // 60: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
-	28, // 61: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
-	31, // 62: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
-	33, // 63: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
-	41, // 64: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
-	44, // 65: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
-	46, // 66: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
-	48, // 67: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
-	35, // 68: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
-	37, // 69: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
-	39, // 70: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
-	54, // [54:71] is the sub-list for method output_type
-	37, // [37:54] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	64, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
+	55, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
+	65, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
+	16, // 14: snakepit.v1.StatusResponse.pools:type_name -> snakepit.v1.PoolStatus
+	56, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
+	57, // 16: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
+	17, // 17: snakepit.v1.PoolStatus.queue_time:type_name -> snakepit.v1.Histogram
+	17, // 18: snakepit.v1.PoolStatus.run_time:type_name -> snakepit.v1.Histogram
+	19, // 19: snakepit.v1.PoolStatus.breaker:type_name -> snakepit.v1.Breaker
+	58, // 20: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
+	20, // 21: snakepit.v1.PoolStatus.events:type_name -> snakepit.v1.Event
+	59, // 22: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
+	18, // 23: snakepit.v1.Histogram.buckets:type_name -> snakepit.v1.HistogramBucket
+	65, // 24: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
+	65, // 25: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
+	23, // 26: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
+	63, // 27: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
+	26, // 28: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
+	65, // 29: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
+	29, // 30: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
+	65, // 31: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
+	65, // 32: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
+	29, // 33: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
+	32, // 34: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
+	33, // 35: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
+	65, // 36: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
+	65, // 37: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
+	46, // 38: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
+	64, // 39: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
+	60, // 40: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	61, // 41: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	53, // 42: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
+	1,  // 43: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
+	3,  // 44: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
+	6,  // 45: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
+	12, // 46: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
+	14, // 47: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
+	21, // 48: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
+	24, // 49: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
+	27, // 50: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
+	30, // 51: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
+	34, // 52: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
+	36, // 53: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
+	44, // 54: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
+	47, // 55: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
+	49, // 56: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
+	51, // 57: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
+	38, // 58: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
+	40, // 59: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
+	42, // 60: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
+	2,  // 61: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
+	5,  // 62: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
+	9,  // 63: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
+	13, // 64: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
+	15, // 65: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
+	22, // 66: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
+	25, // 67: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
+	28, // 68: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
+	31, // 69: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
+	35, // 70: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
+	37, // 71: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
+	45, // 72: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
+	48, // 73: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
+	50, // 74: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
+	52, // 75: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
+	39, // 76: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
+	41, // 77: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
+	43, // 78: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
+	61, // [61:79] is the sub-list for method output_type
+	43, // [43:61] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_host_proto_init() }
@@ -4132,7 +4623,7 @@ func file_snakepit_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_host_proto_rawDesc), len(file_snakepit_v1_host_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   57,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

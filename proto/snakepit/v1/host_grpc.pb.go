@@ -27,6 +27,7 @@ const (
 	Host_ListTools_FullMethodName          = "/snakepit.v1.Host/ListTools"
 	Host_ListWorkers_FullMethodName        = "/snakepit.v1.Host/ListWorkers"
 	Host_ListSessions_FullMethodName       = "/snakepit.v1.Host/ListSessions"
+	Host_GetSession_FullMethodName         = "/snakepit.v1.Host/GetSession"
 	Host_CloseSession_FullMethodName       = "/snakepit.v1.Host/CloseSession"
 	Host_Upgrade_FullMethodName            = "/snakepit.v1.Host/Upgrade"
 	Host_ReloadConfig_FullMethodName       = "/snakepit.v1.Host/ReloadConfig"
@@ -63,6 +64,9 @@ type HostClient interface {
 	ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error)
 	// ListSessions lists the open sessions.
 	ListSessions(ctx context.Context, in *ListSessionsRequest, opts ...grpc.CallOption) (*ListSessionsResponse, error)
+	// GetSession gives one session, with what it's doing and its state. Errors:
+	// session_not_found; session_expired.
+	GetSession(ctx context.Context, in *GetSessionRequest, opts ...grpc.CallOption) (*GetSessionResponse, error)
 	// CloseSession ends a session and lets its worker forget it.
 	CloseSession(ctx context.Context, in *CloseSessionRequest, opts ...grpc.CallOption) (*CloseSessionResponse, error)
 	// Upgrade starts the host's program anew, which takes over: the listener at
@@ -183,6 +187,16 @@ func (c *hostClient) ListSessions(ctx context.Context, in *ListSessionsRequest, 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListSessionsResponse)
 	err := c.cc.Invoke(ctx, Host_ListSessions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *hostClient) GetSession(ctx context.Context, in *GetSessionRequest, opts ...grpc.CallOption) (*GetSessionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetSessionResponse)
+	err := c.cc.Invoke(ctx, Host_GetSession_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -313,6 +327,9 @@ type HostServer interface {
 	ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error)
 	// ListSessions lists the open sessions.
 	ListSessions(context.Context, *ListSessionsRequest) (*ListSessionsResponse, error)
+	// GetSession gives one session, with what it's doing and its state. Errors:
+	// session_not_found; session_expired.
+	GetSession(context.Context, *GetSessionRequest) (*GetSessionResponse, error)
 	// CloseSession ends a session and lets its worker forget it.
 	CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionResponse, error)
 	// Upgrade starts the host's program anew, which takes over: the listener at
@@ -376,6 +393,9 @@ func (UnimplementedHostServer) ListWorkers(context.Context, *ListWorkersRequest)
 }
 func (UnimplementedHostServer) ListSessions(context.Context, *ListSessionsRequest) (*ListSessionsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListSessions not implemented")
+}
+func (UnimplementedHostServer) GetSession(context.Context, *GetSessionRequest) (*GetSessionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetSession not implemented")
 }
 func (UnimplementedHostServer) CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseSession not implemented")
@@ -543,6 +563,24 @@ func _Host_ListSessions_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(HostServer).ListSessions(ctx, req.(*ListSessionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Host_GetSession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetSessionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServer).GetSession(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Host_GetSession_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServer).GetSession(ctx, req.(*GetSessionRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -732,6 +770,10 @@ var Host_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListSessions",
 			Handler:    _Host_ListSessions_Handler,
+		},
+		{
+			MethodName: "GetSession",
+			Handler:    _Host_GetSession_Handler,
 		},
 		{
 			MethodName: "CloseSession",

@@ -24,6 +24,59 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// Keep says why a call outlives its lane.
+type Keep int32
+
+const (
+	// It doesn't.
+	Keep_KEEP_UNSPECIFIED Keep = 0
+	// Its caller asks the next host for it.
+	Keep_KEEP_RESUMABLE Keep = 1
+	// Its caller has chosen its id, and may ask for it during the result_ttl of WorkerSettings.
+	Keep_KEEP_NAMED Keep = 2
+)
+
+// Enum value maps for Keep.
+var (
+	Keep_name = map[int32]string{
+		0: "KEEP_UNSPECIFIED",
+		1: "KEEP_RESUMABLE",
+		2: "KEEP_NAMED",
+	}
+	Keep_value = map[string]int32{
+		"KEEP_UNSPECIFIED": 0,
+		"KEEP_RESUMABLE":   1,
+		"KEEP_NAMED":       2,
+	}
+)
+
+func (x Keep) Enum() *Keep {
+	p := new(Keep)
+	*p = x
+	return p
+}
+
+func (x Keep) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Keep) Descriptor() protoreflect.EnumDescriptor {
+	return file_snakepit_v1_lane_proto_enumTypes[0].Descriptor()
+}
+
+func (Keep) Type() protoreflect.EnumType {
+	return &file_snakepit_v1_lane_proto_enumTypes[0]
+}
+
+func (x Keep) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Keep.Descriptor instead.
+func (Keep) EnumDescriptor() ([]byte, []int) {
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{0}
+}
+
 // Frame is the unit of the lane: the one bidirectional channel between a host
 // and a worker. proto/LANE.md has the rules; they are the same on both carriers.
 type Frame struct {
@@ -51,6 +104,7 @@ type Frame struct {
 	//	*Frame_Drain
 	//	*Frame_Progress
 	//	*Frame_LogLevel
+	//	*Frame_LoanReturn
 	Kind          isFrame_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -222,6 +276,15 @@ func (x *Frame) GetLogLevel() *LogLevel {
 	return nil
 }
 
+func (x *Frame) GetLoanReturn() *LoanReturn {
+	if x != nil {
+		if x, ok := x.Kind.(*Frame_LoanReturn); ok {
+			return x.LoanReturn
+		}
+	}
+	return nil
+}
+
 type isFrame_Kind interface {
 	isFrame_Kind()
 }
@@ -286,6 +349,11 @@ type Frame_LogLevel struct {
 	LogLevel *LogLevel `protobuf:"bytes,18,opt,name=log_level,json=logLevel,proto3,oneof"`
 }
 
+type Frame_LoanReturn struct {
+	// The host has read results from the worker's arena.
+	LoanReturn *LoanReturn `protobuf:"bytes,19,opt,name=loan_return,json=loanReturn,proto3,oneof"`
+}
+
 func (*Frame_Hello) isFrame_Kind() {}
 
 func (*Frame_Call) isFrame_Kind() {}
@@ -310,6 +378,8 @@ func (*Frame_Progress) isFrame_Kind() {}
 
 func (*Frame_LogLevel) isFrame_Kind() {}
 
+func (*Frame_LoanReturn) isFrame_Kind() {}
+
 // Hello states what its sender speaks and can hold. Each side obeys the other's limits.
 type Hello struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -332,7 +402,9 @@ type Hello struct {
 	// On the local carrier: the token from AttachResponse, sent by the side that dials.
 	Token []byte `protobuf:"bytes,9,opt,name=token,proto3" json:"token,omitempty"`
 	// Who is speaking, for logs: "snakepit-sdk/0.1.0 python/3.11.7".
-	Agent         string `protobuf:"bytes,10,opt,name=agent,proto3" json:"agent,omitempty"`
+	Agent string `protobuf:"bytes,10,opt,name=agent,proto3" json:"agent,omitempty"`
+	// From the host, with the feature "arena": the size from which a message is lent, in bytes.
+	LoanThreshold uint64 `protobuf:"varint,11,opt,name=loan_threshold,json=loanThreshold,proto3" json:"loan_threshold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -437,6 +509,13 @@ func (x *Hello) GetAgent() string {
 	return ""
 }
 
+func (x *Hello) GetLoanThreshold() uint64 {
+	if x != nil {
+		return x.LoanThreshold
+	}
+	return 0
+}
+
 // Call opens a call. Frames that continue one too large for a single frame set
 // the payload only.
 type Call struct {
@@ -465,7 +544,15 @@ type Call struct {
 	// The callee isn't the session's home.
 	Away bool `protobuf:"varint,11,opt,name=away,proto3" json:"away,omitempty"`
 	// The caller reads data frames as tables (proto/VALUES.md). Without it they come as maps.
-	Tables        bool `protobuf:"varint,12,opt,name=tables,proto3" json:"tables,omitempty"`
+	Tables bool `protobuf:"varint,12,opt,name=tables,proto3" json:"tables,omitempty"`
+	// The arguments are in the host's arena, and payload is empty. The call's end returns the loan.
+	Loan *Loan `protobuf:"bytes,13,opt,name=loan,proto3" json:"loan,omitempty"`
+	// The worker must claim the call before it begins it. Until then the host may revoke it.
+	Revocable bool `protobuf:"varint,14,opt,name=revocable,proto3" json:"revocable,omitempty"`
+	// The call goes on when the lane ends, and the worker keeps what it gives under its id.
+	Keep Keep `protobuf:"varint,15,opt,name=keep,proto3,enum=snakepit.v1.Keep" json:"keep,omitempty"`
+	// Nothing is run: the worker sends what it keeps under the id, and what that call still gives.
+	Resume        bool `protobuf:"varint,16,opt,name=resume,proto3" json:"resume,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -584,6 +671,144 @@ func (x *Call) GetTables() bool {
 	return false
 }
 
+func (x *Call) GetLoan() *Loan {
+	if x != nil {
+		return x.Loan
+	}
+	return nil
+}
+
+func (x *Call) GetRevocable() bool {
+	if x != nil {
+		return x.Revocable
+	}
+	return false
+}
+
+func (x *Call) GetKeep() Keep {
+	if x != nil {
+		return x.Keep
+	}
+	return Keep_KEEP_UNSPECIFIED
+}
+
+func (x *Call) GetResume() bool {
+	if x != nil {
+		return x.Resume
+	}
+	return false
+}
+
+// Loan is the place of a message in its sender's arena.
+type Loan struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Where it begins, in bytes.
+	Offset uint64 `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"`
+	// How many bytes it has; at least 1.
+	Length        uint64 `protobuf:"varint,2,opt,name=length,proto3" json:"length,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Loan) Reset() {
+	*x = Loan{}
+	mi := &file_snakepit_v1_lane_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Loan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Loan) ProtoMessage() {}
+
+func (x *Loan) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_lane_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Loan.ProtoReflect.Descriptor instead.
+func (*Loan) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Loan) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Loan) GetLength() uint64 {
+	if x != nil {
+		return x.Length
+	}
+	return 0
+}
+
+// LoanReturn lets the worker use parts of its arena again.
+type LoanReturn struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The offsets of the loans.
+	Offsets []uint64 `protobuf:"varint,1,rep,packed,name=offsets,proto3" json:"offsets,omitempty"`
+	// The arenas haven't been used for a while: the worker gives unused memory back to the system.
+	Idle          bool `protobuf:"varint,2,opt,name=idle,proto3" json:"idle,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoanReturn) Reset() {
+	*x = LoanReturn{}
+	mi := &file_snakepit_v1_lane_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoanReturn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoanReturn) ProtoMessage() {}
+
+func (x *LoanReturn) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_lane_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoanReturn.ProtoReflect.Descriptor instead.
+func (*LoanReturn) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *LoanReturn) GetOffsets() []uint64 {
+	if x != nil {
+		return x.Offsets
+	}
+	return nil
+}
+
+func (x *LoanReturn) GetIdle() bool {
+	if x != nil {
+		return x.Idle
+	}
+	return false
+}
+
 // Data is one chunk, or a part of one.
 type Data struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -595,7 +820,7 @@ type Data struct {
 
 func (x *Data) Reset() {
 	*x = Data{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[3]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -607,7 +832,7 @@ func (x *Data) String() string {
 func (*Data) ProtoMessage() {}
 
 func (x *Data) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[3]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -620,7 +845,7 @@ func (x *Data) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Data.ProtoReflect.Descriptor instead.
 func (*Data) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{3}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Data) GetPayload() []byte {
@@ -639,7 +864,7 @@ type HalfClose struct {
 
 func (x *HalfClose) Reset() {
 	*x = HalfClose{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[4]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -651,7 +876,7 @@ func (x *HalfClose) String() string {
 func (*HalfClose) ProtoMessage() {}
 
 func (x *HalfClose) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[4]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -664,7 +889,7 @@ func (x *HalfClose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HalfClose.ProtoReflect.Descriptor instead.
 func (*HalfClose) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{4}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{6}
 }
 
 // End ends a call.
@@ -673,14 +898,18 @@ type End struct {
 	// The result, a msgpack value; empty where chunks were sent or an error is set.
 	Payload []byte `protobuf:"bytes,1,opt,name=payload,proto3" json:"payload,omitempty"`
 	// Why the call failed; unset when it succeeded.
-	Error         *Error `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
+	Error *Error `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
+	// The result is in the worker's arena, and payload is empty.
+	Loan *Loan `protobuf:"bytes,3,opt,name=loan,proto3" json:"loan,omitempty"`
+	// The worker couldn't claim the call, and hasn't begun it.
+	Revoked       bool `protobuf:"varint,4,opt,name=revoked,proto3" json:"revoked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[5]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -692,7 +921,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[5]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -705,7 +934,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{5}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *End) GetPayload() []byte {
@@ -722,6 +951,20 @@ func (x *End) GetError() *Error {
 	return nil
 }
 
+func (x *End) GetLoan() *Loan {
+	if x != nil {
+		return x.Loan
+	}
+	return nil
+}
+
+func (x *End) GetRevoked() bool {
+	if x != nil {
+		return x.Revoked
+	}
+	return false
+}
+
 // Cancel asks the callee to stop.
 type Cancel struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -733,7 +976,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[6]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -745,7 +988,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[6]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -758,7 +1001,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{6}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Cancel) GetReason() string {
@@ -779,7 +1022,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[7]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -791,7 +1034,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[7]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -804,7 +1047,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{7}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Credit) GetBytes() uint64 {
@@ -825,7 +1068,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[8]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +1080,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[8]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +1093,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{8}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Ping) GetNonce() uint64 {
@@ -873,7 +1116,7 @@ type Pong struct {
 
 func (x *Pong) Reset() {
 	*x = Pong{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[9]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -885,7 +1128,7 @@ func (x *Pong) String() string {
 func (*Pong) ProtoMessage() {}
 
 func (x *Pong) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[9]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -898,7 +1141,7 @@ func (x *Pong) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pong.ProtoReflect.Descriptor instead.
 func (*Pong) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{9}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Pong) GetNonce() uint64 {
@@ -924,7 +1167,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[10]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -936,7 +1179,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[10]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -949,7 +1192,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{10}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{12}
 }
 
 // Progress tells how far a call has come. Only the newest counts.
@@ -967,7 +1210,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[11]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -979,7 +1222,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[11]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -992,7 +1235,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{11}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Progress) GetDone() float64 {
@@ -1027,7 +1270,7 @@ type LogLevel struct {
 
 func (x *LogLevel) Reset() {
 	*x = LogLevel{}
-	mi := &file_snakepit_v1_lane_proto_msgTypes[12]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1039,7 +1282,7 @@ func (x *LogLevel) String() string {
 func (*LogLevel) ProtoMessage() {}
 
 func (x *LogLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_lane_proto_msgTypes[12]
+	mi := &file_snakepit_v1_lane_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1052,7 +1295,7 @@ func (x *LogLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLevel.ProtoReflect.Descriptor instead.
 func (*LogLevel) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{12}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *LogLevel) GetLevel() string {
@@ -1066,7 +1309,7 @@ var File_snakepit_v1_lane_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\n" +
-	"\x16snakepit/v1/lane.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\"\x8e\x05\n" +
+	"\x16snakepit/v1/lane.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\"\xca\x05\n" +
 	"\x05Frame\x12\x17\n" +
 	"\acall_id\x18\x01 \x01(\x04R\x06callId\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1a\n" +
@@ -1084,8 +1327,10 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x04pong\x18\f \x01(\v2\x11.snakepit.v1.PongH\x00R\x04pong\x12*\n" +
 	"\x05drain\x18\r \x01(\v2\x12.snakepit.v1.DrainH\x00R\x05drain\x123\n" +
 	"\bprogress\x18\x11 \x01(\v2\x15.snakepit.v1.ProgressH\x00R\bprogress\x124\n" +
-	"\tlog_level\x18\x12 \x01(\v2\x15.snakepit.v1.LogLevelH\x00R\blogLevelB\x06\n" +
-	"\x04kindJ\x04\b\x0e\x10\x0fJ\x04\b\x0f\x10\x10J\x04\b\x10\x10\x11\"\xae\x02\n" +
+	"\tlog_level\x18\x12 \x01(\v2\x15.snakepit.v1.LogLevelH\x00R\blogLevel\x12:\n" +
+	"\vloan_return\x18\x13 \x01(\v2\x17.snakepit.v1.LoanReturnH\x00R\n" +
+	"loanReturnB\x06\n" +
+	"\x04kindJ\x04\b\x0e\x10\x0fJ\x04\b\x0f\x10\x10J\x04\b\x10\x10\x11\"\xd5\x02\n" +
 	"\x05Hello\x12\x1f\n" +
 	"\vversion_min\x18\x01 \x01(\rR\n" +
 	"versionMin\x12\x1f\n" +
@@ -1102,7 +1347,8 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\bfeatures\x18\b \x03(\tR\bfeatures\x12\x14\n" +
 	"\x05token\x18\t \x01(\fR\x05token\x12\x14\n" +
 	"\x05agent\x18\n" +
-	" \x01(\tR\x05agent\"\xff\x02\n" +
+	" \x01(\tR\x05agent\x12%\n" +
+	"\x0eloan_threshold\x18\v \x01(\x04R\rloanThreshold\"\x83\x04\n" +
 	"\x04Call\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x18\n" +
@@ -1117,16 +1363,29 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x05epoch\x18\n" +
 	" \x01(\x04R\x05epoch\x12\x12\n" +
 	"\x04away\x18\v \x01(\bR\x04away\x12\x16\n" +
-	"\x06tables\x18\f \x01(\bR\x06tables\x1a;\n" +
+	"\x06tables\x18\f \x01(\bR\x06tables\x12%\n" +
+	"\x04loan\x18\r \x01(\v2\x11.snakepit.v1.LoanR\x04loan\x12\x1c\n" +
+	"\trevocable\x18\x0e \x01(\bR\trevocable\x12%\n" +
+	"\x04keep\x18\x0f \x01(\x0e2\x11.snakepit.v1.KeepR\x04keep\x12\x16\n" +
+	"\x06resume\x18\x10 \x01(\bR\x06resume\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\" \n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"6\n" +
+	"\x04Loan\x12\x16\n" +
+	"\x06offset\x18\x01 \x01(\x04R\x06offset\x12\x16\n" +
+	"\x06length\x18\x02 \x01(\x04R\x06length\":\n" +
+	"\n" +
+	"LoanReturn\x12\x18\n" +
+	"\aoffsets\x18\x01 \x03(\x04R\aoffsets\x12\x12\n" +
+	"\x04idle\x18\x02 \x01(\bR\x04idle\" \n" +
 	"\x04Data\x12\x18\n" +
 	"\apayload\x18\x01 \x01(\fR\apayload\"\v\n" +
-	"\tHalfClose\"I\n" +
+	"\tHalfClose\"\x8a\x01\n" +
 	"\x03End\x12\x18\n" +
 	"\apayload\x18\x01 \x01(\fR\apayload\x12(\n" +
-	"\x05error\x18\x02 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\" \n" +
+	"\x05error\x18\x02 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\x12%\n" +
+	"\x04loan\x18\x03 \x01(\v2\x11.snakepit.v1.LoanR\x04loan\x12\x18\n" +
+	"\arevoked\x18\x04 \x01(\bR\arevoked\" \n" +
 	"\x06Cancel\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\"\x1e\n" +
 	"\x06Credit\x12\x14\n" +
@@ -1142,7 +1401,12 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x05total\x18\x02 \x01(\x01R\x05total\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\" \n" +
 	"\bLogLevel\x12\x14\n" +
-	"\x05level\x18\x01 \x01(\tR\x05levelB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\x05level\x18\x01 \x01(\tR\x05level*@\n" +
+	"\x04Keep\x12\x14\n" +
+	"\x10KEEP_UNSPECIFIED\x10\x00\x12\x12\n" +
+	"\x0eKEEP_RESUMABLE\x10\x01\x12\x0e\n" +
+	"\n" +
+	"KEEP_NAMED\x10\x02B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_lane_proto_rawDescOnce sync.Once
@@ -1156,44 +1420,52 @@ func file_snakepit_v1_lane_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_lane_proto_rawDescData
 }
 
-var file_snakepit_v1_lane_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_snakepit_v1_lane_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_snakepit_v1_lane_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_snakepit_v1_lane_proto_goTypes = []any{
-	(*Frame)(nil),     // 0: snakepit.v1.Frame
-	(*Hello)(nil),     // 1: snakepit.v1.Hello
-	(*Call)(nil),      // 2: snakepit.v1.Call
-	(*Data)(nil),      // 3: snakepit.v1.Data
-	(*HalfClose)(nil), // 4: snakepit.v1.HalfClose
-	(*End)(nil),       // 5: snakepit.v1.End
-	(*Cancel)(nil),    // 6: snakepit.v1.Cancel
-	(*Credit)(nil),    // 7: snakepit.v1.Credit
-	(*Ping)(nil),      // 8: snakepit.v1.Ping
-	(*Pong)(nil),      // 9: snakepit.v1.Pong
-	(*Drain)(nil),     // 10: snakepit.v1.Drain
-	(*Progress)(nil),  // 11: snakepit.v1.Progress
-	(*LogLevel)(nil),  // 12: snakepit.v1.LogLevel
-	nil,               // 13: snakepit.v1.Call.MetadataEntry
-	(*Error)(nil),     // 14: snakepit.v1.Error
+	(Keep)(0),          // 0: snakepit.v1.Keep
+	(*Frame)(nil),      // 1: snakepit.v1.Frame
+	(*Hello)(nil),      // 2: snakepit.v1.Hello
+	(*Call)(nil),       // 3: snakepit.v1.Call
+	(*Loan)(nil),       // 4: snakepit.v1.Loan
+	(*LoanReturn)(nil), // 5: snakepit.v1.LoanReturn
+	(*Data)(nil),       // 6: snakepit.v1.Data
+	(*HalfClose)(nil),  // 7: snakepit.v1.HalfClose
+	(*End)(nil),        // 8: snakepit.v1.End
+	(*Cancel)(nil),     // 9: snakepit.v1.Cancel
+	(*Credit)(nil),     // 10: snakepit.v1.Credit
+	(*Ping)(nil),       // 11: snakepit.v1.Ping
+	(*Pong)(nil),       // 12: snakepit.v1.Pong
+	(*Drain)(nil),      // 13: snakepit.v1.Drain
+	(*Progress)(nil),   // 14: snakepit.v1.Progress
+	(*LogLevel)(nil),   // 15: snakepit.v1.LogLevel
+	nil,                // 16: snakepit.v1.Call.MetadataEntry
+	(*Error)(nil),      // 17: snakepit.v1.Error
 }
 var file_snakepit_v1_lane_proto_depIdxs = []int32{
-	1,  // 0: snakepit.v1.Frame.hello:type_name -> snakepit.v1.Hello
-	2,  // 1: snakepit.v1.Frame.call:type_name -> snakepit.v1.Call
-	3,  // 2: snakepit.v1.Frame.data:type_name -> snakepit.v1.Data
-	4,  // 3: snakepit.v1.Frame.half_close:type_name -> snakepit.v1.HalfClose
-	5,  // 4: snakepit.v1.Frame.end:type_name -> snakepit.v1.End
-	6,  // 5: snakepit.v1.Frame.cancel:type_name -> snakepit.v1.Cancel
-	7,  // 6: snakepit.v1.Frame.credit:type_name -> snakepit.v1.Credit
-	8,  // 7: snakepit.v1.Frame.ping:type_name -> snakepit.v1.Ping
-	9,  // 8: snakepit.v1.Frame.pong:type_name -> snakepit.v1.Pong
-	10, // 9: snakepit.v1.Frame.drain:type_name -> snakepit.v1.Drain
-	11, // 10: snakepit.v1.Frame.progress:type_name -> snakepit.v1.Progress
-	12, // 11: snakepit.v1.Frame.log_level:type_name -> snakepit.v1.LogLevel
-	13, // 12: snakepit.v1.Call.metadata:type_name -> snakepit.v1.Call.MetadataEntry
-	14, // 13: snakepit.v1.End.error:type_name -> snakepit.v1.Error
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	2,  // 0: snakepit.v1.Frame.hello:type_name -> snakepit.v1.Hello
+	3,  // 1: snakepit.v1.Frame.call:type_name -> snakepit.v1.Call
+	6,  // 2: snakepit.v1.Frame.data:type_name -> snakepit.v1.Data
+	7,  // 3: snakepit.v1.Frame.half_close:type_name -> snakepit.v1.HalfClose
+	8,  // 4: snakepit.v1.Frame.end:type_name -> snakepit.v1.End
+	9,  // 5: snakepit.v1.Frame.cancel:type_name -> snakepit.v1.Cancel
+	10, // 6: snakepit.v1.Frame.credit:type_name -> snakepit.v1.Credit
+	11, // 7: snakepit.v1.Frame.ping:type_name -> snakepit.v1.Ping
+	12, // 8: snakepit.v1.Frame.pong:type_name -> snakepit.v1.Pong
+	13, // 9: snakepit.v1.Frame.drain:type_name -> snakepit.v1.Drain
+	14, // 10: snakepit.v1.Frame.progress:type_name -> snakepit.v1.Progress
+	15, // 11: snakepit.v1.Frame.log_level:type_name -> snakepit.v1.LogLevel
+	5,  // 12: snakepit.v1.Frame.loan_return:type_name -> snakepit.v1.LoanReturn
+	16, // 13: snakepit.v1.Call.metadata:type_name -> snakepit.v1.Call.MetadataEntry
+	4,  // 14: snakepit.v1.Call.loan:type_name -> snakepit.v1.Loan
+	0,  // 15: snakepit.v1.Call.keep:type_name -> snakepit.v1.Keep
+	17, // 16: snakepit.v1.End.error:type_name -> snakepit.v1.Error
+	4,  // 17: snakepit.v1.End.loan:type_name -> snakepit.v1.Loan
+	18, // [18:18] is the sub-list for method output_type
+	18, // [18:18] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_lane_proto_init() }
@@ -1215,19 +1487,21 @@ func file_snakepit_v1_lane_proto_init() {
 		(*Frame_Drain)(nil),
 		(*Frame_Progress)(nil),
 		(*Frame_LogLevel)(nil),
+		(*Frame_LoanReturn)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_lane_proto_rawDesc), len(file_snakepit_v1_lane_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   14,
+			NumEnums:      1,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
 		GoTypes:           file_snakepit_v1_lane_proto_goTypes,
 		DependencyIndexes: file_snakepit_v1_lane_proto_depIdxs,
+		EnumInfos:         file_snakepit_v1_lane_proto_enumTypes,
 		MessageInfos:      file_snakepit_v1_lane_proto_msgTypes,
 	}.Build()
 	File_snakepit_v1_lane_proto = out.File

@@ -389,7 +389,11 @@ type RenewRequest struct {
 	// It keeps what it owns, and is to get nothing new.
 	Draining bool `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
 	// How long its sessions wait for it when it's down.
-	RehomeAfter   *durationpb.Duration `protobuf:"bytes,8,opt,name=rehome_after,json=rehomeAfter,proto3" json:"rehome_after,omitempty"`
+	RehomeAfter *durationpb.Duration `protobuf:"bytes,8,opt,name=rehome_after,json=rehomeAfter,proto3" json:"rehome_after,omitempty"`
+	// A write to its disk took too long lately: another node should lead.
+	SlowDisk bool `protobuf:"varint,100,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
+	// How long a lease it asks for; absent: as the leader's timing says.
+	Length        *durationpb.Duration `protobuf:"bytes,101,opt,name=length,proto3" json:"length,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -480,11 +484,27 @@ func (x *RenewRequest) GetRehomeAfter() *durationpb.Duration {
 	return nil
 }
 
+func (x *RenewRequest) GetSlowDisk() bool {
+	if x != nil {
+		return x.SlowDisk
+	}
+	return false
+}
+
+func (x *RenewRequest) GetLength() *durationpb.Duration {
+	if x != nil {
+		return x.Length
+	}
+	return nil
+}
+
 // RenewResponse grants it.
 type RenewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node is the only member: its lease has no end.
-	Alone         bool `protobuf:"varint,1,opt,name=alone,proto3" json:"alone,omitempty"`
+	Alone bool `protobuf:"varint,1,opt,name=alone,proto3" json:"alone,omitempty"`
+	// How long the lease lasts from when the request was sent; absent: as the node's timing says.
+	Length        *durationpb.Duration `protobuf:"bytes,2,opt,name=length,proto3" json:"length,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -524,6 +544,13 @@ func (x *RenewResponse) GetAlone() bool {
 		return x.Alone
 	}
 	return false
+}
+
+func (x *RenewResponse) GetLength() *durationpb.Duration {
+	if x != nil {
+		return x.Length
+	}
+	return nil
 }
 
 // ProposeRequest has an entry.
@@ -1092,7 +1119,7 @@ const file_snakepit_v1_node_proto_rawDesc = "" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\"2\n" +
 	"\bPoolRoom\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04room\x18\x02 \x01(\rR\x04room\"\x91\x02\n" +
+	"\x04room\x18\x02 \x01(\rR\x04room\"\xe1\x02\n" +
 	"\fRenewRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -1101,9 +1128,12 @@ const file_snakepit_v1_node_proto_rawDesc = "" +
 	"\aapplied\x18\x05 \x01(\x04R\aapplied\x12\x18\n" +
 	"\arelease\x18\x06 \x01(\bR\arelease\x12\x1a\n" +
 	"\bdraining\x18\a \x01(\bR\bdraining\x12<\n" +
-	"\frehome_after\x18\b \x01(\v2\x19.google.protobuf.DurationR\vrehomeAfter\"%\n" +
+	"\frehome_after\x18\b \x01(\v2\x19.google.protobuf.DurationR\vrehomeAfter\x12\x1b\n" +
+	"\tslow_disk\x18d \x01(\bR\bslowDisk\x121\n" +
+	"\x06length\x18e \x01(\v2\x19.google.protobuf.DurationR\x06length\"X\n" +
 	"\rRenewResponse\x12\x14\n" +
-	"\x05alone\x18\x01 \x01(\bR\x05alone\"&\n" +
+	"\x05alone\x18\x01 \x01(\bR\x05alone\x121\n" +
+	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\"&\n" +
 	"\x0eProposeRequest\x12\x14\n" +
 	"\x05entry\x18\x01 \x01(\fR\x05entry\"a\n" +
 	"\x0fProposeResponse\x128\n" +
@@ -1183,29 +1213,31 @@ var file_snakepit_v1_node_proto_depIdxs = []int32{
 	19, // 2: snakepit.v1.JoinRequest.node:type_name -> snakepit.v1.NodeRecord
 	5,  // 3: snakepit.v1.RenewRequest.pools:type_name -> snakepit.v1.PoolRoom
 	20, // 4: snakepit.v1.RenewRequest.rehome_after:type_name -> google.protobuf.Duration
-	21, // 5: snakepit.v1.ProposeResponse.outcomes:type_name -> snakepit.v1.RegistryOutcome
-	18, // 6: snakepit.v1.PlaceResponse.places:type_name -> snakepit.v1.NodePlace
-	1,  // 7: snakepit.v1.Node.Introduce:input_type -> snakepit.v1.IntroduceRequest
-	3,  // 8: snakepit.v1.Node.Join:input_type -> snakepit.v1.JoinRequest
-	6,  // 9: snakepit.v1.Node.Renew:input_type -> snakepit.v1.RenewRequest
-	8,  // 10: snakepit.v1.Node.Propose:input_type -> snakepit.v1.ProposeRequest
-	10, // 11: snakepit.v1.Node.ReadIndex:input_type -> snakepit.v1.ReadIndexRequest
-	12, // 12: snakepit.v1.Node.Remove:input_type -> snakepit.v1.RemoveRequest
-	14, // 13: snakepit.v1.Node.Transfer:input_type -> snakepit.v1.TransferRequest
-	16, // 14: snakepit.v1.Node.Place:input_type -> snakepit.v1.PlaceRequest
-	2,  // 15: snakepit.v1.Node.Introduce:output_type -> snakepit.v1.IntroduceResponse
-	4,  // 16: snakepit.v1.Node.Join:output_type -> snakepit.v1.JoinResponse
-	7,  // 17: snakepit.v1.Node.Renew:output_type -> snakepit.v1.RenewResponse
-	9,  // 18: snakepit.v1.Node.Propose:output_type -> snakepit.v1.ProposeResponse
-	11, // 19: snakepit.v1.Node.ReadIndex:output_type -> snakepit.v1.ReadIndexResponse
-	13, // 20: snakepit.v1.Node.Remove:output_type -> snakepit.v1.RemoveResponse
-	15, // 21: snakepit.v1.Node.Transfer:output_type -> snakepit.v1.TransferResponse
-	17, // 22: snakepit.v1.Node.Place:output_type -> snakepit.v1.PlaceResponse
-	15, // [15:23] is the sub-list for method output_type
-	7,  // [7:15] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	20, // 5: snakepit.v1.RenewRequest.length:type_name -> google.protobuf.Duration
+	20, // 6: snakepit.v1.RenewResponse.length:type_name -> google.protobuf.Duration
+	21, // 7: snakepit.v1.ProposeResponse.outcomes:type_name -> snakepit.v1.RegistryOutcome
+	18, // 8: snakepit.v1.PlaceResponse.places:type_name -> snakepit.v1.NodePlace
+	1,  // 9: snakepit.v1.Node.Introduce:input_type -> snakepit.v1.IntroduceRequest
+	3,  // 10: snakepit.v1.Node.Join:input_type -> snakepit.v1.JoinRequest
+	6,  // 11: snakepit.v1.Node.Renew:input_type -> snakepit.v1.RenewRequest
+	8,  // 12: snakepit.v1.Node.Propose:input_type -> snakepit.v1.ProposeRequest
+	10, // 13: snakepit.v1.Node.ReadIndex:input_type -> snakepit.v1.ReadIndexRequest
+	12, // 14: snakepit.v1.Node.Remove:input_type -> snakepit.v1.RemoveRequest
+	14, // 15: snakepit.v1.Node.Transfer:input_type -> snakepit.v1.TransferRequest
+	16, // 16: snakepit.v1.Node.Place:input_type -> snakepit.v1.PlaceRequest
+	2,  // 17: snakepit.v1.Node.Introduce:output_type -> snakepit.v1.IntroduceResponse
+	4,  // 18: snakepit.v1.Node.Join:output_type -> snakepit.v1.JoinResponse
+	7,  // 19: snakepit.v1.Node.Renew:output_type -> snakepit.v1.RenewResponse
+	9,  // 20: snakepit.v1.Node.Propose:output_type -> snakepit.v1.ProposeResponse
+	11, // 21: snakepit.v1.Node.ReadIndex:output_type -> snakepit.v1.ReadIndexResponse
+	13, // 22: snakepit.v1.Node.Remove:output_type -> snakepit.v1.RemoveResponse
+	15, // 23: snakepit.v1.Node.Transfer:output_type -> snakepit.v1.TransferResponse
+	17, // 24: snakepit.v1.Node.Place:output_type -> snakepit.v1.PlaceResponse
+	17, // [17:25] is the sub-list for method output_type
+	9,  // [9:17] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_node_proto_init() }

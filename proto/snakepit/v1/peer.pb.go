@@ -847,6 +847,98 @@ func (*PeerCloseSessionResponse) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
+// PeerGetSessionUseRequest asks about a session.
+type PeerGetSessionUseRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session's id.
+	Session       string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerGetSessionUseRequest) Reset() {
+	*x = PeerGetSessionUseRequest{}
+	mi := &file_snakepit_v1_peer_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerGetSessionUseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerGetSessionUseRequest) ProtoMessage() {}
+
+func (x *PeerGetSessionUseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_peer_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerGetSessionUseRequest.ProtoReflect.Descriptor instead.
+func (*PeerGetSessionUseRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *PeerGetSessionUseRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+// PeerGetSessionUseResponse says how it's used.
+type PeerGetSessionUseResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How it's used.
+	Use           *SessionUse `protobuf:"bytes,1,opt,name=use,proto3" json:"use,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerGetSessionUseResponse) Reset() {
+	*x = PeerGetSessionUseResponse{}
+	mi := &file_snakepit_v1_peer_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerGetSessionUseResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerGetSessionUseResponse) ProtoMessage() {}
+
+func (x *PeerGetSessionUseResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_peer_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerGetSessionUseResponse.ProtoReflect.Descriptor instead.
+func (*PeerGetSessionUseResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *PeerGetSessionUseResponse) GetUse() *SessionUse {
+	if x != nil {
+		return x.Use
+	}
+	return nil
+}
+
 // PeerHandOverRequest is what an adapter saved of a session.
 type PeerHandOverRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -862,7 +954,7 @@ type PeerHandOverRequest struct {
 
 func (x *PeerHandOverRequest) Reset() {
 	*x = PeerHandOverRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[12]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -874,7 +966,7 @@ func (x *PeerHandOverRequest) String() string {
 func (*PeerHandOverRequest) ProtoMessage() {}
 
 func (x *PeerHandOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[12]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -887,7 +979,7 @@ func (x *PeerHandOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHandOverRequest.ProtoReflect.Descriptor instead.
 func (*PeerHandOverRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PeerHandOverRequest) GetSaved() *PeerSaved {
@@ -924,7 +1016,7 @@ type PeerSaved struct {
 
 func (x *PeerSaved) Reset() {
 	*x = PeerSaved{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[13]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -936,7 +1028,7 @@ func (x *PeerSaved) String() string {
 func (*PeerSaved) ProtoMessage() {}
 
 func (x *PeerSaved) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[13]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -949,7 +1041,7 @@ func (x *PeerSaved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerSaved.ProtoReflect.Descriptor instead.
 func (*PeerSaved) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PeerSaved) GetSession() string {
@@ -975,7 +1067,7 @@ type PeerHandOverResponse struct {
 
 func (x *PeerHandOverResponse) Reset() {
 	*x = PeerHandOverResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[14]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -987,7 +1079,7 @@ func (x *PeerHandOverResponse) String() string {
 func (*PeerHandOverResponse) ProtoMessage() {}
 
 func (x *PeerHandOverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[14]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1000,7 +1092,7 @@ func (x *PeerHandOverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHandOverResponse.ProtoReflect.Descriptor instead.
 func (*PeerHandOverResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 // PeerMoveSessionRequest says which session is to go where.
@@ -1018,7 +1110,7 @@ type PeerMoveSessionRequest struct {
 
 func (x *PeerMoveSessionRequest) Reset() {
 	*x = PeerMoveSessionRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[15]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1030,7 +1122,7 @@ func (x *PeerMoveSessionRequest) String() string {
 func (*PeerMoveSessionRequest) ProtoMessage() {}
 
 func (x *PeerMoveSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[15]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1043,7 +1135,7 @@ func (x *PeerMoveSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMoveSessionRequest.ProtoReflect.Descriptor instead.
 func (*PeerMoveSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PeerMoveSessionRequest) GetSession() string {
@@ -1076,7 +1168,7 @@ type PeerMoveSessionResponse struct {
 
 func (x *PeerMoveSessionResponse) Reset() {
 	*x = PeerMoveSessionResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1088,7 +1180,7 @@ func (x *PeerMoveSessionResponse) String() string {
 func (*PeerMoveSessionResponse) ProtoMessage() {}
 
 func (x *PeerMoveSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1101,7 +1193,7 @@ func (x *PeerMoveSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMoveSessionResponse.ProtoReflect.Descriptor instead.
 func (*PeerMoveSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 // PeerRoomRequest asks for room.
@@ -1113,7 +1205,7 @@ type PeerRoomRequest struct {
 
 func (x *PeerRoomRequest) Reset() {
 	*x = PeerRoomRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1125,7 +1217,7 @@ func (x *PeerRoomRequest) String() string {
 func (*PeerRoomRequest) ProtoMessage() {}
 
 func (x *PeerRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1138,7 +1230,7 @@ func (x *PeerRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerRoomRequest.ProtoReflect.Descriptor instead.
 func (*PeerRoomRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 // PeerRoomResponse says where it is.
@@ -1153,7 +1245,7 @@ type PeerRoomResponse struct {
 
 func (x *PeerRoomResponse) Reset() {
 	*x = PeerRoomResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1165,7 +1257,7 @@ func (x *PeerRoomResponse) String() string {
 func (*PeerRoomResponse) ProtoMessage() {}
 
 func (x *PeerRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1178,7 +1270,7 @@ func (x *PeerRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerRoomResponse.ProtoReflect.Descriptor instead.
 func (*PeerRoomResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PeerRoomResponse) GetPools() map[string]uint32 {
@@ -1251,7 +1343,11 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x17PeerCloseSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1c\n" +
 	"\tterminate\x18\x02 \x01(\bR\tterminate\"\x1a\n" +
-	"\x18PeerCloseSessionResponse\"q\n" +
+	"\x18PeerCloseSessionResponse\"4\n" +
+	"\x18PeerGetSessionUseRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\"F\n" +
+	"\x19PeerGetSessionUseResponse\x12)\n" +
+	"\x03use\x18\x01 \x01(\v2\x17.snakepit.v1.SessionUseR\x03use\"q\n" +
 	"\x13PeerHandOverRequest\x12,\n" +
 	"\x05saved\x18\x01 \x01(\v2\x16.snakepit.v1.PeerSavedR\x05saved\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x12\n" +
@@ -1271,11 +1367,12 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"PoolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x012\xf6\x03\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x012\xd6\x04\n" +
 	"\x04Peer\x12G\n" +
 	"\x04Open\x12\x1c.snakepit.v1.PeerOpenRequest\x1a\x1d.snakepit.v1.PeerOpenResponse(\x010\x01\x12V\n" +
 	"\tServeTool\x12!.snakepit.v1.PeerServeToolRequest\x1a\".snakepit.v1.PeerServeToolResponse(\x010\x01\x12[\n" +
-	"\fCloseSession\x12$.snakepit.v1.PeerCloseSessionRequest\x1a%.snakepit.v1.PeerCloseSessionResponse\x12Q\n" +
+	"\fCloseSession\x12$.snakepit.v1.PeerCloseSessionRequest\x1a%.snakepit.v1.PeerCloseSessionResponse\x12^\n" +
+	"\rGetSessionUse\x12%.snakepit.v1.PeerGetSessionUseRequest\x1a&.snakepit.v1.PeerGetSessionUseResponse\x12Q\n" +
 	"\bHandOver\x12 .snakepit.v1.PeerHandOverRequest\x1a!.snakepit.v1.PeerHandOverResponse(\x01\x12X\n" +
 	"\vMoveSession\x12#.snakepit.v1.PeerMoveSessionRequest\x1a$.snakepit.v1.PeerMoveSessionResponse\x12C\n" +
 	"\x04Room\x12\x1c.snakepit.v1.PeerRoomRequest\x1a\x1d.snakepit.v1.PeerRoomResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
@@ -1292,62 +1389,68 @@ func file_snakepit_v1_peer_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_peer_proto_rawDescData
 }
 
-var file_snakepit_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_snakepit_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_snakepit_v1_peer_proto_goTypes = []any{
-	(*PeerOpenRequest)(nil),          // 0: snakepit.v1.PeerOpenRequest
-	(*PeerCall)(nil),                 // 1: snakepit.v1.PeerCall
-	(*PeerCaller)(nil),               // 2: snakepit.v1.PeerCaller
-	(*PeerOpenResponse)(nil),         // 3: snakepit.v1.PeerOpenResponse
-	(*PeerChunk)(nil),                // 4: snakepit.v1.PeerChunk
-	(*PeerResult)(nil),               // 5: snakepit.v1.PeerResult
-	(*PeerPlace)(nil),                // 6: snakepit.v1.PeerPlace
-	(*PeerServeToolRequest)(nil),     // 7: snakepit.v1.PeerServeToolRequest
-	(*PeerInvocation)(nil),           // 8: snakepit.v1.PeerInvocation
-	(*PeerServeToolResponse)(nil),    // 9: snakepit.v1.PeerServeToolResponse
-	(*PeerCloseSessionRequest)(nil),  // 10: snakepit.v1.PeerCloseSessionRequest
-	(*PeerCloseSessionResponse)(nil), // 11: snakepit.v1.PeerCloseSessionResponse
-	(*PeerHandOverRequest)(nil),      // 12: snakepit.v1.PeerHandOverRequest
-	(*PeerSaved)(nil),                // 13: snakepit.v1.PeerSaved
-	(*PeerHandOverResponse)(nil),     // 14: snakepit.v1.PeerHandOverResponse
-	(*PeerMoveSessionRequest)(nil),   // 15: snakepit.v1.PeerMoveSessionRequest
-	(*PeerMoveSessionResponse)(nil),  // 16: snakepit.v1.PeerMoveSessionResponse
-	(*PeerRoomRequest)(nil),          // 17: snakepit.v1.PeerRoomRequest
-	(*PeerRoomResponse)(nil),         // 18: snakepit.v1.PeerRoomResponse
-	nil,                              // 19: snakepit.v1.PeerInvocation.MetadataEntry
-	nil,                              // 20: snakepit.v1.PeerRoomResponse.PoolsEntry
-	(*Invocation)(nil),               // 21: snakepit.v1.Invocation
-	(*Progress)(nil),                 // 22: snakepit.v1.Progress
+	(*PeerOpenRequest)(nil),           // 0: snakepit.v1.PeerOpenRequest
+	(*PeerCall)(nil),                  // 1: snakepit.v1.PeerCall
+	(*PeerCaller)(nil),                // 2: snakepit.v1.PeerCaller
+	(*PeerOpenResponse)(nil),          // 3: snakepit.v1.PeerOpenResponse
+	(*PeerChunk)(nil),                 // 4: snakepit.v1.PeerChunk
+	(*PeerResult)(nil),                // 5: snakepit.v1.PeerResult
+	(*PeerPlace)(nil),                 // 6: snakepit.v1.PeerPlace
+	(*PeerServeToolRequest)(nil),      // 7: snakepit.v1.PeerServeToolRequest
+	(*PeerInvocation)(nil),            // 8: snakepit.v1.PeerInvocation
+	(*PeerServeToolResponse)(nil),     // 9: snakepit.v1.PeerServeToolResponse
+	(*PeerCloseSessionRequest)(nil),   // 10: snakepit.v1.PeerCloseSessionRequest
+	(*PeerCloseSessionResponse)(nil),  // 11: snakepit.v1.PeerCloseSessionResponse
+	(*PeerGetSessionUseRequest)(nil),  // 12: snakepit.v1.PeerGetSessionUseRequest
+	(*PeerGetSessionUseResponse)(nil), // 13: snakepit.v1.PeerGetSessionUseResponse
+	(*PeerHandOverRequest)(nil),       // 14: snakepit.v1.PeerHandOverRequest
+	(*PeerSaved)(nil),                 // 15: snakepit.v1.PeerSaved
+	(*PeerHandOverResponse)(nil),      // 16: snakepit.v1.PeerHandOverResponse
+	(*PeerMoveSessionRequest)(nil),    // 17: snakepit.v1.PeerMoveSessionRequest
+	(*PeerMoveSessionResponse)(nil),   // 18: snakepit.v1.PeerMoveSessionResponse
+	(*PeerRoomRequest)(nil),           // 19: snakepit.v1.PeerRoomRequest
+	(*PeerRoomResponse)(nil),          // 20: snakepit.v1.PeerRoomResponse
+	nil,                               // 21: snakepit.v1.PeerInvocation.MetadataEntry
+	nil,                               // 22: snakepit.v1.PeerRoomResponse.PoolsEntry
+	(*Invocation)(nil),                // 23: snakepit.v1.Invocation
+	(*Progress)(nil),                  // 24: snakepit.v1.Progress
+	(*SessionUse)(nil),                // 25: snakepit.v1.SessionUse
 }
 var file_snakepit_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: snakepit.v1.PeerOpenRequest.call:type_name -> snakepit.v1.PeerCall
-	21, // 1: snakepit.v1.PeerCall.invocation:type_name -> snakepit.v1.Invocation
+	23, // 1: snakepit.v1.PeerCall.invocation:type_name -> snakepit.v1.Invocation
 	2,  // 2: snakepit.v1.PeerCall.callers:type_name -> snakepit.v1.PeerCaller
 	6,  // 3: snakepit.v1.PeerOpenResponse.opened:type_name -> snakepit.v1.PeerPlace
-	22, // 4: snakepit.v1.PeerOpenResponse.progress:type_name -> snakepit.v1.Progress
+	24, // 4: snakepit.v1.PeerOpenResponse.progress:type_name -> snakepit.v1.Progress
 	4,  // 5: snakepit.v1.PeerOpenResponse.chunk:type_name -> snakepit.v1.PeerChunk
 	5,  // 6: snakepit.v1.PeerOpenResponse.result:type_name -> snakepit.v1.PeerResult
 	8,  // 7: snakepit.v1.PeerServeToolRequest.invocation:type_name -> snakepit.v1.PeerInvocation
-	19, // 8: snakepit.v1.PeerInvocation.metadata:type_name -> snakepit.v1.PeerInvocation.MetadataEntry
+	21, // 8: snakepit.v1.PeerInvocation.metadata:type_name -> snakepit.v1.PeerInvocation.MetadataEntry
 	2,  // 9: snakepit.v1.PeerInvocation.callers:type_name -> snakepit.v1.PeerCaller
-	13, // 10: snakepit.v1.PeerHandOverRequest.saved:type_name -> snakepit.v1.PeerSaved
-	20, // 11: snakepit.v1.PeerRoomResponse.pools:type_name -> snakepit.v1.PeerRoomResponse.PoolsEntry
-	0,  // 12: snakepit.v1.Peer.Open:input_type -> snakepit.v1.PeerOpenRequest
-	7,  // 13: snakepit.v1.Peer.ServeTool:input_type -> snakepit.v1.PeerServeToolRequest
-	10, // 14: snakepit.v1.Peer.CloseSession:input_type -> snakepit.v1.PeerCloseSessionRequest
-	12, // 15: snakepit.v1.Peer.HandOver:input_type -> snakepit.v1.PeerHandOverRequest
-	15, // 16: snakepit.v1.Peer.MoveSession:input_type -> snakepit.v1.PeerMoveSessionRequest
-	17, // 17: snakepit.v1.Peer.Room:input_type -> snakepit.v1.PeerRoomRequest
-	3,  // 18: snakepit.v1.Peer.Open:output_type -> snakepit.v1.PeerOpenResponse
-	9,  // 19: snakepit.v1.Peer.ServeTool:output_type -> snakepit.v1.PeerServeToolResponse
-	11, // 20: snakepit.v1.Peer.CloseSession:output_type -> snakepit.v1.PeerCloseSessionResponse
-	14, // 21: snakepit.v1.Peer.HandOver:output_type -> snakepit.v1.PeerHandOverResponse
-	16, // 22: snakepit.v1.Peer.MoveSession:output_type -> snakepit.v1.PeerMoveSessionResponse
-	18, // 23: snakepit.v1.Peer.Room:output_type -> snakepit.v1.PeerRoomResponse
-	18, // [18:24] is the sub-list for method output_type
-	12, // [12:18] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	25, // 10: snakepit.v1.PeerGetSessionUseResponse.use:type_name -> snakepit.v1.SessionUse
+	15, // 11: snakepit.v1.PeerHandOverRequest.saved:type_name -> snakepit.v1.PeerSaved
+	22, // 12: snakepit.v1.PeerRoomResponse.pools:type_name -> snakepit.v1.PeerRoomResponse.PoolsEntry
+	0,  // 13: snakepit.v1.Peer.Open:input_type -> snakepit.v1.PeerOpenRequest
+	7,  // 14: snakepit.v1.Peer.ServeTool:input_type -> snakepit.v1.PeerServeToolRequest
+	10, // 15: snakepit.v1.Peer.CloseSession:input_type -> snakepit.v1.PeerCloseSessionRequest
+	12, // 16: snakepit.v1.Peer.GetSessionUse:input_type -> snakepit.v1.PeerGetSessionUseRequest
+	14, // 17: snakepit.v1.Peer.HandOver:input_type -> snakepit.v1.PeerHandOverRequest
+	17, // 18: snakepit.v1.Peer.MoveSession:input_type -> snakepit.v1.PeerMoveSessionRequest
+	19, // 19: snakepit.v1.Peer.Room:input_type -> snakepit.v1.PeerRoomRequest
+	3,  // 20: snakepit.v1.Peer.Open:output_type -> snakepit.v1.PeerOpenResponse
+	9,  // 21: snakepit.v1.Peer.ServeTool:output_type -> snakepit.v1.PeerServeToolResponse
+	11, // 22: snakepit.v1.Peer.CloseSession:output_type -> snakepit.v1.PeerCloseSessionResponse
+	13, // 23: snakepit.v1.Peer.GetSessionUse:output_type -> snakepit.v1.PeerGetSessionUseResponse
+	16, // 24: snakepit.v1.Peer.HandOver:output_type -> snakepit.v1.PeerHandOverResponse
+	18, // 25: snakepit.v1.Peer.MoveSession:output_type -> snakepit.v1.PeerMoveSessionResponse
+	20, // 26: snakepit.v1.Peer.Room:output_type -> snakepit.v1.PeerRoomResponse
+	20, // [20:27] is the sub-list for method output_type
+	13, // [13:20] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_peer_proto_init() }
@@ -1369,7 +1472,7 @@ func file_snakepit_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_peer_proto_rawDesc), len(file_snakepit_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,12 +19,13 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Peer_Open_FullMethodName         = "/snakepit.v1.Peer/Open"
-	Peer_ServeTool_FullMethodName    = "/snakepit.v1.Peer/ServeTool"
-	Peer_CloseSession_FullMethodName = "/snakepit.v1.Peer/CloseSession"
-	Peer_HandOver_FullMethodName     = "/snakepit.v1.Peer/HandOver"
-	Peer_MoveSession_FullMethodName  = "/snakepit.v1.Peer/MoveSession"
-	Peer_Room_FullMethodName         = "/snakepit.v1.Peer/Room"
+	Peer_Open_FullMethodName          = "/snakepit.v1.Peer/Open"
+	Peer_ServeTool_FullMethodName     = "/snakepit.v1.Peer/ServeTool"
+	Peer_CloseSession_FullMethodName  = "/snakepit.v1.Peer/CloseSession"
+	Peer_GetSessionUse_FullMethodName = "/snakepit.v1.Peer/GetSessionUse"
+	Peer_HandOver_FullMethodName      = "/snakepit.v1.Peer/HandOver"
+	Peer_MoveSession_FullMethodName   = "/snakepit.v1.Peer/MoveSession"
+	Peer_Room_FullMethodName          = "/snakepit.v1.Peer/Room"
 )
 
 // PeerClient is the client API for Peer service.
@@ -48,6 +49,9 @@ type PeerClient interface {
 	ServeTool(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PeerServeToolRequest, PeerServeToolResponse], error)
 	// CloseSession ends a session that the node owns. One that isn't there is no error.
 	CloseSession(ctx context.Context, in *PeerCloseSessionRequest, opts ...grpc.CallOption) (*PeerCloseSessionResponse, error)
+	// GetSessionUse says how a session that the node owns is used. It's never handed on.
+	// Errors: session_not_found.
+	GetSessionUse(ctx context.Context, in *PeerGetSessionUseRequest, opts ...grpc.CallOption) (*PeerGetSessionUseResponse, error)
 	// HandOver gives a node what the adapter saved of a session that it's about to own.
 	HandOver(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[PeerHandOverRequest, PeerHandOverResponse], error)
 	// MoveSession has the node, which owns a session, hand it over to another one, once
@@ -95,6 +99,16 @@ func (c *peerClient) CloseSession(ctx context.Context, in *PeerCloseSessionReque
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PeerCloseSessionResponse)
 	err := c.cc.Invoke(ctx, Peer_CloseSession_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peerClient) GetSessionUse(ctx context.Context, in *PeerGetSessionUseRequest, opts ...grpc.CallOption) (*PeerGetSessionUseResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PeerGetSessionUseResponse)
+	err := c.cc.Invoke(ctx, Peer_GetSessionUse_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -155,6 +169,9 @@ type PeerServer interface {
 	ServeTool(grpc.BidiStreamingServer[PeerServeToolRequest, PeerServeToolResponse]) error
 	// CloseSession ends a session that the node owns. One that isn't there is no error.
 	CloseSession(context.Context, *PeerCloseSessionRequest) (*PeerCloseSessionResponse, error)
+	// GetSessionUse says how a session that the node owns is used. It's never handed on.
+	// Errors: session_not_found.
+	GetSessionUse(context.Context, *PeerGetSessionUseRequest) (*PeerGetSessionUseResponse, error)
 	// HandOver gives a node what the adapter saved of a session that it's about to own.
 	HandOver(grpc.ClientStreamingServer[PeerHandOverRequest, PeerHandOverResponse]) error
 	// MoveSession has the node, which owns a session, hand it over to another one, once
@@ -180,6 +197,9 @@ func (UnimplementedPeerServer) ServeTool(grpc.BidiStreamingServer[PeerServeToolR
 }
 func (UnimplementedPeerServer) CloseSession(context.Context, *PeerCloseSessionRequest) (*PeerCloseSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseSession not implemented")
+}
+func (UnimplementedPeerServer) GetSessionUse(context.Context, *PeerGetSessionUseRequest) (*PeerGetSessionUseResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetSessionUse not implemented")
 }
 func (UnimplementedPeerServer) HandOver(grpc.ClientStreamingServer[PeerHandOverRequest, PeerHandOverResponse]) error {
 	return status.Error(codes.Unimplemented, "method HandOver not implemented")
@@ -243,6 +263,24 @@ func _Peer_CloseSession_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_GetSessionUse_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PeerGetSessionUseRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).GetSessionUse(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_GetSessionUse_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).GetSessionUse(ctx, req.(*PeerGetSessionUseRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Peer_HandOver_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(PeerServer).HandOver(&grpc.GenericServerStream[PeerHandOverRequest, PeerHandOverResponse]{ServerStream: stream})
 }
@@ -296,6 +334,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CloseSession",
 			Handler:    _Peer_CloseSession_Handler,
+		},
+		{
+			MethodName: "GetSessionUse",
+			Handler:    _Peer_GetSessionUse_Handler,
 		},
 		{
 			MethodName: "MoveSession",

@@ -196,6 +196,8 @@ type RegistryCommand struct {
 	//	*RegistryCommand_DropToken
 	//	*RegistryCommand_SpendToken
 	//	*RegistryCommand_SetPoolOverride
+	//	*RegistryCommand_SetLeaseLength
+	//	*RegistryCommand_RestoreSession
 	Command       isRegistryCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -434,6 +436,24 @@ func (x *RegistryCommand) GetSetPoolOverride() *SetPoolOverride {
 	return nil
 }
 
+func (x *RegistryCommand) GetSetLeaseLength() *SetLeaseLength {
+	if x != nil {
+		if x, ok := x.Command.(*RegistryCommand_SetLeaseLength); ok {
+			return x.SetLeaseLength
+		}
+	}
+	return nil
+}
+
+func (x *RegistryCommand) GetRestoreSession() *RestoreSession {
+	if x != nil {
+		if x, ok := x.Command.(*RegistryCommand_RestoreSession); ok {
+			return x.RestoreSession
+		}
+	}
+	return nil
+}
+
 type isRegistryCommand_Command interface {
 	isRegistryCommand_Command()
 }
@@ -543,6 +563,16 @@ type RegistryCommand_SetPoolOverride struct {
 	SetPoolOverride *SetPoolOverride `protobuf:"bytes,67,opt,name=set_pool_override,json=setPoolOverride,proto3,oneof"`
 }
 
+type RegistryCommand_SetLeaseLength struct {
+	// Says how long the leases of a node may be.
+	SetLeaseLength *SetLeaseLength `protobuf:"bytes,90,opt,name=set_lease_length,json=setLeaseLength,proto3,oneof"`
+}
+
+type RegistryCommand_RestoreSession struct {
+	// Takes a session from a backup.
+	RestoreSession *RestoreSession `protobuf:"bytes,91,opt,name=restore_session,json=restoreSession,proto3,oneof"`
+}
+
 func (*RegistryCommand_OpenSession) isRegistryCommand_Command() {}
 
 func (*RegistryCommand_BindSession) isRegistryCommand_Command() {}
@@ -585,13 +615,19 @@ func (*RegistryCommand_SpendToken) isRegistryCommand_Command() {}
 
 func (*RegistryCommand_SetPoolOverride) isRegistryCommand_Command() {}
 
+func (*RegistryCommand_SetLeaseLength) isRegistryCommand_Command() {}
+
+func (*RegistryCommand_RestoreSession) isRegistryCommand_Command() {}
+
 // OpenSession records a session, unless one of its id is there already.
 type OpenSession struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The session; its epoch is assigned.
 	Session *SessionRecord `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
 	// How many sessions there may be.
-	Limit         uint64 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit uint64 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	// It's recorded also when a session of its id has expired, and that is forgotten.
+	Reopen        bool `protobuf:"varint,90,opt,name=reopen,proto3" json:"reopen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -638,6 +674,13 @@ func (x *OpenSession) GetLimit() uint64 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *OpenSession) GetReopen() bool {
+	if x != nil {
+		return x.Reopen
+	}
+	return false
 }
 
 // BindSession gives a session a new home and epoch.
@@ -1546,6 +1589,145 @@ func (x *SetRehomeAfter) GetTerm() uint64 {
 	return 0
 }
 
+// SetLeaseLength says how long the leases of a node may be. Only the leader decides it.
+type SetLeaseLength struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The incarnation that it must have.
+	Incarnation uint64 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	// How long.
+	Length *durationpb.Duration `protobuf:"bytes,3,opt,name=length,proto3" json:"length,omitempty"`
+	// The term of the leader who decided it: in a later one it changes nothing.
+	Term          uint64 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetLeaseLength) Reset() {
+	*x = SetLeaseLength{}
+	mi := &file_snakepit_v1_registry_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetLeaseLength) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetLeaseLength) ProtoMessage() {}
+
+func (x *SetLeaseLength) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_registry_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetLeaseLength.ProtoReflect.Descriptor instead.
+func (*SetLeaseLength) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *SetLeaseLength) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *SetLeaseLength) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *SetLeaseLength) GetLength() *durationpb.Duration {
+	if x != nil {
+		return x.Length
+	}
+	return nil
+}
+
+func (x *SetLeaseLength) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+// RestoreSession records a session of a backup with its state, under a new epoch and
+// without a home.
+type RestoreSession struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session, with its state. Its owner, home, epoch and versions are ignored.
+	Session *SessionRecord `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	// How many sessions there may be.
+	Limit uint64 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	// An open session of that id gets the state, and keeps its owner and settings.
+	// Otherwise such a session stays as it is.
+	Replace       bool `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoreSession) Reset() {
+	*x = RestoreSession{}
+	mi := &file_snakepit_v1_registry_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoreSession) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoreSession) ProtoMessage() {}
+
+func (x *RestoreSession) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_registry_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoreSession.ProtoReflect.Descriptor instead.
+func (*RestoreSession) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *RestoreSession) GetSession() *SessionRecord {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+func (x *RestoreSession) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *RestoreSession) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
+}
+
 // StoreTools stores a set of tools that a node is about to offer, under the
 // SHA-256 of its content, unless it's there already.
 type StoreTools struct {
@@ -1562,7 +1744,7 @@ type StoreTools struct {
 
 func (x *StoreTools) Reset() {
 	*x = StoreTools{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[18]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1574,7 +1756,7 @@ func (x *StoreTools) String() string {
 func (*StoreTools) ProtoMessage() {}
 
 func (x *StoreTools) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[18]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1587,7 +1769,7 @@ func (x *StoreTools) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreTools.ProtoReflect.Descriptor instead.
 func (*StoreTools) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{18}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StoreTools) GetId() string {
@@ -1622,7 +1804,7 @@ type ToolSet struct {
 
 func (x *ToolSet) Reset() {
 	*x = ToolSet{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[19]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1634,7 +1816,7 @@ func (x *ToolSet) String() string {
 func (*ToolSet) ProtoMessage() {}
 
 func (x *ToolSet) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[19]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1647,7 +1829,7 @@ func (x *ToolSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToolSet.ProtoReflect.Descriptor instead.
 func (*ToolSet) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{19}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ToolSet) GetTools() []*OfferedTool {
@@ -1673,7 +1855,7 @@ type OfferTools struct {
 
 func (x *OfferTools) Reset() {
 	*x = OfferTools{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[20]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1685,7 +1867,7 @@ func (x *OfferTools) String() string {
 func (*OfferTools) ProtoMessage() {}
 
 func (x *OfferTools) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[20]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1698,7 +1880,7 @@ func (x *OfferTools) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferTools.ProtoReflect.Descriptor instead.
 func (*OfferTools) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{20}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *OfferTools) GetId() string {
@@ -1737,7 +1919,7 @@ type AddToken struct {
 
 func (x *AddToken) Reset() {
 	*x = AddToken{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[21]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1749,7 +1931,7 @@ func (x *AddToken) String() string {
 func (*AddToken) ProtoMessage() {}
 
 func (x *AddToken) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[21]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1762,7 +1944,7 @@ func (x *AddToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddToken.ProtoReflect.Descriptor instead.
 func (*AddToken) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{21}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AddToken) GetHash() []byte {
@@ -1802,7 +1984,7 @@ type DropToken struct {
 
 func (x *DropToken) Reset() {
 	*x = DropToken{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[22]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1814,7 +1996,7 @@ func (x *DropToken) String() string {
 func (*DropToken) ProtoMessage() {}
 
 func (x *DropToken) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[22]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1827,7 +2009,7 @@ func (x *DropToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropToken.ProtoReflect.Descriptor instead.
 func (*DropToken) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{22}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DropToken) GetHash() []byte {
@@ -1864,7 +2046,7 @@ type SpendToken struct {
 
 func (x *SpendToken) Reset() {
 	*x = SpendToken{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[23]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1876,7 +2058,7 @@ func (x *SpendToken) String() string {
 func (*SpendToken) ProtoMessage() {}
 
 func (x *SpendToken) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[23]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1889,7 +2071,7 @@ func (x *SpendToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpendToken.ProtoReflect.Descriptor instead.
 func (*SpendToken) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{23}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SpendToken) GetHash() []byte {
@@ -1924,7 +2106,7 @@ type SetPoolOverride struct {
 
 func (x *SetPoolOverride) Reset() {
 	*x = SetPoolOverride{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[24]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1936,7 +2118,7 @@ func (x *SetPoolOverride) String() string {
 func (*SetPoolOverride) ProtoMessage() {}
 
 func (x *SetPoolOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[24]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1949,7 +2131,7 @@ func (x *SetPoolOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverride.ProtoReflect.Descriptor instead.
 func (*SetPoolOverride) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{24}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SetPoolOverride) GetPool() string {
@@ -1995,7 +2177,7 @@ type StateEntry struct {
 
 func (x *StateEntry) Reset() {
 	*x = StateEntry{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[25]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2007,7 +2189,7 @@ func (x *StateEntry) String() string {
 func (*StateEntry) ProtoMessage() {}
 
 func (x *StateEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[25]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2020,7 +2202,7 @@ func (x *StateEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateEntry.ProtoReflect.Descriptor instead.
 func (*StateEntry) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{25}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StateEntry) GetKey() string {
@@ -2078,14 +2260,16 @@ type NodeRecord struct {
 	// How long its sessions wait for it when it's down.
 	RehomeAfter *durationpb.Duration `protobuf:"bytes,60,opt,name=rehome_after,json=rehomeAfter,proto3" json:"rehome_after,omitempty"`
 	// While it's pausing: within which time it's back.
-	Pause         *durationpb.Duration `protobuf:"bytes,61,opt,name=pause,proto3" json:"pause,omitempty"`
+	Pause *durationpb.Duration `protobuf:"bytes,61,opt,name=pause,proto3" json:"pause,omitempty"`
+	// No lease of the node has more time left than this; absent: as the leader's timing says.
+	LeaseLength   *durationpb.Duration `protobuf:"bytes,90,opt,name=lease_length,json=leaseLength,proto3" json:"lease_length,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NodeRecord) Reset() {
 	*x = NodeRecord{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[26]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2097,7 +2281,7 @@ func (x *NodeRecord) String() string {
 func (*NodeRecord) ProtoMessage() {}
 
 func (x *NodeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[26]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2110,7 +2294,7 @@ func (x *NodeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRecord.ProtoReflect.Descriptor instead.
 func (*NodeRecord) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{26}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *NodeRecord) GetId() string {
@@ -2225,6 +2409,13 @@ func (x *NodeRecord) GetPause() *durationpb.Duration {
 	return nil
 }
 
+func (x *NodeRecord) GetLeaseLength() *durationpb.Duration {
+	if x != nil {
+		return x.LeaseLength
+	}
+	return nil
+}
+
 // SessionRecord is a session.
 type SessionRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2251,7 +2442,7 @@ type SessionRecord struct {
 	Owner string `protobuf:"bytes,30,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The owner's incarnation: another one of the same node doesn't own it.
 	OwnerIncarnation uint64 `protobuf:"varint,31,opt,name=owner_incarnation,json=ownerIncarnation,proto3" json:"owner_incarnation,omitempty"`
-	// Its state, sorted by key; only in a snapshot.
+	// Its state, sorted by key; only in a snapshot and in RestoreSession.
 	State []*StateEntry `protobuf:"bytes,32,rep,name=state,proto3" json:"state,omitempty"`
 	// Whether it goes to another node when its own can't be reached: "strict" (also
 	// when empty), or "local": it doesn't.
@@ -2262,7 +2453,7 @@ type SessionRecord struct {
 
 func (x *SessionRecord) Reset() {
 	*x = SessionRecord{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[27]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2274,7 +2465,7 @@ func (x *SessionRecord) String() string {
 func (*SessionRecord) ProtoMessage() {}
 
 func (x *SessionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[27]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2287,7 +2478,7 @@ func (x *SessionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRecord.ProtoReflect.Descriptor instead.
 func (*SessionRecord) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{27}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SessionRecord) GetId() string {
@@ -2412,7 +2603,7 @@ type WorkerProcess struct {
 
 func (x *WorkerProcess) Reset() {
 	*x = WorkerProcess{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[28]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2424,7 +2615,7 @@ func (x *WorkerProcess) String() string {
 func (*WorkerProcess) ProtoMessage() {}
 
 func (x *WorkerProcess) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[28]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2437,7 +2628,7 @@ func (x *WorkerProcess) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerProcess.ProtoReflect.Descriptor instead.
 func (*WorkerProcess) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{28}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WorkerProcess) GetWorker() string {
@@ -2540,7 +2731,7 @@ type RegistryOutcome struct {
 
 func (x *RegistryOutcome) Reset() {
 	*x = RegistryOutcome{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[29]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2743,7 @@ func (x *RegistryOutcome) String() string {
 func (*RegistryOutcome) ProtoMessage() {}
 
 func (x *RegistryOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[29]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2756,7 @@ func (x *RegistryOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegistryOutcome.ProtoReflect.Descriptor instead.
 func (*RegistryOutcome) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{29}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RegistryOutcome) GetReason() string {
@@ -2643,7 +2834,7 @@ type RegistryRecord struct {
 
 func (x *RegistryRecord) Reset() {
 	*x = RegistryRecord{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[30]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2655,7 +2846,7 @@ func (x *RegistryRecord) String() string {
 func (*RegistryRecord) ProtoMessage() {}
 
 func (x *RegistryRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[30]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2668,7 +2859,7 @@ func (x *RegistryRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegistryRecord.ProtoReflect.Descriptor instead.
 func (*RegistryRecord) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{30}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RegistryRecord) GetRecord() isRegistryRecord_Record {
@@ -2873,7 +3064,7 @@ type SnapshotOffer struct {
 
 func (x *SnapshotOffer) Reset() {
 	*x = SnapshotOffer{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[31]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2885,7 +3076,7 @@ func (x *SnapshotOffer) String() string {
 func (*SnapshotOffer) ProtoMessage() {}
 
 func (x *SnapshotOffer) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[31]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2898,7 +3089,7 @@ func (x *SnapshotOffer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotOffer.ProtoReflect.Descriptor instead.
 func (*SnapshotOffer) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{31}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SnapshotOffer) GetNode() string {
@@ -2941,7 +3132,7 @@ type SnapshotToken struct {
 
 func (x *SnapshotToken) Reset() {
 	*x = SnapshotToken{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[32]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2953,7 +3144,7 @@ func (x *SnapshotToken) String() string {
 func (*SnapshotToken) ProtoMessage() {}
 
 func (x *SnapshotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[32]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2966,7 +3157,7 @@ func (x *SnapshotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotToken.ProtoReflect.Descriptor instead.
 func (*SnapshotToken) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{32}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SnapshotToken) GetHash() []byte {
@@ -3023,7 +3214,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[33]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3035,7 +3226,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[33]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3048,7 +3239,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{33}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SnapshotHeader) GetVersion() uint32 {
@@ -3104,7 +3295,7 @@ type SnapshotOrigin struct {
 
 func (x *SnapshotOrigin) Reset() {
 	*x = SnapshotOrigin{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[34]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3307,7 @@ func (x *SnapshotOrigin) String() string {
 func (*SnapshotOrigin) ProtoMessage() {}
 
 func (x *SnapshotOrigin) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[34]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3320,7 @@ func (x *SnapshotOrigin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotOrigin.ProtoReflect.Descriptor instead.
 func (*SnapshotOrigin) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{34}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SnapshotOrigin) GetName() string {
@@ -3173,7 +3364,7 @@ type SnapshotOutcome struct {
 
 func (x *SnapshotOutcome) Reset() {
 	*x = SnapshotOutcome{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[35]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3185,7 +3376,7 @@ func (x *SnapshotOutcome) String() string {
 func (*SnapshotOutcome) ProtoMessage() {}
 
 func (x *SnapshotOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[35]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3198,7 +3389,7 @@ func (x *SnapshotOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotOutcome.ProtoReflect.Descriptor instead.
 func (*SnapshotOutcome) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{35}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SnapshotOutcome) GetNumber() uint64 {
@@ -3226,7 +3417,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[36]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3238,7 +3429,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[36]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3251,7 +3442,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{36}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SnapshotEnd) GetRecords() uint64 {
@@ -3270,8 +3461,7 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x1a\n" +
 	"\banswered\x18\x03 \x01(\x04R\banswered\x128\n" +
-	"\bcommands\x18\x04 \x03(\v2\x1c.snakepit.v1.RegistryCommandR\bcommands\"\xf1\n" +
-	"\n" +
+	"\bcommands\x18\x04 \x03(\v2\x1c.snakepit.v1.RegistryCommandR\bcommands\"\x82\f\n" +
 	"\x0fRegistryCommand\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12=\n" +
 	"\fopen_session\x18\x02 \x01(\v2\x18.snakepit.v1.OpenSessionH\x00R\vopenSession\x12=\n" +
@@ -3300,11 +3490,14 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"drop_token\x18A \x01(\v2\x16.snakepit.v1.DropTokenH\x00R\tdropToken\x12:\n" +
 	"\vspend_token\x18B \x01(\v2\x17.snakepit.v1.SpendTokenH\x00R\n" +
 	"spendToken\x12J\n" +
-	"\x11set_pool_override\x18C \x01(\v2\x1c.snakepit.v1.SetPoolOverrideH\x00R\x0fsetPoolOverrideB\t\n" +
-	"\acommand\"Y\n" +
+	"\x11set_pool_override\x18C \x01(\v2\x1c.snakepit.v1.SetPoolOverrideH\x00R\x0fsetPoolOverride\x12G\n" +
+	"\x10set_lease_length\x18Z \x01(\v2\x1b.snakepit.v1.SetLeaseLengthH\x00R\x0esetLeaseLength\x12F\n" +
+	"\x0frestore_session\x18[ \x01(\v2\x1b.snakepit.v1.RestoreSessionH\x00R\x0erestoreSessionB\t\n" +
+	"\acommand\"q\n" +
 	"\vOpenSession\x124\n" +
 	"\asession\x18\x01 \x01(\v2\x1a.snakepit.v1.SessionRecordR\asession\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\x04R\x05limit\"P\n" +
+	"\x05limit\x18\x02 \x01(\x04R\x05limit\x12\x16\n" +
+	"\x06reopen\x18Z \x01(\bR\x06reopen\"P\n" +
 	"\vBindSession\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04home\x18\x02 \x01(\tR\x04home\x12\x1d\n" +
@@ -3365,7 +3558,16 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
 	"\x05after\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05after\x12\x12\n" +
-	"\x04term\x18\x04 \x01(\x04R\x04term\"X\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\"\x89\x01\n" +
+	"\x0eSetLeaseLength\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
+	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x121\n" +
+	"\x06length\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06length\x12\x12\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\"v\n" +
+	"\x0eRestoreSession\x124\n" +
+	"\asession\x18\x01 \x01(\v2\x1a.snakepit.v1.SessionRecordR\asession\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\x04R\x05limit\x12\x18\n" +
+	"\areplace\x18\x03 \x01(\bR\areplace\"X\n" +
 	"\n" +
 	"StoreTools\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
@@ -3406,7 +3608,7 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"StateEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"\xa2\x04\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\xe0\x04\n" +
 	"\n" +
 	"NodeRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -3430,7 +3632,8 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"maxVersion\x12/\n" +
 	"\x06status\x18\x0e \x01(\x0e2\x17.snakepit.v1.NodeStatusR\x06status\x12<\n" +
 	"\frehome_after\x18< \x01(\v2\x19.google.protobuf.DurationR\vrehomeAfter\x12/\n" +
-	"\x05pause\x18= \x01(\v2\x19.google.protobuf.DurationR\x05pause\"\x98\x04\n" +
+	"\x05pause\x18= \x01(\v2\x19.google.protobuf.DurationR\x05pause\x12<\n" +
+	"\flease_length\x18Z \x01(\v2\x19.google.protobuf.DurationR\vleaseLength\"\x98\x04\n" +
 	"\rSessionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -3535,7 +3738,7 @@ func file_snakepit_v1_registry_proto_rawDescGZIP() []byte {
 }
 
 var file_snakepit_v1_registry_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_snakepit_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_snakepit_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_snakepit_v1_registry_proto_goTypes = []any{
 	(NodeStatus)(0),               // 0: snakepit.v1.NodeStatus
 	(*RegistryEntry)(nil),         // 1: snakepit.v1.RegistryEntry
@@ -3556,31 +3759,33 @@ var file_snakepit_v1_registry_proto_goTypes = []any{
 	(*StateChange)(nil),           // 16: snakepit.v1.StateChange
 	(*PauseNode)(nil),             // 17: snakepit.v1.PauseNode
 	(*SetRehomeAfter)(nil),        // 18: snakepit.v1.SetRehomeAfter
-	(*StoreTools)(nil),            // 19: snakepit.v1.StoreTools
-	(*ToolSet)(nil),               // 20: snakepit.v1.ToolSet
-	(*OfferTools)(nil),            // 21: snakepit.v1.OfferTools
-	(*AddToken)(nil),              // 22: snakepit.v1.AddToken
-	(*DropToken)(nil),             // 23: snakepit.v1.DropToken
-	(*SpendToken)(nil),            // 24: snakepit.v1.SpendToken
-	(*SetPoolOverride)(nil),       // 25: snakepit.v1.SetPoolOverride
-	(*StateEntry)(nil),            // 26: snakepit.v1.StateEntry
-	(*NodeRecord)(nil),            // 27: snakepit.v1.NodeRecord
-	(*SessionRecord)(nil),         // 28: snakepit.v1.SessionRecord
-	(*WorkerProcess)(nil),         // 29: snakepit.v1.WorkerProcess
-	(*RegistryOutcome)(nil),       // 30: snakepit.v1.RegistryOutcome
-	(*RegistryRecord)(nil),        // 31: snakepit.v1.RegistryRecord
-	(*SnapshotOffer)(nil),         // 32: snakepit.v1.SnapshotOffer
-	(*SnapshotToken)(nil),         // 33: snakepit.v1.SnapshotToken
-	(*SnapshotHeader)(nil),        // 34: snakepit.v1.SnapshotHeader
-	(*SnapshotOrigin)(nil),        // 35: snakepit.v1.SnapshotOrigin
-	(*SnapshotOutcome)(nil),       // 36: snakepit.v1.SnapshotOutcome
-	(*SnapshotEnd)(nil),           // 37: snakepit.v1.SnapshotEnd
-	nil,                           // 38: snakepit.v1.SetPoolOverride.KnobsEntry
-	nil,                           // 39: snakepit.v1.SetPoolOverride.FormerEntry
-	nil,                           // 40: snakepit.v1.SessionRecord.MetadataEntry
-	(*durationpb.Duration)(nil),   // 41: google.protobuf.Duration
-	(*OfferedTool)(nil),           // 42: snakepit.v1.OfferedTool
-	(*timestamppb.Timestamp)(nil), // 43: google.protobuf.Timestamp
+	(*SetLeaseLength)(nil),        // 19: snakepit.v1.SetLeaseLength
+	(*RestoreSession)(nil),        // 20: snakepit.v1.RestoreSession
+	(*StoreTools)(nil),            // 21: snakepit.v1.StoreTools
+	(*ToolSet)(nil),               // 22: snakepit.v1.ToolSet
+	(*OfferTools)(nil),            // 23: snakepit.v1.OfferTools
+	(*AddToken)(nil),              // 24: snakepit.v1.AddToken
+	(*DropToken)(nil),             // 25: snakepit.v1.DropToken
+	(*SpendToken)(nil),            // 26: snakepit.v1.SpendToken
+	(*SetPoolOverride)(nil),       // 27: snakepit.v1.SetPoolOverride
+	(*StateEntry)(nil),            // 28: snakepit.v1.StateEntry
+	(*NodeRecord)(nil),            // 29: snakepit.v1.NodeRecord
+	(*SessionRecord)(nil),         // 30: snakepit.v1.SessionRecord
+	(*WorkerProcess)(nil),         // 31: snakepit.v1.WorkerProcess
+	(*RegistryOutcome)(nil),       // 32: snakepit.v1.RegistryOutcome
+	(*RegistryRecord)(nil),        // 33: snakepit.v1.RegistryRecord
+	(*SnapshotOffer)(nil),         // 34: snakepit.v1.SnapshotOffer
+	(*SnapshotToken)(nil),         // 35: snakepit.v1.SnapshotToken
+	(*SnapshotHeader)(nil),        // 36: snakepit.v1.SnapshotHeader
+	(*SnapshotOrigin)(nil),        // 37: snakepit.v1.SnapshotOrigin
+	(*SnapshotOutcome)(nil),       // 38: snakepit.v1.SnapshotOutcome
+	(*SnapshotEnd)(nil),           // 39: snakepit.v1.SnapshotEnd
+	nil,                           // 40: snakepit.v1.SetPoolOverride.KnobsEntry
+	nil,                           // 41: snakepit.v1.SetPoolOverride.FormerEntry
+	nil,                           // 42: snakepit.v1.SessionRecord.MetadataEntry
+	(*durationpb.Duration)(nil),   // 43: google.protobuf.Duration
+	(*OfferedTool)(nil),           // 44: snakepit.v1.OfferedTool
+	(*timestamppb.Timestamp)(nil), // 45: google.protobuf.Timestamp
 }
 var file_snakepit_v1_registry_proto_depIdxs = []int32{
 	2,  // 0: snakepit.v1.RegistryEntry.commands:type_name -> snakepit.v1.RegistryCommand
@@ -3599,49 +3804,54 @@ var file_snakepit_v1_registry_proto_depIdxs = []int32{
 	15, // 13: snakepit.v1.RegistryCommand.set_state:type_name -> snakepit.v1.SetState
 	17, // 14: snakepit.v1.RegistryCommand.pause_node:type_name -> snakepit.v1.PauseNode
 	18, // 15: snakepit.v1.RegistryCommand.set_rehome_after:type_name -> snakepit.v1.SetRehomeAfter
-	19, // 16: snakepit.v1.RegistryCommand.store_tools:type_name -> snakepit.v1.StoreTools
-	21, // 17: snakepit.v1.RegistryCommand.offer_tools:type_name -> snakepit.v1.OfferTools
-	22, // 18: snakepit.v1.RegistryCommand.add_token:type_name -> snakepit.v1.AddToken
-	23, // 19: snakepit.v1.RegistryCommand.drop_token:type_name -> snakepit.v1.DropToken
-	24, // 20: snakepit.v1.RegistryCommand.spend_token:type_name -> snakepit.v1.SpendToken
-	25, // 21: snakepit.v1.RegistryCommand.set_pool_override:type_name -> snakepit.v1.SetPoolOverride
-	28, // 22: snakepit.v1.OpenSession.session:type_name -> snakepit.v1.SessionRecord
-	29, // 23: snakepit.v1.ClaimProcess.process:type_name -> snakepit.v1.WorkerProcess
-	27, // 24: snakepit.v1.RegisterNode.node:type_name -> snakepit.v1.NodeRecord
-	0,  // 25: snakepit.v1.SetNodeStatus.status:type_name -> snakepit.v1.NodeStatus
-	14, // 26: snakepit.v1.Rehome.moves:type_name -> snakepit.v1.MoveSession
-	16, // 27: snakepit.v1.SetState.changes:type_name -> snakepit.v1.StateChange
-	41, // 28: snakepit.v1.PauseNode.within:type_name -> google.protobuf.Duration
-	41, // 29: snakepit.v1.SetRehomeAfter.after:type_name -> google.protobuf.Duration
-	42, // 30: snakepit.v1.ToolSet.tools:type_name -> snakepit.v1.OfferedTool
-	38, // 31: snakepit.v1.SetPoolOverride.knobs:type_name -> snakepit.v1.SetPoolOverride.KnobsEntry
-	39, // 32: snakepit.v1.SetPoolOverride.former:type_name -> snakepit.v1.SetPoolOverride.FormerEntry
-	0,  // 33: snakepit.v1.NodeRecord.status:type_name -> snakepit.v1.NodeStatus
-	41, // 34: snakepit.v1.NodeRecord.rehome_after:type_name -> google.protobuf.Duration
-	41, // 35: snakepit.v1.NodeRecord.pause:type_name -> google.protobuf.Duration
-	41, // 36: snakepit.v1.SessionRecord.ttl:type_name -> google.protobuf.Duration
-	40, // 37: snakepit.v1.SessionRecord.metadata:type_name -> snakepit.v1.SessionRecord.MetadataEntry
-	43, // 38: snakepit.v1.SessionRecord.opened_at:type_name -> google.protobuf.Timestamp
-	26, // 39: snakepit.v1.SessionRecord.state:type_name -> snakepit.v1.StateEntry
-	28, // 40: snakepit.v1.RegistryOutcome.session:type_name -> snakepit.v1.SessionRecord
-	29, // 41: snakepit.v1.RegistryOutcome.process:type_name -> snakepit.v1.WorkerProcess
-	27, // 42: snakepit.v1.RegistryOutcome.node:type_name -> snakepit.v1.NodeRecord
-	34, // 43: snakepit.v1.RegistryRecord.header:type_name -> snakepit.v1.SnapshotHeader
-	28, // 44: snakepit.v1.RegistryRecord.session:type_name -> snakepit.v1.SessionRecord
-	29, // 45: snakepit.v1.RegistryRecord.process:type_name -> snakepit.v1.WorkerProcess
-	35, // 46: snakepit.v1.RegistryRecord.origin:type_name -> snakepit.v1.SnapshotOrigin
-	37, // 47: snakepit.v1.RegistryRecord.end:type_name -> snakepit.v1.SnapshotEnd
-	27, // 48: snakepit.v1.RegistryRecord.node:type_name -> snakepit.v1.NodeRecord
-	32, // 49: snakepit.v1.RegistryRecord.offer:type_name -> snakepit.v1.SnapshotOffer
-	33, // 50: snakepit.v1.RegistryRecord.token:type_name -> snakepit.v1.SnapshotToken
-	25, // 51: snakepit.v1.RegistryRecord.override:type_name -> snakepit.v1.SetPoolOverride
-	36, // 52: snakepit.v1.SnapshotOrigin.outcomes:type_name -> snakepit.v1.SnapshotOutcome
-	30, // 53: snakepit.v1.SnapshotOutcome.outcome:type_name -> snakepit.v1.RegistryOutcome
-	54, // [54:54] is the sub-list for method output_type
-	54, // [54:54] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	21, // 16: snakepit.v1.RegistryCommand.store_tools:type_name -> snakepit.v1.StoreTools
+	23, // 17: snakepit.v1.RegistryCommand.offer_tools:type_name -> snakepit.v1.OfferTools
+	24, // 18: snakepit.v1.RegistryCommand.add_token:type_name -> snakepit.v1.AddToken
+	25, // 19: snakepit.v1.RegistryCommand.drop_token:type_name -> snakepit.v1.DropToken
+	26, // 20: snakepit.v1.RegistryCommand.spend_token:type_name -> snakepit.v1.SpendToken
+	27, // 21: snakepit.v1.RegistryCommand.set_pool_override:type_name -> snakepit.v1.SetPoolOverride
+	19, // 22: snakepit.v1.RegistryCommand.set_lease_length:type_name -> snakepit.v1.SetLeaseLength
+	20, // 23: snakepit.v1.RegistryCommand.restore_session:type_name -> snakepit.v1.RestoreSession
+	30, // 24: snakepit.v1.OpenSession.session:type_name -> snakepit.v1.SessionRecord
+	31, // 25: snakepit.v1.ClaimProcess.process:type_name -> snakepit.v1.WorkerProcess
+	29, // 26: snakepit.v1.RegisterNode.node:type_name -> snakepit.v1.NodeRecord
+	0,  // 27: snakepit.v1.SetNodeStatus.status:type_name -> snakepit.v1.NodeStatus
+	14, // 28: snakepit.v1.Rehome.moves:type_name -> snakepit.v1.MoveSession
+	16, // 29: snakepit.v1.SetState.changes:type_name -> snakepit.v1.StateChange
+	43, // 30: snakepit.v1.PauseNode.within:type_name -> google.protobuf.Duration
+	43, // 31: snakepit.v1.SetRehomeAfter.after:type_name -> google.protobuf.Duration
+	43, // 32: snakepit.v1.SetLeaseLength.length:type_name -> google.protobuf.Duration
+	30, // 33: snakepit.v1.RestoreSession.session:type_name -> snakepit.v1.SessionRecord
+	44, // 34: snakepit.v1.ToolSet.tools:type_name -> snakepit.v1.OfferedTool
+	40, // 35: snakepit.v1.SetPoolOverride.knobs:type_name -> snakepit.v1.SetPoolOverride.KnobsEntry
+	41, // 36: snakepit.v1.SetPoolOverride.former:type_name -> snakepit.v1.SetPoolOverride.FormerEntry
+	0,  // 37: snakepit.v1.NodeRecord.status:type_name -> snakepit.v1.NodeStatus
+	43, // 38: snakepit.v1.NodeRecord.rehome_after:type_name -> google.protobuf.Duration
+	43, // 39: snakepit.v1.NodeRecord.pause:type_name -> google.protobuf.Duration
+	43, // 40: snakepit.v1.NodeRecord.lease_length:type_name -> google.protobuf.Duration
+	43, // 41: snakepit.v1.SessionRecord.ttl:type_name -> google.protobuf.Duration
+	42, // 42: snakepit.v1.SessionRecord.metadata:type_name -> snakepit.v1.SessionRecord.MetadataEntry
+	45, // 43: snakepit.v1.SessionRecord.opened_at:type_name -> google.protobuf.Timestamp
+	28, // 44: snakepit.v1.SessionRecord.state:type_name -> snakepit.v1.StateEntry
+	30, // 45: snakepit.v1.RegistryOutcome.session:type_name -> snakepit.v1.SessionRecord
+	31, // 46: snakepit.v1.RegistryOutcome.process:type_name -> snakepit.v1.WorkerProcess
+	29, // 47: snakepit.v1.RegistryOutcome.node:type_name -> snakepit.v1.NodeRecord
+	36, // 48: snakepit.v1.RegistryRecord.header:type_name -> snakepit.v1.SnapshotHeader
+	30, // 49: snakepit.v1.RegistryRecord.session:type_name -> snakepit.v1.SessionRecord
+	31, // 50: snakepit.v1.RegistryRecord.process:type_name -> snakepit.v1.WorkerProcess
+	37, // 51: snakepit.v1.RegistryRecord.origin:type_name -> snakepit.v1.SnapshotOrigin
+	39, // 52: snakepit.v1.RegistryRecord.end:type_name -> snakepit.v1.SnapshotEnd
+	29, // 53: snakepit.v1.RegistryRecord.node:type_name -> snakepit.v1.NodeRecord
+	34, // 54: snakepit.v1.RegistryRecord.offer:type_name -> snakepit.v1.SnapshotOffer
+	35, // 55: snakepit.v1.RegistryRecord.token:type_name -> snakepit.v1.SnapshotToken
+	27, // 56: snakepit.v1.RegistryRecord.override:type_name -> snakepit.v1.SetPoolOverride
+	38, // 57: snakepit.v1.SnapshotOrigin.outcomes:type_name -> snakepit.v1.SnapshotOutcome
+	32, // 58: snakepit.v1.SnapshotOutcome.outcome:type_name -> snakepit.v1.RegistryOutcome
+	59, // [59:59] is the sub-list for method output_type
+	59, // [59:59] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_registry_proto_init() }
@@ -3672,9 +3882,11 @@ func file_snakepit_v1_registry_proto_init() {
 		(*RegistryCommand_DropToken)(nil),
 		(*RegistryCommand_SpendToken)(nil),
 		(*RegistryCommand_SetPoolOverride)(nil),
+		(*RegistryCommand_SetLeaseLength)(nil),
+		(*RegistryCommand_RestoreSession)(nil),
 	}
 	file_snakepit_v1_registry_proto_msgTypes[15].OneofWrappers = []any{}
-	file_snakepit_v1_registry_proto_msgTypes[30].OneofWrappers = []any{
+	file_snakepit_v1_registry_proto_msgTypes[32].OneofWrappers = []any{
 		(*RegistryRecord_Header)(nil),
 		(*RegistryRecord_Session)(nil),
 		(*RegistryRecord_Process)(nil),
@@ -3693,7 +3905,7 @@ func file_snakepit_v1_registry_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_registry_proto_rawDesc), len(file_snakepit_v1_registry_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   40,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -9,6 +9,7 @@ package snakepitv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -367,7 +368,13 @@ type WorkerSettings struct {
 	// Results that can't be encoded are errors, not markers.
 	StrictResults bool `protobuf:"varint,1,opt,name=strict_results,json=strictResults,proto3" json:"strict_results,omitempty"`
 	// The largest message in either direction, in bytes; 0 for the SDK's default.
-	MaxPayload    uint64 `protobuf:"varint,2,opt,name=max_payload,json=maxPayload,proto3" json:"max_payload,omitempty"`
+	MaxPayload uint64 `protobuf:"varint,2,opt,name=max_payload,json=maxPayload,proto3" json:"max_payload,omitempty"`
+	// How long the worker has from the request to end until it's killed; absent: about a second.
+	StopTimeout *durationpb.Duration `protobuf:"bytes,3,opt,name=stop_timeout,json=stopTimeout,proto3" json:"stop_timeout,omitempty"`
+	// The host resumes the calls of earlier hosts. Without it the worker cancels and forgets them.
+	ResumeCalls bool `protobuf:"varint,4,opt,name=resume_calls,json=resumeCalls,proto3" json:"resume_calls,omitempty"`
+	// How long the results of named calls are kept.
+	ResultTtl     *durationpb.Duration `protobuf:"bytes,5,opt,name=result_ttl,json=resultTtl,proto3" json:"result_ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -416,13 +423,38 @@ func (x *WorkerSettings) GetMaxPayload() uint64 {
 	return 0
 }
 
+func (x *WorkerSettings) GetStopTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.StopTimeout
+	}
+	return nil
+}
+
+func (x *WorkerSettings) GetResumeCalls() bool {
+	if x != nil {
+		return x.ResumeCalls
+	}
+	return false
+}
+
+func (x *WorkerSettings) GetResultTtl() *durationpb.Duration {
+	if x != nil {
+		return x.ResultTtl
+	}
+	return nil
+}
+
 // AttachResponse tells how to open the lane.
 type AttachResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The lane's token, for Hello.
 	LaneToken []byte `protobuf:"bytes,1,opt,name=lane_token,json=laneToken,proto3" json:"lane_token,omitempty"`
 	// The path of the local carrier's socket; empty where there is none.
-	LaneAddress   string `protobuf:"bytes,2,opt,name=lane_address,json=laneAddress,proto3" json:"lane_address,omitempty"`
+	LaneAddress string `protobuf:"bytes,2,opt,name=lane_address,json=laneAddress,proto3" json:"lane_address,omitempty"`
+	// The calls of earlier hosts; absent: the worker keeps none, also of this host.
+	Kept *KeptCalls `protobuf:"bytes,3,opt,name=kept,proto3" json:"kept,omitempty"`
+	// The worker tells its stacks as proto/LANE.md describes.
+	Stacks        bool `protobuf:"varint,4,opt,name=stacks,proto3" json:"stacks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -471,6 +503,184 @@ func (x *AttachResponse) GetLaneAddress() string {
 	return ""
 }
 
+func (x *AttachResponse) GetKept() *KeptCalls {
+	if x != nil {
+		return x.Kept
+	}
+	return nil
+}
+
+func (x *AttachResponse) GetStacks() bool {
+	if x != nil {
+		return x.Stacks
+	}
+	return false
+}
+
+// KeptCalls are the calls that have outlived their lanes.
+type KeptCalls struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Those that run, and those that have ended.
+	Calls []*KeptCall `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	// No call that has begun in this time before now is missing.
+	Horizon       *durationpb.Duration `protobuf:"bytes,2,opt,name=horizon,proto3" json:"horizon,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeptCalls) Reset() {
+	*x = KeptCalls{}
+	mi := &file_snakepit_v1_worker_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeptCalls) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeptCalls) ProtoMessage() {}
+
+func (x *KeptCalls) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_worker_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeptCalls.ProtoReflect.Descriptor instead.
+func (*KeptCalls) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *KeptCalls) GetCalls() []*KeptCall {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+func (x *KeptCalls) GetHorizon() *durationpb.Duration {
+	if x != nil {
+		return x.Horizon
+	}
+	return nil
+}
+
+// KeptCall is a call that can be resumed.
+type KeptCall struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in its Call.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// As in its Call.
+	Tool string `protobuf:"bytes,2,opt,name=tool,proto3" json:"tool,omitempty"`
+	// As in its Call.
+	Session string `protobuf:"bytes,3,opt,name=session,proto3" json:"session,omitempty"`
+	// As in its Call.
+	Stream bool `protobuf:"varint,4,opt,name=stream,proto3" json:"stream,omitempty"`
+	// As in its Call.
+	Keep Keep `protobuf:"varint,5,opt,name=keep,proto3,enum=snakepit.v1.Keep" json:"keep,omitempty"`
+	// It has a slot.
+	Running bool `protobuf:"varint,6,opt,name=running,proto3" json:"running,omitempty"`
+	// Until its deadline if it runs, else until its result expires.
+	Left *durationpb.Duration `protobuf:"bytes,7,opt,name=left,proto3" json:"left,omitempty"`
+	// How many of its first chunks the worker doesn't have any more.
+	FirstChunk    uint64 `protobuf:"varint,8,opt,name=first_chunk,json=firstChunk,proto3" json:"first_chunk,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeptCall) Reset() {
+	*x = KeptCall{}
+	mi := &file_snakepit_v1_worker_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeptCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeptCall) ProtoMessage() {}
+
+func (x *KeptCall) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_worker_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeptCall.ProtoReflect.Descriptor instead.
+func (*KeptCall) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *KeptCall) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *KeptCall) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *KeptCall) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *KeptCall) GetStream() bool {
+	if x != nil {
+		return x.Stream
+	}
+	return false
+}
+
+func (x *KeptCall) GetKeep() Keep {
+	if x != nil {
+		return x.Keep
+	}
+	return Keep_KEEP_UNSPECIFIED
+}
+
+func (x *KeptCall) GetRunning() bool {
+	if x != nil {
+		return x.Running
+	}
+	return false
+}
+
+func (x *KeptCall) GetLeft() *durationpb.Duration {
+	if x != nil {
+		return x.Left
+	}
+	return nil
+}
+
+func (x *KeptCall) GetFirstChunk() uint64 {
+	if x != nil {
+		return x.FirstChunk
+	}
+	return 0
+}
+
 // WorkerCallRequest runs a tool.
 type WorkerCallRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -490,7 +700,7 @@ type WorkerCallRequest struct {
 
 func (x *WorkerCallRequest) Reset() {
 	*x = WorkerCallRequest{}
-	mi := &file_snakepit_v1_worker_proto_msgTypes[6]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -502,7 +712,7 @@ func (x *WorkerCallRequest) String() string {
 func (*WorkerCallRequest) ProtoMessage() {}
 
 func (x *WorkerCallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_worker_proto_msgTypes[6]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -515,7 +725,7 @@ func (x *WorkerCallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCallRequest.ProtoReflect.Descriptor instead.
 func (*WorkerCallRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{6}
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WorkerCallRequest) GetTool() string {
@@ -564,7 +774,7 @@ type WorkerCallResponse struct {
 
 func (x *WorkerCallResponse) Reset() {
 	*x = WorkerCallResponse{}
-	mi := &file_snakepit_v1_worker_proto_msgTypes[7]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -576,7 +786,7 @@ func (x *WorkerCallResponse) String() string {
 func (*WorkerCallResponse) ProtoMessage() {}
 
 func (x *WorkerCallResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_worker_proto_msgTypes[7]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -589,7 +799,7 @@ func (x *WorkerCallResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCallResponse.ProtoReflect.Descriptor instead.
 func (*WorkerCallResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{7}
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WorkerCallResponse) GetPayload() []byte {
@@ -618,7 +828,7 @@ type WorkerStreamRequest struct {
 
 func (x *WorkerStreamRequest) Reset() {
 	*x = WorkerStreamRequest{}
-	mi := &file_snakepit_v1_worker_proto_msgTypes[8]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -630,7 +840,7 @@ func (x *WorkerStreamRequest) String() string {
 func (*WorkerStreamRequest) ProtoMessage() {}
 
 func (x *WorkerStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_worker_proto_msgTypes[8]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -643,7 +853,7 @@ func (x *WorkerStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStreamRequest.ProtoReflect.Descriptor instead.
 func (*WorkerStreamRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{8}
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WorkerStreamRequest) GetTool() string {
@@ -692,7 +902,7 @@ type WorkerStreamResponse struct {
 
 func (x *WorkerStreamResponse) Reset() {
 	*x = WorkerStreamResponse{}
-	mi := &file_snakepit_v1_worker_proto_msgTypes[9]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -704,7 +914,7 @@ func (x *WorkerStreamResponse) String() string {
 func (*WorkerStreamResponse) ProtoMessage() {}
 
 func (x *WorkerStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_worker_proto_msgTypes[9]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -717,7 +927,7 @@ func (x *WorkerStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStreamResponse.ProtoReflect.Descriptor instead.
 func (*WorkerStreamResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{9}
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WorkerStreamResponse) GetPayload() []byte {
@@ -738,7 +948,7 @@ type LaneRequest struct {
 
 func (x *LaneRequest) Reset() {
 	*x = LaneRequest{}
-	mi := &file_snakepit_v1_worker_proto_msgTypes[10]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +960,7 @@ func (x *LaneRequest) String() string {
 func (*LaneRequest) ProtoMessage() {}
 
 func (x *LaneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_worker_proto_msgTypes[10]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +973,7 @@ func (x *LaneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRequest.ProtoReflect.Descriptor instead.
 func (*LaneRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{10}
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LaneRequest) GetFrames() []*Frame {
@@ -784,7 +994,7 @@ type LaneResponse struct {
 
 func (x *LaneResponse) Reset() {
 	*x = LaneResponse{}
-	mi := &file_snakepit_v1_worker_proto_msgTypes[11]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -796,7 +1006,7 @@ func (x *LaneResponse) String() string {
 func (*LaneResponse) ProtoMessage() {}
 
 func (x *LaneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_worker_proto_msgTypes[11]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -809,7 +1019,7 @@ func (x *LaneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneResponse.ProtoReflect.Descriptor instead.
 func (*LaneResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{11}
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LaneResponse) GetFrames() []*Frame {
@@ -828,7 +1038,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_snakepit_v1_worker_proto_msgTypes[12]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +1050,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_worker_proto_msgTypes[12]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +1063,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{12}
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{14}
 }
 
 // DrainResponse says that the running calls have ended.
@@ -865,7 +1075,7 @@ type DrainResponse struct {
 
 func (x *DrainResponse) Reset() {
 	*x = DrainResponse{}
-	mi := &file_snakepit_v1_worker_proto_msgTypes[13]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -877,7 +1087,7 @@ func (x *DrainResponse) String() string {
 func (*DrainResponse) ProtoMessage() {}
 
 func (x *DrainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_worker_proto_msgTypes[13]
+	mi := &file_snakepit_v1_worker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -890,14 +1100,14 @@ func (x *DrainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainResponse.ProtoReflect.Descriptor instead.
 func (*DrainResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{13}
+	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{15}
 }
 
 var File_snakepit_v1_worker_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x16snakepit/v1/lane.proto\"\x11\n" +
+	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"\x11\n" +
 	"\x0fDescribeRequest\"\x85\x02\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
@@ -926,15 +1136,34 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06worker\x18\x03 \x01(\tR\x06worker\x127\n" +
-	"\bsettings\x18\x04 \x01(\v2\x1b.snakepit.v1.WorkerSettingsR\bsettings\"X\n" +
+	"\bsettings\x18\x04 \x01(\v2\x1b.snakepit.v1.WorkerSettingsR\bsettings\"\xf3\x01\n" +
 	"\x0eWorkerSettings\x12%\n" +
 	"\x0estrict_results\x18\x01 \x01(\bR\rstrictResults\x12\x1f\n" +
 	"\vmax_payload\x18\x02 \x01(\x04R\n" +
-	"maxPayload\"R\n" +
+	"maxPayload\x12<\n" +
+	"\fstop_timeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vstopTimeout\x12!\n" +
+	"\fresume_calls\x18\x04 \x01(\bR\vresumeCalls\x128\n" +
+	"\n" +
+	"result_ttl\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tresultTtl\"\x96\x01\n" +
 	"\x0eAttachResponse\x12\x1d\n" +
 	"\n" +
 	"lane_token\x18\x01 \x01(\fR\tlaneToken\x12!\n" +
-	"\flane_address\x18\x02 \x01(\tR\vlaneAddress\"\x85\x02\n" +
+	"\flane_address\x18\x02 \x01(\tR\vlaneAddress\x12*\n" +
+	"\x04kept\x18\x03 \x01(\v2\x16.snakepit.v1.KeptCallsR\x04kept\x12\x16\n" +
+	"\x06stacks\x18\x04 \x01(\bR\x06stacks\"m\n" +
+	"\tKeptCalls\x12+\n" +
+	"\x05calls\x18\x01 \x03(\v2\x15.snakepit.v1.KeptCallR\x05calls\x123\n" +
+	"\ahorizon\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ahorizon\"\xf1\x01\n" +
+	"\bKeptCall\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
+	"\asession\x18\x03 \x01(\tR\asession\x12\x16\n" +
+	"\x06stream\x18\x04 \x01(\bR\x06stream\x12%\n" +
+	"\x04keep\x18\x05 \x01(\x0e2\x11.snakepit.v1.KeepR\x04keep\x12\x18\n" +
+	"\arunning\x18\x06 \x01(\bR\arunning\x12-\n" +
+	"\x04left\x18\a \x01(\v2\x19.google.protobuf.DurationR\x04left\x12\x1f\n" +
+	"\vfirst_chunk\x18\b \x01(\x04R\n" +
+	"firstChunk\"\x85\x02\n" +
 	"\x11WorkerCallRequest\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12!\n" +
@@ -983,7 +1212,7 @@ func file_snakepit_v1_worker_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_worker_proto_rawDescData
 }
 
-var file_snakepit_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_snakepit_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_snakepit_v1_worker_proto_goTypes = []any{
 	(*DescribeRequest)(nil),      // 0: snakepit.v1.DescribeRequest
 	(*DescribeResponse)(nil),     // 1: snakepit.v1.DescribeResponse
@@ -991,42 +1220,53 @@ var file_snakepit_v1_worker_proto_goTypes = []any{
 	(*AttachRequest)(nil),        // 3: snakepit.v1.AttachRequest
 	(*WorkerSettings)(nil),       // 4: snakepit.v1.WorkerSettings
 	(*AttachResponse)(nil),       // 5: snakepit.v1.AttachResponse
-	(*WorkerCallRequest)(nil),    // 6: snakepit.v1.WorkerCallRequest
-	(*WorkerCallResponse)(nil),   // 7: snakepit.v1.WorkerCallResponse
-	(*WorkerStreamRequest)(nil),  // 8: snakepit.v1.WorkerStreamRequest
-	(*WorkerStreamResponse)(nil), // 9: snakepit.v1.WorkerStreamResponse
-	(*LaneRequest)(nil),          // 10: snakepit.v1.LaneRequest
-	(*LaneResponse)(nil),         // 11: snakepit.v1.LaneResponse
-	(*DrainRequest)(nil),         // 12: snakepit.v1.DrainRequest
-	(*DrainResponse)(nil),        // 13: snakepit.v1.DrainResponse
-	nil,                          // 14: snakepit.v1.WorkerCallRequest.MetadataEntry
-	nil,                          // 15: snakepit.v1.WorkerStreamRequest.MetadataEntry
-	(*Frame)(nil),                // 16: snakepit.v1.Frame
+	(*KeptCalls)(nil),            // 6: snakepit.v1.KeptCalls
+	(*KeptCall)(nil),             // 7: snakepit.v1.KeptCall
+	(*WorkerCallRequest)(nil),    // 8: snakepit.v1.WorkerCallRequest
+	(*WorkerCallResponse)(nil),   // 9: snakepit.v1.WorkerCallResponse
+	(*WorkerStreamRequest)(nil),  // 10: snakepit.v1.WorkerStreamRequest
+	(*WorkerStreamResponse)(nil), // 11: snakepit.v1.WorkerStreamResponse
+	(*LaneRequest)(nil),          // 12: snakepit.v1.LaneRequest
+	(*LaneResponse)(nil),         // 13: snakepit.v1.LaneResponse
+	(*DrainRequest)(nil),         // 14: snakepit.v1.DrainRequest
+	(*DrainResponse)(nil),        // 15: snakepit.v1.DrainResponse
+	nil,                          // 16: snakepit.v1.WorkerCallRequest.MetadataEntry
+	nil,                          // 17: snakepit.v1.WorkerStreamRequest.MetadataEntry
+	(*durationpb.Duration)(nil),  // 18: google.protobuf.Duration
+	(Keep)(0),                    // 19: snakepit.v1.Keep
+	(*Frame)(nil),                // 20: snakepit.v1.Frame
 }
 var file_snakepit_v1_worker_proto_depIdxs = []int32{
 	2,  // 0: snakepit.v1.DescribeResponse.tools:type_name -> snakepit.v1.Tool
 	4,  // 1: snakepit.v1.AttachRequest.settings:type_name -> snakepit.v1.WorkerSettings
-	14, // 2: snakepit.v1.WorkerCallRequest.metadata:type_name -> snakepit.v1.WorkerCallRequest.MetadataEntry
-	15, // 3: snakepit.v1.WorkerStreamRequest.metadata:type_name -> snakepit.v1.WorkerStreamRequest.MetadataEntry
-	16, // 4: snakepit.v1.LaneRequest.frames:type_name -> snakepit.v1.Frame
-	16, // 5: snakepit.v1.LaneResponse.frames:type_name -> snakepit.v1.Frame
-	0,  // 6: snakepit.v1.Worker.Describe:input_type -> snakepit.v1.DescribeRequest
-	3,  // 7: snakepit.v1.Worker.Attach:input_type -> snakepit.v1.AttachRequest
-	6,  // 8: snakepit.v1.Worker.Call:input_type -> snakepit.v1.WorkerCallRequest
-	8,  // 9: snakepit.v1.Worker.Stream:input_type -> snakepit.v1.WorkerStreamRequest
-	10, // 10: snakepit.v1.Worker.Lane:input_type -> snakepit.v1.LaneRequest
-	12, // 11: snakepit.v1.Worker.Drain:input_type -> snakepit.v1.DrainRequest
-	1,  // 12: snakepit.v1.Worker.Describe:output_type -> snakepit.v1.DescribeResponse
-	5,  // 13: snakepit.v1.Worker.Attach:output_type -> snakepit.v1.AttachResponse
-	7,  // 14: snakepit.v1.Worker.Call:output_type -> snakepit.v1.WorkerCallResponse
-	9,  // 15: snakepit.v1.Worker.Stream:output_type -> snakepit.v1.WorkerStreamResponse
-	11, // 16: snakepit.v1.Worker.Lane:output_type -> snakepit.v1.LaneResponse
-	13, // 17: snakepit.v1.Worker.Drain:output_type -> snakepit.v1.DrainResponse
-	12, // [12:18] is the sub-list for method output_type
-	6,  // [6:12] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	18, // 2: snakepit.v1.WorkerSettings.stop_timeout:type_name -> google.protobuf.Duration
+	18, // 3: snakepit.v1.WorkerSettings.result_ttl:type_name -> google.protobuf.Duration
+	6,  // 4: snakepit.v1.AttachResponse.kept:type_name -> snakepit.v1.KeptCalls
+	7,  // 5: snakepit.v1.KeptCalls.calls:type_name -> snakepit.v1.KeptCall
+	18, // 6: snakepit.v1.KeptCalls.horizon:type_name -> google.protobuf.Duration
+	19, // 7: snakepit.v1.KeptCall.keep:type_name -> snakepit.v1.Keep
+	18, // 8: snakepit.v1.KeptCall.left:type_name -> google.protobuf.Duration
+	16, // 9: snakepit.v1.WorkerCallRequest.metadata:type_name -> snakepit.v1.WorkerCallRequest.MetadataEntry
+	17, // 10: snakepit.v1.WorkerStreamRequest.metadata:type_name -> snakepit.v1.WorkerStreamRequest.MetadataEntry
+	20, // 11: snakepit.v1.LaneRequest.frames:type_name -> snakepit.v1.Frame
+	20, // 12: snakepit.v1.LaneResponse.frames:type_name -> snakepit.v1.Frame
+	0,  // 13: snakepit.v1.Worker.Describe:input_type -> snakepit.v1.DescribeRequest
+	3,  // 14: snakepit.v1.Worker.Attach:input_type -> snakepit.v1.AttachRequest
+	8,  // 15: snakepit.v1.Worker.Call:input_type -> snakepit.v1.WorkerCallRequest
+	10, // 16: snakepit.v1.Worker.Stream:input_type -> snakepit.v1.WorkerStreamRequest
+	12, // 17: snakepit.v1.Worker.Lane:input_type -> snakepit.v1.LaneRequest
+	14, // 18: snakepit.v1.Worker.Drain:input_type -> snakepit.v1.DrainRequest
+	1,  // 19: snakepit.v1.Worker.Describe:output_type -> snakepit.v1.DescribeResponse
+	5,  // 20: snakepit.v1.Worker.Attach:output_type -> snakepit.v1.AttachResponse
+	9,  // 21: snakepit.v1.Worker.Call:output_type -> snakepit.v1.WorkerCallResponse
+	11, // 22: snakepit.v1.Worker.Stream:output_type -> snakepit.v1.WorkerStreamResponse
+	13, // 23: snakepit.v1.Worker.Lane:output_type -> snakepit.v1.LaneResponse
+	15, // 24: snakepit.v1.Worker.Drain:output_type -> snakepit.v1.DrainResponse
+	19, // [19:25] is the sub-list for method output_type
+	13, // [13:19] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_worker_proto_init() }
@@ -1041,7 +1281,7 @@ func file_snakepit_v1_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_worker_proto_rawDesc), len(file_snakepit_v1_worker_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
