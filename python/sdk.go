@@ -1,9 +1,10 @@
 // Package python holds the source of the Python SDK, so that the program can install the
-// SDK that fits it without a network address or a checkout. Programs that embed a host
-// don't import it: it would make them larger.
+// SDK that fits it without a network address or a checkout.
 package python
 
 import (
+	"encoding/hex"
+	"crypto/sha256"
 	"embed"
 	"io/fs"
 	"os"
@@ -13,7 +14,8 @@ import (
 // The patterns name each level: a folder's name alone would leave out files that begin
 // with an underscore, and add what Python has compiled.
 //
-//go:embed pyproject.toml README.md
+//go:embed pyproject.toml README.md build_wheel.py build_environment.py
+//go:embed src/snakepit_bridge/py.typed src/snakepit_bridge/*.py src/snakepit_bridge/*/*.py src/snakepit_bridge/*/*/*.py
 //go:embed src/snakepit/py.typed
 //go:embed src/snakepit/*.py src/snakepit/*/*.py src/snakepit/*/*.pyi
 var source embed.FS
@@ -30,6 +32,23 @@ func Package() fs.FS {
 // Write writes the project into a folder from which pip and uv can install it. The folder
 // is created; its files must not exist.
 func Write(dir string) error { return os.CopyFS(dir, source) }
+
+// EnvironmentBuilder is the text of build_environment.py.
+func EnvironmentBuilder() string {
+	text, _ := source.ReadFile("build_environment.py") // it's embedded
+	return string(text)
+}
+
+// Digest changes with any file of the project.
+func Digest() string {
+	sum := sha256.New()
+	_ = fs.WalkDir(source, ".", func(path string, _ fs.DirEntry, _ error) error { // nothing fails in memory
+		text, _ := source.ReadFile(path) // a folder has none
+		_, err := sum.Write(append(text, path...))
+		return err
+	})
+	return hex.EncodeToString(sum.Sum(nil))
+}
 
 // Version is the SDK's version.
 func Version() string {

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -39,6 +40,7 @@ class StreamHost(LaneHost):
         self._owed = 0
         self._next = 1
         self.reports = []
+        self.compact = False
         self._stream: Any = stub.Lane(iter(self._requests.get, None))
         self.send(lane_pb2.Frame(hello=hello(token, **limits)))
         self.hello = self.receive().hello
@@ -128,6 +130,7 @@ class LostHosts:
         assert self._process.stdout is not None
         self._process.stdin.write(json.dumps(order) + "\n")
         self._process.stdin.flush()
+        assert select.select([self._process.stdout], [], [], 5 * PATIENCE)[0], "the host is silent"
         answer = self._process.stdout.readline()
         assert answer, "the host has failed; standard error says why"
         return json.loads(answer)

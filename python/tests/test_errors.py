@@ -3,6 +3,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 import pytest
 from typing_extensions import override
@@ -135,10 +136,23 @@ def test_status_detail_is_a_google_rpc_status_that_fits_a_header() -> None:
     raised = ValueError("x" * 10_000)
     for i in range(40):
         raised.add_note(f"{i} " * 1000)
-    detail = _wire.status_detail(_wire.as_error(raised), 2, "python_exception: …")
+    _, detail = _wire.status_trailer(_wire.as_error(raised), 2)
     assert len(detail) < 6 << 10
     assert detail[:2] == b"\x08\x02"
     assert b"type.googleapis.com/snakepit.v1.Error" in detail
+
+
+def test_traceback_keeps_its_last_frames_whatever_the_length_of_the_message() -> None:
+    for text in ("x" * 100_000, "語" * 100_000, "\ud800" * 50_000):
+        with pytest.raises(ValueError) as raised:  # noqa: PT011
+            raise ValueError(text)
+        sent = _wire.as_error(raised.value)
+        found = _wire.to_proto(sent).exception
+        assert "raise ValueError(text)" in found.traceback
+        assert len(found.traceback.encode()) <= _wire.MAX_TEXT
+        said, detail = _wire.status_trailer(sent, 2)
+        assert b"raise ValueError(text)" in detail
+        assert len(detail) * 4 // 3 + len(quote(said)) < 8 << 10
 
 
 def test_error_of_a_tool_says_that_the_call_may_have_run_where_it_sounds_otherwise() -> None:

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import json
+import os
+import select
 import signal
 import subprocess
 import sys
 import textwrap
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from worker_host import PATIENCE, WorkerProcess
@@ -109,3 +112,44 @@ def test_forked_worker_keeps_what_all_workers_share(tmp_path: Path) -> None:
     assert os.path.exists("own")
     """
     subprocess.run([sys.executable, "-c", textwrap.dedent(source)], check=True)  # noqa: S603
+
+
+def test_close_has_the_time_that_the_host_gives(tmp_path: Path) -> None:
+    source = """
+    import time
+    from snakepit import Adapter, tool
+    class Tools(Adapter):
+        @tool
+        def a(self): ...
+        def close(self):
+            time.sleep(1.5)
+            print("closed")
+    """
+    with WorkerProcess(tmp_path, source) as worker:
+        worker.describe()
+        worker.attach(stop_timeout=timedelta(seconds=PATIENCE))
+        assert "closed" in end(worker)
+
+
+def test_close_ends_with_the_parent_of_its_worker(tmp_path: Path) -> None:
+    source = """
+    import os, threading
+    from snakepit import Adapter, tool
+    class Tools(Adapter):
+        @tool
+        def a(self): ...
+        def close(self):
+            print("closing", os.getppid(), flush=True)
+            threading.Event().wait()
+    """
+    by = f"{sys.executable} -c 'import subprocess, sys; subprocess.run(sys.argv[1:])'"
+    with WorkerProcess(tmp_path, source, by=by) as worker:
+        pid = worker.describe().pid
+        worker.attach(stop_timeout=timedelta(hours=1))
+        os.kill(pid, signal.SIGTERM)
+        watched = os.pidfd_open(pid)
+        while "closing" not in worker.stderr():
+            assert not select.select([watched], [], [], 0.01)[0]
+        worker.process.kill()
+        assert select.select([watched], [], [], PATIENCE)[0]
+        os.close(watched)

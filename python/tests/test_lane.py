@@ -324,6 +324,7 @@ def test_call_to_the_host_is_cancelled_with_its_parent(host: LaneHost) -> None:
 
 
 def test_call_with_too_much_about_it_is_refused(host: LaneHost) -> None:
+    host.compact = False  # a host checks these before it writes a compact frame
     many = {str(i): "v" for i in range(17)}
     odd: list[dict[str, Any]] = [
         {"session": "s" * 257},

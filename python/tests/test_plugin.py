@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
 
 import grpc
 import pytest
@@ -337,6 +338,17 @@ class TestBroker:
             broker.announce(8, "carrier pigeon", "coop")
             with pytest.raises(grpc.RpcError, match="network 'carrier pigeon'"):
                 host.call(method, b"8")
+
+    def test_host_tool_is_reached_whatever_the_name_of_its_folder(
+        self, start: Callable[..., Started], close: Callable[[Any], Any], tmp_path: Path
+    ) -> None:
+        _, host = start()
+        broker = close(BrokerStream(host))
+        folder = tmp_path / "a #?%41, b"
+        folder.mkdir()
+        with host_server(f"unix:{quote(str(folder))}/host"):
+            broker.announce(7, "unix", f"{folder}/host")
+            assert host.call("dial", b"7") == b"hello from the loop"
 
     def test_forked_child_holds_no_brokered_server(
         self, start: Callable[..., Started], close: Callable[[Any], Any]

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -384,7 +385,7 @@ class _Server:
     def open(self, request: Any, link: Any) -> Any:  # noqa: ARG002
         self._during()
         self.opened.append(request.tool)
-        return request
+        return SimpleNamespace(tool=request.tool, outlives_lane=lambda: False)
 
     def stop(self, call: Any, reason: str) -> None:  # noqa: ARG002
         self.stopped.append(call.tool)

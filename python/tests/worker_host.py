@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 COOKIE = {"SNAKEPIT_PLUGIN": "0d1c8c52-5a0f-4c39-9a83-6e5e0b7d1f54"}
 PATIENCE = 30.0  # seconds after which anything counts as stuck
 WINDOW = 4 << 20
+COMPACT = 1 << 31
 
 _worker_grpc: Any = import_module("snakepit.v1.worker_pb2_grpc")
 
@@ -108,6 +109,7 @@ class LaneHost:
         try:
             self.send(lane_pb2.Frame(hello=hello(token, **limits)))
             self.hello = self.receive().hello
+            self.compact = "compact" in self.hello.features
         except (EOFError, OSError):
             self.socket.close()
             raise
@@ -128,7 +130,14 @@ class LaneHost:
     def receive(self) -> lane_pb2.Frame:
         """Reads a frame, and gives the lane's credit back."""
         size = int.from_bytes(self._take(4))
-        frame = lane_pb2.Frame.FromString(self._take(size))
+        data = self._take(size % COMPACT)
+        self.was_compact = size >= COMPACT
+        if self.was_compact:
+            frame = lane_pb2.Frame(
+                call_id=int.from_bytes(data[:8]), end=lane_pb2.End(payload=data[8:])
+            )
+        else:
+            frame = lane_pb2.Frame.FromString(data)
         payload = frame.data.payload or frame.end.payload or frame.call.payload
         if payload or frame.HasField("data") or frame.HasField("call"):
             self._owed += 64 + len(payload)
@@ -149,12 +158,27 @@ class LaneHost:
 
     def open(self, tool: str, /, arguments: object = None, **fields: Any) -> int:
         """Opens a call and gives its number."""
-        number = self._next
-        self._next += 2
         payload = _values.encode({} if arguments is None else arguments)
         call = lane_pb2.Call(tool=tool, payload=payload, **fields)
+        if self.compact and not (call.stream or call.input):
+            return self.open_together(call)[0]
+        number = self._next
+        self._next += 2
         self.send(lane_pb2.Frame(call_id=number, call=call))
         return number
+
+    def open_together(self, *calls: lane_pb2.Call) -> range:
+        """Opens calls by one compact frame, and gives their numbers."""
+        numbers = range(self._next, self._next + 2 * len(calls), 2)
+        self._next = numbers.stop
+        names = "tool payload timeout_us id tables revocable session epoch away"
+        fields = [[*(getattr(c, name) for name in names.split()), dict(c.metadata)] for c in calls]
+        cost = sum(64 + len(c.payload) for c in calls)
+        self.send_compact(_values.encode([numbers[0], cost, fields]))
+        return numbers
+
+    def send_compact(self, data: bytes) -> None:
+        self.socket.sendall((COMPACT + len(data)).to_bytes(4) + data)
 
     def end(self, number: int) -> lane_pb2.End:
         """Reads until a call's end, over what else comes."""
@@ -228,7 +252,7 @@ def hello(token: bytes, **limits: int) -> lane_pb2.Hello:
         "lane_window": WINDOW,
         "max_calls": 1024,
     }
-    made = lane_pb2.Hello(version_min=1, version_max=1, token=token)
+    made = lane_pb2.Hello(version_min=1, version_max=1, token=token, features=["compact"])
     for name, value in (most | limits).items():
         setattr(made, name, value)
     return made

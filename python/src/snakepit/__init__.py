@@ -27,6 +27,8 @@ import typing
 from snakepit import errors
 from snakepit._adapter import Adapter
 from snakepit._context import Context, Host, HostTool, Input, current
+from snakepit._file import File
+from snakepit._resources import preload, resource
 from snakepit._session import Session
 from snakepit._state import State
 from snakepit._tool import DefinitionError, tool
@@ -36,12 +38,14 @@ from snakepit.errors import Cancelled
 
 if typing.TYPE_CHECKING:
     from snakepit import subprocess as subprocess
+    from snakepit import telemetry as telemetry
 
 __all__ = [
     "Adapter",
     "Cancelled",
     "Context",
     "DefinitionError",
+    "File",
     "Host",
     "HostTool",
     "Input",
@@ -51,15 +55,17 @@ __all__ = [
     "__version__",
     "current",
     "errors",
+    "preload",
+    "resource",
     "tool",
 ]
 
 
 def __getattr__(name: str) -> typing.Any:
-    """Imports ``snakepit.subprocess`` at its first use."""
-    if name == "subprocess":
+    """Imports ``snakepit.subprocess`` and ``snakepit.telemetry`` at their first use."""
+    if name in {"subprocess", "telemetry"}:
         from importlib import import_module  # noqa: PLC0415  as above
 
-        return import_module("snakepit.subprocess")
+        return import_module(f"snakepit.{name}")
     msg = f"module {__name__!r} has no attribute {name!r}"
     raise AttributeError(msg)

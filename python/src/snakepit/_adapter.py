@@ -4,20 +4,20 @@ from __future__ import annotations
 
 import inspect
 import logging
-from dataclasses import dataclass, field
+from dataclasses import replace
+from importlib import import_module
 from types import MethodType, ModuleType
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, get_args
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, cast, get_args
 
 from snakepit import _adapterargs, _hooks, _signature
-from snakepit._tool import Cancel, Definition, DefinitionError, definition_of
+from snakepit._resources import Resources
+from snakepit._tool import Definition, DefinitionError, definition_of
+from snakepit._toolbox import MAX_SLOTS, Tool, Toolbox, hook_tool, make_tool, with_session_end
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Mapping
 
     from snakepit._session import Session
-    from snakepit._toolloop import ToolLoop
-
-MAX_SLOTS = 1024
 
 Affinity = Literal["hint", "home", "strict_queue", "strict_fail_fast"]
 _AFFINITIES: Final = get_args(Affinity)
@@ -96,52 +96,6 @@ class Adapter:
         """
 
 
-@dataclass(frozen=True, slots=True)
-class Tool:
-    """A function that can be called by name."""
-
-    name: str
-    description: str
-    idempotent: bool
-    cancel: Cancel
-    function: Callable[..., Any]
-    signature: _signature.Signature
-    timeout: float | None = None
-    """How many seconds a run may take; None for as long as its caller allows."""
-
-
-@dataclass(frozen=True, slots=True)
-class Toolbox:
-    """The tools and hooks that a worker serves."""
-
-    name: str
-    """The adapter's class, or the module when there is no class."""
-    tools: dict[str, Tool]
-    slots: int
-    adapter: object | None
-    """The instance; None for a module's functions."""
-    hooks: dict[str, Tool] = field(default_factory=dict[str, Tool])
-    """The adapter's session hooks, by their reserved names."""
-    capabilities: tuple[str, ...] = ()
-    """The capabilities that announce in Describe these hooks, and the affinity if it has one."""
-
-    def setup(self, loop: ToolLoop) -> None:
-        """Runs the adapter's setup, if it has one, to its end."""
-        _call_if_defined(self.adapter, "setup", loop)
-
-    def close(self, loop: ToolLoop) -> None:
-        """Runs the adapter's close, if it has one, to its end."""
-        _call_if_defined(self.adapter, "close", loop)
-
-
-def _call_if_defined(adapter: object | None, name: str, loop: ToolLoop) -> None:
-    method = getattr(adapter, name, None)
-    if callable(method):
-        result = method()
-        if inspect.isawaitable(result):
-            loop.run(result)
-
-
 def collect(source: object, arguments: Mapping[str, object] | None = None) -> Toolbox:
     """Collects the tools of an adapter: a class, an instance, a module, or one function.
 
@@ -153,43 +107,68 @@ def collect(source: object, arguments: Mapping[str, object] | None = None) -> To
         DefinitionError: it has no tools, two tools of one name, or a function that can't be a tool;
             or the arguments don't fit.
     """
-    given = arguments or {}
+    if (original := _original_adapter(source)) is not None:
+        _adapterargs.refuse(arguments or {}, original.__qualname__)
+        bridged: Toolbox = import_module("snakepit_bridge._serving").toolbox_of(original)
+        return bridged
+    resources = Resources(source)
+    toolbox = replace(_collect(source, arguments or {}, resources), resources=resources)
+    if resources.has_sessions():
+        return with_session_end(toolbox, resources.close_session)
+    return toolbox
+
+
+def _original_adapter(source: object) -> type | None:
+    """Finds a class that was written for the Elixir project, where there's no tool of ours."""
+    found = [source]
     if isinstance(source, ModuleType):
-        return _collect_module(source, given)
+        found = [] if any(own_functions(source)) else [*own_adapters(source)]
+    kind = found[0] if len(found) == 1 else None
+    is_one = isinstance(kind, type) and _is_original(kind) and not any(_definitions(kind))
+    return cast("type", kind) if is_one else None
+
+
+def _is_original(kind: type) -> bool:
+    return hasattr(kind, "set_session_context")
+
+
+def _collect(source: object, given: Mapping[str, object], resources: Resources) -> Toolbox:
+    if isinstance(source, ModuleType):
+        return _collect_module(source, given, resources)
     if isinstance(source, type):
         adapter = _adapterargs.make(source, given)
-        return _toolbox(source.__qualname__, _tools_of_instance(adapter), adapter)
+        return _toolbox(source.__qualname__, _tools_of_instance(adapter, resources), adapter)
     _adapterargs.refuse(given, getattr(source, "__name__", type(source).__qualname__))
     if inspect.isfunction(source):
-        return _toolbox(source.__name__, [_tool_of(source, None)], None)
+        return _toolbox(source.__name__, [_tool_of(source, None, resources)], None)
     adapter = source
-    return _toolbox(type(adapter).__qualname__, _tools_of_instance(adapter), adapter)
+    return _toolbox(type(adapter).__qualname__, _tools_of_instance(adapter, resources), adapter)
 
 
-def _collect_module(module: ModuleType, given: Mapping[str, object]) -> Toolbox:
+def _collect_module(
+    module: ModuleType, given: Mapping[str, object], resources: Resources
+) -> Toolbox:
     classes = own_adapters(module)
     if len(classes) > 1:
         names = ", ".join(sorted(c.__name__ for c in classes))
         name = classes[0].__name__
         msg = f"{module.__name__} has several adapters ({names}): name one, as in FILE:{name}"
         raise DefinitionError(msg)
-    functions = [_tool_of(f, None) for f in own_functions(module)]
+    functions = [_tool_of(f, None, resources) for f in own_functions(module)]
     if not classes:
         _adapterargs.refuse(given, module.__name__)
         return _toolbox(module.__name__, functions, None)
     adapter = _adapterargs.make(classes[0], given)
-    tools = [*_tools_of_instance(adapter), *functions]
+    tools = [*_tools_of_instance(adapter, resources), *functions]
     return _toolbox(classes[0].__qualname__, tools, adapter)
 
 
 def own_adapters(module: ModuleType) -> list[type]:
-    found: dict[type, None] = {}
-    for value in vars(module).values():
-        kind: Any = value
-        if not isinstance(value, type) or kind.__module__ != module.__name__:
-            continue
-        if issubclass(kind, Adapter) or any(_definitions(kind)):
-            found[kind] = None
+    classes = (value for value in vars(module).values() if isinstance(value, type))
+    own = dict.fromkeys(kind for kind in classes if kind.__module__ == module.__name__)
+    found = [kind for kind in own if issubclass(kind, Adapter) or any(_definitions(kind))]
+    if not found and not any(own_functions(module)):
+        found = [kind for kind in own if _is_original(kind)]
     # A class from which another one in the module derives is a base, not the adapter.
     return [c for c in found if not any(c is not d and issubclass(d, c) for d in found)]
 
@@ -202,9 +181,12 @@ def own_functions(module: ModuleType) -> Iterator[Callable[..., Any]]:
             yield value
 
 
-def _tools_of_instance(adapter: object) -> list[Tool]:
+def _tools_of_instance(adapter: object, resources: Resources) -> list[Tool]:
     kind = type(adapter)
-    return [_tool_of(getattr(adapter, attribute), kind) for attribute, _ in _definitions(kind)]
+    return [
+        _tool_of(getattr(adapter, attribute), kind, resources)
+        for attribute, _ in _definitions(kind)
+    ]
 
 
 def _definitions(kind: type) -> Iterator[tuple[str, Definition]]:
@@ -217,21 +199,13 @@ def _definitions(kind: type) -> Iterator[tuple[str, Definition]]:
             yield attribute, definition
 
 
-def _tool_of(function: Callable[..., Any], owner: type | None) -> Tool:
+def _tool_of(function: Callable[..., Any], owner: type | None, resources: Resources) -> Tool:
     definition = definition_of(getattr(function, "__func__", function))
     if definition is None:
         name = getattr(function, "__name__", repr(function))
         msg = f"{name} isn't a tool: put @tool above its def"
         raise DefinitionError(msg)
-    return Tool(
-        name=definition.name,
-        description=definition.description,
-        idempotent=definition.idempotent,
-        cancel=definition.cancel,
-        function=function,
-        signature=_signature.read(definition.name, function, owner),
-        timeout=definition.timeout,
-    )
+    return make_tool(definition, function, owner, resources)
 
 
 def _toolbox(name: str, tools: list[Tool], adapter: object | None) -> Toolbox:
@@ -269,17 +243,7 @@ def _refuse_generators(adapter: object | None) -> None:
 def _hooks_of(adapter: object) -> Iterator[tuple[str, Tool]]:
     """Makes tools of the adapter's hooks; gives each with its capability."""
     for hook, function, is_async in _hooks.find(adapter, Adapter):
-        yield (
-            hook.capability,
-            Tool(
-                name=hook.tool,
-                description="",
-                idempotent=False,
-                cancel="interrupt",
-                function=function,
-                signature=_hooks.signature_of(hook, is_async=is_async),
-            ),
-        )
+        yield hook.capability, hook_tool(hook, function, is_async=is_async)
 
 
 def _place(t: Tool) -> str:

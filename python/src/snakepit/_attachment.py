@@ -10,6 +10,8 @@ from snakepit import errors
 from snakepit._limits import Limits
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from snakepit._lane import Lane
     from snakepit.v1 import lane_pb2, worker_pb2
 
@@ -30,6 +32,8 @@ class Attachment:
         self.attached = False
         self.token = b""
         self.limits = Limits()
+        self.on_attach: Callable[[worker_pb2.WorkerSettings], object] = lambda _settings: None
+        """Gets what the host wants of the worker."""
         self._lock = threading.Lock()
         # Guarded by the lock.
         self.lane: Lane | None = None
@@ -52,6 +56,7 @@ class Attachment:
         self.name, self.incarnation = request.host, request.incarnation
         self.token = secrets.token_bytes(16)
         self.limits = Limits(max_payload=request.settings.max_payload or Limits().max_payload)
+        self.on_attach(request.settings)
         if replaced:
             self._end_lane()
         return replaced

@@ -10,18 +10,20 @@ from contextlib import nullcontext
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from snakepit import _check, _values, _wire, errors
+from snakepit import _check, _stacks, _values, _wire, errors
 from snakepit._context import Context, Input
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
     from contextlib import AbstractContextManager
 
-    from snakepit._adapter import Tool
     from snakepit._children import Children
     from snakepit._interrupt import Token
     from snakepit._request import Request
+    from snakepit._toolbox import Tool
+    from snakepit.v1 import error_pb2
 
+IN_CHILD: Final = "a forked child of a worker can't reach the host: do it in the tool"
 _NO_MASK: Final = nullcontext()
 _children_lock: Final = threading.Lock()
 
@@ -128,6 +130,18 @@ class Link(Protocol):
         ...
 
 
+class Keeping(Protocol):
+    """The Link of a call that outlives its lane."""
+
+    def has_begun(self) -> bool:
+        """Tells whether the call has begun. After its lane's end the answer never changes."""
+        ...
+
+    def has_host(self) -> bool:
+        """Tells whether the call has a lane; Call.notify says when it has one again."""
+        ...
+
+
 class Call:
     """A call, its tool and the link to its caller. The tool's Context uses it as its Port."""
 
@@ -155,6 +169,13 @@ class Call:
         self.interrupt: Callable[[str], None] | None = None
         """Interrupts the tool; None before it runs, or when its ``cancel`` isn't interrupt."""
         self.main_thread: MainThread | None = None
+        self.keeping: Keeping | None = None
+        self.task: asyncio.Task[Any] | None = None
+        """Runs an ``async def`` tool."""
+        self.thread = 0
+        """The thread of the tool, or of its task; 0 before it runs."""
+        self.stack: Sequence[error_pb2.StackFrame] = ()
+        """Where the tool was at its deadline."""
         self._pid = os.getpid()
         self._host_calls: set[HostCall] = set()
         self._watchers: list[Callable[[], None]] = []
@@ -168,6 +189,8 @@ class Call:
         """Asks the tool to stop; from any thread. Later calls do nothing."""
         if self.reason is not None or self.ended:
             return
+        if reason == "deadline":
+            self.stack = _stacks.of_tool(self.thread, self.task)
         self.reason = reason
         interrupt = self.interrupt
         if interrupt is not None:
@@ -175,6 +198,10 @@ class Call:
         self.notify()
         if self._children is not None:
             self._children.end()
+
+    def outlives_lane(self) -> bool:
+        """Tells whether the call goes on, now that its lane has ended."""
+        return self.keeping is not None and self.keeping.has_begun()
 
     def notify(self) -> None:
         """Wakes the waiting tool after a change: room, a chunk, an answer or a stop."""
@@ -187,7 +214,7 @@ class Call:
 
     def _refuse_in_child(self) -> None:
         if self.in_child():
-            raise RuntimeError("a forked child of a worker can't reach the host: do it in the tool")
+            raise RuntimeError(IN_CHILD)
 
     def time_left(self, now: float) -> float | None:
         """Gives the seconds to the deadline, at most; None without one."""
@@ -215,6 +242,7 @@ class Call:
         """
         request, signature = self.request, self.tool.signature
         given: Any = request.codec.decode(request.payload) if request.payload else {}
+        request.payload = b""  # it may be large, and the call lives until a garbage collection
         positional, named = signature.bind(given)
         if signature.input:
             named[signature.input] = Input[Any](self)
@@ -233,6 +261,14 @@ class Call:
             deadline=self.deadline,
             metadata=r.metadata,
         )
+
+    def interrupt_by(self, token: Token) -> None:
+        """Lets stop interrupt the tool through the token of its thread, if the tool allows it."""
+        self.token, self.thread = token, token.thread
+        if self.tool.cancel == "interrupt":
+            self.interrupt = token.request
+            if self.reason is not None:
+                token.request(self.reason)
 
     def deliver(self, chunk: object, gathered: list[bytes] | None) -> None:
         """Sends one chunk, and waits while the caller has no room for it."""
@@ -312,6 +348,8 @@ class Call:
         """Calls a host tool and waits in this thread."""
         self._refuse_in_child()
         with self.mask_interrupt():
+            if not self._may_ask():
+                self._wait(self._may_ask)
             asked = self._open(tool, arguments)
             try:
                 self._wait(lambda: asked.done)
@@ -322,6 +360,8 @@ class Call:
     async def ask_async(self, tool: str, arguments: Mapping[str, object]) -> Any:
         """Calls a host tool, on an event loop."""
         self._refuse_in_child()
+        if not self._may_ask():
+            await self._wait_async(self._may_ask)
         asked = self._open(tool, arguments)
         try:
             await self._wait_async(lambda: asked.done)
@@ -346,6 +386,9 @@ class Call:
         if self.ended:
             raise errors.CallCancelledError("the call has ended, and its context with it")
 
+    def _may_ask(self) -> bool:
+        return self.ended or self.keeping is None or self.keeping.has_host()
+
     def _open(self, tool: str, arguments: Mapping[str, object]) -> HostCall:
         if self.ended:
             raise errors.CallCancelledError("the call has ended, and its context with it")
@@ -362,11 +405,7 @@ class Call:
 
     def in_loop(self) -> bool:
         """Tells whether this thread runs an event loop, which waiting would block."""
-        try:
-            asyncio.get_running_loop()
-        except RuntimeError:
-            return False
-        return True
+        return in_loop()
 
     def next_input(self) -> Any:
         """Waits for the caller's next chunk."""
@@ -404,6 +443,21 @@ class Call:
     def mask_interrupt(self) -> AbstractContextManager[object]:
         """Keeps the tool's interrupt away while the SDK works for it."""
         return self.token or _NO_MASK
+
+    def wait_for(self, ready: Callable[[], bool], seconds: float) -> None:
+        """Waits for something that notify announces, but no longer than this."""
+        if ready() or not seconds:
+            return
+        over = threading.Event()
+
+        def expire() -> None:
+            over.set()
+            self.notify()
+
+        timer = threading.Timer(seconds, expire)
+        timer.start()
+        self._block(lambda: ready() or over.is_set() or self.reason is not None)
+        timer.cancel()
 
     def _wait(self, ready: Callable[[], bool]) -> None:
         if not ready() and self.reason is None:
@@ -447,6 +501,15 @@ class Call:
     def _raise_if_stopped(self) -> None:
         if self.reason is not None:
             raise errors.Cancelled(self.reason)
+
+
+def in_loop() -> bool:
+    """Tells whether this thread runs an event loop."""
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
 
 
 def stopped(

@@ -7,12 +7,15 @@ import contextlib
 import os
 import select
 import socket
+import struct
 import threading
 from collections import deque
 from typing import TYPE_CHECKING, Final
 
 from google.protobuf.message import DecodeError
+from msgspec import MsgspecError
 
+from snakepit import _compact
 from snakepit._limits import LaneError
 from snakepit.v1 import lane_pb2
 
@@ -20,10 +23,12 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._lane import Lane
+    from snakepit._locallane import LocalLane
 
     Frame = lane_pb2.Frame
 
 _LENGTH_PREFIX: Final = 4
+_length_at: Final = struct.Struct(">I").unpack_from
 _FRAME_OVERHEAD: Final = 64 << 10  # what a frame may hold besides its payload
 _READ_SIZE: Final = 256 << 10
 
@@ -49,13 +54,13 @@ class LocalCarrier:
             max_frame: the most payload bytes in one frame.
         """
         sock.setblocking(False)
-        self.lane: Lane | None = None
+        self.lane: LocalLane | None = None
         """Set before the first step."""
         self.on_broken: Callable[[Exception], None] = lambda _error: None
         """Called with the reason when the peer breaks a rule."""
         self._sock = sock
         self._most = max_frame + _FRAME_OVERHEAD
-        self._buffer = bytearray(_READ_SIZE)
+        self._buffer = memoryview(bytearray(_READ_SIZE))
         self._filled = 0
         self._rest = b""
         self._flusher: threading.Thread | None = None
@@ -71,7 +76,7 @@ class LocalCarrier:
         lane = self.lane
         assert lane is not None  # noqa: S101  set before the first step
         try:
-            n = self._sock.recv_into(memoryview(self._buffer)[self._filled :])
+            n = self._sock.recv_into(self._buffer[self._filled :] if self._filled else self._buffer)
         except BlockingIOError:
             return True
         except OSError:
@@ -82,38 +87,46 @@ class LocalCarrier:
         self._filled += n
         try:
             self._take_frames(lane)
-        except (LaneError, DecodeError) as e:
+        except (LaneError, DecodeError, MsgspecError, UnicodeError, RecursionError) as e:
             self.on_broken(e)
             lane.close()
             return False
         return not self._closed
 
-    def _take_frames(self, lane: Lane) -> None:
+    def _take_frames(self, lane: LocalLane) -> None:
         buffer, start, end = self._buffer, 0, self._filled
         need = 0
-        with memoryview(buffer) as view:
-            while end - start >= _LENGTH_PREFIX:
-                size = int.from_bytes(view[start : start + _LENGTH_PREFIX])
-                if size > self._most:
-                    msg = f"a frame of {size} bytes"
-                    raise LaneError(msg)
-                need = _LENGTH_PREFIX + size
-                if end - start < need:
-                    break
-                lane.receive(lane_pb2.Frame.FromString(view[start + _LENGTH_PREFIX : start + need]))  # type: ignore[arg-type]
-                start += need
+        while end - start >= _LENGTH_PREFIX:
+            (length,) = _length_at(buffer, start)
+            size = length % _compact.MARK
+            if size > self._most:
+                msg = f"a frame of {size} bytes"
+                raise LaneError(msg)
+            need = _LENGTH_PREFIX + size
+            if end - start < need:
+                break
+            frame = buffer[start + _LENGTH_PREFIX : start + need]
+            if size == length:
+                lane.receive(lane_pb2.Frame.FromString(frame))  # type: ignore[arg-type]
+            else:
+                lane.receive_calls(*_compact.decode_calls(frame))
+            start += need
         if start == end:
             self._filled = 0
             return
         rest = buffer[start:end]
         if need > len(buffer):
-            self._buffer = bytearray(need)
+            self._buffer = memoryview(bytearray(need))
         self._buffer[: len(rest)] = rest
         self._filled = len(rest)
 
     def write(self, frames: list[Frame]) -> bool:
         """Takes frames, without blocking; False: no more until it calls lane.resume()."""
         data = _serialize(frames[0]) if len(frames) == 1 else b"".join(map(_serialize, frames))
+        return self.send(data)
+
+    def send(self, data: bytes) -> bool:
+        """Does what write does, for frames that are encoded already."""
         try:
             sent = self._sock.send(data)
         except BlockingIOError:
@@ -158,6 +171,8 @@ class LocalCarrier:
 
     def release_in_child(self) -> None:
         """Closes the descriptor in a forked child; the connection stays open in the parent."""
+        if self.lane is not None:
+            self.lane.stop_sharing()
         fd = self._sock.detach()
         if fd >= 0:
             with contextlib.suppress(OSError):

@@ -48,10 +48,13 @@ class Checker:
         if self.native is not NOT_NATIVE:
             try:
                 return msgspec.convert(value, self.native, dec_hook=as_it_is)
-            except msgspec.ValidationError:
+            except (msgspec.ValidationError, UnicodeEncodeError):
                 pass  # it may still be a form that only the nodes know, and their error says more
         try:
             return self.node.convert(value, {})
+        except UnicodeEncodeError:  # msgspec encodes a text before it finds that it wants none
+            text = f"Unexpected text that isn't UTF-8 at {path}"
+            raise errors.InvalidArgumentsError(text, path=path) from None
         except Misfit as e:
             path += e.path
             text = f"{e.text()} at {path}"

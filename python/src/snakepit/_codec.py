@@ -21,7 +21,7 @@ _MAX_INT_BITS: Final = 14_000
 class Codec(Protocol):
     """Turns values into payloads and back."""
 
-    def decode(self, data: bytes) -> Any:
+    def decode(self, data: bytes | memoryview) -> Any:
         """Decodes a payload.
 
         Raises:
@@ -42,7 +42,7 @@ class _Msgpack:
     def __init__(self, *, tables: bool) -> None:
         self._tables = tables
 
-    def decode(self, data: bytes) -> Any:
+    def decode(self, data: bytes | memoryview) -> Any:
         try:
             return _values.decode(data)
         except _values.DecodeError as e:
@@ -63,7 +63,7 @@ class _Msgpack:
 
 
 class _Json:
-    def decode(self, data: bytes) -> Any:
+    def decode(self, data: bytes | memoryview) -> Any:
         try:
             return msgspec.json.decode(data)
         except (msgspec.DecodeError, RecursionError) as e:

@@ -7,7 +7,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
 
-from snakepit import _log, errors
+from snakepit import _log, _tracing, errors
 from snakepit._session import Session
 from snakepit._state import HostTools
 
@@ -274,7 +274,17 @@ class Input(Generic[T_co]):
         return item
 
 
-running: contextvars.ContextVar[Context | None] = contextvars.ContextVar("snakepit", default=None)
+class LazyContext(Protocol):
+    """A call whose context is made when it's first asked for."""
+
+    def context(self) -> Context:
+        """Gives the context."""
+        ...
+
+
+running: contextvars.ContextVar[Context | LazyContext | None] = contextvars.ContextVar(
+    "snakepit", default=None
+)
 
 
 def current() -> Context:
@@ -286,4 +296,17 @@ def current() -> Context:
     found = running.get()
     if found is None:
         raise RuntimeError("no tool is running here")
-    return found
+    return found if isinstance(found, Context) else found.context()
+
+
+def log_fields() -> dict[str, str]:
+    """Names the running call and its span for a log record; empty outside of a call."""
+    if running.get() is None:
+        return {}
+    call, span = current(), _tracing.current()
+    fields = {"tool": call.tool, "call": call.call_id}
+    if call.session is not None:
+        fields["session"] = call.session.id
+    if span is not None:
+        fields.update(trace_id=span.trace_id, span_id=span.span_id)
+    return {key: value for key, value in fields.items() if value}

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import threading
 from collections import deque
+from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit import _check, _context, _interrupt, errors
+from snakepit import _check, _context, _inspection, _interrupt, _tracing, errors
+from snakepit._batch import Batch
 from snakepit._call import Call, Link, stopped
 from snakepit._execution import run_tool
 from snakepit._fences import Fences
+from snakepit._keptcalls import KeptCalls
 from snakepit._runners import LoopRunner
 from snakepit._tool import NAME
 from snakepit._toolloop import ToolLoop
@@ -17,10 +20,10 @@ from snakepit._toolloop import ToolLoop
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from snakepit._adapter import Toolbox
     from snakepit._interrupt import Token
     from snakepit._request import Request
     from snakepit._runners import Runner
+    from snakepit._toolbox import Toolbox
 
 # How many calls may wait for a slot: as many as a lane may have open.
 MAX_WAITING: Final = 1024
@@ -59,12 +62,18 @@ class Dispatcher:
         self.strict = strict
         self.on_change: Callable[[], None] = lambda: None
         """Called after each change that can make expire due earlier than its last result said."""
+        self.fast_path: AbstractContextManager[None] = nullcontext()
+        """Inside of it every call of the worker is among the running and waiting ones."""
+        self.kept = KeptCalls()
+        self._inspection = _inspection.Inspection()
         self._runner = runner
-        self._loop_runner = LoopRunner(self, loop or ToolLoop())
+        self._loop = loop or ToolLoop()
+        self._loop_runner = LoopRunner(self, self._loop)
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._running: set[Call] = set()
         self._waiting: deque[Call] = deque()
+        self._batches: dict[Call, Batch] = {}  # by the call whose slot each has
         self._fences = Fences()
         self._draining = False
         self._stopping = False
@@ -76,25 +85,54 @@ class Dispatcher:
         Returns:
             The call, for stop and notify; None when it was refused.
         """
-        tool = self.toolbox.tools.get(request.tool) or self.toolbox.hooks.get(request.tool)
+        if request.resume:
+            self.record_epoch(request.session, request.epoch)
+            return self.kept.resume(request.id, link)
+        if request.tool == _inspection.TOOL:
+            with self.fast_path, self._lock:
+                running = list(self._begun())
+            self._inspection.answer(request, link, running)
+            return None
+        return self._open_tool(request, link)
+
+    def _open_tool(self, request: Request, link: Link) -> Call | None:
+        tool = self.toolbox.tools.get(request.tool) or self.toolbox.find_unlisted(request.tool)
         if tool is None:
             link.end(b"", self._unknown(request))
             return None
         if (odd := _bad_request(request)) is not None:
             link.end(b"", odd)
             return None
-        if request.epoch and (late := self._record_epoch(request)) is not None:
+        highest = self.record_epoch(request.session, request.epoch) if request.epoch else 0
+        if (late := _fenced_error(request, highest)) is not None:
             link.end(b"", late)
             return None
         call = Call(request, tool, link, strict=self.strict)
+        if request.keep:
+            self.kept.add(call, begun=False)
         link.call = call
         refusal = self._admit(call)
         if refusal is not None:
             call.ended = True
-            link.end(b"", refusal)
+            call.link.end(b"", refusal)
             return None
+        if tool.batch:
+            for first in list(self._batches):
+                first.notify()
         self.on_change()
         return call
+
+    def is_idle(self) -> bool:
+        """Tells whether it has no call, and would take one."""
+        return not (self._running or self._draining)
+
+    def adopt(self, call: Call) -> None:
+        """Takes over the call that the fast path runs."""
+        if call.request.keep:
+            self.kept.add(call, begun=True)
+        with self._lock:
+            self._running.add(call)
+        self.on_change()
 
     def stop(self, call: Call, reason: str) -> None:
         """Asks a call to stop. One that hasn't begun ends at once."""
@@ -103,6 +141,7 @@ class Dispatcher:
             if waiting:
                 self._waiting.remove(call)
         call.stop(reason)
+        self._inspection.remember(call)
         if waiting:
             self._end_unstarted(call)
         else:
@@ -110,9 +149,9 @@ class Dispatcher:
 
     def stop_all(self, reason: str) -> None:
         """Asks every call to stop, and takes no new ones."""
-        with self._lock:
+        with self.fast_path, self._lock:
             self._draining = self._stopping = True
-            calls = [*self._waiting, *self._running]
+            calls = [*self._waiting, *self._begun()]
         for call in calls:
             self.stop(call, reason)
 
@@ -128,7 +167,7 @@ class Dispatcher:
 
     def drain(self, when_idle: Callable[[], None]) -> None:
         """Takes no new calls, and calls when_idle after the last one has ended; from any thread."""
-        with self._lock:
+        with self.fast_path, self._lock:
             self._draining = True
             busy = bool(self._running or self._waiting)
             if busy:
@@ -153,14 +192,21 @@ class Dispatcher:
         Returns:
             The seconds until expire is due again; None when no call needs it.
         """
+        if not self._running:  # then none waits either
+            return None
         left: float | None = None
         with self._lock:
-            calls = [*self._running, *self._waiting]
+            calls = [*self._begun(), *self._waiting]
         for call in calls:
             pause = self._expire_call(call, now)
             if pause is not None and (left is None or pause < left):
                 left = pause
         return left
+
+    def _begun(self) -> set[Call]:
+        """Gives the calls that have a slot or share one. The caller holds the lock."""
+        calls = self._running.union(*(batch.calls() for batch in self._batches.values()))
+        return {call for call in calls if not call.ended}
 
     def _expire_call(self, call: Call, now: float) -> float | None:
         left, token = call.time_left(now), call.token
@@ -174,21 +220,22 @@ class Dispatcher:
 
     def busy_for(self, now: float) -> float:
         """Says for how many seconds the oldest running call has been running; 0 when idle."""
-        with self._lock:
+        with self.fast_path, self._lock:
             starts = [c.started for c in self._running if c.started and not c.ended]
-        return now - min(starts) if starts else 0.0
+        return now - min([now, *starts])  # a call may have begun after now was read
 
-    def _record_epoch(self, request: Request) -> errors.Error | None:
-        """Records a call's epoch; gives an error when its session has had a higher one."""
+    def record_epoch(self, session: str, epoch: int) -> int:
+        """Records a call's epoch, and gives the highest that its session has had."""
         with self._lock:
-            highest = self._fences.record(request.session, request.epoch)
-        return _fenced_error(request, highest)
+            return self._fences.record(session, epoch)
 
-    def fenced(self, call: Call) -> errors.Error | None:
-        """Gives an error when the session of a call that is about to begin has a newer owner.
+    def refusal(self, call: Call) -> errors.Error | None:
+        """Gives an error when a call that is about to begin is revoked, or has an old epoch.
 
         A call that runs already goes on: the registry refuses what it writes.
         """
+        if call.request.claim is not None and not call.request.claim():
+            return stopped("cancelled", call.tool.name, call.request.id, ran=False)
         if not call.request.epoch:
             return None
         with self._lock:
@@ -207,7 +254,7 @@ class Dispatcher:
         return errors.ToolNotFoundError(text, hint=hint, where=where)
 
     def _admit(self, call: Call) -> errors.Error | None:
-        with self._lock:
+        with self.fast_path, self._lock:
             if self._draining:
                 return errors.make("draining", "the worker takes no new calls")
             if len(self._running) >= self.toolbox.slots:
@@ -234,15 +281,18 @@ class Dispatcher:
         try:
             call.end(value, failure)
         finally:
-            with self._lock:
-                self._running.discard(call)
-                following = self._waiting.popleft() if self._waiting else None
-                if following is not None:
-                    self._running.add(following)
+            self._pass_slot(call)
+
+    def _pass_slot(self, call: Call) -> None:
+        with self._lock:
+            following = self._waiting.popleft() if self._waiting else None
             if following is not None:
-                self._start(following)
-            else:
-                self._report_idle()
+                self._running.add(following)
+            self._running.discard(call)  # last: is_idle reads without the lock
+        if following is not None:
+            self._start(following)
+        else:
+            self._report_idle()
 
     def _report_idle(self) -> None:
         if not self._draining:
@@ -258,12 +308,15 @@ class Dispatcher:
 
     def run(self, call: Call, token: Token) -> None:
         """Runs a call's tool in this thread, to its end."""
+        if call.tool.batch:
+            self._run_batch(call, Batch(call.tool, token))
+            return
         if call.link.closed:
             call.stop("cancelled")
         if call.reason is not None:
             self.finish(call, None, errors.Cancelled(call.reason))
             return
-        if (late := self.fenced(call)) is not None:
+        if (late := self.refusal(call)) is not None:
             self.finish(call, None, late)
             return
         call.begin()
@@ -276,15 +329,34 @@ class Dispatcher:
         context = call.context()
         if call.tool.signature.context:
             named[call.tool.signature.context] = context
-        call.token = token
-        if call.tool.cancel == "interrupt":
-            call.interrupt = token.request
-            if call.reason is not None:
-                token.request(call.reason)
+        call.interrupt_by(token)
         before = _context.running.set(context)
-        value, failure = _interrupt.run(token, lambda: run_tool(call, positional, named))
+        with _tracing.of_call(context.metadata):
+            value, failure = _interrupt.run(token, lambda: run_tool(call, positional, named))
         _context.running.reset(before)
         self.finish(call, value, failure)
+
+    def _run_batch(self, first: Call, batch: Batch) -> None:
+        tool = batch.tool
+
+        def others() -> list[Call]:
+            return [c for c in self._waiting.copy() if c.tool is tool][: tool.batch - 1]
+
+        with self._lock:
+            self._batches[first] = batch
+        try:
+            first.wait_for(lambda: len(others()) == tool.batch - 1, tool.wait)
+            with self._lock:
+                for call in (taken := others()):
+                    self._waiting.remove(call)
+            for call in first, *taken:
+                batch.add(call, self.refusal)
+            self.on_change()
+            batch.run(self._loop)
+        finally:
+            with self._lock:
+                del self._batches[first]
+            self._pass_slot(first)
 
 
 def _fenced_error(request: Request, highest: int) -> errors.Error | None:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def run_tool(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
     try:
-        value = _call_function(call, positional, named)
+        value = result_of(call, call.tool.function(*positional, **named))
     except BaseException as e:
         if call.in_child():
             end_child(e)
@@ -40,8 +40,8 @@ def end_child(failure: BaseException | None) -> NoReturn:
     os._exit(status & 0xFF)
 
 
-def _call_function(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
-    value = call.tool.function(*positional, **named)
+def result_of(call: Call, value: Any) -> Any:
+    """Gives the result of what a ``def`` tool has returned; chunks are delivered first."""
     if call.tool.signature.stream or inspect.isgenerator(value):
         return _deliver_chunks(call, value)
     if inspect.iscoroutine(value):

@@ -34,15 +34,16 @@ import sys
 import traceback
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from snakepit import _adapter, _adapterargs, _log, _target, _worker
+from snakepit import _adapter, _adapterargs, _log, _resources, _stackdump, _target, _worker
 from snakepit._clone import Cloner
 from snakepit._environment import replace_environment
 from snakepit._exitfunctions import ImportedFunctions
 from snakepit._forkcheck import unfit
 from snakepit.plugin import _stdout
+from snakepit.plugin._shutdown import ignore_interrupts
 
 if TYPE_CHECKING:
-    from snakepit._adapter import Toolbox
+    from snakepit._toolbox import Toolbox
 
 VARIABLE: Final = "SNAKEPIT_WORKER_FORKSERVER"
 """The environment variable with the socket's descriptor; it makes a worker process a forkserver."""
@@ -78,8 +79,8 @@ def serve(target: str) -> NoReturn:
     _worker.raise_oom_score()
     _worker.import_ahead()
     faulthandler.enable()
-    _worker.print_stack_on_signal()
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    _stackdump.print_during_start()
+    ignore_interrupts()
     _log.install(_target.package(target))
     functions = ImportedFunctions()
     _adapterargs.take()  # each worker gets its own; programs that the import starts get none
@@ -117,9 +118,11 @@ class _Failure:
 
 def _find(target: str) -> object:
     try:
-        return _target.find(target)
+        found = _target.find(target)
+        _resources.Resources(found).preload()
     except BaseException as e:  # noqa: BLE001  an adapter may call sys.exit
         return _Failure(e)
+    return found
 
 
 def _requests() -> socket.socket | None:

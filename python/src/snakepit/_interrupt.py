@@ -34,7 +34,7 @@ class Token:
     so the tool's clean-up isn't interrupted.
     """
 
-    __slots__ = ("_lock", "_masked", "_send", "_thread", "armed", "raised", "reason", "sent")
+    __slots__ = ("_lock", "_masked", "_send", "armed", "raised", "reason", "sent", "thread")
 
     def __init__(self, send: Callable[[], bool]) -> None:
         """Makes a token, not armed yet, for a tool that will run in this thread.
@@ -45,7 +45,7 @@ class Token:
         """
         self._lock = threading.Lock()
         self._send = send
-        self._thread = threading.get_ident()
+        self.thread = threading.get_ident()
         self._masked = 0
         self.armed = False
         self.reason: str | None = None
@@ -103,7 +103,7 @@ class Token:
 
     def __enter__(self) -> Self:
         """Masks the interrupt while the SDK works for the tool."""
-        if threading.get_ident() == self._thread:  # threads of the tool aren't interrupted
+        if threading.get_ident() == self.thread:  # threads of the tool aren't interrupted
             with self._lock:
                 self._masked += 1
         return self
@@ -114,7 +114,7 @@ class Token:
         raised: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        if threading.get_ident() != self._thread:
+        if threading.get_ident() != self.thread:
             return
         with self._lock:
             self._masked -= 1
@@ -156,15 +156,16 @@ class SignalInterrupt:
 
     def __init__(self) -> None:
         """Installs the handler; must be called on the main thread."""
-        self._token: Token | None = None
+        self.current: Token | None = None
+        """The token of the tool that runs."""
         self._thread = threading.get_ident()
         if SIGNAL is not None:
             signal.signal(SIGNAL, self._handle)
 
     def token(self) -> Token:
         """Makes the token of the tool that the main thread is about to run."""
-        self._token = Token(self._send)
-        return self._token
+        self.current = Token(self._send)
+        return self.current
 
     def _send(self) -> bool:
         if SIGNAL is not None:
@@ -172,7 +173,7 @@ class SignalInterrupt:
         return False  # resend may be needed
 
     def _handle(self, _number: int, _frame: FrameType | None) -> None:
-        token = self._token
+        token = self.current
         if token is not None:
             token.raise_here()
 

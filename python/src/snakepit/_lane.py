@@ -119,7 +119,7 @@ class Lane:
         self._pump()
 
     def close(self) -> None:
-        """Ends the lane: stops the peer's calls and fails our own. Later calls do nothing.
+        """Ends the lane: stops the peer's calls, unless they are kept, and fails our own.
 
         All streams are closed in one step, before the calls are stopped one by one. So a slot that
         becomes free meanwhile can't begin another call of this lane.
@@ -138,13 +138,16 @@ class Lane:
                 stream.outbox.clear()
         self._carrier.close()
         for call in inbound:  # first, so that a tool that waits for the host sees Cancelled
-            if call.call is not None:
-                self._server.stop(call.call, "cancelled")
+            self._release(call.call)
         for asked, begun in outbound:
             if not asked.done:
                 text = "the connection to the host has ended"
                 asked.complete(b"", errors.CallCancelledError(text, may_have_run=begun))
         self.on_close(self)
+
+    def _release(self, call: Call | None) -> None:
+        if call is not None and not call.outlives_lane():
+            self._server.stop(call, "cancelled")
 
     # Connection: what the streams ask for.
 
@@ -171,6 +174,10 @@ class Lane:
     def give_credit(self, number: int, n: int) -> None:
         """Gives credit back; 0 stands for the lane."""
         self.control(lane_pb2.Frame(call_id=number, credit=lane_pb2.Credit(bytes=n)))
+
+    def claim(self, number: int) -> bool:  # noqa: ARG002  LocalLane has claims
+        """Tells whether a revocable call may begin."""
+        return False
 
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
         """Ends a peer's call."""
@@ -275,7 +282,9 @@ class Lane:
         if size > self.ours.max_frame:
             msg = f"a frame of {size} bytes, and at most {self.ours.max_frame} are taken"
             raise LaneError(msg)
-        cost = FRAME_COST + size
+        return self._charge_cost(FRAME_COST + size)
+
+    def _charge_cost(self, cost: int) -> int:
         gauge = self._gauge
         gauge.balance -= cost
         if gauge.balance < -self.ours.max_frame - FRAME_COST:
@@ -301,7 +310,10 @@ class Lane:
         elif inbound.parts is None:
             raise LaneError("a call opened twice")
         self._spend(inbound, cost)
-        self._add_arguments(inbound, opened.payload, frame.more, cost)
+        self._add_arguments(inbound, self._payload_of(frame), frame.more, cost)
+
+    def _payload_of(self, frame: Frame) -> bytes | memoryview:
+        return frame.call.payload
 
     def _begin(self, number: int, opened: lane_pb2.Call) -> Inbound | None:
         if number % 2 != self._peer_parity:
@@ -314,15 +326,21 @@ class Lane:
             return None  # the rest of a call that has ended
         self._last_in = number
         inbound = Inbound(self, number, opened)
+        return inbound if self._admit(inbound) else None
+
+    def _admit(self, inbound: Inbound) -> bool:
+        """Counts a call among the open ones; False: it was ended, since they are too many."""
         with self.lock:
             full = len(self._in) >= self.ours.max_calls
-            self._in[number] = inbound
+            inbound.closed = self.closed
+            self._in[inbound.number] = inbound
         if full:
             inbound.end(b"", errors.make("queue_full", f"{self.ours.max_calls} calls are open"))
-            return None
-        return inbound
+        return not full
 
-    def _add_arguments(self, inbound: Inbound, part: bytes, more: bool, cost: int) -> None:
+    def _add_arguments(
+        self, inbound: Inbound, part: bytes | memoryview, more: bool, cost: int
+    ) -> None:
         parts = inbound.parts
         if parts is None:
             return
@@ -340,8 +358,8 @@ class Lane:
         if not inbound.half_closed:
             inbound.gauge.owed += cost
         call = self._server.open(inbound.request, inbound)
-        if call is not None and self.closed:  # close() ran before inbound.call was set
-            self._server.stop(call, "cancelled")
+        if self.closed:  # close() ran before inbound.call was set
+            self._release(call)
 
     def _oversized(self, what: str, size: int) -> errors.Error:
         text = f"{what} more than {size - 1} bytes, and at most {self.ours.max_payload} are taken"

@@ -14,10 +14,12 @@ from typing import TYPE_CHECKING, Final
 
 from google.protobuf.message import DecodeError
 
+from snakepit import _compact
 from snakepit._attachment import STALE
 from snakepit._carrier import LocalCarrier, LocalReader
-from snakepit._lane import Lane
 from snakepit._limits import LaneError, limits_of, report_lane_error
+from snakepit._locallane import LocalLane
+from snakepit._sharing import MAX_DESCRIPTORS, sharing_of
 from snakepit.v1 import lane_pb2
 
 if TYPE_CHECKING:
@@ -84,18 +86,23 @@ class LaneListener:
 
     async def _handshake(self, loop: asyncio.AbstractEventLoop, sock: socket.socket) -> None:
         sock.setblocking(False)
+        fds: list[int] = []
         try:
             async with asyncio.timeout(_HELLO_TIMEOUT):
-                await self._open(loop, sock)
+                await self._open(loop, sock, fds)
         except (LaneError, DecodeError, OSError, EOFError) as e:  # TimeoutError is an OSError
             report_lane_error(e)
             sock.close()
+        finally:
+            _close_all(fds)
 
-    async def _open(self, loop: asyncio.AbstractEventLoop, sock: socket.socket) -> None:
+    async def _open(
+        self, loop: asyncio.AbstractEventLoop, sock: socket.socket, fds: list[int]
+    ) -> None:
         if (uid := _peer(sock)) not in (None, 0, os.getuid()):
             msg = f"user {uid} isn't ours"
             raise LaneError(msg)
-        size = int.from_bytes(await _receive(loop, sock, 4))
+        size = int.from_bytes(await _first_byte(loop, sock, fds) + await _receive(loop, sock, 3))
         if size > _MAX_HELLO:
             msg = f"a hello of {size} bytes"
             raise LaneError(msg)
@@ -105,11 +112,24 @@ class LaneListener:
         if not self._host.admits(frame.hello):
             raise LaneError(STALE)
         theirs, ours = limits_of(frame.hello), self._host.limits
-        answer = lane_pb2.Frame(hello=ours.hello()).SerializeToString()
+        sharing = sharing_of(frame.hello, fds, self._dispatcher.toolbox.capacity)
+        _close_all(fds)  # before a tool can run, whose children would inherit them
+        hello = ours.hello()
+        hello.features.extend(sharing.features())
+        if self._runner.fast_path is not None and _compact.FEATURE in frame.hello.features:
+            hello.features.append(_compact.FEATURE)
+        answer = lane_pb2.Frame(hello=hello).SerializeToString()
         await loop.sock_sendall(sock, len(answer).to_bytes(4) + answer)
         carrier = LocalCarrier(sock, ours.max_frame)
         carrier.on_broken = report_lane_error
-        carrier.lane = Lane(carrier, self._dispatcher, ours, theirs)
+        carrier.lane = LocalLane(
+            carrier,
+            self._dispatcher,
+            ours,
+            theirs,
+            sharing=sharing,
+            fast_path=self._runner.fast_path,
+        )
         if not self._host.replace_lane(carrier.lane, frame.hello):
             raise LaneError(STALE)  # another host has attached during the handshake
         self._carrier = carrier
@@ -126,6 +146,26 @@ class LaneListener:
             self._carrier.release_in_child()
         if self._listener is not None:
             self._listener.close()
+
+
+async def _first_byte(
+    loop: asyncio.AbstractEventLoop, sock: socket.socket, fds: list[int]
+) -> bytes:
+    """Receives one byte, and adds the descriptors that come with it to fds."""
+    readable = asyncio.Event()
+    loop.add_reader(sock, readable.set)
+    try:
+        await readable.wait()
+    finally:
+        loop.remove_reader(sock)
+    data, received, _, _ = socket.recv_fds(sock, 1, MAX_DESCRIPTORS)
+    fds += received
+    return data
+
+
+def _close_all(fds: list[int]) -> None:
+    while fds:
+        os.close(fds.pop())
 
 
 async def _receive(loop: asyncio.AbstractEventLoop, sock: socket.socket, size: int) -> bytes:

@@ -7,7 +7,7 @@ import json
 import logging
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any, Final, cast
 
@@ -79,6 +79,7 @@ def format_line(record: logging.LogRecord, message: str | None = None) -> bytes:
         "@timestamp": datetime.fromtimestamp(record.created, UTC).isoformat(
             timespec="microseconds"
         ),
+        **_call_fields(),
     }
     extra: object = getattr(record, "snakepit", None)
     if isinstance(extra, Mapping):
@@ -123,7 +124,7 @@ def for_call(tool: str, call: str, session: str) -> logging.LoggerAdapter[loggin
     )
 
 
-def install(package: str = "") -> None:
+def install(package: str = "", call_fields: Callable[[], dict[str, str]] = dict) -> None:
     """Sends this process's log records to the host, as JSON lines on standard error.
 
     They do so until the adapter configures ``logging``. Its handlers for the console then write
@@ -131,8 +132,10 @@ def install(package: str = "") -> None:
 
     Args:
         package: the adapter's own package, if it's installed as one.
+        call_fields: gives the fields that name the running call.
     """
-    global _host_level  # noqa: PLW0603  the process has one root logger
+    global _host_level, _call_fields  # noqa: PLW0603  the process has one root logger
+    _call_fields = call_fields
     if _host_level is None:
         _host_level = HostLevel(package)
         handler = LineHandler()
@@ -150,6 +153,7 @@ def show(level: str) -> None:
 
 
 _host_level: HostLevel | None = None
+_call_fields: Callable[[], dict[str, str]] = dict
 _emit_text: Final = logging.StreamHandler.emit
 _configure_logging: Final = logging.basicConfig
 

@@ -12,6 +12,7 @@ import time
 from collections import deque
 from typing import TYPE_CHECKING, Final
 
+from snakepit._fastpath import FastPath
 from snakepit._interrupt import SignalInterrupt
 from snakepit._poller import Poller, Waker
 
@@ -36,6 +37,7 @@ class MainRunner:
         """Must be called on the main thread."""
         self.dispatcher: Dispatcher | None = None
         """Set before the first call."""
+        self.fast_path: FastPath | None = None
         self._thread = threading.get_ident()
         self._interrupt = SignalInterrupt()
         self._calls: deque[Call] = deque()
@@ -99,12 +101,21 @@ class MainRunner:
 
     # For the main thread.
 
+    def open_fast_path(self, dispatcher: Dispatcher) -> None:
+        """Lets plain calls bypass a dispatcher with one slot."""
+        self.fast_path = dispatcher.fast_path = FastPath(dispatcher, self, self._interrupt)
+
     def run(self) -> None:
         """Runs calls until stop."""
         self._standby.start()
+        fast_path = self.fast_path
         while not self._stopped:
             if self._calls:
                 self._run_next()
+            elif fast_path is not None and fast_path.waiting:
+                self._set_busy()
+                fast_path.run()
+                self.busy = False
             else:
                 self._wait_once()
 
@@ -220,6 +231,8 @@ class _StandbyReader:
         if not runner.read_lock.acquire(blocking=False):
             return False
         try:
+            if runner.fast_path is not None and not runner.fast_path.promote_all(wait=False):
+                return False  # no tool runs: the main thread only waits for a CPU
             while self._busy_reading():
                 runner.read(self._poller, self._expire())
         finally:

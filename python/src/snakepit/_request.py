@@ -9,7 +9,7 @@ from snakepit import errors
 from snakepit._codec import MSGPACK, Codec
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
 MAX_ID: Final = 256
 MAX_METADATA: Final = 16
@@ -21,7 +21,7 @@ class Request:
     """What a caller asks for."""
 
     tool: str
-    payload: bytes
+    payload: bytes | memoryview
     id: str = ""
     session: str = ""
     epoch: int = 0
@@ -36,6 +36,12 @@ class Request:
     """The caller sends chunks."""
     metadata: Mapping[str, str] = field(default_factory=dict[str, str])
     codec: Codec = MSGPACK
+    claim: Callable[[], bool] | None = None
+    """Tells, right before the call begins, that the host hasn't revoked it; None: it can't."""
+    keep: int = 0
+    """Why the call outlives its lane, as a lane_pb2.Keep; 0: it doesn't."""
+    resume: bool = False
+    """It asks for the kept call with its id."""
 
     def check(self) -> None:
         """Checks the sizes of id, session and metadata.

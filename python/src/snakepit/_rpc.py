@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import deque
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 import grpc
 import grpc.aio
@@ -28,6 +28,10 @@ if TYPE_CHECKING:
     from snakepit.v1 import worker_pb2
 
     Context = grpc.aio.ServicerContext[Any, Any]
+
+
+# The metadata of clients that take errors without cuts, as Snakepit's host does.
+WHOLE_ERRORS: Final = "snakepit-whole-errors"
 
 
 class RpcLink(Link):
@@ -153,7 +157,7 @@ def _time_left(context: Context) -> float | None:
 async def abort(context: Context, e: errors.Error) -> NoReturn:
     """Ends an RPC with an error and its details."""
     code = getattr(grpc.StatusCode, _wire.status_code(e))
-    text = _wire.cut(f"{e.reason}: {e.message}" if e.message else e.reason, 1024)
     number: int = code.value[0]
-    details = (("grpc-status-details-bin", _wire.status_detail(e, number, text)),)
-    await context.abort(code, text, trailing_metadata=details)
+    whole = any(key == WHOLE_ERRORS for key, _ in context.invocation_metadata() or ())
+    text, details = _wire.status_trailer(e, number, whole=whole)
+    await context.abort(code, text, trailing_metadata=(("grpc-status-details-bin", details),))

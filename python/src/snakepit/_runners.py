@@ -7,7 +7,7 @@ import threading
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Protocol
 
-from snakepit import _context, _interrupt, errors
+from snakepit import _context, _interrupt, _tracing, errors
 from snakepit._execution import end_child, run_async_tool
 from snakepit._toolloop import call_in_loop
 
@@ -28,8 +28,8 @@ class Scheduler(Protocol):
         """Ends a call that ran, and starts the next one."""
         ...
 
-    def fenced(self, call: Call) -> errors.Error | None:
-        """Gives an error when the call's session has a newer owner."""
+    def refusal(self, call: Call) -> errors.Error | None:
+        """Gives an error when a call that is about to begin mustn't."""
         ...
 
 
@@ -121,6 +121,7 @@ class LoopRunner:
         # The interrupt is set here, not in _spawn: a task that is cancelled before its first step
         # never runs, so nothing would end the call.
         task = asyncio.current_task()
+        call.task, call.thread = task, threading.get_ident()
         if call.link.closed:
             call.stop("cancelled")
         if call.tool.cancel == "interrupt" and task is not None:
@@ -129,7 +130,7 @@ class LoopRunner:
         if call.reason is not None:
             self._dispatcher.finish(call, None, errors.Cancelled(call.reason))
             return
-        if (late := self._dispatcher.fenced(call)) is not None:
+        if (late := self._dispatcher.refusal(call)) is not None:
             self._dispatcher.finish(call, None, late)
             return
         call.begin()
@@ -146,7 +147,8 @@ class LoopRunner:
         value: Any = None
         failure: BaseException | None = None
         try:
-            value = await run_async_tool(call, positional, named)
+            with _tracing.of_call(context.metadata):
+                value = await run_async_tool(call, positional, named)
         except BaseException as e:  # noqa: BLE001  SystemExit too: a tool never ends its worker
             failure = e
         if call.in_child():

@@ -24,9 +24,9 @@ from snakepit.v1 import lane_pb2, worker_pb2
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from snakepit._adapter import Tool, Toolbox
     from snakepit._attachment import Attachment
     from snakepit._dispatch import Dispatcher
+    from snakepit._toolbox import Tool, Toolbox
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
@@ -45,6 +45,8 @@ class WorkerService:
         """
         self.host = host
         self.lane_address = ""
+        self.stacks = False
+        """A signal makes the worker write its stacks."""
         self.failure_sent = threading.Event()
         """Set when a caller has received the reason why the adapter can't be set up."""
         self._settled = asyncio.Event()
@@ -91,7 +93,12 @@ class WorkerService:
         except errors.FencedError as e:
             await abort(context, e)
         dispatcher.strict = request.settings.strict_results
-        return worker_pb2.AttachResponse(lane_token=self.host.token, lane_address=self.lane_address)
+        return worker_pb2.AttachResponse(
+            lane_token=self.host.token,
+            lane_address=self.lane_address,
+            kept=dispatcher.kept.attach(request.settings),
+            stacks=self.stacks,
+        )
 
     async def Call(  # noqa: N802
         self, request: worker_pb2.WorkerCallRequest, context: Context
@@ -220,7 +227,7 @@ def describe(toolbox: Toolbox, *, lane_address: str = "") -> worker_pb2.Describe
         sdk_version=__version__,
         runtime_version=platform.python_version(),
         runtime=sys.implementation.name,
-        slots=toolbox.slots,
+        slots=toolbox.capacity,
         capabilities=[*lanes, *toolbox.capabilities],
         pid=os.getpid(),
     )

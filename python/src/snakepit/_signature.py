@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections.abc
 import contextlib
+import functools
 import inspect
 import json
 import re
@@ -30,7 +31,7 @@ from snakepit._hints import (
 from snakepit._tool import DefinitionError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Container, Mapping
 
 _STREAMS: Final[tuple[object, ...]] = (
     collections.abc.Iterator,
@@ -93,7 +94,7 @@ class Signature:
     def _check(self, given: Any) -> dict[str, Any]:
         try:
             named = _asdict(_convert(given, self.struct, dec_hook=as_it_is))
-        except msgspec.ValidationError:
+        except (msgspec.ValidationError, UnicodeEncodeError):
             return self._check_each(given)
         if self.unchecked:
             for name in self.unchecked:
@@ -179,12 +180,43 @@ def _key(
     return name, plain or function, plain is not None, owner
 
 
+def hints_of(name: str, function: Callable[..., Any], owner: type | None) -> dict[str, Any]:
+    """Resolves the type hints of a function, as read does."""
+    plain = getattr(function, "__func__", function)
+    hints = typing.get_type_hints
+    try:
+        try:
+            return hints(plain, include_extras=True)
+        except NameError:
+            if owner is None:
+                raise
+            # The hint may name a class inside of the owner. That is tried second, because a
+            # tool may have the name of a type.
+            return hints(plain, localns=dict(vars(owner)), include_extras=True)
+    except (NameError, TypeError, SyntaxError, AttributeError) as e:
+        msg = (
+            f"tool {name!r}: a type hint can't be resolved: {e}; what it names must be "
+            "imported at run time, not only for type checkers"
+        )
+        raise DefinitionError(msg) from e
+
+
+def reshaped(
+    function: Callable[..., Any], hints: Mapping[str, Any], without: Container[str] = ()
+) -> Callable[..., Any]:
+    """Gives what read takes for a function whose callers see other hints, or fewer parameters."""
+    shape: Any = functools.wraps(getattr(function, "__func__", function))(lambda: None)
+    kept = [p for p in inspect.signature(function).parameters.values() if p.name not in without]
+    shape.__signature__, shape.__annotations__ = inspect.Signature(kept), dict(hints)
+    return typing.cast("Callable[..., Any]", shape)
+
+
 class _Reader:
     def __init__(self, name: str, function: Callable[..., Any], owner: type | None) -> None:
         self._tool = name
         self._function = function
         self._plain = getattr(function, "__func__", function)
-        self._hints = self._resolve(owner)
+        self._hints = hints_of(name, function, owner)
         self._reader = Reader()
         self._context = self._input = ""
         self._item = self._check("", Any)
@@ -212,24 +244,6 @@ class _Reader:
             input_schema=self._input_schema(),
             output_schema=self._output_schema(output),
         )
-
-    def _resolve(self, owner: type | None) -> Mapping[str, Any]:
-        hints = typing.get_type_hints
-        try:
-            try:
-                return hints(self._plain, include_extras=True)
-            except NameError:
-                if owner is None:
-                    raise
-                # The hint may name a class inside of the owner. That is tried second, because a
-                # tool may have the name of a type.
-                return hints(self._plain, localns=dict(vars(owner)), include_extras=True)
-        except (NameError, TypeError, SyntaxError, AttributeError) as e:
-            msg = (
-                f"tool {self._tool!r}: a type hint can't be resolved: {e}; what it names must be "
-                "imported at run time, not only for type checkers"
-            )
-            raise DefinitionError(msg) from e
 
     def _take(self, p: inspect.Parameter) -> None:
         hint = self._hints.get(p.name, Any)

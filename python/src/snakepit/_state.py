@@ -6,9 +6,11 @@ the session and its epoch from the parent, so a worker can't name another sessio
 
 from __future__ import annotations
 
+import contextlib
+import copy
 from collections.abc import Iterable, Iterator, Mapping, MutableMapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
 from typing_extensions import override
 
@@ -16,6 +18,8 @@ from snakepit import _values, errors
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine
+
+T = TypeVar("T")
 
 GET: Final = "snakepit.state.get"
 SET: Final = "snakepit.state.set"
@@ -183,6 +187,27 @@ class State(MutableMapping[str, Any]):
                 copy of the state is up to date then.
         """
         return self.write({key: value}, expected=_expected(key, expected))
+
+    def modify(self, key: str, change: Callable[[Any], T], default: Any = None) -> T:
+        """Sets a key to what change makes of its value, or of the default, and returns that.
+
+        change runs again when another call has written the key meanwhile.
+        """
+        while True:
+            version = self.version(key)
+            value = change(self.get(key, copy.deepcopy(default)))
+            with contextlib.suppress(errors.ConflictError):
+                self.set(key, value, expected=version)
+                return value
+
+    async def amodify(self, key: str, change: Callable[[Any], T], default: Any = None) -> T:
+        """Does what modify does, on an event loop."""
+        while True:
+            version = await self.aversion(key)
+            value = change(self.get(key, copy.deepcopy(default)))
+            with contextlib.suppress(errors.ConflictError):
+                await self.aset(key, value, expected=version)
+                return value
 
     def delete(self, key: str, *, expected: int | None = None) -> None:
         """Deletes a key, if it exists and has the expected version.

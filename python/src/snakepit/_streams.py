@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from typing_extensions import override
 
-from snakepit import _wire, errors
+from snakepit import _tracing, _wire, errors
 from snakepit._call import Link
 from snakepit._codec import MSGPACK, TABLES
 from snakepit._request import Request
@@ -57,6 +57,10 @@ class Connection(Protocol):
 
     def give_credit(self, number: int, n: int) -> None:
         """Gives n bytes of credit back to the stream with this number."""
+        ...
+
+    def claim(self, number: int) -> bool:
+        """Tells whether a revocable call may begin."""
         ...
 
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
@@ -176,9 +180,12 @@ class Inbound(Stream, Link):
 
     def __init__(self, lane: Connection, number: int, opened: lane_pb2.Call) -> None:
         super().__init__(lane, number)
-        self.parts: list[bytes] | None = []  # the arguments so far; None when they are complete
+        self.parts: list[bytes | memoryview] | None = []  # the arguments; None once complete
         self.size = 0
         self.request = request_of(opened)
+        if opened.revocable:
+            self.request.claim = self._claim
+        self._revoked = False
         self.half_closed = not opened.input
         self.inbox: deque[tuple[bytes, int]] = deque()
         self.partial: list[bytes] = []
@@ -187,6 +194,10 @@ class Inbound(Stream, Link):
         self.finishing = False  # its end is queued
         self.last_report = 0.0
         self.report: lane_pb2.Progress | None = None
+
+    def _claim(self) -> bool:
+        self._revoked = not self.lane.claim(self.number)
+        return not self._revoked
 
     @property
     @override
@@ -241,6 +252,10 @@ class Inbound(Stream, Link):
             frame = lane_pb2.Frame(call_id=self.number, optional=True, progress=self.report)
             self.lane.control(frame)
         end = lane_pb2.End() if error is None else lane_pb2.End(error=_wire.to_proto(error))
+        if error is not None and self.call is not None and self.call.stack:
+            end.error.diagnosis.stack.extend(self.call.stack)
+        if self._revoked:
+            end.revoked = True
         self.lane.finish(self, payload, end)
 
     @override
@@ -297,6 +312,8 @@ def request_of(opened: lane_pb2.Call) -> Request:
         input=opened.input,
         metadata=dict(opened.metadata),
         codec=TABLES if opened.tables else MSGPACK,
+        keep=0 if opened.input else opened.keep,
+        resume=opened.resume,
     )
 
 
@@ -320,4 +337,6 @@ def opening_of(tool: str, deadline: float | None, parent: Inbound | None) -> lan
         opening.parent = parent.number
         opening.session = parent.request.session
         opening.id = parent.request.id
+        if (span := _tracing.current()) is not None:
+            opening.metadata.update(span.metadata())
     return opening

@@ -7,13 +7,14 @@ import importlib.util
 import os
 import re
 import sys
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit import _adapterargs, _check, _childmain
-from snakepit._adapter import MAX_SLOTS, Toolbox, collect, own_adapters, own_functions
+from snakepit._adapter import collect, own_adapters, own_functions
 from snakepit._tool import Definition, DefinitionError, definitions_in
+from snakepit._toolbox import MAX_SLOTS, Toolbox
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -21,6 +22,18 @@ if TYPE_CHECKING:
 
 SLOTS: Final = "SNAKEPIT_WORKER_SLOTS"
 """The environment variable in which a host sets the number of slots."""
+
+
+@dataclass(frozen=True)
+class _Library:
+    """What module:NAME names."""
+
+    module: ModuleType
+
+
+def _is_module(name: str) -> bool:
+    spec = importlib.util.find_spec(name)
+    return Path(f"{name}.py").exists() or (spec is not None and spec.origin is not None)
 
 
 def load(target: str) -> Toolbox:
@@ -45,6 +58,9 @@ def assemble(found: object, arguments: Mapping[str, object] | None = None) -> To
         DefinitionError: as for collect.
     """
     _childmain.share()
+    if isinstance(found, _Library):
+        make = importlib.import_module("snakepit._library").toolbox_of
+        return _with_host_slots(make(found.module, arguments or {}))
     return _with_host_slots(collect(found, arguments))
 
 
@@ -56,6 +72,8 @@ def find(target: str) -> object:
         BaseException: an exception of the import.
     """
     where, name = split(target)
+    if where == "module" and name and not _is_module(where):
+        return _Library(_import_module(name))
     module = _import_file(Path(where)) if is_file(where) else _import_module(where)
     _refuse_shadowed(module)
     if not name:

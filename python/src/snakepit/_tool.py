@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar, cast, get_args, overload
 
 if TYPE_CHECKING:
@@ -39,6 +39,10 @@ class Definition:
     """How many seconds a run may take; None for as long as its caller allows."""
     place: tuple[str, int]
     """The file and the line, which tell two functions of one name apart."""
+    batch: int = 0
+    wait: float = 0.0
+    cache: int = 0
+    ttl: float = _MAX_TIMEOUT
 
 
 @overload
@@ -53,6 +57,10 @@ def tool(
     idempotent: bool = False,
     cancel: Cancel = "interrupt",
     timeout: float | None = None,
+    batch: int = 0,
+    wait: float | str = "5ms",
+    cache: int = 0,
+    ttl: float | str | None = None,
 ) -> Callable[[F], F]: ...
 
 
@@ -65,6 +73,10 @@ def tool(
     idempotent: bool = False,
     cancel: Cancel = "interrupt",
     timeout: float | None = None,
+    batch: int = 0,
+    wait: float | str = "5ms",
+    cache: int = 0,
+    ttl: float | str | None = None,
 ) -> F | Callable[[F], F]:
     """Makes a function or a method a tool, and returns it unchanged.
 
@@ -88,6 +100,11 @@ def tool(
             ``ctx.cancelled`` and leaves the rest to it, ``kill`` ends its process.
         timeout: how many seconds a run may take from its start, whatever its caller allows. Then
             it's stopped as at its caller's deadline.
+        batch: how many concurrent calls, up to 512, one run may serve. Each parameter is then a
+            list with an item for each call, and so is the result.
+        wait: how long a batch waits to get full: seconds, or a text like ``5ms``.
+        cache: how many results each worker keeps by their arguments.
+        ttl: for how long it keeps one; None for as long as there's room.
 
     Raises:
         DefinitionError: (a TypeError) the function can't be a tool; the message says why.
@@ -95,6 +112,13 @@ def tool(
 
     def mark(function: F) -> F:
         definition = _define(function, name, description, idempotent, cancel, timeout=timeout)
+        definition = replace(
+            definition,
+            batch=_count(definition, "batch", batch, 512),
+            wait=_seconds(definition, "wait", wait),
+            cache=_count(definition, "cache", cache, 1_000_000),
+            ttl=_MAX_TIMEOUT if ttl is None else _seconds(definition, "ttl", ttl),
+        )
         setattr(function, MARK, definition)
         _remember(function, definition)
         return function
@@ -142,6 +166,22 @@ def _define(
         timeout=timeout,
         place=(code.co_filename, code.co_firstlineno),
     )
+
+
+def _count(tool: Definition, option: str, value: object, most: int) -> int:
+    if type(value) is not int or not 0 <= value <= most:
+        msg = f"tool {tool.name!r}: {option} is a number up to {most}, not {value!r}"
+        raise DefinitionError(msg)
+    return value
+
+
+def _seconds(tool: Definition, option: str, value: float | str) -> float:
+    units = {"us": 1e-6, "ms": 1e-3, "s": 1, "": 1, "m": 60, "h": 3600, "d": 86400}
+    found = re.fullmatch(r"(\d*\.?\d+(?:e-\d+)?) *([a-z]*)", str(value).strip().lower())
+    if found is None or found[2] not in units:
+        msg = f"tool {tool.name!r}: {option} is seconds, or a text like '5ms', not {value!r}"
+        raise DefinitionError(msg)
+    return min(float(found[1]) * units[found[2]], _MAX_TIMEOUT)
 
 
 def _is_timeout(value: object) -> bool:

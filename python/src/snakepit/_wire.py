@@ -2,24 +2,33 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 import traceback
+from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
-from google.protobuf import any_pb2
+from google.protobuf import any_pb2, empty_pb2
 
 from snakepit import _pathhint, errors
+from snakepit._errordetails import details_of
 from snakepit.v1 import error_pb2
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
     from types import TracebackType
 
 MAX_TEXT: Final = 16 * 1024
 MAX_LIST: Final = 32
+_MAX_RELATED: Final = 8
+_MAX_BRIEF: Final = 256
 
-# The most bytes of a gRPC status detail. It travels in headers, which many peers limit to 8 KiB,
-# base64 included. On a lane errors have the bounds of error.proto.
-_MAX_DETAIL: Final = 5 * 1024
+# The most bytes of an error's gRPC trailers, with the text percent-encoded and the details in
+# base64. Many clients refuse more than 8 KiB, and then have no error at all. On a lane errors have
+# the bounds of error.proto.
+_MAX_TRAILER: Final = 7 * 1024
+# The same for clients that ask for whole errors: above all that an error can have.
+_MAX_WHOLE_TRAILER: Final = 2 * 1024 * 1024
 
 _SDK: Final = os.path.dirname(os.path.abspath(__file__)) + os.sep  # noqa: PTH100,PTH120  as in code objects
 _SDK_FRAMES: Final = (_SDK, "<frozen importlib", "<frozen runpy")
@@ -41,6 +50,18 @@ def _cut_front(text: str, size: int) -> str:
     return "…\n" + data[len(data) - size + 4 :].decode("utf-8", "ignore")
 
 
+def _cut_traceback(text: str, message: str, size: int) -> str:
+    """Keeps the end of a traceback.
+
+    The exception's message stands there too, and is cut so that the last frames are kept.
+    """
+    if len(text.encode("utf-8", "backslashreplace")) > size:
+        at = text.rfind(f": {message[:20]}")  # the message may have been cut already
+        if at >= 0:
+            text = text[:at] + _cut_end(text[at:], size // 8)
+    return _cut_front(text, size)
+
+
 def describe(raised: BaseException) -> errors.RemoteException:
     """Describes an exception for another process, without the SDK's frames."""
     kind = type(raised)
@@ -50,6 +71,34 @@ def describe(raised: BaseException) -> errors.RemoteException:
         message=_message(raised),
         traceback=_traceback(raised),
         notes=tuple(str(n) for n in getattr(raised, "__notes__", ())),
+        details=details_of(raised, _message(raised)),
+        causes=_briefly(_causes(raised)),
+        members=_briefly(_members(raised)),
+    )
+
+
+def _causes(raised: BaseException) -> Iterator[BaseException]:
+    while True:
+        cause = raised.__cause__ if raised.__suppress_context__ else raised.__context__
+        if cause is None:
+            return
+        yield (raised := cause)
+
+
+def _members(raised: BaseException) -> Iterator[BaseException]:
+    left = [raised]
+    while left:
+        if isinstance(member := left.pop(), BaseExceptionGroup):
+            left += reversed(member.exceptions)
+        elif member is not raised:
+            yield member
+
+
+def _briefly(related: Iterator[BaseException]) -> tuple[errors.RemoteException, ...]:
+    texts = [(e, cut(_message(e), _MAX_BRIEF)) for e in itertools.islice(related, _MAX_RELATED)]
+    return tuple(
+        errors.RemoteException(errors.qualified_name(type(e)), (), t, details=details_of(e, t))
+        for e, t in texts
     )
 
 
@@ -137,9 +186,18 @@ def _exception_to_proto(x: errors.RemoteException) -> error_pb2.Exception:
         type=cut(x.type),
         bases=[cut(b) for b in x.bases[:MAX_LIST]],
         message=cut(x.message),
-        traceback=_cut_front(x.traceback, MAX_TEXT),
+        traceback=_cut_traceback(x.traceback, x.message, MAX_TEXT),
         notes=[cut(n) for n in x.notes[:MAX_LIST]],
+        details=x.details,
+        causes=[_exception_to_proto(c) for c in x.causes[:_MAX_RELATED]],
+        members=[_exception_to_proto(m) for m in x.members[:_MAX_RELATED]],
     )
+
+
+def _exception_from_proto(x: Any) -> errors.RemoteException:
+    causes, members = (tuple(map(_exception_from_proto, some)) for some in (x.causes, x.members))
+    texts = x.type, tuple(x.bases), x.message, x.traceback, tuple(x.notes)
+    return errors.RemoteException(*texts, dict(x.details), causes, members)
 
 
 def _exception_of(p: error_pb2.Error) -> error_pb2.Exception:
@@ -162,11 +220,7 @@ def from_proto(p: error_pb2.Error) -> errors.Error:
         may_have_run=p.may_have_run,
         retry_after=p.retry_after_us / 1e6,
         where=errors.Where(w.node, w.pool, w.worker, w.session, w.tool, w.call),
-        exception=errors.RemoteException(
-            x.type, tuple(x.bases), x.message, x.traceback, tuple(x.notes)
-        )
-        if p.HasField("exception")
-        else None,
+        exception=_exception_from_proto(x) if p.HasField("exception") else None,
         exit=errors.Exit(end.code, end.signal, tuple(end.stderr)) if p.HasField("exit") else None,
     )
 
@@ -187,39 +241,88 @@ def status_code(e: errors.Error) -> str:
     return "INTERNAL"
 
 
-def status_detail(e: errors.Error, code: int, message: str) -> bytes:
-    """Builds the value of grpc-status-details-bin: a google.rpc.Status that holds the error.
+def status_trailer(e: errors.Error, code: int, *, whole: bool = False) -> tuple[str, bytes]:
+    """Builds what gRPC says of an error: its text, and the value of grpc-status-details-bin.
+
+    Long texts are cut unless the client takes whole errors. Of a traceback the end is kept.
+    """
+    full = to_proto(e)
+    full_text = cut(f"{e.reason}: {e.message}" if e.message else e.reason)
+    most = _MAX_WHOLE_TRAILER if whole else _MAX_TRAILER
+    p, text, size = full, full_text, most // 2
+    while _trailer_size(p, text) > most and size > 0:
+        p, text = _cut_error(full, size), _cut_end(full_text, size // 4)
+        size = size * 3 // 4
+    return text, _status(p, code, text)
+
+
+def _trailer_size(p: error_pb2.Error, text: str) -> int:
+    data = text.encode()
+    around = 80  # the fields of google.rpc.Status, and the name of the detail's type
+    encoded = sum(1 if 0x20 <= c <= 0x7E and c != 0x25 else 3 for c in data)
+    return encoded + (p.ByteSize() + len(data) + around) * 4 // 3 + 1
+
+
+def _cut_error(full: error_pb2.Error, size: int) -> error_pb2.Error:
+    p = error_pb2.Error()
+    p.CopyFrom(full)
+    p.message = _cut_end(p.message, size // 2)
+    p.hint, p.path = _cut_end(p.hint, size // 8), _cut_end(p.path, size // 8)
+    if p.HasField("exception"):
+        x = _exception_of(p)
+        x.traceback = _cut_traceback(x.traceback, x.message, size)
+        x.type, x.message = _cut_end(x.type, size // 8), _cut_end(x.message, size // 2)
+        bases, notes = _first(x.bases, size // 8), _first(x.notes, size // 4)
+        del x.bases[:], x.notes[:], x.causes[:], x.members[:]
+        x.bases.extend(bases)
+        x.notes.extend(notes)
+    return p
+
+
+def _first(texts: Iterable[str], size: int) -> list[str]:
+    """Keeps the first texts that have at most this many bytes together."""
+    kept: list[str] = []
+    for text in texts:
+        size -= len(text.encode()) + 2
+        if size < 0:
+            break
+        kept.append(text)
+    return kept
+
+
+def _cut_end(text: str, size: int) -> str:
+    """Cuts a text and says how much is missing."""
+    data = text.encode("utf-8", "backslashreplace")
+    if len(data) <= size:
+        return text
+    kept = data[:size].decode("utf-8", "ignore")
+    return f"{kept}… ({len(data) - len(kept.encode())} bytes cut)"
+
+
+def _status(p: error_pb2.Error, code: int, text: str) -> bytes:
+    """Builds a google.rpc.Status that holds an error.
 
     Its three fields are written by hand: the generated class would need googleapis-common-protos.
     """
     detail = any_pb2.Any()
-    detail.Pack(_fit_into_header(e))
+    detail.Pack(p)
     return b"".join(
         (
             b"\x08" + _varint(code),
-            _field(b"\x12", message.encode("utf-8", "replace")),
+            _field(b"\x12", text.encode("utf-8", "replace")),
             _field(b"\x1a", detail.SerializeToString()),
         )
     )
 
 
-def _fit_into_header(e: errors.Error) -> error_pb2.Error:
-    """Converts an error and cuts it to fit into a header. Of a traceback it keeps the end."""
-    p = to_proto(e)
-    for size in (2048, 512, 128):
-        if p.ByteSize() <= _MAX_DETAIL:
-            break
-        p.message = cut(p.message, size)
-        p.hint = cut(p.hint, size)
-        p.path = cut(p.path, size)
-        if p.HasField("exception"):
-            x = _exception_of(p)
-            x.message, x.traceback = cut(x.message, size), _cut_front(x.traceback, size)
-            bases, notes = [cut(b, 128) for b in x.bases[:8]], [cut(n, 128) for n in x.notes[:4]]
-            del x.bases[:], x.notes[:]
-            x.bases.extend(bases)
-            x.notes.extend(notes)
-    return p
+def from_status(status: bytes) -> errors.Error | None:
+    """The inverse of _status; None for a status without an error of ours."""
+    error = error_pb2.Error()
+    unknown: Any = import_module("google.protobuf.unknown_fields")
+    for part in unknown.UnknownFieldSet(empty_pb2.Empty.FromString(status)):
+        if part.field_number == 3 and any_pb2.Any.FromString(part.data).Unpack(error):
+            return from_proto(error)
+    return None
 
 
 def _field(tag: bytes, data: bytes) -> bytes:

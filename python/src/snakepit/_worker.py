@@ -11,7 +11,6 @@ import contextlib
 import faulthandler
 import logging
 import os
-import signal
 import sys
 import threading
 import time
@@ -19,24 +18,27 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from snakepit import _exitfunctions, _log, _pathhint, _target, _wire, errors
+from snakepit import _context, _exitfunctions, _log, _pathhint, _stackdump, _target, _wire, errors
 from snakepit._attachment import Attachment
 from snakepit._dispatch import Dispatcher
 from snakepit._lanelistener import LaneListener
 from snakepit._mainthread import MainRunner
+from snakepit._reporter import Reporter
 from snakepit._runners import ThreadRunner
 from snakepit._service import WorkerService
 from snakepit._tool import DefinitionError
 from snakepit._toolloop import ToolLoop
 from snakepit.plugin import Handshake, Plugin, PluginError
+from snakepit.plugin._shutdown import ignore_interrupts
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     import grpc.aio
 
-    from snakepit._adapter import Toolbox
+    from snakepit._toolbox import Toolbox
     from snakepit.plugin import RunningPlugin
+    from snakepit.v1 import worker_pb2
 
 HANDSHAKE: Final = Handshake("SNAKEPIT_PLUGIN", "0d1c8c52-5a0f-4c39-9a83-6e5e0b7d1f54")
 PROTOCOL_VERSION: Final = 1
@@ -55,15 +57,12 @@ and in tests, snakepit.testing.Harness.
 # its answer to be sent; in seconds.
 _DESCRIBE_TIMEOUT: Final = 5.0
 _ANSWER_TIMEOUT: Final = 0.1
-# How long shutdown waits for the running tools, the adapter's close and its atexit functions, in
-# seconds. snakepit.plugin ends the process soon after.
-_CLOSE_TIMEOUT: Final = 1.0
+# How much longer snakepit.plugin waits for _shut_down than that waits for the running tools, the
+# adapter's close and its atexit functions, in seconds. The process ends soon after.
+_CLOSE_MARGIN: Final = 0.1
 # The kernel adds this many thousandths of the memory to what the process uses when it picks a
 # process to kill; -1000 to 1000.
 _OOM_SCORE: Final = 500
-
-# Linux never sends it.
-_STACK_SIGNAL: Final = getattr(signal, "SIGSTKFLT", None)
 
 _logger: Final = logging.getLogger("snakepit")
 
@@ -125,21 +124,24 @@ class _Worker:
         self._dispatcher: Dispatcher | None = None
         self._listener: LaneListener | None = None
         self._closed = threading.Event()
-        _ignore(signal.SIGINT)
+        self._reporter = Reporter(service.host, running.loop)
+        ignore_interrupts()
         with contextlib.suppress(RuntimeError, ValueError, AttributeError):
             faulthandler.enable()
-        print_stack_on_signal()
+        _stackdump.print_during_start()
+        if debugger := os.environ.get("SNAKEPIT_WORKER_DEBUGGER"):
+            import_module("snakepit._debugger").install(debugger)
 
     def run(self, target: str, load: Callable[[], Toolbox]) -> NoReturn:
-        _log.install(_target.package(target))
+        _log.install(_target.package(target), _context.log_fields)
         self._running.on_shutdown(self._shut_down)
+        self._service.host.on_attach = self._set_stop_timeout
         try:
             toolbox = load()
             toolbox.setup(self._loop)
         except BaseException as e:  # noqa: BLE001  sys.exit in an adapter too
             self._fail_start(target, e)
-        if _STACK_SIGNAL is not None:
-            faulthandler.unregister(_STACK_SIGNAL)
+        self._service.stacks = _stackdump.write_in_service()
         self._open(toolbox)
         self._runner.run()
         self._close(toolbox)
@@ -156,11 +158,13 @@ class _Worker:
             _exitfunctions.run()
         except BaseException:
             _logger.exception("the end of the adapter's child processes has failed")
+        self._reporter.flush()
         self._closed.set()
 
     def _open(self, toolbox: Toolbox) -> None:
         if toolbox.slots == 1:
             dispatcher = Dispatcher(toolbox, self._runner, loop=self._loop)
+            self._runner.open_fast_path(dispatcher)
         else:
             pool = ThreadRunner(toolbox.slots)
             dispatcher = pool.dispatcher = Dispatcher(toolbox, pool, loop=self._loop)
@@ -184,14 +188,20 @@ class _Worker:
         if self._listener is not None:
             self._listener.release_in_child()
 
+    def _set_stop_timeout(self, settings: worker_pb2.WorkerSettings) -> None:
+        if settings.HasField("stop_timeout"):
+            given = settings.stop_timeout.ToTimedelta().total_seconds()
+            self._running.callbacks_timeout = given + _CLOSE_MARGIN
+
     def _shut_down(self) -> None:
         if self._dispatcher is not None:
-            end = time.monotonic() + _CLOSE_TIMEOUT
+            given = self._running.callbacks_timeout - _CLOSE_MARGIN
+            end = time.monotonic() + given
             self._dispatcher.end_all()
             self._runner.stop()
             if not self._closed.wait(end - time.monotonic()):
                 text = "the worker ends before its tool, close or atexit functions: they had %g s"
-                _logger.warning(text, _CLOSE_TIMEOUT)
+                _logger.warning(text, given)
         children = sys.modules.get("snakepit._children")
         if children is not None:
             children.await_ends()
@@ -210,21 +220,6 @@ class _Worker:
                 stream.flush()
         self._plugin.sockets.remove()
         os._exit(1)
-
-
-def print_stack_on_signal() -> None:
-    """Makes the signal by which a host asks what a slow start is doing print the stack.
-
-    C code that holds the GIL doesn't keep faulthandler from that. It's the stack of the thread that
-    gets the signal, mostly the main one: those of others change while they are read.
-    """
-    if _STACK_SIGNAL is not None:
-        with contextlib.suppress(RuntimeError, ValueError, AttributeError):  # no standard error
-            faulthandler.register(_STACK_SIGNAL, all_threads=False)
-
-
-def _ignore(number: int) -> None:
-    signal.signal(number, signal.SIG_IGN)
 
 
 def start_failure(target: str, e: BaseException) -> errors.StartFailedError:

@@ -74,7 +74,7 @@ class Writer:
     """Writes control frames first, then the calls' messages, frame by frame in turns.
 
     The caller holds the lane's lock for control, schedule, add_credit and clear, but not for pump.
-    Any thread that has a frame pumps. A thread that finds another one writing only sets _dirty.
+    Any thread that has a frame pumps. A thread that finds another one writing only sets dirty.
     """
 
     def __init__(
@@ -96,9 +96,9 @@ class Writer:
         self._carrier = carrier
         self._window = window
         self._sent_all = sent_all
-        # Held by the thread that writes. Another thread sets _dirty when it has added something.
+        # Held by the thread that writes. Another thread sets dirty when it has added something.
         self._writing = threading.Lock()
-        self._dirty = False
+        self.dirty = False
         self._full = False
         # Guarded by the lock.
         self._credit = window
@@ -137,10 +137,10 @@ class Writer:
 
     def pump(self) -> bool:
         """Writes what credit allows, unless another thread does; False: the carrier is gone."""
-        self._dirty = True
-        while self._dirty and self._writing.acquire(blocking=False):
+        self.dirty = True
+        while self.dirty and self._writing.acquire(blocking=False):
             try:
-                self._dirty = False
+                self.dirty = False
                 while not self._full and self._write_next():
                     pass
             except OSError:
@@ -148,6 +148,26 @@ class Writer:
             finally:
                 self._writing.release()
         return True
+
+    def write_now(self, send: Callable[[bytes], bool], data: bytes, cost: int) -> bool:
+        """Writes an encoded frame, unless it would have to wait. The caller pumps if dirty is set.
+
+        Raises:
+            OSError: the carrier is gone.
+        """
+        if not self._writing.acquire(False):
+            return False
+        try:
+            # Without the lane's lock: it's the reading thread that calls this, so no credit comes.
+            if self._full or self._credit <= 0:
+                return False
+            self._credit -= cost
+            self._full = True
+            if send(data):
+                self._full = False
+            return True
+        finally:
+            self._writing.release()
 
     def _write_next(self) -> bool:
         """Writes the frames that wait, up to a batch; False when there are none."""
@@ -166,7 +186,9 @@ class Writer:
                 senders.append(sender)
         if not frames:
             return False
-        self._full = not self._carrier.write(frames)
+        self._full = True  # before the write: the carrier may resume before that has returned
+        if self._carrier.write(frames):
+            self._full = False
         for sender in senders:
             if not sender.outbox and sender.call is not None:
                 sender.call.notify()

@@ -33,7 +33,7 @@ version doesn't know has the class that the sender has stated.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import ClassVar, Final
 
 from typing_extensions import override
@@ -106,6 +106,12 @@ class RemoteException:
     """The formatted traceback, causes included."""
     notes: tuple[str, ...] = ()
     """The notes that ``add_note`` has attached."""
+    details: dict[str, str] = field(default_factory=dict[str, str], hash=False)
+    """What its message says: ``kind``, and ``shapes``, ``devices`` or ``bytes``."""
+    causes: tuple[RemoteException, ...] = ()
+    """What it was raised from or during, nearest first, without tracebacks."""
+    members: tuple[RemoteException, ...] = ()
+    """The exceptions in a group, without tracebacks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -355,6 +361,7 @@ REASONS: Final[dict[str, tuple[type[Error], str]]] = {
     "session_expired": (NotFoundError, "NOT_FOUND"),
     "session_lost": (NotFoundError, "NOT_FOUND"),
     "worker_not_found": (NotFoundError, "NOT_FOUND"),
+    "call_not_found": (NotFoundError, "NOT_FOUND"),
     "exists": (ExistsError, "ALREADY_EXISTS"),
     "conflict": (ConflictError, "FAILED_PRECONDITION"),
     "call_cycle": (ConflictError, "FAILED_PRECONDITION"),

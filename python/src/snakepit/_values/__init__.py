@@ -13,9 +13,10 @@ import msgspec
 
 from snakepit._values.build import Builder, is_plain
 from snakepit._values.codes import DecodeError, Marker, encoder
+from snakepit._values.convert import LARGE, buffer_parts
 from snakepit._values.read import decoder
 
-__all__ = ["DecodeError", "Marker", "decode", "encode"]
+__all__ = ["DecodeError", "Marker", "Parts", "decode", "encode", "encode_parts", "joined"]
 
 
 def encode(
@@ -39,6 +40,25 @@ def encode(
     except (OverflowError, UnicodeEncodeError, RuntimeError):
         pass  # a big int, a lone surrogate, or a dict that another thread changed
     return encoder.encode(Builder(strict=strict, reprs=reprs, tables=tables).build(value))
+
+
+Parts = bytes | tuple[bytes, bytes | memoryview]
+"""An encoded value, whole or as a head and the value's own memory."""
+
+
+def encode_parts(value: Any, strict: bool, tables: bool) -> Parts:
+    """Encode as encode does, but without a copy of large bytes or a large array."""
+    kind = type(value)
+    if kind is bytes and len(value) < LARGE:
+        return encoder.encode(value)
+    if (kind is bytes or kind.__name__ == "ndarray") and (parts := buffer_parts(value)):
+        return parts
+    return encode(value, strict=strict, tables=tables)
+
+
+def joined(parts: Parts) -> bytes:
+    """Give an encoded value whole."""
+    return parts if isinstance(parts, bytes) else b"".join(parts)
 
 
 def decode(data: bytes | bytearray | memoryview) -> Any:

@@ -29,6 +29,7 @@ ARROW: Final = 18
 MARKER: Final = 19
 MAP: Final = 20
 TABLE: Final = 21
+SHARED: Final = 22
 
 MAX_DEPTH: Final = 128
 MAX_LISTED: Final = 1 << 20

@@ -31,6 +31,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
 _NO: Final = object()
+LARGE: Final = 1 << 16
+"""From this size on msgpack writes a length of four bytes."""
+_SIZES: Final = range(LARGE, 1 << 31)
 
 
 def _from_numpy(value: Any) -> Any:
@@ -55,14 +58,38 @@ def _ndarray(np: Any, value: Any) -> Any:
         return value.tolist() if value.size <= MAX_LISTED else _NO
     if dtype.kind not in DTYPE_KINDS:
         return _NO
-    flat = np.ascontiguousarray(value).reshape(-1).view(np.uint8)
-    return array_ext(codes.NDARRAY, memoryview(flat), value.shape, dtype.str)
+    return array_ext(codes.NDARRAY, _flat(np, value), value.shape, dtype.str)
+
+
+def _flat(np: Any, value: Any) -> memoryview:
+    return memoryview(np.ascontiguousarray(value).reshape(-1).view(np.uint8))
 
 
 def array_ext(code: int, data: memoryview, shape: Iterable[int], dtype: str = "") -> Ext:
     """Build the extension with one copy of the data. Without a dtype it's the buffer's own."""
-    head = encoder.encode([dtype or _dtype_of(data), [int(n) for n in shape], None])[:-1]
-    return Ext(code, b"".join((head, b"\xc6", struct.pack(">I", data.nbytes), data)))
+    return Ext(code, b"".join((_array_head(dtype or _dtype_of(data), shape, data.nbytes), data)))
+
+
+def _array_head(dtype: str, shape: Iterable[int], size: int) -> bytes:
+    return encoder.encode([dtype, [int(n) for n in shape], None])[:-1] + _bytes_head(size)
+
+
+def _bytes_head(size: int) -> bytes:
+    return struct.pack(">BI", 0xC6, size)
+
+
+def buffer_parts(value: Any) -> tuple[bytes, bytes | memoryview] | None:
+    """Give the encoding of large bytes or a large array as a head and the value's own memory."""
+    if type(value) is bytes:
+        return (_bytes_head(len(value)), value) if len(value) in _SIZES else None
+    np = sys.modules.get("numpy")
+    if np is None or type(value) is not np.ndarray:
+        return None
+    if value.dtype.kind not in DTYPE_KINDS or value.nbytes not in _SIZES:
+        return None
+    head = _array_head(value.dtype.str, value.shape, value.nbytes)
+    ext = struct.pack(">BIb", 0xC9, len(head) + value.nbytes, codes.NDARRAY)
+    return ext + head, _flat(np, value)
 
 
 def _from_pandas(value: Any) -> Any:

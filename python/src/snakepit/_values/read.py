@@ -14,10 +14,12 @@ import uuid
 import zoneinfo
 from typing import TYPE_CHECKING, Any, Final
 
+from msgspec import MsgspecError
 from msgspec.msgpack import Decoder, Ext
 
 from snakepit._values import codes, frames
 from snakepit._values.codes import DATETIME_TEXT, KIND_OF_FORMAT, TIME_TEXT, Marker
+from snakepit._values.shared import map_buffer
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -98,12 +100,14 @@ def _dtype_text(dtype: object) -> str:
     return dtype
 
 
-def _array_parts(data: memoryview) -> tuple[str, list[int], bytes]:
-    dtype, shape, raw = _list_of(data)
+_ARRAY: Final = Decoder(tuple[Any, Any, memoryview])
+
+
+def _array_parts(data: memoryview) -> tuple[str, list[int], memoryview]:
+    """Read an array. Its elements stay in data, which is valid only during the decoding."""
+    dtype, shape, raw = _ARRAY.decode(data)
     if not isinstance(shape, list) or not all(type(n) is int and n >= 0 for n in shape):
         raise ValueError("shape isn't a list of lengths")
-    if not isinstance(raw, bytes):
-        raise TypeError("elements aren't bytes")
     return _dtype_text(dtype), shape, raw
 
 
@@ -131,7 +135,7 @@ def _to_scalar(data: memoryview) -> Any:
     return value
 
 
-def _elements(np: Any, dtype: str, raw: bytes) -> Any:
+def _elements(np: Any, dtype: str, raw: bytes | memoryview) -> Any:
     if dtype[1] == "U" and (np.frombuffer(raw, dtype[0] + "u4") > sys.maxunicode).any():
         raise ValueError("no such character")
     return np.frombuffer(raw, dtype=np.dtype(dtype))
@@ -139,21 +143,25 @@ def _elements(np: Any, dtype: str, raw: bytes) -> Any:
 
 def _to_memoryview(data: memoryview) -> Any:
     dtype, shape, raw = _array_parts(data)
+    view = _view(dtype, shape, memoryview(bytes(raw)))
+    return Ext(codes.MEMORYVIEW, bytes(data)) if view is None else view
+
+
+def _view(dtype: str, shape: list[int], raw: memoryview) -> Any:
     form = {"S1": "c"}.get(dtype[1:]) or _format(dtype, "@bBhHiIlLqQfd?")
     if form is None:
-        return Ext(codes.MEMORYVIEW, bytes(data))
+        return None
     if math.prod(shape) * int(dtype[2:]) != len(raw):
         raise ValueError("shape and elements don't fit together")
-    view = memoryview(raw)
     if 0 in shape:
-        return view.cast(form)  # type: ignore[call-overload]
-    return view.cast(form, shape)  # type: ignore[call-overload]
+        return raw.cast(form)  # type: ignore[call-overload]
+    return raw.cast(form, shape)  # type: ignore[call-overload]
 
 
 def _to_array(data: memoryview) -> Any:
     dtype, _, raw = _array_parts(data)
     form = _format(dtype, "@bBhHiIlLqQfd")
-    return Ext(codes.ARRAY, bytes(data)) if form is None else array.array(form, raw)
+    return Ext(codes.ARRAY, bytes(data)) if form is None else array.array(form, bytes(raw))
 
 
 def _format(dtype: str, among: str) -> str | None:
@@ -167,16 +175,42 @@ def _format(dtype: str, among: str) -> str | None:
 
 
 def _to_arrow(data: memoryview) -> Any:
+    made = _arrow(bytes(data[:1]), bytes(data[1:]))
+    return Ext(codes.ARROW, bytes(data)) if made is None else made
+
+
+def _arrow(kind: bytes, ipc: bytes | memoryview) -> Any:
     pa = _installed("pyarrow")
     # Before version 15 pyarrow unpickles metadata of a schema.
     if pa is None or int(pa.__version__.split(".")[0]) < 15:
-        return Ext(codes.ARROW, bytes(data))
-    with pa.ipc.open_stream(bytes(data[1:])) as stream:
+        return None
+    with pa.ipc.open_stream(ipc) as stream:
         table = stream.read_all()
-    if data[0] == ord("T"):
+    if kind == b"T":
         return table
     batches = table.combine_chunks().to_batches()
     return batches[0] if batches else pa.RecordBatch.from_pylist([], schema=table.schema)
+
+
+_SHARED: Final = Decoder(tuple[int, int, str, int, str, list[int]])
+
+
+def _to_shared(data: memoryview) -> Any:
+    try:
+        pid, fd, name, code, dtype, shape = _SHARED.decode(data)
+    except MsgspecError:  # a program's own use of this code
+        return Ext(codes.SHARED, bytes(data))
+    raw = map_buffer(pid, fd, name)
+    if code == codes.ARROW:
+        made = _arrow(dtype.encode(), raw)
+    elif code == codes.NDARRAY:
+        np = _installed("numpy")
+        made = None if np is None else _elements(np, _dtype_text(dtype), raw).reshape(shape)
+    else:
+        made = _view(_dtype_text(dtype), shape, raw)
+    if made is None:
+        raise ValueError("this buffer needs numpy or pyarrow, which the worker doesn't have")
+    return made
 
 
 def _to_table(data: memoryview) -> Any:
@@ -218,6 +252,7 @@ _DECODERS: Final[dict[int, Callable[[memoryview], Any]]] = {
     codes.MARKER: Decoder(Marker).decode,
     codes.MAP: _to_map,
     codes.TABLE: _to_table,
+    codes.SHARED: _to_shared,
 }
 
 

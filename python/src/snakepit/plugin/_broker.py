@@ -205,7 +205,7 @@ class Broker:
             msg = f"broker: the host serves id {service_id} on network {info.network!r}"
             raise PluginError(msg)
         credentials = self._identity.channel_credentials() if self._identity else None
-        return Address(info.network, info.address).target, credentials
+        return Address(info.network, info.address).dial_target, credentials
 
     def _expect(self, service_id: int) -> asyncio.Future[broker_pb2.ConnInfo]:
         future = self._waiting.get(service_id)

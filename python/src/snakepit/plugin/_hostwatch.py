@@ -75,6 +75,10 @@ class HostWatch:
         grace = max(self._grace, _LAUNCHER_GRACE) if parent_lives else self._grace
         return now - self._lost_at >= grace
 
+    def parent_has_ended(self) -> bool:
+        """Tells whether the parent process is gone."""
+        return not self._parent_lives()
+
     def pause(self) -> float:
         """Gives the seconds until the next check."""
         if self._lost_at is not None or not self._parent_lives():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import secrets
 import shutil
@@ -11,6 +12,7 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
+from urllib.parse import quote
 
 from snakepit.plugin._errors import PluginError
 
@@ -38,8 +40,22 @@ class Address:
 
     @property
     def target(self) -> str:
-        """The address as gRPC writes it."""
-        return f"unix:{self.address}" if self.network == "unix" else self.address
+        """The address as gRPC writes it: a path is part of a URL."""
+        return f"unix:{quote(self.address)}" if self.network == "unix" else self.address
+
+    @property
+    def dial_target(self) -> str:
+        """The same for a client: gRPC's clients split a path at its commas, escaped or not."""
+        folder, name = os.path.split(self.address)
+        if self.network != "unix" or "," not in folder or not Path("/proc/self/fd").is_dir():
+            return self.target
+        return f"unix:{_alias(folder)}/{quote(name)}"
+
+
+@functools.cache
+def _alias(folder: str) -> str:
+    """Returns another path of a folder. It's valid in this process, until that ends."""
+    return f"/proc/self/fd/{os.open(folder, os.O_RDONLY | os.O_DIRECTORY)}"
 
 
 class Sockets:

@@ -157,8 +157,8 @@ class RunningPlugin:
 
     It ends, and the process with it, when the host calls Shutdown, by SIGTERM, when the host is
     gone, or by stop. In each case the callbacks of on_shutdown run, then the process exits with
-    status 0 by ``os._exit``, at most 1.5 seconds later, even if other threads are busy. Functions
-    registered with atexit don't run.
+    status 0 by ``os._exit``, at most 0.4 seconds after their time is up, even if other threads are
+    busy. Functions registered with atexit don't run.
 
     With SNAKEPIT_WORKER_GUARDED=1 in the environment the plugin waits for further hosts as long as
     its parent lives. It ends at once, without callbacks, when the parent dies.
@@ -190,11 +190,24 @@ class RunningPlugin:
         """Where the plugin listens: a socket's path, or host:port."""
         return self._address.address if self._address else ""
 
+    @property
+    def callbacks_timeout(self) -> float:
+        """How many seconds the callbacks of on_shutdown share; 1.1 unless it's set.
+
+        A go-plugin host kills a plugin 2 seconds after it has asked it to end. Set more for a host
+        that waits longer. When the host is gone, callbacks have 1.1 seconds at most.
+        """
+        return self._shutdown.callbacks_timeout
+
+    @callbacks_timeout.setter
+    def callbacks_timeout(self, seconds: float) -> None:
+        self._shutdown.callbacks_timeout = seconds
+
     def on_shutdown(self, callback: Callable[[], object]) -> None:
         """Adds a callback that runs once when the plugin ends, on its own thread.
 
         An ``async def`` callback runs on the plugin's event loop. Callbacks run in the order they
-        were added and share 1.1 seconds.
+        were added and share callbacks_timeout.
         """
         self._plugin.callbacks.append(callback)
 

@@ -23,11 +23,12 @@ if TYPE_CHECKING:
 
     from snakepit.plugin._hostwatch import HostWatch
 
-# Seconds from the request to the end of the process; a go-plugin host kills after two. Callbacks
-# get the first part, the server and the flushing the rest.
-_TIMEOUT = 1.5
+# Seconds from the request to the end of the callbacks; a go-plugin host kills after two.
 _CALLBACKS_TIMEOUT = 1.1
-_SERVER_TIMEOUT = 1.3
+# The server and the flushing have this much longer each.
+_STEP_TIMEOUT = 0.2
+# How often the wait for the callbacks looks for the parent, in seconds.
+_PARENT_CHECK = 0.25
 
 # How long running calls may go on after SIGTERM, in seconds. The RPC Shutdown grants no time, as
 # in go-plugin: the host closes its connection at once.
@@ -79,6 +80,8 @@ class Shutdown:
         self._wake_sender.setblocking(False)
         self._reason: Reason | None = None
         self._grace = 0.0
+        self.callbacks_timeout = _CALLBACKS_TIMEOUT
+        """How many seconds the callbacks share."""
         self._mask = threading.local()
 
     def start(self) -> None:
@@ -106,8 +109,7 @@ class Shutdown:
             self._wake_sender.send(b"\0")
 
     def _listen_to_signals(self) -> None:
-        # A terminal's Ctrl-C reaches the whole group. Only the host acts on it.
-        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        ignore_interrupts()
         signal.signal(signal.SIGTERM, self._on_term)
         # The handler runs only when the main thread is free; the wake-up byte is sent at once.
         with contextlib.suppress(ValueError):
@@ -162,20 +164,40 @@ class Shutdown:
 
     def _end(self, reason: Reason) -> None:
         if reason is not Reason.ORPHANED:  # an orphan ends without callbacks
-            self._end_in_order(reason)
+            reason = self._end_in_order(reason)
         self._clean_up()
         if reason in {Reason.HOST_GONE, Reason.ORPHANED} and _leads_its_group():
             os.killpg(0, signal.SIGKILL)  # this process is in the group
         os._exit(0)
 
-    def _end_in_order(self, reason: Reason) -> None:
+    def _end_in_order(self, reason: Reason) -> Reason:
+        """Runs the steps; gives the reason, which the end of the host may change meanwhile."""
         began = time.monotonic()
         extra = self._grace if reason is Reason.STOPPED else 0.0
         with contextlib.suppress(RuntimeError):  # no new thread can be started
-            _bounded(self._run_callbacks, began + _CALLBACKS_TIMEOUT)
+            reason = self._await_callbacks(reason)
+            if reason is Reason.ORPHANED:
+                return reason
+            end = min(began + self.callbacks_timeout, time.monotonic() + _CALLBACKS_TIMEOUT) + extra
             if reason is not Reason.HOST_GONE:  # a host that is gone needs no answer
-                _bounded(lambda: self._stop_server(self._grace), began + _SERVER_TIMEOUT + extra)
-            _bounded(_flush, began + _TIMEOUT + extra)
+                _bounded(lambda: self._stop_server(self._grace), end + _STEP_TIMEOUT)
+            _bounded(_flush, end + 2 * _STEP_TIMEOUT)
+        return reason
+
+    def _await_callbacks(self, reason: Reason) -> Reason:
+        thread = threading.Thread(target=self._run_callbacks, daemon=True)
+        thread.start()
+        given = _CALLBACKS_TIMEOUT if reason is Reason.HOST_GONE else self.callbacks_timeout
+        end = time.monotonic() + given
+        while thread.is_alive() and (left := end - time.monotonic()) > 0:
+            thread.join(min(left, _PARENT_CHECK))
+            # A parent that is gone can't kill this process if a callback never returns.
+            if reason not in {Reason.HOST_GONE, Reason.ORPHANED} and self._watch.parent_has_ended():
+                reason = Reason.ORPHANED if self._watch.guarded else Reason.HOST_GONE
+                end = min(end, time.monotonic() + _CALLBACKS_TIMEOUT)
+            if reason is Reason.ORPHANED:
+                break
+        return reason
 
     def _run_callbacks(self) -> None:
         for callback in list(self._callbacks):
@@ -204,6 +226,16 @@ def _flush() -> None:
     for stream in (sys.stdout, sys.stderr):
         with contextlib.suppress(Exception):
             stream.flush()
+
+
+def ignore_interrupts() -> None:
+    """Makes this process ignore SIGINT, but not the programs that it starts; on the main thread.
+
+    A terminal's Ctrl-C reaches the whole group, and only the host acts on it. SIG_IGN would stay
+    after exec, and then nobody could end a program by SIGINT.
+    """
+    signal.signal(signal.SIGINT, lambda _number, _frame: None)
+    signal.siginterrupt(signal.SIGINT, False)  # C code that waits in the kernel goes on
 
 
 def _leads_its_group() -> bool:

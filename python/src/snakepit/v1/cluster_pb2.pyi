@@ -1,3 +1,6 @@
+import datetime
+
+from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from snakepit.v1 import error_pb2 as _error_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
@@ -14,7 +17,7 @@ class ClusterStatusRequest(_message.Message):
     def __init__(self, here_only: _Optional[bool] = ...) -> None: ...
 
 class ClusterStatusResponse(_message.Message):
-    __slots__ = ("cluster", "node", "leader", "term", "last", "commit", "applied", "level", "tokens", "lease", "nodes", "state", "summary", "warnings", "advice", "generation")
+    __slots__ = ("cluster", "node", "leader", "term", "last", "commit", "applied", "level", "tokens", "lease", "nodes", "state", "summary", "warnings", "advice", "generation", "clients_without_role")
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
     LEADER_FIELD_NUMBER: _ClassVar[int]
@@ -31,6 +34,7 @@ class ClusterStatusResponse(_message.Message):
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
     ADVICE_FIELD_NUMBER: _ClassVar[int]
     GENERATION_FIELD_NUMBER: _ClassVar[int]
+    CLIENTS_WITHOUT_ROLE_FIELD_NUMBER: _ClassVar[int]
     cluster: str
     node: str
     leader: str
@@ -47,7 +51,8 @@ class ClusterStatusResponse(_message.Message):
     warnings: _containers.RepeatedCompositeFieldContainer[ClusterWarning]
     advice: str
     generation: int
-    def __init__(self, cluster: _Optional[str] = ..., node: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last: _Optional[int] = ..., commit: _Optional[int] = ..., applied: _Optional[int] = ..., level: _Optional[int] = ..., tokens: _Optional[int] = ..., lease: _Optional[_Union[ClusterLease, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., state: _Optional[str] = ..., summary: _Optional[str] = ..., warnings: _Optional[_Iterable[_Union[ClusterWarning, _Mapping]]] = ..., advice: _Optional[str] = ..., generation: _Optional[int] = ...) -> None: ...
+    clients_without_role: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, cluster: _Optional[str] = ..., node: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last: _Optional[int] = ..., commit: _Optional[int] = ..., applied: _Optional[int] = ..., level: _Optional[int] = ..., tokens: _Optional[int] = ..., lease: _Optional[_Union[ClusterLease, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., state: _Optional[str] = ..., summary: _Optional[str] = ..., warnings: _Optional[_Iterable[_Union[ClusterWarning, _Mapping]]] = ..., advice: _Optional[str] = ..., generation: _Optional[int] = ..., clients_without_role: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ClusterLease(_message.Message):
     __slots__ = ("held", "endless", "left_us")
@@ -60,7 +65,7 @@ class ClusterLease(_message.Message):
     def __init__(self, held: _Optional[bool] = ..., endless: _Optional[bool] = ..., left_us: _Optional[int] = ...) -> None: ...
 
 class ClusterNode(_message.Message):
-    __slots__ = ("id", "name", "address", "api_address", "status", "member", "voter", "leader", "incarnation", "sessions", "answers", "applied", "renewed_us", "version", "rules", "machine", "unverified", "disk", "lease_held")
+    __slots__ = ("id", "name", "address", "api_address", "status", "member", "voter", "leader", "incarnation", "sessions", "answers", "applied", "renewed_us", "version", "rules", "machine", "unverified", "disk", "lease_held", "timing", "lease_length_us")
     ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
@@ -80,6 +85,8 @@ class ClusterNode(_message.Message):
     UNVERIFIED_FIELD_NUMBER: _ClassVar[int]
     DISK_FIELD_NUMBER: _ClassVar[int]
     LEASE_HELD_FIELD_NUMBER: _ClassVar[int]
+    TIMING_FIELD_NUMBER: _ClassVar[int]
+    LEASE_LENGTH_US_FIELD_NUMBER: _ClassVar[int]
     id: str
     name: str
     address: str
@@ -99,7 +106,9 @@ class ClusterNode(_message.Message):
     unverified: int
     disk: ClusterDisk
     lease_held: bool
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., address: _Optional[str] = ..., api_address: _Optional[str] = ..., status: _Optional[str] = ..., member: _Optional[bool] = ..., voter: _Optional[bool] = ..., leader: _Optional[bool] = ..., incarnation: _Optional[int] = ..., sessions: _Optional[int] = ..., answers: _Optional[bool] = ..., applied: _Optional[int] = ..., renewed_us: _Optional[int] = ..., version: _Optional[str] = ..., rules: _Optional[int] = ..., machine: _Optional[str] = ..., unverified: _Optional[int] = ..., disk: _Optional[_Union[ClusterDisk, _Mapping]] = ..., lease_held: _Optional[bool] = ...) -> None: ...
+    timing: str
+    lease_length_us: int
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., address: _Optional[str] = ..., api_address: _Optional[str] = ..., status: _Optional[str] = ..., member: _Optional[bool] = ..., voter: _Optional[bool] = ..., leader: _Optional[bool] = ..., incarnation: _Optional[int] = ..., sessions: _Optional[int] = ..., answers: _Optional[bool] = ..., applied: _Optional[int] = ..., renewed_us: _Optional[int] = ..., version: _Optional[str] = ..., rules: _Optional[int] = ..., machine: _Optional[str] = ..., unverified: _Optional[int] = ..., disk: _Optional[_Union[ClusterDisk, _Mapping]] = ..., lease_held: _Optional[bool] = ..., timing: _Optional[str] = ..., lease_length_us: _Optional[int] = ...) -> None: ...
 
 class ClusterDisk(_message.Message):
     __slots__ = ("free_bytes", "size_bytes", "write_us")
@@ -191,6 +200,26 @@ class ClusterBackupResponse(_message.Message):
     data: bytes
     def __init__(self, data: _Optional[bytes] = ...) -> None: ...
 
+class ClusterRestoreRequest(_message.Message):
+    __slots__ = ("data", "sessions", "replace")
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    SESSIONS_FIELD_NUMBER: _ClassVar[int]
+    REPLACE_FIELD_NUMBER: _ClassVar[int]
+    data: bytes
+    sessions: _containers.RepeatedScalarFieldContainer[str]
+    replace: bool
+    def __init__(self, data: _Optional[bytes] = ..., sessions: _Optional[_Iterable[str]] = ..., replace: _Optional[bool] = ...) -> None: ...
+
+class ClusterRestoreResponse(_message.Message):
+    __slots__ = ("total", "restored", "kept")
+    TOTAL_FIELD_NUMBER: _ClassVar[int]
+    RESTORED_FIELD_NUMBER: _ClassVar[int]
+    KEPT_FIELD_NUMBER: _ClassVar[int]
+    total: int
+    restored: int
+    kept: int
+    def __init__(self, total: _Optional[int] = ..., restored: _Optional[int] = ..., kept: _Optional[int] = ...) -> None: ...
+
 class ClusterMoveSessionRequest(_message.Message):
     __slots__ = ("session", "node")
     SESSION_FIELD_NUMBER: _ClassVar[int]
@@ -264,3 +293,69 @@ class ClusterShift(_message.Message):
     to: str
     error: _error_pb2.Error
     def __init__(self, session: _Optional[str] = ..., pool: _Optional[str] = ..., to: _Optional[str] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., **kwargs) -> None: ...
+
+class ClusterEventsRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class ClusterEventsResponse(_message.Message):
+    __slots__ = ("events",)
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    events: _containers.RepeatedCompositeFieldContainer[ClusterEvent]
+    def __init__(self, events: _Optional[_Iterable[_Union[ClusterEvent, _Mapping]]] = ...) -> None: ...
+
+class ClusterEvent(_message.Message):
+    __slots__ = ("at", "kind", "node", "node_id", "to", "to_id", "sessions", "homes")
+    AT_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    TO_FIELD_NUMBER: _ClassVar[int]
+    TO_ID_FIELD_NUMBER: _ClassVar[int]
+    SESSIONS_FIELD_NUMBER: _ClassVar[int]
+    HOMES_FIELD_NUMBER: _ClassVar[int]
+    at: _timestamp_pb2.Timestamp
+    kind: str
+    node: str
+    node_id: str
+    to: str
+    to_id: str
+    sessions: int
+    homes: int
+    def __init__(self, at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., kind: _Optional[str] = ..., node: _Optional[str] = ..., node_id: _Optional[str] = ..., to: _Optional[str] = ..., to_id: _Optional[str] = ..., sessions: _Optional[int] = ..., homes: _Optional[int] = ...) -> None: ...
+
+class ClusterListTokensRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class ClusterListTokensResponse(_message.Message):
+    __slots__ = ("tokens",)
+    TOKENS_FIELD_NUMBER: _ClassVar[int]
+    tokens: _containers.RepeatedCompositeFieldContainer[ClusterToken]
+    def __init__(self, tokens: _Optional[_Iterable[_Union[ClusterToken, _Mapping]]] = ...) -> None: ...
+
+class ClusterToken(_message.Message):
+    __slots__ = ("id", "label", "uses", "spent", "left_seconds")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    LABEL_FIELD_NUMBER: _ClassVar[int]
+    USES_FIELD_NUMBER: _ClassVar[int]
+    SPENT_FIELD_NUMBER: _ClassVar[int]
+    LEFT_SECONDS_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    label: str
+    uses: int
+    spent: _containers.RepeatedScalarFieldContainer[str]
+    left_seconds: int
+    def __init__(self, id: _Optional[str] = ..., label: _Optional[str] = ..., uses: _Optional[int] = ..., spent: _Optional[_Iterable[str]] = ..., left_seconds: _Optional[int] = ...) -> None: ...
+
+class ClusterRevokeTokenRequest(_message.Message):
+    __slots__ = ("id",)
+    ID_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    def __init__(self, id: _Optional[str] = ...) -> None: ...
+
+class ClusterRevokeTokenResponse(_message.Message):
+    __slots__ = ("token",)
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    token: ClusterToken
+    def __init__(self, token: _Optional[_Union[ClusterToken, _Mapping]] = ...) -> None: ...

@@ -82,6 +82,26 @@ class ClusterStub:
                 request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRebalanceRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRebalanceResponse.FromString,
                 _registered_method=True)
+        self.Events = channel.unary_unary(
+                '/snakepit.v1.Cluster/Events',
+                request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterEventsRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterEventsResponse.FromString,
+                _registered_method=True)
+        self.ListTokens = channel.unary_unary(
+                '/snakepit.v1.Cluster/ListTokens',
+                request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterListTokensRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterListTokensResponse.FromString,
+                _registered_method=True)
+        self.RevokeToken = channel.unary_unary(
+                '/snakepit.v1.Cluster/RevokeToken',
+                request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRevokeTokenRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRevokeTokenResponse.FromString,
+                _registered_method=True)
+        self.Restore = channel.stream_stream(
+                '/snakepit.v1.Cluster/Restore',
+                request_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreResponse.FromString,
+                _registered_method=True)
 
 
 class ClusterServicer:
@@ -158,6 +178,36 @@ class ClusterServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def Events(self, request, context):
+        """Events tells what has happened to the cluster since the start of the node that is asked.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListTokens(self, request, context):
+        """ListTokens lists the tokens with which nodes may join or have joined, without their
+        secrets.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RevokeToken(self, request, context):
+        """RevokeToken forgets a token. Nodes that have joined with it stay.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def Restore(self, request_iterator, context):
+        """Restore takes sessions from a backup while the cluster runs. Nothing changes before the
+        whole backup has been read. The stream tells how far it has come.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_ClusterServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -205,6 +255,26 @@ def add_ClusterServicer_to_server(servicer, server):
                     servicer.Rebalance,
                     request_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRebalanceRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRebalanceResponse.SerializeToString,
+            ),
+            'Events': grpc.unary_unary_rpc_method_handler(
+                    servicer.Events,
+                    request_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterEventsRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterEventsResponse.SerializeToString,
+            ),
+            'ListTokens': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListTokens,
+                    request_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterListTokensRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterListTokensResponse.SerializeToString,
+            ),
+            'RevokeToken': grpc.unary_unary_rpc_method_handler(
+                    servicer.RevokeToken,
+                    request_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRevokeTokenRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRevokeTokenResponse.SerializeToString,
+            ),
+            'Restore': grpc.stream_stream_rpc_method_handler(
+                    servicer.Restore,
+                    request_deserializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -453,6 +523,114 @@ class Cluster:
             '/snakepit.v1.Cluster/Rebalance',
             snakepit_dot_v1_dot_cluster__pb2.ClusterRebalanceRequest.SerializeToString,
             snakepit_dot_v1_dot_cluster__pb2.ClusterRebalanceResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Events(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Cluster/Events',
+            snakepit_dot_v1_dot_cluster__pb2.ClusterEventsRequest.SerializeToString,
+            snakepit_dot_v1_dot_cluster__pb2.ClusterEventsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListTokens(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Cluster/ListTokens',
+            snakepit_dot_v1_dot_cluster__pb2.ClusterListTokensRequest.SerializeToString,
+            snakepit_dot_v1_dot_cluster__pb2.ClusterListTokensResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RevokeToken(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Cluster/RevokeToken',
+            snakepit_dot_v1_dot_cluster__pb2.ClusterRevokeTokenRequest.SerializeToString,
+            snakepit_dot_v1_dot_cluster__pb2.ClusterRevokeTokenResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Restore(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/snakepit.v1.Cluster/Restore',
+            snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreRequest.SerializeToString,
+            snakepit_dot_v1_dot_cluster__pb2.ClusterRestoreResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -7,7 +7,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Error(_message.Message):
-    __slots__ = ("reason", "message", "may_have_run", "path", "hint", "where", "exception", "exit", "retry_after_us")
+    __slots__ = ("reason", "message", "may_have_run", "path", "hint", "where", "exception", "exit", "retry_after_us", "diagnosis", "horizon_us")
     REASON_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     MAY_HAVE_RUN_FIELD_NUMBER: _ClassVar[int]
@@ -18,6 +18,8 @@ class Error(_message.Message):
     EXIT_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_US_FIELD_NUMBER: _ClassVar[int]
     CLASS_FIELD_NUMBER: _ClassVar[int]
+    DIAGNOSIS_FIELD_NUMBER: _ClassVar[int]
+    HORIZON_US_FIELD_NUMBER: _ClassVar[int]
     reason: str
     message: str
     may_have_run: bool
@@ -27,7 +29,31 @@ class Error(_message.Message):
     exception: Exception
     exit: Exit
     retry_after_us: int
-    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ..., may_have_run: _Optional[bool] = ..., path: _Optional[str] = ..., hint: _Optional[str] = ..., where: _Optional[_Union[Where, _Mapping]] = ..., exception: _Optional[_Union[Exception, _Mapping]] = ..., exit: _Optional[_Union[Exit, _Mapping]] = ..., retry_after_us: _Optional[int] = ..., **kwargs) -> None: ...
+    diagnosis: Diagnosis
+    horizon_us: int
+    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ..., may_have_run: _Optional[bool] = ..., path: _Optional[str] = ..., hint: _Optional[str] = ..., where: _Optional[_Union[Where, _Mapping]] = ..., exception: _Optional[_Union[Exception, _Mapping]] = ..., exit: _Optional[_Union[Exit, _Mapping]] = ..., retry_after_us: _Optional[int] = ..., diagnosis: _Optional[_Union[Diagnosis, _Mapping]] = ..., horizon_us: _Optional[int] = ..., **kwargs) -> None: ...
+
+class Diagnosis(_message.Message):
+    __slots__ = ("stack", "log", "memory", "run_time_us")
+    STACK_FIELD_NUMBER: _ClassVar[int]
+    LOG_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
+    RUN_TIME_US_FIELD_NUMBER: _ClassVar[int]
+    stack: _containers.RepeatedCompositeFieldContainer[StackFrame]
+    log: _containers.RepeatedScalarFieldContainer[str]
+    memory: int
+    run_time_us: int
+    def __init__(self, stack: _Optional[_Iterable[_Union[StackFrame, _Mapping]]] = ..., log: _Optional[_Iterable[str]] = ..., memory: _Optional[int] = ..., run_time_us: _Optional[int] = ...) -> None: ...
+
+class StackFrame(_message.Message):
+    __slots__ = ("file", "line", "function")
+    FILE_FIELD_NUMBER: _ClassVar[int]
+    LINE_FIELD_NUMBER: _ClassVar[int]
+    FUNCTION_FIELD_NUMBER: _ClassVar[int]
+    file: str
+    line: int
+    function: str
+    def __init__(self, file: _Optional[str] = ..., line: _Optional[int] = ..., function: _Optional[str] = ...) -> None: ...
 
 class Where(_message.Message):
     __slots__ = ("node", "pool", "worker", "session", "tool", "call")
@@ -46,18 +72,31 @@ class Where(_message.Message):
     def __init__(self, node: _Optional[str] = ..., pool: _Optional[str] = ..., worker: _Optional[str] = ..., session: _Optional[str] = ..., tool: _Optional[str] = ..., call: _Optional[str] = ...) -> None: ...
 
 class Exception(_message.Message):
-    __slots__ = ("type", "bases", "message", "traceback", "notes")
+    __slots__ = ("type", "bases", "message", "traceback", "notes", "details", "causes", "members")
+    class DetailsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     TYPE_FIELD_NUMBER: _ClassVar[int]
     BASES_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     TRACEBACK_FIELD_NUMBER: _ClassVar[int]
     NOTES_FIELD_NUMBER: _ClassVar[int]
+    DETAILS_FIELD_NUMBER: _ClassVar[int]
+    CAUSES_FIELD_NUMBER: _ClassVar[int]
+    MEMBERS_FIELD_NUMBER: _ClassVar[int]
     type: str
     bases: _containers.RepeatedScalarFieldContainer[str]
     message: str
     traceback: str
     notes: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, type: _Optional[str] = ..., bases: _Optional[_Iterable[str]] = ..., message: _Optional[str] = ..., traceback: _Optional[str] = ..., notes: _Optional[_Iterable[str]] = ...) -> None: ...
+    details: _containers.ScalarMap[str, str]
+    causes: _containers.RepeatedCompositeFieldContainer[Exception]
+    members: _containers.RepeatedCompositeFieldContainer[Exception]
+    def __init__(self, type: _Optional[str] = ..., bases: _Optional[_Iterable[str]] = ..., message: _Optional[str] = ..., traceback: _Optional[str] = ..., notes: _Optional[_Iterable[str]] = ..., details: _Optional[_Mapping[str, str]] = ..., causes: _Optional[_Iterable[_Union[Exception, _Mapping]]] = ..., members: _Optional[_Iterable[_Union[Exception, _Mapping]]] = ...) -> None: ...
 
 class Exit(_message.Message):
     __slots__ = ("code", "signal", "stderr")

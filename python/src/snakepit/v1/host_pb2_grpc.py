@@ -76,6 +76,11 @@ class HostStub:
                 request_serializer=snakepit_dot_v1_dot_host__pb2.ListSessionsRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_host__pb2.ListSessionsResponse.FromString,
                 _registered_method=True)
+        self.GetSession = channel.unary_unary(
+                '/snakepit.v1.Host/GetSession',
+                request_serializer=snakepit_dot_v1_dot_host__pb2.GetSessionRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_host__pb2.GetSessionResponse.FromString,
+                _registered_method=True)
         self.CloseSession = channel.unary_unary(
                 '/snakepit.v1.Host/CloseSession',
                 request_serializer=snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.SerializeToString,
@@ -181,6 +186,14 @@ class HostServicer:
 
     def ListSessions(self, request, context):
         """ListSessions lists the open sessions.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetSession(self, request, context):
+        """GetSession gives one session, with what it's doing and its state. Errors:
+        session_not_found; session_expired.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -303,6 +316,11 @@ def add_HostServicer_to_server(servicer, server):
                     servicer.ListSessions,
                     request_deserializer=snakepit_dot_v1_dot_host__pb2.ListSessionsRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_host__pb2.ListSessionsResponse.SerializeToString,
+            ),
+            'GetSession': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetSession,
+                    request_deserializer=snakepit_dot_v1_dot_host__pb2.GetSessionRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_host__pb2.GetSessionResponse.SerializeToString,
             ),
             'CloseSession': grpc.unary_unary_rpc_method_handler(
                     servicer.CloseSession,
@@ -568,6 +586,33 @@ class Host:
             '/snakepit.v1.Host/ListSessions',
             snakepit_dot_v1_dot_host__pb2.ListSessionsRequest.SerializeToString,
             snakepit_dot_v1_dot_host__pb2.ListSessionsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetSession(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Host/GetSession',
+            snakepit_dot_v1_dot_host__pb2.GetSessionRequest.SerializeToString,
+            snakepit_dot_v1_dot_host__pb2.GetSessionResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -25,7 +25,7 @@ _sym_db = _symbol_database.Default()
 from snakepit.v1 import error_pb2 as snakepit_dot_v1_dot_error__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16snakepit/v1/lane.proto\x12\x0bsnakepit.v1\x1a\x17snakepit/v1/error.proto\"\x9c\x04\n\x05\x46rame\x12\x0f\n\x07\x63\x61ll_id\x18\x01 \x01(\x04\x12\x0c\n\x04more\x18\x02 \x01(\x08\x12\x10\n\x08optional\x18\x03 \x01(\x08\x12#\n\x05hello\x18\x04 \x01(\x0b\x32\x12.snakepit.v1.HelloH\x00\x12!\n\x04\x63\x61ll\x18\x05 \x01(\x0b\x32\x11.snakepit.v1.CallH\x00\x12!\n\x04\x64\x61ta\x18\x06 \x01(\x0b\x32\x11.snakepit.v1.DataH\x00\x12,\n\nhalf_close\x18\x07 \x01(\x0b\x32\x16.snakepit.v1.HalfCloseH\x00\x12\x1f\n\x03\x65nd\x18\x08 \x01(\x0b\x32\x10.snakepit.v1.EndH\x00\x12%\n\x06\x63\x61ncel\x18\t \x01(\x0b\x32\x13.snakepit.v1.CancelH\x00\x12%\n\x06\x63redit\x18\n \x01(\x0b\x32\x13.snakepit.v1.CreditH\x00\x12!\n\x04ping\x18\x0b \x01(\x0b\x32\x11.snakepit.v1.PingH\x00\x12!\n\x04pong\x18\x0c \x01(\x0b\x32\x11.snakepit.v1.PongH\x00\x12#\n\x05\x64rain\x18\r \x01(\x0b\x32\x12.snakepit.v1.DrainH\x00\x12)\n\x08progress\x18\x11 \x01(\x0b\x32\x15.snakepit.v1.ProgressH\x00\x12*\n\tlog_level\x18\x12 \x01(\x0b\x32\x15.snakepit.v1.LogLevelH\x00\x42\x06\n\x04kindJ\x04\x08\x0e\x10\x0fJ\x04\x08\x0f\x10\x10J\x04\x08\x10\x10\x11\"\xc6\x01\n\x05Hello\x12\x13\n\x0bversion_min\x18\x01 \x01(\r\x12\x13\n\x0bversion_max\x18\x02 \x01(\r\x12\x11\n\tmax_frame\x18\x03 \x01(\x04\x12\x13\n\x0bmax_payload\x18\x04 \x01(\x04\x12\x13\n\x0b\x63\x61ll_window\x18\x05 \x01(\x04\x12\x13\n\x0blane_window\x18\x06 \x01(\x04\x12\x11\n\tmax_calls\x18\x07 \x01(\r\x12\x10\n\x08\x66\x65\x61tures\x18\x08 \x03(\t\x12\r\n\x05token\x18\t \x01(\x0c\x12\r\n\x05\x61gent\x18\n \x01(\t\"\x96\x02\n\x04\x43\x61ll\x12\x0c\n\x04tool\x18\x01 \x01(\t\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x0f\n\x07session\x18\x03 \x01(\t\x12\x12\n\ntimeout_us\x18\x04 \x01(\x04\x12\x0e\n\x06stream\x18\x05 \x01(\x08\x12\r\n\x05input\x18\x06 \x01(\x08\x12\n\n\x02id\x18\x07 \x01(\t\x12\x0e\n\x06parent\x18\x08 \x01(\x04\x12\x31\n\x08metadata\x18\t \x03(\x0b\x32\x1f.snakepit.v1.Call.MetadataEntry\x12\r\n\x05\x65poch\x18\n \x01(\x04\x12\x0c\n\x04\x61way\x18\x0b \x01(\x08\x12\x0e\n\x06tables\x18\x0c \x01(\x08\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"\x17\n\x04\x44\x61ta\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\"\x0b\n\tHalfClose\"9\n\x03\x45nd\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\x12!\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x12.snakepit.v1.Error\"\x18\n\x06\x43\x61ncel\x12\x0e\n\x06reason\x18\x01 \x01(\t\"\x17\n\x06\x43redit\x12\r\n\x05\x62ytes\x18\x01 \x01(\x04\"\x15\n\x04Ping\x12\r\n\x05nonce\x18\x01 \x01(\x04\"&\n\x04Pong\x12\r\n\x05nonce\x18\x01 \x01(\x04\x12\x0f\n\x07\x62usy_us\x18\x02 \x01(\x04\"\x07\n\x05\x44rain\"8\n\x08Progress\x12\x0c\n\x04\x64one\x18\x01 \x01(\x01\x12\r\n\x05total\x18\x02 \x01(\x01\x12\x0f\n\x07message\x18\x03 \x01(\t\"\x19\n\x08LogLevel\x12\r\n\x05level\x18\x01 \x01(\tB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16snakepit/v1/lane.proto\x12\x0bsnakepit.v1\x1a\x17snakepit/v1/error.proto\"\xcc\x04\n\x05\x46rame\x12\x0f\n\x07\x63\x61ll_id\x18\x01 \x01(\x04\x12\x0c\n\x04more\x18\x02 \x01(\x08\x12\x10\n\x08optional\x18\x03 \x01(\x08\x12#\n\x05hello\x18\x04 \x01(\x0b\x32\x12.snakepit.v1.HelloH\x00\x12!\n\x04\x63\x61ll\x18\x05 \x01(\x0b\x32\x11.snakepit.v1.CallH\x00\x12!\n\x04\x64\x61ta\x18\x06 \x01(\x0b\x32\x11.snakepit.v1.DataH\x00\x12,\n\nhalf_close\x18\x07 \x01(\x0b\x32\x16.snakepit.v1.HalfCloseH\x00\x12\x1f\n\x03\x65nd\x18\x08 \x01(\x0b\x32\x10.snakepit.v1.EndH\x00\x12%\n\x06\x63\x61ncel\x18\t \x01(\x0b\x32\x13.snakepit.v1.CancelH\x00\x12%\n\x06\x63redit\x18\n \x01(\x0b\x32\x13.snakepit.v1.CreditH\x00\x12!\n\x04ping\x18\x0b \x01(\x0b\x32\x11.snakepit.v1.PingH\x00\x12!\n\x04pong\x18\x0c \x01(\x0b\x32\x11.snakepit.v1.PongH\x00\x12#\n\x05\x64rain\x18\r \x01(\x0b\x32\x12.snakepit.v1.DrainH\x00\x12)\n\x08progress\x18\x11 \x01(\x0b\x32\x15.snakepit.v1.ProgressH\x00\x12*\n\tlog_level\x18\x12 \x01(\x0b\x32\x15.snakepit.v1.LogLevelH\x00\x12.\n\x0bloan_return\x18\x13 \x01(\x0b\x32\x17.snakepit.v1.LoanReturnH\x00\x42\x06\n\x04kindJ\x04\x08\x0e\x10\x0fJ\x04\x08\x0f\x10\x10J\x04\x08\x10\x10\x11\"\xde\x01\n\x05Hello\x12\x13\n\x0bversion_min\x18\x01 \x01(\r\x12\x13\n\x0bversion_max\x18\x02 \x01(\r\x12\x11\n\tmax_frame\x18\x03 \x01(\x04\x12\x13\n\x0bmax_payload\x18\x04 \x01(\x04\x12\x13\n\x0b\x63\x61ll_window\x18\x05 \x01(\x04\x12\x13\n\x0blane_window\x18\x06 \x01(\x04\x12\x11\n\tmax_calls\x18\x07 \x01(\r\x12\x10\n\x08\x66\x65\x61tures\x18\x08 \x03(\t\x12\r\n\x05token\x18\t \x01(\x0c\x12\r\n\x05\x61gent\x18\n \x01(\t\x12\x16\n\x0eloan_threshold\x18\x0b \x01(\x04\"\xfb\x02\n\x04\x43\x61ll\x12\x0c\n\x04tool\x18\x01 \x01(\t\x12\x0f\n\x07payload\x18\x02 \x01(\x0c\x12\x0f\n\x07session\x18\x03 \x01(\t\x12\x12\n\ntimeout_us\x18\x04 \x01(\x04\x12\x0e\n\x06stream\x18\x05 \x01(\x08\x12\r\n\x05input\x18\x06 \x01(\x08\x12\n\n\x02id\x18\x07 \x01(\t\x12\x0e\n\x06parent\x18\x08 \x01(\x04\x12\x31\n\x08metadata\x18\t \x03(\x0b\x32\x1f.snakepit.v1.Call.MetadataEntry\x12\r\n\x05\x65poch\x18\n \x01(\x04\x12\x0c\n\x04\x61way\x18\x0b \x01(\x08\x12\x0e\n\x06tables\x18\x0c \x01(\x08\x12\x1f\n\x04loan\x18\r \x01(\x0b\x32\x11.snakepit.v1.Loan\x12\x11\n\trevocable\x18\x0e \x01(\x08\x12\x1f\n\x04keep\x18\x0f \x01(\x0e\x32\x11.snakepit.v1.Keep\x12\x0e\n\x06resume\x18\x10 \x01(\x08\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\"&\n\x04Loan\x12\x0e\n\x06offset\x18\x01 \x01(\x04\x12\x0e\n\x06length\x18\x02 \x01(\x04\"+\n\nLoanReturn\x12\x0f\n\x07offsets\x18\x01 \x03(\x04\x12\x0c\n\x04idle\x18\x02 \x01(\x08\"\x17\n\x04\x44\x61ta\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\"\x0b\n\tHalfClose\"k\n\x03\x45nd\x12\x0f\n\x07payload\x18\x01 \x01(\x0c\x12!\n\x05\x65rror\x18\x02 \x01(\x0b\x32\x12.snakepit.v1.Error\x12\x1f\n\x04loan\x18\x03 \x01(\x0b\x32\x11.snakepit.v1.Loan\x12\x0f\n\x07revoked\x18\x04 \x01(\x08\"\x18\n\x06\x43\x61ncel\x12\x0e\n\x06reason\x18\x01 \x01(\t\"\x17\n\x06\x43redit\x12\r\n\x05\x62ytes\x18\x01 \x01(\x04\"\x15\n\x04Ping\x12\r\n\x05nonce\x18\x01 \x01(\x04\"&\n\x04Pong\x12\r\n\x05nonce\x18\x01 \x01(\x04\x12\x0f\n\x07\x62usy_us\x18\x02 \x01(\x04\"\x07\n\x05\x44rain\"8\n\x08Progress\x12\x0c\n\x04\x64one\x18\x01 \x01(\x01\x12\r\n\x05total\x18\x02 \x01(\x01\x12\x0f\n\x07message\x18\x03 \x01(\t\"\x19\n\x08LogLevel\x12\r\n\x05level\x18\x01 \x01(\t*@\n\x04Keep\x12\x14\n\x10KEEP_UNSPECIFIED\x10\x00\x12\x12\n\x0eKEEP_RESUMABLE\x10\x01\x12\x0e\n\nKEEP_NAMED\x10\x02\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -35,32 +35,38 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._serialized_options = b'Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1'
   _globals['_CALL_METADATAENTRY']._loaded_options = None
   _globals['_CALL_METADATAENTRY']._serialized_options = b'8\001'
+  _globals['_KEEP']._serialized_start=1702
+  _globals['_KEEP']._serialized_end=1766
   _globals['_FRAME']._serialized_start=65
-  _globals['_FRAME']._serialized_end=605
-  _globals['_HELLO']._serialized_start=608
-  _globals['_HELLO']._serialized_end=806
-  _globals['_CALL']._serialized_start=809
-  _globals['_CALL']._serialized_end=1087
-  _globals['_CALL_METADATAENTRY']._serialized_start=1040
-  _globals['_CALL_METADATAENTRY']._serialized_end=1087
-  _globals['_DATA']._serialized_start=1089
-  _globals['_DATA']._serialized_end=1112
-  _globals['_HALFCLOSE']._serialized_start=1114
-  _globals['_HALFCLOSE']._serialized_end=1125
-  _globals['_END']._serialized_start=1127
-  _globals['_END']._serialized_end=1184
-  _globals['_CANCEL']._serialized_start=1186
-  _globals['_CANCEL']._serialized_end=1210
-  _globals['_CREDIT']._serialized_start=1212
-  _globals['_CREDIT']._serialized_end=1235
-  _globals['_PING']._serialized_start=1237
-  _globals['_PING']._serialized_end=1258
-  _globals['_PONG']._serialized_start=1260
-  _globals['_PONG']._serialized_end=1298
-  _globals['_DRAIN']._serialized_start=1300
-  _globals['_DRAIN']._serialized_end=1307
-  _globals['_PROGRESS']._serialized_start=1309
-  _globals['_PROGRESS']._serialized_end=1365
-  _globals['_LOGLEVEL']._serialized_start=1367
-  _globals['_LOGLEVEL']._serialized_end=1392
+  _globals['_FRAME']._serialized_end=653
+  _globals['_HELLO']._serialized_start=656
+  _globals['_HELLO']._serialized_end=878
+  _globals['_CALL']._serialized_start=881
+  _globals['_CALL']._serialized_end=1260
+  _globals['_CALL_METADATAENTRY']._serialized_start=1213
+  _globals['_CALL_METADATAENTRY']._serialized_end=1260
+  _globals['_LOAN']._serialized_start=1262
+  _globals['_LOAN']._serialized_end=1300
+  _globals['_LOANRETURN']._serialized_start=1302
+  _globals['_LOANRETURN']._serialized_end=1345
+  _globals['_DATA']._serialized_start=1347
+  _globals['_DATA']._serialized_end=1370
+  _globals['_HALFCLOSE']._serialized_start=1372
+  _globals['_HALFCLOSE']._serialized_end=1383
+  _globals['_END']._serialized_start=1385
+  _globals['_END']._serialized_end=1492
+  _globals['_CANCEL']._serialized_start=1494
+  _globals['_CANCEL']._serialized_end=1518
+  _globals['_CREDIT']._serialized_start=1520
+  _globals['_CREDIT']._serialized_end=1543
+  _globals['_PING']._serialized_start=1545
+  _globals['_PING']._serialized_end=1566
+  _globals['_PONG']._serialized_start=1568
+  _globals['_PONG']._serialized_end=1606
+  _globals['_DRAIN']._serialized_start=1608
+  _globals['_DRAIN']._serialized_end=1615
+  _globals['_PROGRESS']._serialized_start=1617
+  _globals['_PROGRESS']._serialized_end=1673
+  _globals['_LOGLEVEL']._serialized_start=1675
+  _globals['_LOGLEVEL']._serialized_end=1700
 # @@protoc_insertion_point(module_scope)

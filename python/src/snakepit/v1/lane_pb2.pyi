@@ -1,5 +1,6 @@
 from snakepit.v1 import error_pb2 as _error_pb2
 from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
 from collections.abc import Iterable as _Iterable, Mapping as _Mapping
@@ -7,8 +8,17 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
+class Keep(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    KEEP_UNSPECIFIED: _ClassVar[Keep]
+    KEEP_RESUMABLE: _ClassVar[Keep]
+    KEEP_NAMED: _ClassVar[Keep]
+KEEP_UNSPECIFIED: Keep
+KEEP_RESUMABLE: Keep
+KEEP_NAMED: Keep
+
 class Frame(_message.Message):
-    __slots__ = ("call_id", "more", "optional", "hello", "call", "data", "half_close", "end", "cancel", "credit", "ping", "pong", "drain", "progress", "log_level")
+    __slots__ = ("call_id", "more", "optional", "hello", "call", "data", "half_close", "end", "cancel", "credit", "ping", "pong", "drain", "progress", "log_level", "loan_return")
     CALL_ID_FIELD_NUMBER: _ClassVar[int]
     MORE_FIELD_NUMBER: _ClassVar[int]
     OPTIONAL_FIELD_NUMBER: _ClassVar[int]
@@ -24,6 +34,7 @@ class Frame(_message.Message):
     DRAIN_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
     LOG_LEVEL_FIELD_NUMBER: _ClassVar[int]
+    LOAN_RETURN_FIELD_NUMBER: _ClassVar[int]
     call_id: int
     more: bool
     optional: bool
@@ -39,10 +50,11 @@ class Frame(_message.Message):
     drain: Drain
     progress: Progress
     log_level: LogLevel
-    def __init__(self, call_id: _Optional[int] = ..., more: _Optional[bool] = ..., optional: _Optional[bool] = ..., hello: _Optional[_Union[Hello, _Mapping]] = ..., call: _Optional[_Union[Call, _Mapping]] = ..., data: _Optional[_Union[Data, _Mapping]] = ..., half_close: _Optional[_Union[HalfClose, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ..., cancel: _Optional[_Union[Cancel, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., ping: _Optional[_Union[Ping, _Mapping]] = ..., pong: _Optional[_Union[Pong, _Mapping]] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ..., log_level: _Optional[_Union[LogLevel, _Mapping]] = ...) -> None: ...
+    loan_return: LoanReturn
+    def __init__(self, call_id: _Optional[int] = ..., more: _Optional[bool] = ..., optional: _Optional[bool] = ..., hello: _Optional[_Union[Hello, _Mapping]] = ..., call: _Optional[_Union[Call, _Mapping]] = ..., data: _Optional[_Union[Data, _Mapping]] = ..., half_close: _Optional[_Union[HalfClose, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ..., cancel: _Optional[_Union[Cancel, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., ping: _Optional[_Union[Ping, _Mapping]] = ..., pong: _Optional[_Union[Pong, _Mapping]] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ..., log_level: _Optional[_Union[LogLevel, _Mapping]] = ..., loan_return: _Optional[_Union[LoanReturn, _Mapping]] = ...) -> None: ...
 
 class Hello(_message.Message):
-    __slots__ = ("version_min", "version_max", "max_frame", "max_payload", "call_window", "lane_window", "max_calls", "features", "token", "agent")
+    __slots__ = ("version_min", "version_max", "max_frame", "max_payload", "call_window", "lane_window", "max_calls", "features", "token", "agent", "loan_threshold")
     VERSION_MIN_FIELD_NUMBER: _ClassVar[int]
     VERSION_MAX_FIELD_NUMBER: _ClassVar[int]
     MAX_FRAME_FIELD_NUMBER: _ClassVar[int]
@@ -53,6 +65,7 @@ class Hello(_message.Message):
     FEATURES_FIELD_NUMBER: _ClassVar[int]
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     AGENT_FIELD_NUMBER: _ClassVar[int]
+    LOAN_THRESHOLD_FIELD_NUMBER: _ClassVar[int]
     version_min: int
     version_max: int
     max_frame: int
@@ -63,10 +76,11 @@ class Hello(_message.Message):
     features: _containers.RepeatedScalarFieldContainer[str]
     token: bytes
     agent: str
-    def __init__(self, version_min: _Optional[int] = ..., version_max: _Optional[int] = ..., max_frame: _Optional[int] = ..., max_payload: _Optional[int] = ..., call_window: _Optional[int] = ..., lane_window: _Optional[int] = ..., max_calls: _Optional[int] = ..., features: _Optional[_Iterable[str]] = ..., token: _Optional[bytes] = ..., agent: _Optional[str] = ...) -> None: ...
+    loan_threshold: int
+    def __init__(self, version_min: _Optional[int] = ..., version_max: _Optional[int] = ..., max_frame: _Optional[int] = ..., max_payload: _Optional[int] = ..., call_window: _Optional[int] = ..., lane_window: _Optional[int] = ..., max_calls: _Optional[int] = ..., features: _Optional[_Iterable[str]] = ..., token: _Optional[bytes] = ..., agent: _Optional[str] = ..., loan_threshold: _Optional[int] = ...) -> None: ...
 
 class Call(_message.Message):
-    __slots__ = ("tool", "payload", "session", "timeout_us", "stream", "input", "id", "parent", "metadata", "epoch", "away", "tables")
+    __slots__ = ("tool", "payload", "session", "timeout_us", "stream", "input", "id", "parent", "metadata", "epoch", "away", "tables", "loan", "revocable", "keep", "resume")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -86,6 +100,10 @@ class Call(_message.Message):
     EPOCH_FIELD_NUMBER: _ClassVar[int]
     AWAY_FIELD_NUMBER: _ClassVar[int]
     TABLES_FIELD_NUMBER: _ClassVar[int]
+    LOAN_FIELD_NUMBER: _ClassVar[int]
+    REVOCABLE_FIELD_NUMBER: _ClassVar[int]
+    KEEP_FIELD_NUMBER: _ClassVar[int]
+    RESUME_FIELD_NUMBER: _ClassVar[int]
     tool: str
     payload: bytes
     session: str
@@ -98,7 +116,27 @@ class Call(_message.Message):
     epoch: int
     away: bool
     tables: bool
-    def __init__(self, tool: _Optional[str] = ..., payload: _Optional[bytes] = ..., session: _Optional[str] = ..., timeout_us: _Optional[int] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., parent: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., epoch: _Optional[int] = ..., away: _Optional[bool] = ..., tables: _Optional[bool] = ...) -> None: ...
+    loan: Loan
+    revocable: bool
+    keep: Keep
+    resume: bool
+    def __init__(self, tool: _Optional[str] = ..., payload: _Optional[bytes] = ..., session: _Optional[str] = ..., timeout_us: _Optional[int] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., parent: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., epoch: _Optional[int] = ..., away: _Optional[bool] = ..., tables: _Optional[bool] = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revocable: _Optional[bool] = ..., keep: _Optional[_Union[Keep, str]] = ..., resume: _Optional[bool] = ...) -> None: ...
+
+class Loan(_message.Message):
+    __slots__ = ("offset", "length")
+    OFFSET_FIELD_NUMBER: _ClassVar[int]
+    LENGTH_FIELD_NUMBER: _ClassVar[int]
+    offset: int
+    length: int
+    def __init__(self, offset: _Optional[int] = ..., length: _Optional[int] = ...) -> None: ...
+
+class LoanReturn(_message.Message):
+    __slots__ = ("offsets", "idle")
+    OFFSETS_FIELD_NUMBER: _ClassVar[int]
+    IDLE_FIELD_NUMBER: _ClassVar[int]
+    offsets: _containers.RepeatedScalarFieldContainer[int]
+    idle: bool
+    def __init__(self, offsets: _Optional[_Iterable[int]] = ..., idle: _Optional[bool] = ...) -> None: ...
 
 class Data(_message.Message):
     __slots__ = ("payload",)
@@ -111,12 +149,16 @@ class HalfClose(_message.Message):
     def __init__(self) -> None: ...
 
 class End(_message.Message):
-    __slots__ = ("payload", "error")
+    __slots__ = ("payload", "error", "loan", "revoked")
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
+    LOAN_FIELD_NUMBER: _ClassVar[int]
+    REVOKED_FIELD_NUMBER: _ClassVar[int]
     payload: bytes
     error: _error_pb2.Error
-    def __init__(self, payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ...) -> None: ...
+    loan: Loan
+    revoked: bool
+    def __init__(self, payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revoked: _Optional[bool] = ...) -> None: ...
 
 class Cancel(_message.Message):
     __slots__ = ("reason",)

@@ -63,7 +63,7 @@ class PoolRoom(_message.Message):
     def __init__(self, name: _Optional[str] = ..., room: _Optional[int] = ...) -> None: ...
 
 class RenewRequest(_message.Message):
-    __slots__ = ("id", "incarnation", "nonce", "pools", "applied", "release", "draining", "rehome_after")
+    __slots__ = ("id", "incarnation", "nonce", "pools", "applied", "release", "draining", "rehome_after", "slow_disk", "length")
     ID_FIELD_NUMBER: _ClassVar[int]
     INCARNATION_FIELD_NUMBER: _ClassVar[int]
     NONCE_FIELD_NUMBER: _ClassVar[int]
@@ -72,6 +72,8 @@ class RenewRequest(_message.Message):
     RELEASE_FIELD_NUMBER: _ClassVar[int]
     DRAINING_FIELD_NUMBER: _ClassVar[int]
     REHOME_AFTER_FIELD_NUMBER: _ClassVar[int]
+    SLOW_DISK_FIELD_NUMBER: _ClassVar[int]
+    LENGTH_FIELD_NUMBER: _ClassVar[int]
     id: str
     incarnation: int
     nonce: str
@@ -80,13 +82,17 @@ class RenewRequest(_message.Message):
     release: bool
     draining: bool
     rehome_after: _duration_pb2.Duration
-    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., pools: _Optional[_Iterable[_Union[PoolRoom, _Mapping]]] = ..., applied: _Optional[int] = ..., release: _Optional[bool] = ..., draining: _Optional[bool] = ..., rehome_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    slow_disk: bool
+    length: _duration_pb2.Duration
+    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., pools: _Optional[_Iterable[_Union[PoolRoom, _Mapping]]] = ..., applied: _Optional[int] = ..., release: _Optional[bool] = ..., draining: _Optional[bool] = ..., rehome_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., slow_disk: _Optional[bool] = ..., length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class RenewResponse(_message.Message):
-    __slots__ = ("alone",)
+    __slots__ = ("alone", "length")
     ALONE_FIELD_NUMBER: _ClassVar[int]
+    LENGTH_FIELD_NUMBER: _ClassVar[int]
     alone: bool
-    def __init__(self, alone: _Optional[bool] = ...) -> None: ...
+    length: _duration_pb2.Duration
+    def __init__(self, alone: _Optional[bool] = ..., length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class ProposeRequest(_message.Message):
     __slots__ = ("entry",)

@@ -136,6 +136,18 @@ class PeerCloseSessionResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class PeerGetSessionUseRequest(_message.Message):
+    __slots__ = ("session",)
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    session: str
+    def __init__(self, session: _Optional[str] = ...) -> None: ...
+
+class PeerGetSessionUseResponse(_message.Message):
+    __slots__ = ("use",)
+    USE_FIELD_NUMBER: _ClassVar[int]
+    use: _host_pb2.SessionUse
+    def __init__(self, use: _Optional[_Union[_host_pb2.SessionUse, _Mapping]] = ...) -> None: ...
+
 class PeerHandOverRequest(_message.Message):
     __slots__ = ("saved", "payload", "more")
     SAVED_FIELD_NUMBER: _ClassVar[int]

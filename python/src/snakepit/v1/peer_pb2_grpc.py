@@ -55,6 +55,11 @@ class PeerStub:
                 request_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionResponse.FromString,
                 _registered_method=True)
+        self.GetSessionUse = channel.unary_unary(
+                '/snakepit.v1.Peer/GetSessionUse',
+                request_serializer=snakepit_dot_v1_dot_peer__pb2.PeerGetSessionUseRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerGetSessionUseResponse.FromString,
+                _registered_method=True)
         self.HandOver = channel.stream_unary(
                 '/snakepit.v1.Peer/HandOver',
                 request_serializer=snakepit_dot_v1_dot_peer__pb2.PeerHandOverRequest.SerializeToString,
@@ -106,6 +111,14 @@ class PeerServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetSessionUse(self, request, context):
+        """GetSessionUse says how a session that the node owns is used. It's never handed on.
+        Errors: session_not_found.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def HandOver(self, request_iterator, context):
         """HandOver gives a node what the adapter saved of a session that it's about to own.
         """
@@ -145,6 +158,11 @@ def add_PeerServicer_to_server(servicer, server):
                     servicer.CloseSession,
                     request_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionResponse.SerializeToString,
+            ),
+            'GetSessionUse': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetSessionUse,
+                    request_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerGetSessionUseRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_peer__pb2.PeerGetSessionUseResponse.SerializeToString,
             ),
             'HandOver': grpc.stream_unary_rpc_method_handler(
                     servicer.HandOver,
@@ -249,6 +267,33 @@ class Peer:
             '/snakepit.v1.Peer/CloseSession',
             snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionRequest.SerializeToString,
             snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetSessionUse(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Peer/GetSessionUse',
+            snakepit_dot_v1_dot_peer__pb2.PeerGetSessionUseRequest.SerializeToString,
+            snakepit_dot_v1_dot_peer__pb2.PeerGetSessionUseResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -40,7 +40,7 @@ class RegistryEntry(_message.Message):
     def __init__(self, version: _Optional[int] = ..., origin: _Optional[str] = ..., answered: _Optional[int] = ..., commands: _Optional[_Iterable[_Union[RegistryCommand, _Mapping]]] = ...) -> None: ...
 
 class RegistryCommand(_message.Message):
-    __slots__ = ("number", "open_session", "bind_session", "forget_session", "claim_process", "release_process", "raise_generation", "register_node", "set_node_status", "forget_node", "set_feature_level", "rehome", "move_session", "set_state", "pause_node", "set_rehome_after", "store_tools", "offer_tools", "add_token", "drop_token", "spend_token", "set_pool_override")
+    __slots__ = ("number", "open_session", "bind_session", "forget_session", "claim_process", "release_process", "raise_generation", "register_node", "set_node_status", "forget_node", "set_feature_level", "rehome", "move_session", "set_state", "pause_node", "set_rehome_after", "store_tools", "offer_tools", "add_token", "drop_token", "spend_token", "set_pool_override", "set_lease_length", "restore_session")
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     OPEN_SESSION_FIELD_NUMBER: _ClassVar[int]
     BIND_SESSION_FIELD_NUMBER: _ClassVar[int]
@@ -63,6 +63,8 @@ class RegistryCommand(_message.Message):
     DROP_TOKEN_FIELD_NUMBER: _ClassVar[int]
     SPEND_TOKEN_FIELD_NUMBER: _ClassVar[int]
     SET_POOL_OVERRIDE_FIELD_NUMBER: _ClassVar[int]
+    SET_LEASE_LENGTH_FIELD_NUMBER: _ClassVar[int]
+    RESTORE_SESSION_FIELD_NUMBER: _ClassVar[int]
     number: int
     open_session: OpenSession
     bind_session: BindSession
@@ -85,15 +87,19 @@ class RegistryCommand(_message.Message):
     drop_token: DropToken
     spend_token: SpendToken
     set_pool_override: SetPoolOverride
-    def __init__(self, number: _Optional[int] = ..., open_session: _Optional[_Union[OpenSession, _Mapping]] = ..., bind_session: _Optional[_Union[BindSession, _Mapping]] = ..., forget_session: _Optional[_Union[ForgetSession, _Mapping]] = ..., claim_process: _Optional[_Union[ClaimProcess, _Mapping]] = ..., release_process: _Optional[_Union[ReleaseProcess, _Mapping]] = ..., raise_generation: _Optional[_Union[RaiseGeneration, _Mapping]] = ..., register_node: _Optional[_Union[RegisterNode, _Mapping]] = ..., set_node_status: _Optional[_Union[SetNodeStatus, _Mapping]] = ..., forget_node: _Optional[_Union[ForgetNode, _Mapping]] = ..., set_feature_level: _Optional[_Union[SetFeatureLevel, _Mapping]] = ..., rehome: _Optional[_Union[Rehome, _Mapping]] = ..., move_session: _Optional[_Union[MoveSession, _Mapping]] = ..., set_state: _Optional[_Union[SetState, _Mapping]] = ..., pause_node: _Optional[_Union[PauseNode, _Mapping]] = ..., set_rehome_after: _Optional[_Union[SetRehomeAfter, _Mapping]] = ..., store_tools: _Optional[_Union[StoreTools, _Mapping]] = ..., offer_tools: _Optional[_Union[OfferTools, _Mapping]] = ..., add_token: _Optional[_Union[AddToken, _Mapping]] = ..., drop_token: _Optional[_Union[DropToken, _Mapping]] = ..., spend_token: _Optional[_Union[SpendToken, _Mapping]] = ..., set_pool_override: _Optional[_Union[SetPoolOverride, _Mapping]] = ...) -> None: ...
+    set_lease_length: SetLeaseLength
+    restore_session: RestoreSession
+    def __init__(self, number: _Optional[int] = ..., open_session: _Optional[_Union[OpenSession, _Mapping]] = ..., bind_session: _Optional[_Union[BindSession, _Mapping]] = ..., forget_session: _Optional[_Union[ForgetSession, _Mapping]] = ..., claim_process: _Optional[_Union[ClaimProcess, _Mapping]] = ..., release_process: _Optional[_Union[ReleaseProcess, _Mapping]] = ..., raise_generation: _Optional[_Union[RaiseGeneration, _Mapping]] = ..., register_node: _Optional[_Union[RegisterNode, _Mapping]] = ..., set_node_status: _Optional[_Union[SetNodeStatus, _Mapping]] = ..., forget_node: _Optional[_Union[ForgetNode, _Mapping]] = ..., set_feature_level: _Optional[_Union[SetFeatureLevel, _Mapping]] = ..., rehome: _Optional[_Union[Rehome, _Mapping]] = ..., move_session: _Optional[_Union[MoveSession, _Mapping]] = ..., set_state: _Optional[_Union[SetState, _Mapping]] = ..., pause_node: _Optional[_Union[PauseNode, _Mapping]] = ..., set_rehome_after: _Optional[_Union[SetRehomeAfter, _Mapping]] = ..., store_tools: _Optional[_Union[StoreTools, _Mapping]] = ..., offer_tools: _Optional[_Union[OfferTools, _Mapping]] = ..., add_token: _Optional[_Union[AddToken, _Mapping]] = ..., drop_token: _Optional[_Union[DropToken, _Mapping]] = ..., spend_token: _Optional[_Union[SpendToken, _Mapping]] = ..., set_pool_override: _Optional[_Union[SetPoolOverride, _Mapping]] = ..., set_lease_length: _Optional[_Union[SetLeaseLength, _Mapping]] = ..., restore_session: _Optional[_Union[RestoreSession, _Mapping]] = ...) -> None: ...
 
 class OpenSession(_message.Message):
-    __slots__ = ("session", "limit")
+    __slots__ = ("session", "limit", "reopen")
     SESSION_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
+    REOPEN_FIELD_NUMBER: _ClassVar[int]
     session: SessionRecord
     limit: int
-    def __init__(self, session: _Optional[_Union[SessionRecord, _Mapping]] = ..., limit: _Optional[int] = ...) -> None: ...
+    reopen: bool
+    def __init__(self, session: _Optional[_Union[SessionRecord, _Mapping]] = ..., limit: _Optional[int] = ..., reopen: _Optional[bool] = ...) -> None: ...
 
 class BindSession(_message.Message):
     __slots__ = ("id", "home", "from_epoch")
@@ -231,6 +237,28 @@ class SetRehomeAfter(_message.Message):
     term: int
     def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., term: _Optional[int] = ...) -> None: ...
 
+class SetLeaseLength(_message.Message):
+    __slots__ = ("id", "incarnation", "length", "term")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    INCARNATION_FIELD_NUMBER: _ClassVar[int]
+    LENGTH_FIELD_NUMBER: _ClassVar[int]
+    TERM_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    incarnation: int
+    length: _duration_pb2.Duration
+    term: int
+    def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., term: _Optional[int] = ...) -> None: ...
+
+class RestoreSession(_message.Message):
+    __slots__ = ("session", "limit", "replace")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    REPLACE_FIELD_NUMBER: _ClassVar[int]
+    session: SessionRecord
+    limit: int
+    replace: bool
+    def __init__(self, session: _Optional[_Union[SessionRecord, _Mapping]] = ..., limit: _Optional[int] = ..., replace: _Optional[bool] = ...) -> None: ...
+
 class StoreTools(_message.Message):
     __slots__ = ("id", "incarnation", "content")
     ID_FIELD_NUMBER: _ClassVar[int]
@@ -322,7 +350,7 @@ class StateEntry(_message.Message):
     def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ...) -> None: ...
 
 class NodeRecord(_message.Message):
-    __slots__ = ("id", "name", "cluster_address", "api_address", "machine_id", "boot_id", "pid_namespace", "pid", "start_time", "incarnation", "nonce", "min_version", "max_version", "status", "rehome_after", "pause")
+    __slots__ = ("id", "name", "cluster_address", "api_address", "machine_id", "boot_id", "pid_namespace", "pid", "start_time", "incarnation", "nonce", "min_version", "max_version", "status", "rehome_after", "pause", "lease_length")
     ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ADDRESS_FIELD_NUMBER: _ClassVar[int]
@@ -339,6 +367,7 @@ class NodeRecord(_message.Message):
     STATUS_FIELD_NUMBER: _ClassVar[int]
     REHOME_AFTER_FIELD_NUMBER: _ClassVar[int]
     PAUSE_FIELD_NUMBER: _ClassVar[int]
+    LEASE_LENGTH_FIELD_NUMBER: _ClassVar[int]
     id: str
     name: str
     cluster_address: str
@@ -355,7 +384,8 @@ class NodeRecord(_message.Message):
     status: NodeStatus
     rehome_after: _duration_pb2.Duration
     pause: _duration_pb2.Duration
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., cluster_address: _Optional[str] = ..., api_address: _Optional[str] = ..., machine_id: _Optional[str] = ..., boot_id: _Optional[str] = ..., pid_namespace: _Optional[str] = ..., pid: _Optional[int] = ..., start_time: _Optional[int] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., min_version: _Optional[int] = ..., max_version: _Optional[int] = ..., status: _Optional[_Union[NodeStatus, str]] = ..., rehome_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., pause: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    lease_length: _duration_pb2.Duration
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., cluster_address: _Optional[str] = ..., api_address: _Optional[str] = ..., machine_id: _Optional[str] = ..., boot_id: _Optional[str] = ..., pid_namespace: _Optional[str] = ..., pid: _Optional[int] = ..., start_time: _Optional[int] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., min_version: _Optional[int] = ..., max_version: _Optional[int] = ..., status: _Optional[_Union[NodeStatus, str]] = ..., rehome_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., pause: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lease_length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class SessionRecord(_message.Message):
     __slots__ = ("id", "pool", "home", "epoch", "ttl", "metadata", "opened_at", "affinity", "concurrent", "owner", "owner_incarnation", "state", "availability")

@@ -1,3 +1,6 @@
+import datetime
+
+from google.protobuf import duration_pb2 as _duration_pb2
 from snakepit.v1 import lane_pb2 as _lane_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
@@ -66,20 +69,58 @@ class AttachRequest(_message.Message):
     def __init__(self, host: _Optional[str] = ..., incarnation: _Optional[int] = ..., worker: _Optional[str] = ..., settings: _Optional[_Union[WorkerSettings, _Mapping]] = ...) -> None: ...
 
 class WorkerSettings(_message.Message):
-    __slots__ = ("strict_results", "max_payload")
+    __slots__ = ("strict_results", "max_payload", "stop_timeout", "resume_calls", "result_ttl")
     STRICT_RESULTS_FIELD_NUMBER: _ClassVar[int]
     MAX_PAYLOAD_FIELD_NUMBER: _ClassVar[int]
+    STOP_TIMEOUT_FIELD_NUMBER: _ClassVar[int]
+    RESUME_CALLS_FIELD_NUMBER: _ClassVar[int]
+    RESULT_TTL_FIELD_NUMBER: _ClassVar[int]
     strict_results: bool
     max_payload: int
-    def __init__(self, strict_results: _Optional[bool] = ..., max_payload: _Optional[int] = ...) -> None: ...
+    stop_timeout: _duration_pb2.Duration
+    resume_calls: bool
+    result_ttl: _duration_pb2.Duration
+    def __init__(self, strict_results: _Optional[bool] = ..., max_payload: _Optional[int] = ..., stop_timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., resume_calls: _Optional[bool] = ..., result_ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class AttachResponse(_message.Message):
-    __slots__ = ("lane_token", "lane_address")
+    __slots__ = ("lane_token", "lane_address", "kept", "stacks")
     LANE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     LANE_ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    KEPT_FIELD_NUMBER: _ClassVar[int]
+    STACKS_FIELD_NUMBER: _ClassVar[int]
     lane_token: bytes
     lane_address: str
-    def __init__(self, lane_token: _Optional[bytes] = ..., lane_address: _Optional[str] = ...) -> None: ...
+    kept: KeptCalls
+    stacks: bool
+    def __init__(self, lane_token: _Optional[bytes] = ..., lane_address: _Optional[str] = ..., kept: _Optional[_Union[KeptCalls, _Mapping]] = ..., stacks: _Optional[bool] = ...) -> None: ...
+
+class KeptCalls(_message.Message):
+    __slots__ = ("calls", "horizon")
+    CALLS_FIELD_NUMBER: _ClassVar[int]
+    HORIZON_FIELD_NUMBER: _ClassVar[int]
+    calls: _containers.RepeatedCompositeFieldContainer[KeptCall]
+    horizon: _duration_pb2.Duration
+    def __init__(self, calls: _Optional[_Iterable[_Union[KeptCall, _Mapping]]] = ..., horizon: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class KeptCall(_message.Message):
+    __slots__ = ("id", "tool", "session", "stream", "keep", "running", "left", "first_chunk")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    TOOL_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    STREAM_FIELD_NUMBER: _ClassVar[int]
+    KEEP_FIELD_NUMBER: _ClassVar[int]
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    LEFT_FIELD_NUMBER: _ClassVar[int]
+    FIRST_CHUNK_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    tool: str
+    session: str
+    stream: bool
+    keep: _lane_pb2.Keep
+    running: bool
+    left: _duration_pb2.Duration
+    first_chunk: int
+    def __init__(self, id: _Optional[str] = ..., tool: _Optional[str] = ..., session: _Optional[str] = ..., stream: _Optional[bool] = ..., keep: _Optional[_Union[_lane_pb2.Keep, str]] = ..., running: _Optional[bool] = ..., left: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., first_chunk: _Optional[int] = ...) -> None: ...
 
 class WorkerCallRequest(_message.Message):
     __slots__ = ("tool", "payload", "content_type", "session", "metadata")

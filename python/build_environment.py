@@ -1,0 +1,284 @@
+"""Finds or builds a pool's environment. adapters/python/environment runs it with the base Python.
+
+The argument is a Request as JSON. Standard output gets one object: the answer, or {"error": text}.
+Standard error gets progress.
+
+An environment is a folder with a random name. A symbolic link, named by the digest of all that
+decides its content, makes it known once it's complete.
+"""
+
+import codecs
+import contextlib
+import hashlib
+import json
+import operator
+import os
+import platform
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import sysconfig
+import tempfile
+import threading
+import time
+import tomllib
+from collections import deque
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from importlib import metadata
+from pathlib import Path
+from typing import Any
+
+SDK = "snakepit-sdk"
+PINS = "pins.txt"  # in a complete environment
+ABANDONED = 24 * 3600  # seconds after which an incomplete one is removed
+
+
+@dataclass
+class Request:
+    """The fields of Spec in Go, and what its program adds."""
+
+    cache: str
+    lock: str
+    named: bool
+    requirements: str
+    packages: list[str] | None
+    project: str
+    script: str
+    setup: bool
+    upgrade: bool
+    sdk: str
+    source: str
+    """The SDK's project; empty: nothing is built."""
+
+
+@dataclass
+class Wanted:
+    """What is to be installed."""
+
+    packages: list[str]
+    constraints: list[str] = field(default_factory=list)
+    files: list[str] = field(default_factory=list)
+    """The lines of the files of requirements."""
+
+
+def text_of(path: Path) -> str:
+    """Reads a file as editors and shells save it."""
+    data = path.read_bytes()
+    wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    return data.decode("utf-16" if wide else "utf-8-sig", "replace").replace("\r\n", "\n")
+
+
+def toml_of(text: str, where: object) -> dict[str, Any]:
+    """Parses TOML, with an error that says whose it is."""
+    try:
+        return tomllib.loads(text)
+    except tomllib.TOMLDecodeError as e:
+        msg = f"{where}: {e}"
+        raise ValueError(msg) from None
+
+
+def name_of(requirement: str) -> str:
+    """Gives the normal form of a package's name."""
+    return re.sub(r"[-_.]+", "-", re.split(r"[^\w.-]", requirement.strip())[0]).lower()
+
+
+def script_of(path: Path) -> dict[str, Any]:
+    """Reads the metadata of PEP 723."""
+    block = re.search(r"(?ms)^# /// script *\n(.*?)^# /// *$", text_of(path))
+    return toml_of(re.sub(r"(?m)^# ?", "", block[1]), f"the metadata of {path}") if block else {}
+
+
+def check_python(table: dict[str, Any], where: str) -> None:
+    """Refuses this interpreter unless it fits requires-python. No other one takes its place."""
+    wanted = table.get("requires-python", "")
+    signs = {"<": operator.lt, "<=": operator.le, ">": operator.gt, "!=": operator.ne}
+    for sign, version in re.findall(r"([<>=!~]+) *(\d+(?:\.\d+)*)", wanted):
+        theirs = tuple(map(int, version.split(".")))
+        ours = sys.version_info[: len(theirs) if sign in ("==", "!=") else 3]
+        same = len(theirs) - (sign == "~=") if sign in ("==", "~=") else 0
+        if not signs.get(sign, operator.ge)(ours, theirs) or ours[:same] != theirs[:same]:
+            have = f"{sys.executable} is {platform.python_version()}"
+            msg = f"{where} wants Python {wanted}, and {have}: set the knob python"
+            raise ValueError(msg)
+
+
+def lines_of(path: Path, seen: set[Path]) -> Iterator[str]:
+    """Gives the lines of a file of requirements, and of those that it includes."""
+    seen.add(path.resolve())
+    for line in filter(None, re.sub(r"(?m)(^|[ \t]+)(#.*)?$", "", text_of(path)).split("\n")):
+        yield line
+        included = re.match(r"\s*(?:-[rc]|--requirement|--constraint)[ =]*(?!.*://)(.+)", line)
+        if included and (path.parent / included[1]).resolve() not in seen:
+            yield from lines_of(path.parent / included[1], seen)
+
+
+def wanted_by(r: Request) -> Wanted:
+    """Reads all sources."""
+    wanted = Wanted(list(r.packages or ()))
+    if r.requirements:
+        wanted.files = list(lines_of(Path(r.requirements), set()))
+    if r.script:
+        check_python(script := script_of(Path(r.script)), r.script)
+        wanted.packages += script.get("dependencies", [])
+    if r.project:
+        add_project(wanted, Path(r.project, "pyproject.toml"))
+    wanted.packages = sorted({p for p in wanted.packages if name_of(p) != SDK})
+    if "snakepit" in map(name_of, wanted.packages + wanted.files):
+        raise ValueError("the package snakepit is another project's: the SDK comes by itself")
+    return wanted
+
+
+def add_project(wanted: Wanted, path: Path) -> None:
+    """Adds a project's dependencies and its group dev, in the versions of its uv.lock."""
+    table = toml_of(text_of(path), path)
+    check_python(project := table.get("project", {}), str(path))
+    sources = table.get("tool", {}).get("uv", {})
+    if "dependencies" in project.get("dynamic", ()) or sources.keys() & {"sources", "index"}:
+        msg = f"{path} has dynamic dependencies or its own sources: export them as requirements"
+        raise ValueError(msg)
+    dev = table.get("dependency-groups", {}).get("dev", [])
+    wanted.packages += [p for p in project.get("dependencies", []) + dev if isinstance(p, str)]
+    if (lock := path.with_name("uv.lock")).exists():
+        for p in toml_of(text_of(lock), lock).get("package", []):
+            if "registry" in p["source"]:
+                markers = " or ".join(f"({m})" for m in p.get("resolution-markers", []))
+                wanted.constraints.append(f"{p['name']}=={p['version']}; {markers}".rstrip("; "))
+
+
+def serves_as_it_is(r: Request) -> bool:
+    """Tells whether a script runs in this interpreter, as it did before its metadata was read."""
+    if r.setup or r.requirements or r.packages or r.project or Path(r.lock).exists():
+        return False
+    have = {name_of(d.name or "") for d in metadata.distributions()}
+    needs = [] if r.named else script_of(Path(r.script)).get("dependencies", [])
+    return have >= {SDK, *(name_of(p) for p in needs if ";" not in p)}
+
+
+def digest(*parts: object) -> str:
+    """Names content."""
+    return hashlib.sha256(repr(parts).encode()).hexdigest()[:16]
+
+
+def say(line: str) -> None:
+    """Reports progress."""
+    sys.stderr.write(line + "\n")
+
+
+def run(*command: object) -> None:
+    """Runs an installer, and passes on what it says of its progress."""
+    words, last = [str(word) for word in command], deque[str](maxlen=20)
+    pipes: Any = {
+        "stdin": subprocess.DEVNULL,
+        "stdout": subprocess.PIPE,
+        "stderr": subprocess.STDOUT,
+    }
+    with subprocess.Popen(words, errors="replace", **pipes) as process:  # noqa: S603
+        for line in map(str.strip, process.stdout or ()):
+            last.append(line[:500])
+            if re.match(r"(Downloading|Building|Install\w+) (?!.*\.metadata)", line):
+                say(f"  {line[:100]}")
+    if process.returncode:
+        raise ValueError("the installation has failed:\n" + "\n".join(last))
+
+
+def install(r: Request, wanted: Wanted, pins: list[str], folder: Path) -> None:
+    """Fills a folder, by uv if that is there, else by venv and pip."""
+    source, paths = (
+        Path(r.source),
+        sysconfig.get_paths("venv", {"base": folder, "platbase": folder}),
+    )
+    python, site = Path(paths["scripts"], "python"), Path(paths["purelib"])
+    run(sys.executable, source / "build_wheel.py", source, source)
+    (source / PINS).write_text("\n".join(pins or wanted.constraints))
+    files = ["-r", r.requirements] if r.requirements else []
+    what = [*files, "-c", source / PINS, "--", *source.glob("*.whl"), *wanted.packages]
+    uv = shutil.which("uv") or shutil.which("uv", path=Path(sys.executable).parent)
+    say(f"building an environment with {'uv' if uv else 'pip'} and {sys.executable}")
+    run(sys.executable, "-m", "venv", *(["--without-pip"] if uv else []), folder)
+    if uv:
+        run(uv, "pip", "install", "--python", python, *what)
+    else:
+        run(python, "-m", "pip", "install", "--no-input", "--progress-bar", "off", *what)
+    if r.project:
+        (site / "project.pth").write_text(f"{r.project}\n{Path(r.project, 'src')}\n")
+    installed = {name_of(d.name): d.version for d in metadata.distributions(path=[str(site)])}
+    own = sorted(installed.keys() - {SDK, "pip", "setuptools"})
+    (folder / PINS).write_text("".join(f"{name}=={installed[name]}\n" for name in own))
+
+
+def build(r: Request, wanted: Wanted, pins: list[str]) -> Path:
+    """Makes a complete environment, or nothing."""
+    Path(r.cache).mkdir(mode=0o700, parents=True, exist_ok=True)
+    for other in Path(r.cache).glob("env-*"):
+        with contextlib.suppress(OSError):
+            if not (other / PINS).exists() and time.time() - other.stat().st_mtime > ABANDONED:
+                shutil.rmtree(other)
+    folder = Path(tempfile.mkdtemp(prefix="env-", dir=r.cache))
+    try:
+        install(r, wanted, pins, folder)
+    except BaseException:
+        shutil.rmtree(folder)
+        raise
+    return folder
+
+
+def publish(folder: Path, link: Path) -> None:
+    """Makes or replaces a link in one step."""
+    (folder / "link").symlink_to(folder.name)
+    (folder / "link").replace(link)
+
+
+def pins_of(r: Request, heading: str) -> list[str]:
+    """Reads the lock, if there is one and it counts."""
+    if r.upgrade or not Path(r.lock).exists():
+        return []
+    first, _, pins = text_of(Path(r.lock)).partition("\n")
+    if first != heading and not r.setup:
+        msg = f"{r.lock} is of other requirements: run `snakepit setup`"
+        raise ValueError(msg)
+    return pins.split() if first == heading else []
+
+
+def answer(r: Request) -> dict[str, object]:
+    """Gives the fields of Environment in Go."""
+    if serves_as_it_is(r):
+        return {}
+    wanted = wanted_by(r)
+    heading = f"# Written by `snakepit setup`, for the requirements {digest(wanted)}"
+    pins, built = pins_of(r, heading), False
+    is_local = any(
+        re.match(r"\s*(-e|-f|--find|\.)", line) for line in wanted.files + wanted.packages
+    )
+    base = wanted, is_local and Path.cwd(), r.project, r.sdk, sys.version, sys.base_prefix
+    link = Path(r.cache, digest(base, pins))
+    if r.upgrade or not (link / PINS).exists():
+        if not r.source:
+            return {"missing": True}
+        folder, built = build(r, wanted, pins), True
+        publish(folder, Path(r.cache, digest(base, (folder / PINS).read_text().split())))
+        publish(folder, link)
+    installed = (link / PINS).read_text()
+    if r.setup and not pins and (wanted.packages or wanted.files):
+        Path(r.lock).write_text(f"{heading}\n{installed}")
+    lock = r.lock if Path(r.lock).exists() else ""
+    return {"dir": str(link.resolve()), "built": built, "packages": installed.split(), "lock": lock}
+
+
+def end_with_parent() -> None:
+    """Interrupts the installers when standard input ends, as it does when the host dies."""
+    os.read(0, 1)
+    os.killpg(0, signal.SIGINT)
+
+
+if __name__ == "__main__":
+    if sys.platform != "win32":
+        os.setpgrp()
+        signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's & ignores it
+        threading.Thread(target=end_with_parent, daemon=True).start()
+    try:
+        json.dump(answer(Request(**json.loads(sys.argv[1]))), sys.stdout)
+    except (ValueError, OSError, KeyboardInterrupt) as failure:
+        json.dump({"error": str(failure) or "it was interrupted"}, sys.stdout)

@@ -1,0 +1,81 @@
+"""What breakpoint() does in a worker of a host that runs with --debug."""
+
+from __future__ import annotations
+
+import inspect
+import os
+import pdb
+import socket
+import sys
+import threading
+from functools import cache
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, Final, TextIO
+
+from typing_extensions import override
+
+from snakepit import errors
+
+if TYPE_CHECKING:
+    from types import FrameType
+
+_threads: Final = threading.local()
+
+
+def install(debugger: str) -> None:
+    """Sets the hook. debugger is the socket of the host's terminal, or a port for debugpy."""
+
+    def stop(*_args: object, **_named: object) -> None:
+        if debugger.isdigit():
+            _debugpy(int(debugger)).wait_for_client()
+            _debugpy(int(debugger)).breakpoint()
+        elif (frame := inspect.currentframe()) is not None:
+            if not hasattr(_threads, "pdb"):
+                _threads.pdb = _Pdb(debugger)
+            _threads.pdb.set_trace(frame.f_back)
+
+    sys.breakpointhook = stop
+
+
+@cache
+def _debugpy(port: int) -> Any:
+    try:
+        debugpy: Any = import_module("debugpy")
+    except ModuleNotFoundError:
+        hint = f"{sys.executable} -m pip install debugpy"
+        raise errors.UnimplementedError("--debug=PORT needs debugpy", hint=hint) from None
+    debugpy.listen(("127.0.0.1", port))
+    return debugpy
+
+
+class _Pdb(pdb.Pdb):
+    """Has the terminal only while it asks, so that other workers get their turns."""
+
+    def __init__(self, address: str) -> None:
+        skip = ["snakepit.*"]
+        super().__init__(stdout=sys.stderr, skip=skip, nosigint=True, readrc=False)
+        self.prompt = f"(Pdb {os.getpid()}) "
+        self._address = address
+
+    @override
+    def interaction(self, frame: FrameType | None, *rest: Any) -> None:
+        with socket.socket(socket.AF_UNIX) as terminal:
+            terminal.connect(self._address)
+            with terminal.makefile("rw", errors="replace") as text:
+                self.stdin, self.stdout = _Lines(text), text  # type: ignore[assignment]
+                try:
+                    super().interaction(frame, *rest)
+                finally:
+                    self.stdout = sys.stderr
+
+
+class _Lines:
+    """Asks the terminal for each line with a NUL, so that what is typed ahead stays there."""
+
+    def __init__(self, terminal: TextIO) -> None:
+        self._terminal = terminal
+
+    def readline(self) -> str:
+        self._terminal.write("\0")
+        self._terminal.flush()
+        return self._terminal.readline()

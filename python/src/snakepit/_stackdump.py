@@ -1,0 +1,52 @@
+"""Stacks that faulthandler writes, which needs neither the interpreter's lock nor a live lane."""
+
+from __future__ import annotations
+
+import contextlib
+import faulthandler
+import os
+import signal
+from typing import Final, NoReturn
+
+# Linux never sends it.
+_SIGNAL: Final = getattr(signal, "SIGSTKFLT", None)
+
+
+def print_during_start() -> None:
+    """Makes the signal by which a host asks what a slow start is doing print the stack.
+
+    It's the stack of the thread that gets the signal, mostly the main one: those of others change
+    while they are read.
+    """
+    if _SIGNAL is not None:
+        with contextlib.suppress(RuntimeError, ValueError, AttributeError):  # no standard error
+            faulthandler.register(_SIGNAL, all_threads=False)
+
+
+def write_in_service() -> bool:
+    """Makes the signal and os._exit write to the host's file; False: there is none.
+
+    Must be called on the main thread. That blocks the signal from now on, and so do the threads of
+    tools, since it would cut their system calls short.
+    """
+    if _SIGNAL is None:
+        return False
+    faulthandler.unregister(_SIGNAL)
+    try:
+        fd = os.open(os.environ.get("SNAKEPIT_WORKER_STACKS", ""), os.O_WRONLY | os.O_APPEND)
+    except OSError:
+        return False
+    faulthandler.register(_SIGNAL, fd, all_threads=True)
+    signal.pthread_sigmask(signal.SIG_BLOCK, [_SIGNAL])
+    pid, end = os.getpid(), os._exit
+
+    def _exit(status: int) -> NoReturn:
+        if os.getpid() == pid:
+            with contextlib.suppress(OSError):
+                os.write(fd, b"os._exit\n")
+                faulthandler.dump_traceback(fd)
+        end(status)
+
+    _exit.__module__, _exit.__qualname__ = "os", "_exit"  # pickle finds it by these
+    os._exit = _exit
+    return True

@@ -1,0 +1,176 @@
+"""Tools as a worker runs them, and how they are made of functions."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import inspect
+import json
+import operator
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
+
+from snakepit import _hooks, _signature
+from snakepit._cache import Cache
+from snakepit._resources import Resources
+from snakepit._tool import NAME, RESERVED, Cancel, Definition, DefinitionError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from snakepit._context import Context
+    from snakepit._toolloop import ToolLoop
+
+MAX_SLOTS: Final = 1024
+
+
+@dataclass(frozen=True, slots=True)
+class Tool:
+    """A function that can be called by name."""
+
+    name: str
+    description: str
+    idempotent: bool
+    cancel: Cancel
+    function: Callable[..., Any]
+    signature: _signature.Signature
+    timeout: float | None = None
+    """How many seconds a run may take; None for as long as its caller allows."""
+    batch: int = 0
+    """How many calls one run may serve; 0: its function takes no lists."""
+    wait: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class Toolbox:
+    """The tools and hooks that a worker serves."""
+
+    name: str
+    """The adapter's class, or the module when there is no class."""
+    tools: dict[str, Tool]
+    slots: int
+    adapter: object | None
+    """The instance; None for a module's functions."""
+    hooks: dict[str, Tool] = field(default_factory=dict[str, Tool])
+    """The adapter's session hooks, by their reserved names."""
+    capabilities: tuple[str, ...] = ()
+    """The capabilities that announce in Describe these hooks, and the affinity if it has one."""
+    resources: Resources = field(default_factory=Resources)
+    fallback: Tool | None = None
+    """Serves every other name, with the capability any_tool."""
+
+    @property
+    def capacity(self) -> int:
+        """How many calls the host may send at once: the next batch gathers while one runs."""
+        batch = max((t.batch for t in self.tools.values()), default=0)
+        return min(self.slots * (2 * batch or 1), MAX_SLOTS)
+
+    def find_unlisted(self, name: str) -> Tool | None:
+        """Finds a hook, or the fallback under a name."""
+        if self.fallback is None or name.startswith(RESERVED) or not NAME.fullmatch(name):
+            return self.hooks.get(name)
+        return replace(self.fallback, name=name)
+
+    def setup(self, loop: ToolLoop) -> None:
+        """Opens the resources, and runs the adapter's setup."""
+        try:
+            self.resources.open(loop.run)
+            _call_if_defined(self.adapter, "setup", loop)
+        except BaseException:
+            self.resources.close()
+            raise
+
+    def close(self, loop: ToolLoop) -> None:
+        """Runs the adapter's close, and closes the resources."""
+        try:
+            _call_if_defined(self.adapter, "close", loop)
+        finally:
+            self.resources.close()
+
+
+def _call_if_defined(adapter: object | None, name: str, loop: ToolLoop) -> None:
+    method = getattr(adapter, name, None)
+    if callable(method):
+        result = method()
+        if inspect.isawaitable(result):
+            loop.run(result)
+
+
+def make_tool(
+    d: Definition, function: Callable[..., Any], owner: type | None, resources: Resources
+) -> Tool:
+    """Makes a tool with its resources, its batches and its cache.
+
+    Raises:
+        DefinitionError: the function doesn't fit them.
+    """
+    hints = _signature.hints_of(d.name, function, owner) if resources or d.batch else {}
+    needs = resources.needed(hints)
+    if d.batch:
+        hints = {name: _item(d, name, hint) for name, hint in hints.items() if name not in needs}
+    shape = _signature.reshaped(function, hints, needs) if needs or d.batch else function
+    s = _signature.read(d.name, shape, owner)
+    in_session = any(p.scope == "session" for p in needs.values())
+    if (d.batch or d.cache) and (s.stream or s.input or in_session):
+        msg = f"tool {d.name!r}: batch and cache don't go with chunks, or a session's resources"
+        raise DefinitionError(msg)
+    if d.batch and (d.cache or s.positional or s.extra or not s.checkers):
+        msg = f"tool {d.name!r}: a batch needs named parameters, and doesn't go with cache"
+        raise DefinitionError(msg)
+    if needs:
+        function = resources.inject(function, needs, is_async=s.is_async)
+    if d.cache:
+        function = Cache(d.cache, d.ttl).around(function, is_async=s.is_async)
+    if d.batch:
+        s = replace(s, is_async=False)  # a thread gathers it, and waits for the event loop
+    return Tool(
+        d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
+    )
+
+
+def _item(d: Definition, name: str, hint: Any) -> Any:
+    if (get_origin(hint) or hint) not in (list, Sequence) and name != "return":
+        msg = f"tool {d.name!r}: in a batch {name!r} is a list, with an item for each call"
+        raise DefinitionError(msg)
+    item = get_args(hint)[0] if get_origin(hint) in (list, Sequence) else Any
+    results = [t for t in get_args(item) if not (isinstance(t, type) and issubclass(t, Exception))]
+    return item if len(results) == len(get_args(item)) else functools.reduce(operator.or_, results)
+
+
+def hook_tool(hook: _hooks.Hook, function: Callable[..., Any], *, is_async: bool) -> Tool:
+    """Makes the tool by which the host runs a hook."""
+    signature = _hooks.signature_of(hook, is_async=is_async)
+    return Tool(hook.tool, "", False, "interrupt", function, signature)
+
+
+def with_session_end(toolbox: Toolbox, end: Callable[[str], object]) -> Toolbox:
+    """Has end called when a session leaves the worker, and when one comes: an end can get lost."""
+    hooks = _hooks.OPEN, _hooks.RESTORE, _hooks.CLOSE
+    tools = {h.tool: _ending(h, toolbox.hooks.get(h.tool), end) for h in hooks}
+    capabilities = dict.fromkeys((*toolbox.capabilities, *(h.capability for h in hooks)))
+    return replace(toolbox, hooks=toolbox.hooks | tools, capabilities=tuple(capabilities))
+
+
+def _ending(hook: _hooks.Hook, own: Tool | None, end: Callable[[str], object]) -> Tool:
+    def run(ctx: Context, **given: Any) -> Any:
+        if ctx.session is not None:
+            end(ctx.session.id)
+        return None if own is None else own.function(ctx=ctx, **given)
+
+    async def run_async(ctx: Context, **given: Any) -> Any:
+        return await (await asyncio.to_thread(run, ctx, **given))
+
+    is_async = own is not None and own.signature.is_async
+    return hook_tool(hook, run_async if is_async else run, is_async=is_async)
+
+
+def unchecked_tool(name: str, about: str, function: Callable[..., Any], schema: object) -> Tool:
+    """Makes a tool whose function takes any arguments by name. The schema only informs."""
+    signature = replace(_unchecked(), input_schema=json.dumps(schema))
+    return Tool(name, about[:1000], False, "interrupt", function, signature)
+
+
+@functools.cache
+def _unchecked() -> _signature.Signature:
+    return _signature.read("unchecked", lambda **_named: None)

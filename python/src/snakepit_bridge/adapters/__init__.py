@@ -1,0 +1,1 @@
+"""Where adapters import StreamChunk from."""

@@ -1,0 +1,41 @@
+"""The bounds of what a worker keeps for its next host. The integration tests resume real calls."""
+
+from datetime import timedelta
+
+import pytest
+
+from snakepit._compact import CompactCall
+from snakepit._keptcalls import MAX_RECORDS, KeptCalls
+from snakepit.v1 import lane_pb2, worker_pb2
+
+RESUMING = worker_pb2.WorkerSettings(resume_calls=True, result_ttl=timedelta(minutes=10))
+DAY = 24 * 3600
+
+
+def add(kept, name, size=1, keep=lane_pb2.KEEP_RESUMABLE):
+    asked = CompactCall("t", b"", 0, name, tables=False, revocable=False, keep=keep)
+    kept.add_result(asked, b"x" * size)
+
+
+@pytest.mark.parametrize(("size", "most"), [(1, MAX_RECORDS), (1 << 20, 9)])
+def test_results_are_bounded_and_the_horizon_says_when_one_was_dropped(size, most):
+    kept = KeptCalls()
+    kept.attach(RESUMING)
+    add(kept, "of the first host")
+    add(kept, "named", keep=lane_pb2.KEEP_NAMED)
+    assert kept.attach(RESUMING).horizon.seconds > DAY
+    for i in range(10 * most):
+        add(kept, str(i), size)
+    listed = kept.attach(RESUMING)
+    latest = {str(i) for i in range(9 * most, 10 * most)}
+    assert {c.id for c in listed.calls} == {"of the first host", "named", *latest}
+    assert listed.horizon.seconds < DAY
+
+
+def test_nothing_is_known_of_the_time_under_a_host_that_resumes_no_calls():
+    kept = KeptCalls()
+    kept.attach(RESUMING)
+    add(kept, "a")
+    assert kept.attach(worker_pb2.WorkerSettings()) is None
+    listed = kept.attach(RESUMING)
+    assert (len(listed.calls), listed.horizon.seconds) == (0, 0)
