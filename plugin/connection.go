@@ -23,6 +23,8 @@ type connection struct {
 	pid        int    // the process that must listen there
 	carrier    string // "local", "grpc" or empty
 	maxPayload int64
+	kept       *kept
+	stacks     bool // the worker tells them
 }
 
 // open opens the lane over the carrier that was asked for, else the best there is.

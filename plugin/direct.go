@@ -2,7 +2,6 @@ package plugin
 
 import (
 	"context"
-	"io"
 	"os"
 	"os/exec"
 	"runtime"
@@ -172,15 +171,16 @@ func (c *directChild) signal(sig signal) {
 }
 
 // read passes on what the process prints.
-func (c *directChild) read(p *process, stream byte, pipe io.Reader) {
+func (c *directChild) read(p *process, stream byte, pipe *os.File) {
 	buf := make([]byte, maxLine)
 	for {
 		n, err := pipe.Read(buf)
-		p.output.put(stream, buf[:n])
+		p.output.putOrWait(stream, buf[:n])
 		if err != nil {
-			return
+			break
 		}
 	}
+	proc.ReadRest(pipe, buf, func(data []byte) { p.output.putOrWait(stream, data) })
 }
 
 // reap waits for the leader's end, and reads what is left of the output.

@@ -51,24 +51,23 @@ func fillUp(t *testing.T, dir string) string {
 	return f.Name()
 }
 
-// TestFullDiskIsAnErrorBeforeTheFork: no worker is started that can't be recorded.
-func TestFullDiskIsAnErrorBeforeTheFork(t *testing.T) {
+// TestWorkersStartWhileTheLedgerCannotBeWritten: the shim knows them, and the ledger is told when
+// there's room.
+func TestWorkersStartWhileTheLedgerCannotBeWritten(t *testing.T) {
 	t.Parallel()
 	h := newTestHost(t, countingCommand(t))
 	h.Data = smallDisk(t)
 	l, _ := h.comeBack(t)
 	filler := fillUp(t, h.Data)
 	kept := fillLedger(t, l.cfg.Ledger)
-	forked := false
-	l.step = func(name string) { forked = forked || name != "intended" }
-	_, err := l.Launch(t.Context(), h.spec("default-1"), toolless{})
-	if errdefs.ReasonOf(err) != errdefs.DiskFull {
-		t.Errorf("Launch on a full disk: %v, want disk_full", err)
+	w, err := l.Launch(t.Context(), h.spec("default-1"), toolless{})
+	if err != nil {
+		t.Fatalf("Launch on a full disk: %v", err)
 	}
-	if forked {
-		t.Error("a process was forked")
+	mustCall(t, w, "remember", "1")
+	if known := recordedWorkers(t, l.cfg.Ledger); known["default-1"] {
+		t.Error("the ledger had room: the test shows nothing")
 	}
-	h.wantFolders(t, 0)
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
@@ -77,11 +76,30 @@ func TestFullDiskIsAnErrorBeforeTheFork(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w, err := l.Launch(t.Context(), h.spec("default-1"), toolless{})
+	next, err := l.Launch(t.Context(), h.spec("default-2"), toolless{})
 	if err != nil {
 		t.Fatalf("Launch with room again: %v", err)
 	}
-	mustCall(t, w, "remember", "1")
+	mustCall(t, next, "remember", "1")
+	if known := recordedWorkers(t, l.cfg.Ledger); len(known) != 2 || !known["default-1"] || !known["default-2"] {
+		t.Errorf("the ledger has %v, want both workers", known)
+	}
+}
+
+// recordedWorkers are those that a later host could find by the ledger alone.
+func recordedWorkers(t *testing.T, l *ledger.Ledger) map[driver.WorkerID]bool {
+	t.Helper()
+	all, err := l.Records()
+	if err != nil {
+		t.Fatal(err)
+	}
+	known := map[driver.WorkerID]bool{}
+	for _, r := range all {
+		if r.Process.PID != 0 && r.Reattach.Address != "" {
+			known[r.Worker] = true
+		}
+	}
+	return known
 }
 
 // fillLedger writes until nothing fits any more, and gives what did.

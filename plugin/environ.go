@@ -44,6 +44,10 @@ func (p *process) environ(spec driver.Spec, more ...string) []string {
 	env := append(environ(inherited, p.cmd.Dir, spec), more...)
 	level, _ := p.l.logLevel.now()
 	env = append(env, "SNAKEPIT_WORKER_ID="+string(p.id), tokenVariable+"="+p.token, logLevelVariable+"="+level)
+	env = append(env, "SNAKEPIT_WORKER_STACKS="+filepath.Join(p.base.Dir, stackFile))
+	if p.l.cfg.Debugger != "" {
+		env = append(env, "SNAKEPIT_WORKER_DEBUGGER="+p.l.cfg.Debugger)
+	}
 	return lastOfEach(append(env, p.l.spawner.environ()...))
 }
 

@@ -442,3 +442,16 @@ func TestLeftForkserverEndsAndItsWorkersGoOn(t *testing.T) {
 	next, _ := h.comeBack(t)
 	mustCall(t, reattach(t, next, h), "remember", "true")
 }
+
+func TestDeadForkserverIsNotUsedBeforeItIsDiscarded(t *testing.T) {
+	t.Parallel()
+	f := &forkserver{decided: make(chan struct{}), proc: &process{exited: make(chan struct{})}}
+	close(f.decided)
+	if !f.usable() {
+		t.Error("a live forkserver isn't used")
+	}
+	close(f.proc.exited)
+	if f.usable() {
+		t.Error("a dead forkserver is used")
+	}
+}

@@ -109,7 +109,7 @@ func (f *forkserver) usable() bool {
 	switch known := isClosed(f.decided); {
 	case known && f.unfit != "":
 		return true
-	case isClosed(f.discarded), known && f.err != nil:
+	case isClosed(f.discarded), known && f.err != nil, known && isClosed(f.proc.exited):
 		return false
 	}
 	return !isClosed(f.gone)

@@ -24,13 +24,13 @@ type gpus struct {
 	held map[string]driver.WorkerID
 }
 
-// take assigns n devices to a worker that no other worker has. The first call blocks while the
-// hardware is detected.
-func (g *gpus) take(ctx context.Context, id driver.WorkerID, n int) ([]string, error) {
+// take assigns n devices to a worker that no other worker has. env is its pool's environment. The
+// first call blocks while the hardware is detected.
+func (g *gpus) take(ctx context.Context, id driver.WorkerID, n int, env []string) ([]string, error) {
 	if n <= 0 {
 		return nil, nil
 	}
-	all, err := g.visible(ctx)
+	all, err := g.visible(ctx, env)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (g *gpus) tooFew(n int, all []string, free int) error {
 	}
 	e.Hint = "start fewer workers, or lower gpus_per_worker"
 	if len(all) == 0 {
-		e.Hint = "`snakepit hardware` tells what the drivers list; CUDA_VISIBLE_DEVICES of the host's environment may hide devices"
+		e.Hint = "`snakepit hardware` tells what the drivers list; CUDA_VISIBLE_DEVICES in the environment of the host or the pool may hide devices"
 	}
 	return e
 }
@@ -108,23 +108,24 @@ func (g *gpus) release(id driver.WorkerID) {
 }
 
 // visible are the devices that the host may use, by the kind that there is. None are
-// remembered for as long as there are none: the driver may come up after the host.
-func (g *gpus) visible(ctx context.Context) ([]string, error) {
+// remembered for as long as there are none: the driver may come up after the host. env is that
+// of the worker's pool, and may hide devices as the host's own does.
+func (g *gpus) visible(ctx context.Context, env []string) ([]string, error) {
 	h, err := g.detector.Detect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	kind := h.Accelerator()
-	out := visibleOf(kind, h.Devices(kind))
-	if len(out) == 0 {
+	out := visibleOf(kind, h.Devices(kind), env)
+	if len(h.Devices(kind)) == 0 {
 		g.detector.Forget()
 	}
 	return out, nil
 }
 
-// visibleOf leaves out what the host's environment hides. Where no driver's program lists
-// devices, as in many containers, those count that the environment names for CUDA.
-func visibleOf(kind string, devices []hardware.Device) []string {
+// visibleOf leaves out what the environment hides. Names that no driver's program lists, as in
+// many containers, count all the same for CUDA.
+func visibleOf(kind string, devices []hardware.Device, env []string) (out []string) {
 	variable := "CUDA_VISIBLE_DEVICES"
 	switch kind {
 	case hardware.KindMPS:
@@ -134,31 +135,72 @@ func visibleOf(kind string, devices []hardware.Device) []string {
 	default:
 		kind = hardware.KindCUDA
 	}
-	shown, limited := os.LookupEnv(variable)
-	names := strings.Split(shown, ",")
-	var out []string
-	for _, d := range devices {
-		if limited && !slices.ContainsFunc(names, func(name string) bool { return isNamed(d, name) }) {
-			continue
+	shown, limited := lookupIn(env, variable)
+	if !limited {
+		for _, d := range devices {
+			out = append(out, namesOf(kind, d)...)
 		}
-		out = append(out, kind+":"+nameOf(kind, d))
-	}
-	if len(devices) > 0 || !limited {
 		return out
 	}
-	for _, name := range names {
-		if name = strings.TrimSpace(name); name != "" && name != "-1" && !slices.Contains(out, kind+":"+name) {
-			out = append(out, kind+":"+name)
+	for name := range strings.SplitSeq(shown, ",") {
+		found := named(kind, devices, strings.TrimSpace(name))
+		if len(found) == 0 {
+			break // the drivers take none after one that they don't know, such as -1
+		}
+		for _, d := range found {
+			if !slices.Contains(out, d) {
+				out = append(out, d)
+			}
 		}
 	}
 	return out
 }
 
-// isNamed reports whether an entry of CUDA_VISIBLE_DEVICES means a device: by its number, or
-// by the beginning of its UUID.
-func isNamed(d hardware.Device, name string) bool {
-	name = strings.TrimSpace(name)
-	return name == strconv.Itoa(d.Index) || len(name) > len("GPU-") && d.UUID != "" && strings.HasPrefix(d.UUID, name)
+// lookupIn finds a variable in a pool's environment, else in the host's.
+func lookupIn(env []string, variable string) (value string, found bool) {
+	for _, kv := range slices.Backward(env) {
+		if value, found = strings.CutPrefix(kv, variable+"="); found {
+			return value, true
+		}
+	}
+	return os.LookupEnv(variable)
+}
+
+// named are the devices that an entry of CUDA_VISIBLE_DEVICES means: by the number of a GPU, or
+// by the beginning of the UUID of a GPU or MIG instance. Of a GPU that is divided it's all
+// instances.
+func named(kind string, devices []hardware.Device, name string) []string {
+	for _, d := range devices {
+		if name == strconv.Itoa(d.Index) || isBeginning(name, "GPU-", d.UUID) {
+			return namesOf(kind, d)
+		}
+		for _, uuid := range d.MIG.All() {
+			if isBeginning(name, "MIG-", uuid) {
+				return []string{kind + ":" + uuid}
+			}
+		}
+	}
+	_, err := strconv.ParseUint(name, 10, 16)
+	isMIG := len(name) > len("MIG-") && strings.HasPrefix(name, "MIG-")
+	if isMIG || len(devices) == 0 && (err == nil || strings.HasPrefix(name, "GPU-")) {
+		return []string{kind + ":" + name}
+	}
+	return nil
+}
+
+func isBeginning(name, prefix, uuid string) bool {
+	return len(name) > len(prefix) && strings.HasPrefix(name, prefix) && strings.HasPrefix(uuid, name)
+}
+
+// namesOf are a GPU's MIG instances, or the GPU itself if it isn't divided.
+func namesOf(kind string, d hardware.Device) (out []string) {
+	for _, uuid := range d.MIG.All() {
+		out = append(out, kind+":"+uuid)
+	}
+	if len(out) == 0 {
+		out = []string{kind + ":" + nameOf(kind, d)}
+	}
+	return out
 }
 
 // nameOf is what a driver takes for a device. CUDA's own numbers depend on the order that it

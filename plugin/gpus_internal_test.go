@@ -113,6 +113,7 @@ func TestSurvivorKeepsItsGPUs(t *testing.T) {
 
 func TestEnvironmentHidesDevicesAndNamesUnlistedOnes(t *testing.T) {
 	two := []hardware.Device{{Index: 0, UUID: "GPU-aaaa1111"}, {Index: 3, UUID: "GPU-bbbb2222"}}
+	divided := []hardware.Device{{Index: 0, UUID: "GPU-aaaa1111", MIG: "MIG-1111 MIG-2222"}, {Index: 1, UUID: "GPU-bbbb2222"}}
 	for _, c := range []struct {
 		shown   string
 		kind    string
@@ -130,14 +131,25 @@ func TestEnvironmentHidesDevicesAndNamesUnlistedOnes(t *testing.T) {
 		{"-", "cpu", nil, nil},
 		{"0, 1,1", "cpu", nil, []string{"cuda:0", "cuda:1"}},
 		{"-1", "cpu", nil, nil},
+		{"3,0", "cuda", two, []string{"cuda:GPU-bbbb2222", "cuda:GPU-aaaa1111"}},
+		{"0,-1,3", "cuda", two, []string{"cuda:GPU-aaaa1111"}},
+		{"NoDevFiles", "cpu", nil, nil},
+		{"-", "cuda", divided, []string{"cuda:MIG-1111", "cuda:MIG-2222", "cuda:GPU-bbbb2222"}},
+		{"0", "cuda", divided, []string{"cuda:MIG-1111", "cuda:MIG-2222"}},
+		{"MIG-22,1", "cuda", divided, []string{"cuda:MIG-2222", "cuda:GPU-bbbb2222"}},
+		{"MIG-3333, MIG-GPU-aaaa1111/7/0", "cuda", two, []string{"cuda:MIG-3333", "cuda:MIG-GPU-aaaa1111/7/0"}},
+		{"MIG-3333", "cpu", nil, []string{"cuda:MIG-3333"}},
 	} {
 		unset(t, "CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES")
 		if c.shown != "-" {
 			t.Setenv("CUDA_VISIBLE_DEVICES", c.shown)
 		}
-		if diff := cmp.Diff(c.want, visibleOf(c.kind, c.devices)); diff != "" {
+		if diff := cmp.Diff(c.want, visibleOf(c.kind, c.devices, nil)); diff != "" {
 			t.Errorf("%q shown, of %s: %s", c.shown, c.kind, diff)
 		}
+	}
+	if got := visibleOf("cuda", two, []string{"CUDA_VISIBLE_DEVICES=0"}); !slices.Equal(got, []string{"cuda:GPU-aaaa1111"}) {
+		t.Errorf("a pool that is shown the first has %q", got)
 	}
 }
 

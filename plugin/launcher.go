@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	goplugin "github.com/hashicorp/go-plugin"
 	"github.com/hashicorp/go-plugin/runner"
+	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
@@ -60,6 +61,19 @@ type Config struct {
 	// Output gets what the workers print, as it comes; nil: Logger gets it line by line, at debug
 	// level. If it has the method Log of an hclog.Logger, it also gets the workers' log records.
 	Output io.Writer
+	// Observer learns of processes, and gets the telemetry of adapters; nil: none does.
+	Observer Observer
+	// ResumeCalls lets the calls of workers outlive their host.
+	ResumeCalls bool
+	// ResultTTL is how long workers keep the results of named calls for the next host.
+	ResultTTL time.Duration
+	// LossFile records when a worker last ended; empty: that isn't known after a restart.
+	LossFile string
+	// CrashDir holds a report for each of the latest crashes; empty: none is written.
+	CrashDir string
+	// Debugger is where a tool's breakpoint() leads: the Unix socket of a terminal, or a port for
+	// debugpy; empty: nowhere.
+	Debugger string
 }
 
 func (c Config) withDefaults() Config {
@@ -68,6 +82,9 @@ func (c Config) withDefaults() Config {
 	c.ProbeTimeout = cmp.Or(c.ProbeTimeout, 2*time.Second)
 	if c.Ledger != nil {
 		c.Incarnation = c.Ledger.Incarnation()
+	}
+	if c.Observer == nil {
+		c.Observer = noObserver{}
 	}
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
@@ -82,7 +99,7 @@ const defaultStartTimeout = time.Minute
 // those of an earlier host.
 type Launcher struct {
 	cfg         Config
-	records     records
+	records     *records
 	spawner     spawner
 	wg          sync.WaitGroup // every goroutine of every worker
 	forkservers forkservers
@@ -104,8 +121,11 @@ var (
 // NewLauncher returns a launcher that can launch while its Run runs.
 func NewLauncher(cfg Config) *Launcher {
 	cfg = cfg.withDefaults()
-	l := &Launcher{cfg: cfg, records: records{cfg.Ledger}, logLevel: newLogLevel(cfg.Logger), step: func(string) {}, survivors: map[driver.WorkerID]*survivor{}}
+	l := &Launcher{cfg: cfg, logLevel: newLogLevel(cfg.Logger), step: func(string) {}, survivors: map[driver.WorkerID]*survivor{}}
 	l.spawner = newSpawner(cfg, &l.wg)
+	_, direct := l.spawner.(*direct)
+	l.records = newRecords(cfg.Ledger, cfg.Logger, !direct)
+	l.records.losses.open(cfg.LossFile, cfg.Ledger != nil && cfg.Ledger.SetAside() == "")
 	l.forkservers.l, l.forkservers.pool = l, map[string]*forkserver{}
 	l.gpus.detector = hardware.New()
 	if cfg.Output != nil {
@@ -166,6 +186,7 @@ func (l *Launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.To
 		s.discard()
 		return nil, s.explain(ctx, err, false).At(where)
 	}
+	l.cfg.Observer.WorkerStarted(spec.Pool, spec.Worker)
 	s.plugin = s.client()
 	w, err := s.start(ctx, serve)
 	if err != nil {
@@ -231,7 +252,7 @@ func (l *Launcher) workerLog(id driver.WorkerID) *workerLog {
 
 // takeGPUs assigns devices to the worker, if its settings ask for any.
 func (s *startup) takeGPUs(ctx context.Context) (err error) {
-	s.devices, err = s.l.gpus.take(ctx, s.spec.Worker, s.spec.Settings.GPUs)
+	s.devices, err = s.l.gpus.take(ctx, s.spec.Worker, s.spec.Settings.GPUs, s.spec.Command.Env)
 	s.proc.base.Devices = strings.Join(s.devices, ",")
 	return err
 }
@@ -277,6 +298,7 @@ func (s *startup) client() *goplugin.Client {
 		SkipHostEnv:      true,
 		SyncStdout:       stdioWriter{s.proc},
 		SyncStderr:       stdioWriter{s.proc},
+		GRPCDialOptions:  []grpc.DialOption{grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList)},
 		UnixSocketConfig: &goplugin.UnixSocketConfig{TempDir: s.dir},
 		StartTimeout:     s.spec.Timeout,
 		Logger:           hclog.NewNullLogger(),

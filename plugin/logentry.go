@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // Bounds of the log entry that is made of one line of a worker's standard error.
@@ -77,14 +79,14 @@ func fieldsOf(m map[string]any) []any {
 	return fields
 }
 
-// clean makes text safe to print: valid UTF-8, no control characters but tab,
-// and at most limit bytes.
+// clean makes text safe to print: valid UTF-8, nothing that drives a terminal, and at most
+// limit bytes.
 func clean(s string, limit int) string {
 	if len(s) > limit {
 		s = s[:limit] + "…"
 	}
 	return strings.Map(func(r rune) rune {
-		if r < ' ' && r != '\t' || r == 0x7f {
+		if r == '\n' || names.DrivesTerminal(r) {
 			return ' '
 		}
 		return r

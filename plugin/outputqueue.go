@@ -1,29 +1,48 @@
 package plugin
 
-import "sync"
+import (
+	"bytes"
+	"sync"
+	"time"
+)
 
 const (
 	// maxOutput bounds the output of a process that waits for the log. As much again may be on
 	// its way there.
 	maxOutput = 512 << 10
-	// outputPieceSize is the room of a piece, which small writes share.
+	// outputWindow is how much of it the shim may have sent. It's less than maxOutput, since short
+	// pieces take more room than they have bytes.
+	outputWindow = 128 << 10
+	// outputPieceSize is up to where a piece takes in the next writes.
 	outputPieceSize = 4 << 10
+	// outputPieceCost is what a piece counts beside its room.
+	outputPieceCost = 64
+	// outputPatience is how long a process that prints faster than the log takes it is held up
+	// for a log that takes nothing at all.
+	outputPatience = 2 * time.Second
 )
 
 // outputPiece is a piece of what a process printed.
 type outputPiece struct {
-	stream byte
-	data   []byte
+	stream  byte
+	data    []byte
+	missing int // bytes that were dropped in its place; there is no data then
+	open    int // bytes that the shim counts as on their way
 }
 
 // outputQueue holds what a process has printed until it's logged. put never blocks: one
-// goroutine delivers the output of all processes. So output that comes too fast is dropped.
+// goroutine delivers the output of all processes. The shim makes a process wait that prints faster
+// than its output is logged; what still is too much is dropped.
 type outputQueue struct {
 	changed *sync.Cond // has the mutex that guards the fields below
 	pieces  []outputPiece
 	size    int // the room of all pieces
 	dropped int // bytes that came after them
 	closed  bool
+	taken   chan struct{} // closed when there is room again; nil: nobody waits for that
+
+	logged  func(bytes int) // tells the shim what has been logged; nil: it isn't known yet, or there's none
+	pending int             // bytes that it hasn't been told of
 }
 
 func newOutputQueue() *outputQueue {
@@ -39,34 +58,118 @@ func (q *outputQueue) put(stream byte, data []byte) {
 		return
 	}
 	defer q.changed.Signal()
-	if q.dropped > 0 {
+	if q.dropped > 0 || q.size+len(data)+outputPieceCost > maxOutput {
 		q.dropped += len(data)
 		return
 	}
-	if n := len(q.pieces) - 1; n >= 0 && q.pieces[n].stream == stream && len(data) <= cap(q.pieces[n].data)-len(q.pieces[n].data) {
-		q.pieces[n].data = append(q.pieces[n].data, data...)
+	if n := len(q.pieces) - 1; n >= 0 && q.pieces[n].stream == stream && len(q.pieces[n].data)+len(data) <= outputPieceSize {
+		last := &q.pieces[n]
+		q.size -= cap(last.data)
+		last.data = append(last.data, data...)
+		last.open += len(data)
+		q.size += cap(last.data)
 		return
 	}
-	room := max(len(data), outputPieceSize)
-	if q.size+room > maxOutput {
-		q.dropped = len(data)
-		return
-	}
-	q.size += room
-	q.pieces = append(q.pieces, outputPiece{stream, append(make([]byte, 0, room), data...)})
+	q.size += len(data) + outputPieceCost
+	q.pieces = append(q.pieces, outputPiece{stream: stream, data: bytes.Clone(data), open: len(data)})
 }
 
-// take waits for output and returns all that there is, and how many bytes were dropped after
-// it. ok is false once the queue is closed and empty.
-func (q *outputQueue) take() (pieces []outputPiece, dropped int, ok bool) {
+// putOrWait is put for a goroutine that serves a single process: it waits for room, but not for a
+// log that is stuck.
+func (q *outputQueue) putOrWait(stream byte, data []byte) {
+	timeout := time.After(outputPatience)
+	for {
+		taken := q.full(len(data))
+		if taken == nil {
+			break
+		}
+		select {
+		case <-taken:
+			continue
+		case <-timeout:
+		}
+		break
+	}
+	q.put(stream, data)
+}
+
+// full returns nil if there is room, or if it's no use to wait for it; otherwise a channel that is
+// closed when there may be.
+func (q *outputQueue) full(size int) <-chan struct{} {
+	q.changed.L.Lock()
+	defer q.changed.L.Unlock()
+	if q.closed || q.dropped > 0 || q.size == 0 || q.size+size+outputPieceCost <= maxOutput {
+		return nil
+	}
+	if q.taken == nil {
+		q.taken = make(chan struct{})
+	}
+	return q.taken
+}
+
+// miss notes that output was dropped on its way here.
+func (q *outputQueue) miss(size int) {
+	q.changed.L.Lock()
+	defer q.changed.L.Unlock()
+	if q.closed || size <= 0 {
+		return
+	}
+	q.changed.Signal()
+	if n := len(q.pieces) - 1; n >= 0 && q.pieces[n].missing > 0 {
+		q.pieces[n].missing += size
+		return
+	}
+	q.size += outputPieceCost
+	q.pieces = append(q.pieces, outputPiece{missing: size})
+}
+
+// take waits for output and returns all that there is; nothing once the queue is closed and empty.
+func (q *outputQueue) take() []outputPiece {
 	q.changed.L.Lock()
 	defer q.changed.L.Unlock()
 	for len(q.pieces) == 0 && q.dropped == 0 && !q.closed {
 		q.changed.Wait()
 	}
-	pieces, dropped = q.pieces, q.dropped
+	pieces := q.pieces
+	if q.dropped > 0 {
+		pieces = append(pieces, outputPiece{missing: q.dropped, open: q.dropped})
+	}
 	q.pieces, q.size, q.dropped = nil, 0, 0
-	return pieces, dropped, len(pieces) > 0 || dropped > 0
+	q.wakeWaiting()
+	return pieces
+}
+
+// wakeWaiting has the goroutines in putOrWait look again. The mutex is held.
+func (q *outputQueue) wakeWaiting() {
+	if q.taken != nil {
+		close(q.taken)
+		q.taken = nil
+	}
+}
+
+// confirm notes that some bytes are logged or dropped. The shim is told of many at once, and at
+// once if they're the last ones.
+func (q *outputQueue) confirm(size int, last bool) {
+	q.changed.L.Lock()
+	q.pending += size
+	n := q.pending
+	tell := q.logged != nil && n > 0 && (last || n >= outputWindow/8)
+	logged := q.logged
+	if tell {
+		q.pending = 0
+	}
+	q.changed.L.Unlock()
+	if tell {
+		logged(n)
+	}
+}
+
+// confirmTo sets who is told of what is logged.
+func (q *outputQueue) confirmTo(tell func(bytes int)) {
+	q.changed.L.Lock()
+	q.logged = tell
+	q.changed.L.Unlock()
+	q.confirm(0, true) // what was logged before
 }
 
 // close ends the output. Repeated calls do nothing.
@@ -75,4 +178,5 @@ func (q *outputQueue) close() {
 	defer q.changed.L.Unlock()
 	q.closed = true
 	q.changed.Signal()
+	q.wakeWaiting()
 }

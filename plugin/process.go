@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -43,6 +44,8 @@ type process struct {
 	output       *outputQueue  // what it printed and isn't logged yet; closed with the process
 	outputLogged chan struct{} // closed when all that it printed is in the log
 	handshakeOut *oneLine      // what go-plugin reads: the handshake
+
+	stopping atomic.Bool // it was asked to end, and has its time for that
 
 	left   chan struct{} // closed when the process is left to the next host
 	exited chan struct{} // closed when it's reaped and what it printed is read
@@ -87,7 +90,7 @@ func (p *process) Start(ctx context.Context) error {
 	if c.identity().PID < 0 {
 		return nil // it has ended and was reaped already: there is no process to record
 	}
-	if err := p.l.records.identify(p.id, c.identity()); err != nil {
+	if err := p.l.records.identify(p.record()); err != nil {
 		p.failStart(err) // none that isn't recorded
 		return err
 	}
@@ -129,6 +132,9 @@ func (p *process) setChild(c child) {
 	p.child = c
 	doomed := p.killedEarly
 	p.mu.Unlock()
+	if sender, ok := c.(interface{ Logged(bytes int) }); ok {
+		p.output.confirmTo(sender.Logged)
+	}
 	if doomed {
 		c.kill()
 	}
@@ -142,25 +148,10 @@ func (p *process) logOutput() {
 		defer close(p.outputLogged)
 		defer p.handshakeOut.end()
 		defer p.log.close()
-		for {
-			pieces, dropped, ok := p.output.take()
-			if !ok {
-				break
-			}
-			for _, piece := range pieces {
-				if piece.stream == stdoutStream {
-					_, _ = out.Write(piece.data) // a lineCutter never fails
-					continue
-				}
-				_, _ = diagnostics.Write(piece.data) // nor here
-				if p.log.output != nil {
-					_, _ = p.log.output.Write(piece.data) // nor does this
-				}
-			}
-			if dropped > 0 { // what comes next belongs to other lines
-				out.Close()
-				diagnostics.Close()
-				p.log.gap(dropped)
+		for pieces := p.output.take(); len(pieces) > 0; pieces = p.output.take() {
+			for i, piece := range pieces {
+				p.logPiece(piece, out, diagnostics)
+				p.output.confirm(piece.open, i == len(pieces)-1)
 			}
 		}
 		out.Close()
@@ -171,12 +162,28 @@ func (p *process) logOutput() {
 	})
 }
 
+func (p *process) logPiece(piece outputPiece, out, diagnostics *lineCutter) {
+	switch {
+	case piece.missing > 0: // what comes next belongs to other lines
+		out.Close()
+		diagnostics.Close()
+		p.log.gap(piece.missing)
+	case piece.stream == stdoutStream:
+		_, _ = out.Write(piece.data) // a lineCutter never fails
+	default:
+		_, _ = diagnostics.Write(piece.data) // nor here
+		if p.log.output != nil {
+			_, _ = p.log.output.Write(piece.data) // nor does this
+		}
+	}
+}
+
 // stdioWriter takes what a worker sends over go-plugin's stdio service. A worker in Go, which
 // go-plugin's own server serves, sends everything that it prints there.
 type stdioWriter struct{ p *process }
 
 func (h stdioWriter) Write(data []byte) (int, error) {
-	h.p.output.put(stderrStream, data)
+	h.p.output.putOrWait(stderrStream, data)
 	return len(data), nil
 }
 
@@ -402,9 +409,10 @@ func (p *process) Wait(ctx context.Context) error {
 	}
 }
 
-// Kill implements runner.AttachedRunner: SIGKILL, without waiting.
+// Kill implements runner.AttachedRunner: SIGKILL, without waiting. go-plugin calls it 2 s after it
+// has asked a process to end. One that is being stopped has the time that its pool gives it.
 func (p *process) Kill(context.Context) error {
-	if !isClosed(p.left) {
+	if !isClosed(p.left) && !p.stopping.Load() {
 		p.Signal(sigKill)
 	}
 	return nil

@@ -273,3 +273,20 @@ func TestAMissingExecutableIsAnErrorOfTheStart(t *testing.T) {
 		}
 	})
 }
+
+func TestLastLinesAreReadAfterThePipesDeadline(t *testing.T) {
+	t.Parallel()
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeAll(r, w)
+	_, err = w.WriteString("the last line\n")
+	if err = errors.Join(err, r.SetReadDeadline(time.Unix(1, 0))); err != nil {
+		t.Fatal(err)
+	}
+	last, _ := printedBy(t, func(q *outputQueue) { new(directChild).read(&process{output: q}, stderrStream, r) })
+	if len(last) != 1 || last[0] != "the last line" {
+		t.Errorf("logged: %q", last)
+	}
+}

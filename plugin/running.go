@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -26,7 +27,7 @@ var (
 func (r *running) Recv(ctx context.Context) (driver.Message, error) {
 	m, err := r.call.Recv(ctx)
 	if err != nil {
-		return driver.Message{}, r.explain(ctx, err)
+		return driver.Message{}, r.diagnose(ctx, r.explain(ctx, err))
 	}
 	return invocation.Message(m), nil
 }
@@ -34,6 +35,9 @@ func (r *running) Recv(ctx context.Context) (driver.Message, error) {
 // explain also tells a stop from a cancel: a worker that is being stopped cancels its tools,
 // although the caller didn't ask for that.
 func (r *running) explain(ctx context.Context, err error) error {
+	if errors.Is(err, lane.ErrRevoked) {
+		return driver.ErrRevoked
+	}
 	if errdefs.ReasonOf(err) == errdefs.Cancelled && ctx.Err() == nil && !r.cancelled.Load() && isClosed(r.w.stopping) {
 		e := errdefs.New(errdefs.Draining, "the worker was stopped during the call")
 		e.MayHaveRun = true
@@ -60,7 +64,13 @@ func (r *running) Cancel(cause error) {
 }
 
 // End implements driver.Ender.
-func (r *running) End() error { return r.call.End() }
+func (r *running) End() error {
+	err := r.call.End()
+	if errors.Is(err, lane.ErrRevoked) {
+		return driver.ErrRevoked
+	}
+	return err
+}
 
 // Done implements driver.Running.
 func (r *running) Done() <-chan struct{} { return r.call.Done() }
@@ -68,6 +78,10 @@ func (r *running) Done() <-chan struct{} { return r.call.Done() }
 // serve answers the calls that the worker makes to the host.
 func (w *worker) serve(tools driver.ToolServer) func(context.Context, *lane.Inbound) {
 	return func(ctx context.Context, in *lane.Inbound) {
+		if r := in.Request(); r.Tool == driver.Report {
+			in.End(nil, w.observer.WorkerReported(w.pool, w.id, r.Payload))
+			return
+		}
 		result, err := tools.ServeTool(ctx, w.id, invocation.Of(in.Request()))
 		in.End(result, err)
 	}

@@ -24,6 +24,7 @@ import (
 type shims struct {
 	cfg      shim.Config
 	logger   hclog.Logger
+	observer Observer
 	errorLog string // the file for what guard and shim complain about; empty: none
 
 	watches   sync.WaitGroup // one for each client, until it has ended
@@ -44,9 +45,9 @@ func newShims(cfg Config) *shims {
 	s := &shims{
 		cfg: shim.Config{
 			Dir: cfg.Dir, Instance: cfg.Instance, Isolated: cfg.Isolated,
-			Settings: shim.Settings{Grace: cfg.OrphanGrace, StopAfter: cfg.StopAfter, Cgroups: !cfg.NoCgroups},
+			Settings: shim.Settings{Grace: cfg.OrphanGrace, StopAfter: cfg.StopAfter, Cgroups: !cfg.NoCgroups, Window: outputWindow},
 		},
-		logger: cfg.Logger.Named("shim"), openToken: make(chan struct{}, 1),
+		logger: cfg.Logger.Named("shim"), observer: cfg.Observer, openToken: make(chan struct{}, 1),
 	}
 	if cfg.LogDir != "" {
 		s.errorLog = filepath.Join(cfg.LogDir, "shim.log")
@@ -76,6 +77,12 @@ func (s *shims) close() []*shim.Client {
 	s.closed = true
 	s.openToken <- struct{}{}
 	return slices.Concat(s.live, s.undecided)
+}
+
+func (s *shims) count() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.live)
 }
 
 // environ implements spawner: the shim watches over the worker.
@@ -144,11 +151,12 @@ func (s *shims) startPair() (*shim.Client, error) {
 	cfg := s.cfg
 	if s.errorLog != "" {
 		f, err := os.OpenFile(s.errorLog, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-		if err != nil {
-			return nil, err
+		if err == nil {
+			defer func() { _ = f.Close() }() // the guard has its own
+			cfg.Errors = f
+		} else { // workers matter more than what is said about them
+			s.logger.Warn("the shim's complaints can't be kept", "path", s.errorLog, "error", err)
 		}
-		defer func() { _ = f.Close() }() // the guard has its own
-		cfg.Errors = f
 	}
 	s.mu.Lock()
 	cfg.Deadline = s.deadline
@@ -194,6 +202,9 @@ func (s *shims) watch(c *shim.Client, wait func() error) {
 		s.logger.Error("guard or shim of another host died, and the workers that were adopted with them", "err", err)
 	case err != nil:
 		s.logger.Error("guard or shim died, and the workers with them; the next start brings a new pair", "err", err)
+	}
+	if err != nil {
+		s.observer.ShimDied(err)
 	}
 	if c.Detached() {
 		return
@@ -297,7 +308,7 @@ func foundBy(c *shim.Client) []foundProcess {
 				return kept
 			},
 			end: func() {
-				gone := goneSink{make(chan struct{})}
+				gone := goneSink{ch, make(chan struct{})}
 				ch.Kill()
 				ch.Adopt(gone)
 				select {
@@ -311,10 +322,13 @@ func foundBy(c *shim.Client) []foundProcess {
 }
 
 // goneSink waits for the end of a process that isn't reattached.
-type goneSink struct{ exited chan struct{} }
+type goneSink struct {
+	child  *shim.Child
+	exited chan struct{}
+}
 
 // Printed implements shim.Sink.
-func (goneSink) Printed(byte, []byte) {}
+func (g goneSink) Printed(_ byte, data []byte) { g.child.Logged(len(data)) }
 
 // Stopped implements shim.Sink.
 func (goneSink) Stopped(bool) {}
@@ -342,6 +356,9 @@ type shimSink struct{ p *process }
 
 // Printed implements shim.Sink.
 func (s shimSink) Printed(stream byte, data []byte) { s.p.output.put(stream, data) }
+
+// Dropped implements shim.DropSink.
+func (s shimSink) Dropped(bytes int) { s.p.output.miss(bytes) }
 
 // Stopped implements shim.Sink.
 func (s shimSink) Stopped(stopped bool) {

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/stacks"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -45,25 +45,6 @@ func (p *process) endStart(ctx context.Context) {
 	}
 }
 
-// frame is a line of a stack as Python's faulthandler prints it.
-type frame struct{ file, line, function string }
-
-var framePattern = regexp.MustCompile(`^\s*File "(.*)", line (\d+) in (.*)$`)
-
-// stacksIn finds the stacks among the last lines of a worker, each with the most recent frame first.
-func stacksIn(lines []string) (stacks [][]frame) {
-	for _, line := range lines {
-		if strings.HasSuffix(line, "(most recent call first):") || len(stacks) == 0 {
-			stacks = append(stacks, nil)
-		}
-		if m := framePattern.FindStringSubmatch(line); m != nil {
-			last := len(stacks) - 1
-			stacks[last] = append(stacks[last], frame{m[1], m[2], m[3]})
-		}
-	}
-	return stacks
-}
-
 // doing says what the worker was doing when the time of its start was up.
 func (s *startup) doing() string {
 	if what := doing(s.proc.log.last(), s.spec.Command.Sources); what != "" {
@@ -81,14 +62,16 @@ func (s *startup) doing() string {
 // doing finds in the stacks that a worker printed in which step of its start it was, and where in
 // the adapter's code. Empty: they don't say.
 func doing(lines, sources []string) string {
-	for _, stack := range slices.Backward(stacksIn(lines)) {
+	for _, thread := range slices.Backward(stacks.Parse(lines)) {
+		stack := thread.Frames
+		slices.Reverse(stack)
 		step := stepOf(stack)
 		if step == "" {
 			continue
 		}
-		if i := slices.IndexFunc(stack, func(f frame) bool { return f.isAdapters(sources) }); i >= 0 {
+		if i := slices.IndexFunc(stack, func(f errdefs.Frame) bool { return isAdapters(f, sources) }); i >= 0 {
 			f := stack[i]
-			return fmt.Sprintf("%s, at %s, line %s, in %s", step, f.file, f.line, f.function)
+			return fmt.Sprintf("%s, at %s, line %d, in %s", step, f.File, f.Line, f.Function)
 		}
 		return step
 	}
@@ -96,10 +79,10 @@ func doing(lines, sources []string) string {
 }
 
 // stepOf finds the step of the start by the SDK's function that does it.
-func stepOf(stack []frame) string {
+func stepOf(stack []errdefs.Frame) string {
 	for _, f := range stack {
-		switch path.Base(path.Dir(f.file)) + "/" + path.Base(f.file) + " " + f.function {
-		case "snakepit/_adapter.py setup":
+		switch path.Base(path.Dir(f.File)) + "/" + path.Base(f.File) + " " + f.Function {
+		case "snakepit/_toolbox.py setup", "snakepit/_adapter.py setup": // the second is that of older SDKs
 			return "it was in the adapter's setup"
 		case "snakepit/_adapter.py collect":
 			return "it was making an instance of the adapter's class"
@@ -112,13 +95,13 @@ func stepOf(stack []frame) string {
 
 // isAdapters reports whether a frame is in the adapter's own code. The sources of an installed
 // module aren't known: there it's any code that is neither Python's nor the SDK's.
-func (f frame) isAdapters(sources []string) bool {
-	installed := strings.Contains(f.file, "/site-packages/") || strings.Contains(f.file, "/dist-packages/")
+func isAdapters(f errdefs.Frame, sources []string) bool {
+	installed := strings.Contains(f.File, "/site-packages/") || strings.Contains(f.File, "/dist-packages/")
 	if len(sources) > 0 {
 		return !installed && slices.ContainsFunc(sources, func(source string) bool {
-			return f.file == source || strings.HasPrefix(f.file, source+string(filepath.Separator))
+			return f.File == source || strings.HasPrefix(f.File, source+string(filepath.Separator))
 		})
 	}
-	pythons := strings.HasPrefix(f.file, "<") || strings.Contains(f.file, "/lib/python") && !installed
-	return !pythons && path.Base(path.Dir(f.file)) != "snakepit"
+	pythons := strings.HasPrefix(f.File, "<") || strings.Contains(f.File, "/lib/python") && !installed
+	return !pythons && path.Base(path.Dir(f.File)) != "snakepit"
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	goplugin "github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -73,6 +74,7 @@ func (s *startup) start(ctx context.Context, serve driver.ToolServer) (driver.Wo
 		defer s.watching.Done()
 		s.watch(ctx, cancel)
 	})
+	makeStackFile(s.dir)
 	d, err := s.handshake()
 	if err != nil {
 		return nil, err
@@ -101,7 +103,7 @@ func (s *startup) start(ctx context.Context, serve driver.ToolServer) (driver.Wo
 func (s *startup) complete(desc driver.Description) error {
 	rec := s.proc.record()
 	rec.Reattach.Slots, rec.Reattach.Incarnation = desc.Slots, s.incarnation()
-	if err := s.l.records.complete(s.spec.Worker, rec.Reattach); err != nil {
+	if err := s.l.records.complete(rec); err != nil {
 		return err
 	}
 	return s.proc.setNote(note(rec))
@@ -164,7 +166,7 @@ func checkHealth(ctx context.Context, d dispensed) error {
 
 // describe waits for the adapter's set-up.
 func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description, error) {
-	r, err := d.worker.Describe(ctx, &snakepitv1.DescribeRequest{})
+	r, err := d.worker.Describe(errdefs.AskForWhole(ctx), &snakepitv1.DescribeRequest{})
 	if err != nil {
 		return driver.Description{}, fmt.Errorf("describe: %w", errdefs.FromStatus(err))
 	}
@@ -172,28 +174,39 @@ func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description
 	if err != nil {
 		return desc, fmt.Errorf("describe: %w", err)
 	}
-	desc.Process = s.proc.identity()
+	desc.Process, desc.Executable = s.proc.identity(), s.spec.Command.Path
 	desc.StartedAt = time.Now()
 	return desc, nil
 }
 
 func (s *startup) attach(ctx context.Context, d dispensed) (*connection, error) {
-	r, err := d.worker.Attach(ctx, &snakepitv1.AttachRequest{
+	r, err := d.worker.Attach(errdefs.AskForWhole(ctx), &snakepitv1.AttachRequest{
 		Host:        s.l.cfg.Host,
 		Incarnation: s.incarnation(),
 		Worker:      string(s.spec.Worker),
 		Settings: &snakepitv1.WorkerSettings{
 			StrictResults: s.spec.Settings.StrictResults,
 			MaxPayload:    uint64(max(s.spec.Settings.MaxPayload, 0)),
+			StopTimeout:   durationpb.New(s.stopTimeout()),
+			ResumeCalls:   s.l.cfg.ResumeCalls,
+			ResultTtl:     durationpb.New(s.l.cfg.ResultTTL),
 		},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", errdefs.FromStatus(err))
 	}
 	return &connection{
-		dispensed: d, token: r.GetLaneToken(), address: r.GetLaneAddress(),
+		dispensed: d, token: r.GetLaneToken(), address: r.GetLaneAddress(), kept: keptOf(r.GetKept(), time.Now()), stacks: r.GetStacks(),
 		dir: s.dir, pid: s.proc.identity().PID, carrier: s.spec.Settings.Carrier, maxPayload: s.spec.Settings.MaxPayload,
 	}, nil
+}
+
+// stopTimeout is how long the worker has to end by itself.
+func (s *startup) stopTimeout() time.Duration {
+	if given := s.spec.Settings.StopTimeout; given > 0 {
+		return given
+	}
+	return defaultStopTimeout
 }
 
 // incarnation is the one to attach as. A worker refuses every incarnation below its last one.

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	goplugin "github.com/hashicorp/go-plugin"
 	"github.com/hashicorp/go-plugin/runner"
+	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
@@ -294,9 +295,10 @@ func (s *startup) reattach(ctx context.Context, rec ledger.Record, serve driver.
 			Protocol: goplugin.ProtocolGRPC, ProtocolVersion: rec.Reattach.AppVersion, Addr: addr, Pid: rec.Process.PID,
 			ReattachFunc: func() (runner.AttachedRunner, error) { return s.proc, nil },
 		},
-		SyncStdout: stdioWriter{s.proc},
-		SyncStderr: stdioWriter{s.proc},
-		Logger:     hclog.NewNullLogger(),
+		SyncStdout:      stdioWriter{s.proc},
+		SyncStderr:      stdioWriter{s.proc},
+		GRPCDialOptions: []grpc.DialOption{grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList)},
+		Logger:          hclog.NewNullLogger(),
 	})
 	return s.start(ctx, serve)
 }

@@ -21,8 +21,13 @@ func (s *shims) takeOver(ctx context.Context, e DeadHost) ([]foreignShim, error)
 		return nil, err
 	}
 	var all []foreignShim
+	var taken error // of a shim that was adopted already, perhaps after an earlier death of the host
 	for _, socket := range sockets {
 		p, err := s.takeOverShim(ctx, socket, e)
+		if attached, ok := errors.AsType[*shim.AttachedError](err); ok && attached.Heir {
+			taken = err
+			continue
+		}
 		if err != nil {
 			for _, other := range all {
 				other.release()
@@ -32,6 +37,9 @@ func (s *shims) takeOver(ctx context.Context, e DeadHost) ([]foreignShim, error)
 		if p != nil {
 			all = append(all, p.foreignShim())
 		}
+	}
+	if len(all) == 0 {
+		return nil, taken
 	}
 	return all, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -25,6 +26,13 @@ const defaultStopTimeout = 2 * time.Second
 // termTimeout is how long a worker has after SIGTERM.
 const termTimeout = 500 * time.Millisecond
 
+// lastResultsTimeout bounds awaitLastResults.
+const lastResultsTimeout = 500 * time.Millisecond
+
+// revokeAfter is how long a revocable call waits behind others before it's taken back. It's a
+// few of the kernel's time slices, so that a worker isn't taken for slow when it has no CPU.
+const revokeAfter = 20 * time.Millisecond
+
 // worker is one live worker. Its run goroutine alone ends it, for every caller that asks.
 type worker struct {
 	id          driver.WorkerID
@@ -37,6 +45,13 @@ type worker struct {
 	stopTimeout time.Duration
 	gpus        []string // its own; nil: none
 	logLevel    *logLevel
+	pool        string
+	observer    Observer
+	kept        *kept // nil: its calls end with their host
+	hasStacks   bool
+	crashDir    string
+	memory      atomic.Uint64 // the last sample of RSS
+	dumping     chan struct{} // capacity 1: full while the stack file is in use
 
 	conn   *grpc.ClientConn // go-plugin's
 	mark   *shim.Mark       // set while it runs a session's call; nil: there's no shim to look at it
@@ -46,19 +61,22 @@ type worker struct {
 	leaving  chan struct{} // closed by the first Leave
 	done     chan struct{}
 
-	mu             sync.Mutex // guards the fields below
-	stopRequested  bool       // Stop was called
-	leaveRequested bool       // Leave was called
-	err            error      // valid after done
+	mu             sync.Mutex     // guards the fields below
+	stopRequested  bool           // Stop was called
+	leaveRequested bool           // Leave was called
+	err            error          // valid after done
+	lastStacks     []driver.Stack // when it was killed as hung, or crashed
 }
 
 var (
-	_ driver.Worker  = (*worker)(nil)
-	_ driver.Killer  = (*worker)(nil)
-	_ driver.Weigher = (*worker)(nil)
-	_ driver.Leaver  = (*worker)(nil)
-	_ driver.Prober  = (*worker)(nil)
-	_ driver.Pinner  = (*worker)(nil)
+	_ driver.Worker   = (*worker)(nil)
+	_ driver.Killer   = (*worker)(nil)
+	_ driver.Weigher  = (*worker)(nil)
+	_ driver.Leaver   = (*worker)(nil)
+	_ driver.Prober   = (*worker)(nil)
+	_ driver.Revoker  = (*worker)(nil)
+	_ driver.Gatherer = (*worker)(nil)
+	_ driver.Pinner   = (*worker)(nil)
 
 	_ driver.DeviceHolder = (*worker)(nil)
 )
@@ -66,20 +84,21 @@ var (
 // worker opens the lane and hands the process over to the worker's own goroutine.
 func (s *startup) worker(ctx context.Context, desc driver.Description, conn *connection, serve driver.ToolServer) (driver.Worker, error) {
 	w := &worker{
-		id: s.spec.Worker, desc: desc, logger: s.logger, dir: s.dir, proc: s.proc, plugin: s.plugin,
-		stopTimeout: s.spec.Settings.StopTimeout, gpus: s.l.gpus.of(s.spec.Worker), logLevel: s.l.logLevel, conn: conn.conn, stopping: make(chan struct{}), leaving: make(chan struct{}), done: make(chan struct{}),
+		id: s.spec.Worker, desc: desc, logger: s.logger, dir: s.dir, proc: s.proc, plugin: s.plugin, pool: s.spec.Pool, observer: s.l.cfg.Observer,
+		stopTimeout: s.stopTimeout(), gpus: s.l.gpus.of(s.spec.Worker), logLevel: s.l.logLevel, conn: conn.conn, stopping: make(chan struct{}), leaving: make(chan struct{}), done: make(chan struct{}),
+		kept: conn.kept, hasStacks: conn.stacks, crashDir: s.l.cfg.CrashDir, dumping: make(chan struct{}, 1),
 	}
-	if w.stopTimeout <= 0 {
-		w.stopTimeout = defaultStopTimeout
-	}
+	w.RSS()
 	if m, ok := s.proc.mark(); ok {
-		w.mark, w.unmark = &m, m.Leave
+		w.mark, w.unmark = &m, w.endSessionCall
 	}
 	l, err := conn.open(ctx, lane.Config{
 		Agent:  "snakepit",
 		Limits: lane.Limits{MaxPayload: int(conn.maxPayload)},
 		Serve:  w.serve(serve),
 		Logger: s.logger,
+
+		ArenaSize: int(s.spec.Settings.SharedMemory), LoanThreshold: int(s.spec.Settings.SharedMemoryThreshold), RevokeAfter: revokeAfter,
 	})
 	if err != nil {
 		return nil, err
@@ -120,6 +139,12 @@ func (w *worker) Start(ctx context.Context, inv driver.Invocation) (driver.Runni
 	}
 	return &running{w: w, call: call}, nil
 }
+
+// CanRevoke implements driver.Revoker.
+func (w *worker) CanRevoke() bool { return w.lane.CanRevoke() }
+
+// Gathers implements driver.Gatherer.
+func (w *worker) Gathers() {}
 
 // Pin implements driver.Pinner.
 func (w *worker) Pin() bool { return w.mark == nil || w.mark.Enter() }
@@ -166,8 +191,13 @@ func (w *worker) Leave() {
 	<-w.done
 }
 
-// Kill implements driver.Killer.
-func (w *worker) Kill(cause error) { w.proc.kill(cause) }
+// Kill implements driver.Killer. A worker that hangs has diagnosisTime to say where.
+func (w *worker) Kill(cause error) {
+	if errdefs.ReasonOf(cause) == errdefs.WorkerHung {
+		w.noteHang()
+	}
+	w.proc.kill(cause)
+}
 
 // Probe implements driver.Prober, by a ping that the lane's reader answers. It fails with
 // ErrPaused for a process that is stopped or frozen, or was meanwhile: probe_timeout or the
@@ -177,6 +207,7 @@ func (w *worker) Probe(ctx context.Context) (time.Duration, error) {
 	if still {
 		return 0, driver.ErrPaused
 	}
+	w.RSS() // a crash reports the last sample
 	busy, err := w.lane.Ping(ctx)
 	if err == nil {
 		return busy, nil
@@ -187,12 +218,22 @@ func (w *worker) Probe(ctx context.Context) (time.Duration, error) {
 	return 0, err
 }
 
+// Frozen implements driver.Freezer.
+func (w *worker) Frozen() bool {
+	_, still := w.proc.pauseState()
+	return still
+}
+
 // RSS implements driver.Weigher.
 func (w *worker) RSS() uint64 {
 	if isClosed(w.proc.exited) {
 		return 0
 	}
-	return proc.ResidentBytes(w.desc.Process.PID)
+	rss := proc.ResidentBytes(w.desc.Process.PID)
+	if rss > 0 {
+		w.memory.Store(rss)
+	}
+	return rss
 }
 
 // Devices implements driver.DeviceHolder.
@@ -216,12 +257,27 @@ func (w *worker) run() {
 		w.afterLane(&parts)
 	}
 	<-w.proc.exited
-	w.finish()
+	w.finish(w.finalStacks())
+	ended := time.Now()
 	close(w.done) // callers need not wait for the rest
+	w.awaitLastResults()
 	endLane(w.Err())
 	parts.Go(w.plugin.Kill) // the process is gone: this closes what go-plugin holds
 	parts.Wait()
+	w.reportCrash(ended)
 	_ = os.RemoveAll(w.dir) // sockets of a dead process
+	w.observer.WorkerEnded(w.pool, w.id)
+}
+
+// awaitLastResults gives the lane of a dead worker time to read the results of prefetched calls
+// that are still in its socket. It ends by itself then, unless a child has the socket too.
+func (w *worker) awaitLastResults() {
+	if w.CanRevoke() {
+		select {
+		case <-w.lane.Done():
+		case <-time.After(lastResultsTimeout):
+		}
+	}
 }
 
 // leave detaches from a worker that goes on. The lane and go-plugin's connection end, and
@@ -256,11 +312,12 @@ func (w *worker) afterLane(parts *sync.WaitGroup) {
 
 // end asks, then insists: Shutdown, SIGTERM to the group, SIGKILL to the group.
 func (w *worker) end(parts *sync.WaitGroup) {
-	parts.Go(w.plugin.Kill) // sends Shutdown; its own SIGKILL after 2 s is ours too
+	w.proc.stopping.Store(true)
+	parts.Go(w.plugin.Kill) // sends Shutdown
 	if w.exitsWithin(w.stopTimeout) {
 		return
 	}
-	w.logger.Warn("the worker doesn't stop; sending SIGTERM", "pid", w.desc.Process.PID)
+	w.logger.Warn("the worker doesn't stop; sending SIGTERM", "pid", w.desc.Process.PID, "stop_timeout", w.stopTimeout)
 	w.proc.Signal(sigTerm)
 	if w.exitsWithin(termTimeout) {
 		return
@@ -279,13 +336,16 @@ func (w *worker) exitsWithin(d time.Duration) bool {
 }
 
 // finish decides why the worker ended.
-func (w *worker) finish() {
+func (w *worker) finish(stacks []driver.Stack) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.stopRequested {
 		return
 	}
 	w.err = w.crashError()
+	if w.lastStacks == nil {
+		w.lastStacks = stacks
+	}
 }
 
 func (w *worker) crashError() error {

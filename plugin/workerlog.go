@@ -2,6 +2,8 @@ package plugin
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
@@ -13,6 +15,7 @@ import (
 const (
 	tailLines     = 40
 	tailLineBytes = 2 << 10
+	fatalLines    = 2000
 )
 
 // workerLog keeps a worker's standard error: all of it in a bounded file, the last
@@ -22,10 +25,12 @@ type workerLog struct {
 	logger hclog.Logger
 	output *toolOutput // gets what the worker prints, in place of logger; nil: logger does
 
-	mu         sync.Mutex // guards the fields below
-	tail       []string
-	lines      int // that there were
-	memoryLine int // the number of the last line that says that memory ran out; zero: none
+	mu          sync.Mutex // guards the fields below
+	tail        []string
+	fatal       []string // from the last line on that begins a report of faulthandler
+	beforeFatal []string // the last lines before it
+	lines       int      // that there were
+	memoryLine  int      // the number of the last line that says that memory ran out; zero: none
 
 	file *shim.LogFile // only the reading goroutine; nil: none, or the shim writes it
 }
@@ -57,7 +62,7 @@ func (l *workerLog) stdoutLine(raw []byte, cut bool) {
 	l.logger.Debug("stdout", "line", clean(string(raw), maxValue))
 }
 
-// gap notes that output is missing here.
+// gap notes that output is missing here. It's an error, since errors may be among what is missing.
 func (l *workerLog) gap(bytes int) {
 	const why = "output of the worker was dropped: it came too fast"
 	note := fmt.Sprintf("… (%s: %d bytes)", why, bytes)
@@ -65,7 +70,7 @@ func (l *workerLog) gap(bytes int) {
 	if l.output != nil {
 		l.output.note(note)
 	}
-	l.logger.Warn(why, "bytes", bytes)
+	l.logger.Error(why, "bytes", bytes)
 }
 
 func (l *workerLog) remember(text string) {
@@ -77,6 +82,11 @@ func (l *workerLog) remember(text string) {
 	l.lines++
 	if lacksMemory(text) {
 		l.memoryLine = l.lines
+	}
+	if strings.Contains(text, "Fatal Python error: ") {
+		l.fatal, l.beforeFatal = []string{text}, slices.Clone(l.tail[max(0, len(l.tail)-tailLines):])
+	} else if len(l.fatal) > 0 && len(l.fatal) < fatalLines {
+		l.fatal = append(l.fatal, text)
 	}
 	l.tail = append(l.tail, text)
 	if len(l.tail) > 2*tailLines {
@@ -90,6 +100,13 @@ func (l *workerLog) last() []string {
 	defer l.mu.Unlock()
 	tail := l.tail[max(0, len(l.tail)-tailLines):]
 	return append([]string(nil), tail...)
+}
+
+// fatalError returns what faulthandler has printed at a crash, and the last lines before that.
+func (l *workerLog) fatalError() (report, before []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.fatal), slices.Clone(l.beforeFatal)
 }
 
 // ranOutOfMemory reports whether one of the last lines says that memory ran out. A stack trace

@@ -65,3 +65,26 @@ type Ender interface {
 	// cause of its cancel; nil for a result.
 	End() error
 }
+
+// Freezer is an ability of workers whose processes are stopped at the end of their host's
+// lease.
+type Freezer interface {
+	// Frozen reports whether the worker's process is stopped now.
+	Frozen() bool
+}
+
+// A Revoker is a worker that takes a revocable call back when that has waited in it for long,
+// and when the worker dies before it has begun the call.
+type Revoker interface {
+	// CanRevoke reports whether it does. The answer never changes.
+	CanRevoke() bool
+}
+
+// ErrRevoked is the error of a run that was taken back. It hasn't begun, and never will.
+var ErrRevoked = errors.New("the call was taken back before its worker began it")
+
+// A Gatherer is a worker that takes a call's arguments in parts.
+type Gatherer interface {
+	// Gathers only marks the ability.
+	Gathers()
+}

@@ -15,7 +15,7 @@ func SessionNotFound(id SessionID) error {
 // SessionExpired is the error of a registry for a session whose time to live has passed.
 func SessionExpired(id SessionID) error {
 	e := errdefs.New(errdefs.SessionExpired, "session %q was unused for longer than its time to live", names.Cut(string(id)))
-	e.Hint = "go on under a new id"
+	e.Hint = "a call without MustExist opens a new session under this id"
 	return e
 }
 
@@ -33,6 +33,14 @@ var ErrOwnedElsewhere = errors.New("another node owns it")
 func SessionMoved(id SessionID) error {
 	e := errdefs.Wrap(errdefs.SessionMoved, ErrOwnedElsewhere, "session %q isn't this node's any more", names.Cut(string(id)))
 	e.Hint = "call again: its owner answers"
+	return e
+}
+
+// NoLease is the error of a session's call on a node whose lease has ended. Other nodes may
+// own the session by now.
+func NoLease() *errdefs.Error {
+	e := errdefs.New(errdefs.Fenced, "this node has no lease, and so serves no sessions")
+	e.Hint = "call another node; this one gets a lease once it reaches a leader"
 	return e
 }
 

@@ -26,20 +26,19 @@ type MemoryRegistry struct {
 	states    map[SessionID]map[string]StateValue
 	processes map[WorkerID]ProcessRecord
 	epoch     uint64
-	expired   map[SessionID]struct{}
-	order     []SessionID // the ids in expired as a ring, the oldest at next
-	next      int
+	expired   *ExpiredSessions
 }
 
 // NewMemoryRegistry returns an empty registry for at most limit sessions (zero: 10,000). It
 // remembers as many expired ones.
 func NewMemoryRegistry(limit int) *MemoryRegistry {
+	limit = cmp.Or(max(limit, 0), 10_000)
 	return &MemoryRegistry{
-		max:       cmp.Or(max(limit, 0), 10_000),
+		max:       limit,
 		sessions:  map[SessionID]Session{},
 		states:    map[SessionID]map[string]StateValue{},
 		processes: map[WorkerID]ProcessRecord{},
-		expired:   map[SessionID]struct{}{},
+		expired:   NewExpiredSessions(limit),
 	}
 }
 
@@ -59,12 +58,10 @@ func (r *MemoryRegistry) OpenSession(_ context.Context, s Session) (Session, err
 	if known, ok := r.sessions[s.ID]; ok {
 		return copied(known), nil
 	}
-	if _, ok := r.expired[s.ID]; ok {
-		return Session{}, SessionExpired(s.ID)
-	}
 	if len(r.sessions) >= r.max {
 		return Session{}, SessionQuota(r.max)
 	}
+	r.expired.Remove(s.ID)
 	return r.put(s), nil
 }
 
@@ -98,7 +95,7 @@ func (r *MemoryRegistry) CloseSession(_ context.Context, id SessionID, expired b
 	delete(r.sessions, id)
 	delete(r.states, id)
 	if known && expired {
-		r.remember(id)
+		r.expired.Add(id)
 	}
 	return nil
 }
@@ -161,23 +158,10 @@ func (r *MemoryRegistry) find(id SessionID) (Session, error) {
 	if s, ok := r.sessions[id]; ok {
 		return copied(s), nil
 	}
-	if _, ok := r.expired[id]; ok {
+	if r.expired.Has(id) {
 		return Session{}, SessionExpired(id)
 	}
 	return Session{}, SessionNotFound(id)
-}
-
-// remember keeps the id of an expired session, and forgets the oldest one when there are
-// too many. The mutex is held.
-func (r *MemoryRegistry) remember(id SessionID) {
-	if len(r.order) < r.max {
-		r.order = append(r.order, id)
-	} else {
-		delete(r.expired, r.order[r.next])
-		r.order[r.next] = id
-		r.next = (r.next + 1) % r.max
-	}
-	r.expired[id] = struct{}{}
 }
 
 func copied(s Session) Session {

@@ -37,6 +37,20 @@ type SessionTerminator interface {
 	TerminateSession(ctx context.Context, node string, id SessionID) error
 }
 
+// SessionObserver is an ability of Peers.
+type SessionObserver interface {
+	// SessionUse says how a session that a node owns is used. Errors: session_not_found when
+	// the node doesn't have it; unimplemented from a node of an earlier version.
+	SessionUse(ctx context.Context, node string, id SessionID) (SessionUse, error)
+}
+
+// PeerReacher is an ability of Peers.
+type PeerReacher interface {
+	// Reach fails with host_unreachable when a node doesn't answer. It blocks until that is
+	// known, or ctx ends.
+	Reach(ctx context.Context, node string) error
+}
+
 // Forwarded is a call that a node forwards to another.
 type Forwarded struct {
 	Request

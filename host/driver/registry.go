@@ -10,13 +10,14 @@ import (
 // hosttest.TestRegistry is its contract as a test.
 type Registry interface {
 	// OpenSession records a session. If there is a session of this id already, it returns
-	// that one unchanged. It blocks until the record is as durable as the registry makes
-	// it. Errors: session_quota; no_quorum; disk_full; session_expired for an id whose
-	// session expired not long ago; invalid_arguments for an id that isn't 1 to 256 bytes
+	// that one unchanged. An id whose session has expired may be opened again: that is a new
+	// session, under a higher epoch and without the old state. It blocks until the record is
+	// as durable as the registry makes it. Errors: session_quota; no_quorum; disk_full;
+	// session_expired from a registry that can't open such an id again; invalid_arguments for an id that isn't 1 to 256 bytes
 	// of UTF-8, and for an unknown affinity or availability.
 	OpenSession(ctx context.Context, s Session) (Session, error)
 	// Session returns one session. Errors: session_not_found; session_expired when it
-	// expired not long ago.
+	// expired not long ago, and its id wasn't opened since.
 	Session(ctx context.Context, id SessionID) (Session, error)
 	// BindSession gives the session a new home and a higher epoch. When the session's epoch
 	// isn't from, it changes nothing and fails with conflict.
@@ -45,4 +46,12 @@ type Session struct {
 	Concurrent bool // its calls don't wait for each other
 	// Availability says what happens to it when its node can't be reached; empty: strict.
 	Availability Availability
+}
+
+// SessionUse is how a session is used, as only the node that owns it knows.
+type SessionUse struct {
+	UsedAt    time.Time // when a call of it ended last, or the node got it; now, while one runs
+	ExpiresAt time.Time // when it expires unless it's used before; zero: never
+	Running   int       // number of its calls that are on a worker
+	Waiting   int       // number of its calls that wait, for their turn or for a worker
 }

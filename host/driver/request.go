@@ -1,6 +1,8 @@
 package driver
 
 import (
+	"bytes"
+
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -11,7 +13,7 @@ type Request struct {
 	Payload    []byte    // the arguments: a msgpack map (proto/values); the caller must not change it until the call has ended
 	Pool       string    // empty: the session's pool, else the only one that has the tool
 	Session    SessionID // empty: none; a session that doesn't exist is opened
-	MustExist  bool      // fail with session_not_found instead of opening a session
+	MustExist  bool      // fail with session_not_found or session_expired instead of opening a session
 	Idempotent bool      // the call may run again, once, when its worker died before it gave anything; not with Input
 	Stream     bool      // the caller takes chunks
 	Input      bool      // the caller sends chunks
@@ -28,6 +30,45 @@ type Request struct {
 	Availability Availability
 	// Tables: the caller reads data frames as tables (proto/VALUES.md), not as maps.
 	Tables bool
+	// OtherNodes: the caller can call other nodes of the cluster. A node that can't serve a
+	// session then says so at once, instead of waiting until it can.
+	OtherNodes bool
+	// Awaited: the caller calls Recv right after Open, and until the call has ended. A short call
+	// then needs no goroutine, and may be prefetched by its pool's AutoPrefetch.
+	Awaited bool
+	// InPlace: the caller takes a result with Message.Release.
+	InPlace bool
+	// MorePayload are further parts of Payload. They are read only during Open and Recv, and
+	// reach a [Gatherer] without being joined.
+	MorePayload [][]byte
+	// CallID is the call's id, of at most 256 bytes; empty: the host makes one. Not with Input.
+	CallID string
+	// Named: CallID is an idempotency key. With the tool [Result]: the call goes on when this
+	// caller leaves.
+	Named bool
+	// Resumable: the caller asks the next host for the call, so it goes on when this one ends.
+	Resumable bool
+	// Skip and ResumedTool are for the tool [Result]: how many chunks the caller has already, and
+	// which tool it had called.
+	Skip        uint64
+	ResumedTool string
+}
+
+// PayloadSize is the number of bytes in Payload and MorePayload.
+func (r Request) PayloadSize() int {
+	size := len(r.Payload)
+	for _, part := range r.MorePayload {
+		size += len(part)
+	}
+	return size
+}
+
+// Joined is the request with all of its arguments in Payload.
+func (r Request) Joined() Request {
+	if len(r.MorePayload) > 0 {
+		r.Payload, r.MorePayload = bytes.Join(append([][]byte{r.Payload}, r.MorePayload...), nil), nil
+	}
+	return r
 }
 
 // Priority is a call's class. Waiting calls of a higher class go first, but those of a
@@ -54,7 +95,23 @@ func (r Request) Validate() error {
 	if err := names.CheckMetadata(r.Metadata); err != nil {
 		return err
 	}
+	if err := r.validateID(); err != nil {
+		return err
+	}
 	return r.validateOrder()
+}
+
+func (r Request) validateID() error {
+	if r.CallID == "" && !r.Named && !r.Resumable && r.Tool != Result {
+		return nil
+	}
+	if err := names.CheckID("call", r.CallID); err != nil {
+		return err
+	}
+	if r.Input {
+		return errdefs.New(errdefs.InvalidArguments, "a call that sends chunks can't have an id: they aren't kept")
+	}
+	return nil
 }
 
 // validateOrder checks the fields that say when and where the call runs.

@@ -31,6 +31,13 @@ const (
 	// StateSet changes that state: {"changes": [{"key": text, "value": bytes or absent to
 	// delete, "expected": version or absent}]}; result: the version.
 	StateSet = "snakepit.state.set"
+
+	// Report hands the host an adapter's metrics, events and spans (proto/LANE.md); result: nothing.
+	Report = "snakepit.telemetry"
+	// Stacks asks a worker what its threads do (proto/LANE.md).
+	Stacks = "snakepit.stacks"
+	// Result runs nothing, and gives a caller what the call with Request.CallID gives.
+	Result = "snakepit.result"
 )
 
 // These are the capabilities by which a worker says which session hooks its adapter has.

@@ -65,6 +65,11 @@ type WorkerSettings struct {
 	Threads       int           // threads of numeric libraries (BLAS and OpenMP) in a worker; zero: 1; negative: the libraries' own default
 	GPUs          int           // devices that a worker has for itself; zero: none is assigned, and all are visible
 	Limits        Limits
+	// SharedMemory is how many bytes a worker shares with its host in each direction, for large
+	// arguments and results; zero: none.
+	SharedMemory int64
+	// SharedMemoryThreshold is the size in bytes from which those go through it.
+	SharedMemoryThreshold int64
 }
 
 // Limits are resource limits of a worker's process. Zero values: Snakepit sets none.
@@ -158,6 +163,8 @@ type Running interface {
 type Message struct {
 	Payload  []byte
 	Last     bool      // it's the result; no further message follows
+	Owned    bool      // nothing else refers to Payload, so what is decoded may keep parts of it
+	Release  func()    // set: Payload is in the worker's shared memory until this is called
 	Progress *Progress // set: it's a progress report, without a payload
 }
 
@@ -169,18 +176,23 @@ type Progress struct {
 
 // Invocation is one call, as it's sent to a worker or received from one.
 type Invocation struct {
-	ID       string // the call's id, for logs and errors; from a worker: the id of the call during which this one was made
-	Tool     string
-	Payload  []byte // the arguments: a msgpack map (proto/values)
-	Session  SessionID
-	Epoch    uint64    // the session's; a worker refuses a call whose epoch is below the highest that it has seen for the session; zero: none
-	Away     bool      // the worker isn't the session's home
-	Local    bool      // the call goes on without a lease, because the session never leaves its node
-	Deadline time.Time // zero: none
-	Stream   bool      // the caller takes chunks
-	Input    bool      // the caller sends chunks
-	Tables   bool      // the caller reads data frames as tables, not as maps
-	Metadata map[string]string
+	ID          string // the call's id, for logs and errors; from a worker: the id of the call during which this one was made
+	Tool        string
+	Payload     []byte // the arguments: a msgpack map (proto/values)
+	Session     SessionID
+	Epoch       uint64    // the session's; a worker refuses a call whose epoch is below the highest that it has seen for the session; zero: none
+	Away        bool      // the worker isn't the session's home
+	Local       bool      // the call goes on without a lease, because the session never leaves its node
+	Deadline    time.Time // zero: none
+	Stream      bool      // the caller takes chunks
+	Input       bool      // the caller sends chunks
+	Tables      bool      // the caller reads data frames as tables, not as maps
+	MorePayload [][]byte  // further parts of Payload, for a [Gatherer] alone; it has read them when Start returns
+	InPlace     bool      // as in Request
+	Revocable   bool      // a [Revoker] may end the call with ErrRevoked
+	Keep        Keep      // for a [Keeper] alone, as is Resume
+	Resume      bool      // nothing is run: the worker goes on with the kept call of this ID
+	Metadata    map[string]string
 }
 
 // Description says what a worker offers.
@@ -189,6 +201,7 @@ type Description struct {
 	Tools        []Tool // sorted by name
 	SDK          string // the version of its SDK
 	Runtime      string // "cpython 3.11.7"
+	Executable string // that it was started with
 	Slots        int    // calls that it runs at once; at least 1
 	Capabilities []string
 	Process      Process

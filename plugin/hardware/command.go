@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os/exec"
+	"sync"
 	"time"
 )
 
@@ -21,12 +22,19 @@ var (
 	errSlow    = errors.New("it didn't answer in time")
 )
 
+// unkillable has the programs that go on after SIGKILL, since the driver doesn't let them end.
+// Another run would hang as well, and each start of a worker may ask for one.
+var unkillable sync.Map //nolint:gochecknoglobals // the driver is one for all detectors
+
 // output runs a program and returns its standard output. It returns in time even when the
 // program can't be killed.
 func output(ctx context.Context, name string, args ...string) (string, error) {
 	path, err := exec.LookPath(name)
 	if err != nil {
 		return "", errMissing
+	}
+	if _, still := unkillable.Load(path); still {
+		return "", errSlow
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -44,6 +52,8 @@ func output(ctx context.Context, name string, args ...string) (string, error) {
 		select {
 		case <-ended:
 		case <-time.After(2 * cmd.WaitDelay):
+			unkillable.Store(path, true)
+			time.AfterFunc(0, func() { <-ended; unkillable.Delete(path) })
 		}
 		return "", errSlow
 	}

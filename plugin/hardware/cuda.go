@@ -4,7 +4,10 @@ import (
 	"context"
 	"encoding/csv"
 	"errors"
+	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -15,21 +18,78 @@ const cudaFields = "index,name,uuid,memory.total,memory.free,driver_version"
 
 const mebibyte = 1 << 20
 
-// detectCUDA asks nvidia-smi. The note says why that failed although the program exists.
+// detectCUDA asks nvidia-smi, and the kernel's module if that fails: on a machine with many GPUs
+// and no nvidia-persistenced the program may take longer than it's given. The note says why it
+// failed although it exists.
+//
+// It's no job for NVML's own library: that needs cgo, and the program is built without.
 func detectCUDA(ctx context.Context) (*CUDA, string) {
 	text, err := output(ctx, "nvidia-smi", "--query-gpu="+cudaFields, "--format=csv,noheader,nounits")
 	if errors.Is(err, errMissing) {
 		return nil, ""
 	}
 	if err != nil {
-		return nil, "nvidia-smi: " + err.Error() + " " + firstLine(text)
+		return moduleDevices(driverFolder), strings.TrimSpace("nvidia-smi: " + err.Error() + " " + firstLine(text))
 	}
 	c := parseCUDA(text)
 	if len(c.Devices) == 0 {
 		return nil, "nvidia-smi lists no devices"
 	}
+	if list, err := output(ctx, "nvidia-smi", "-L"); err == nil {
+		c.addMIG(list)
+	}
 	c.Version = cudaVersion(ctx)
 	return c, ""
+}
+
+// addMIG reads the lines of nvidia-smi -L: those of a GPU's MIG instances follow its own.
+func (c *CUDA) addMIG(list string) {
+	var of *Device
+	for line := range strings.Lines(list) {
+		_, uuid, _ := strings.Cut(line, "(UUID: ")
+		uuid, _, named := strings.Cut(uuid, ")")
+		switch {
+		case !named:
+		case strings.HasPrefix(uuid, "MIG-") && of != nil:
+			of.MIG += UUIDs(uuid + " ")
+		default:
+			of = nil
+			if i := slices.IndexFunc(c.Devices, func(d Device) bool { return d.UUID == uuid }); i >= 0 {
+				of = &c.Devices[i]
+			}
+		}
+	}
+}
+
+// driverFolder is where NVIDIA's kernel module says what it drives.
+const driverFolder = "/proc/driver/nvidia/gpus"
+
+// moduleDevices are the GPUs that the kernel module lists, in the order of the PCI bus, as
+// nvidia-smi numbers them; nil: there are none. It tells no memory.
+func moduleDevices(folder string) *CUDA {
+	files, _ := filepath.Glob(filepath.Join(folder, "*", "information")) // the pattern is right
+	c := &CUDA{}
+	for i, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			continue
+		}
+		d := Device{Index: i}
+		for line := range strings.Lines(string(text)) {
+			key, value, _ := strings.Cut(line, ":")
+			switch strings.TrimSpace(key) {
+			case "Model":
+				d.Name = known(value)
+			case "GPU UUID":
+				d.UUID = known(value)
+			}
+		}
+		c.Devices = append(c.Devices, d)
+	}
+	if len(c.Devices) == 0 {
+		return nil
+	}
+	return c
 }
 
 // parseCUDA reads the lines of nvidia-smi. A field that a device doesn't report ([N/A]) is

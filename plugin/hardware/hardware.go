@@ -46,6 +46,8 @@ type Device struct {
 	UUID        string `json:"uuid"` // empty: not known
 	MemoryTotal uint64 `json:"memory_total_bytes"`
 	MemoryFree  uint64 `json:"memory_free_bytes"` // zero: not known
+	// MIG are the UUIDs of the instances that the GPU is divided into; empty: it isn't divided.
+	MIG UUIDs `json:"mig,omitempty"`
 }
 
 // The kinds of device.

@@ -160,7 +160,7 @@ func TestDetectorLooksOnceUntilItIsToldToForget(t *testing.T) {
 	if _, err := d.Detect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if once != 2 || asked() != 4 { // the query, and the heading
+	if once != 3 || asked() != 6 { // the query, the list, and the heading
 		t.Errorf("nvidia-smi ran %d times, then %d", once, asked())
 	}
 }
@@ -184,5 +184,49 @@ func TestThisMachineHasACPUWithMemory(t *testing.T) {
 	c := look(t).CPU
 	if c.Model == "" || c.Cores < 1 || c.Threads < c.Cores || c.Usable < 1 || c.Features == nil {
 		t.Errorf("CPU %+v", c)
+	}
+}
+
+func TestInstancesOfADividedGPUAreListed(t *testing.T) {
+	programs(t, map[string]string{"nvidia-smi": `case "$*" in
+--query*) echo "0, NVIDIA H200, GPU-1, 143771, 143000, 570.1"; echo "1, NVIDIA H200, GPU-2, 143771, 143000, 570.1" ;;
+-L) echo "GPU 0: NVIDIA H200 (UUID: GPU-1)"
+    echo "  MIG 3g.71gb     Device  0: (UUID: MIG-11)"
+    echo "  MIG 3g.71gb     Device  1: (UUID: MIG-12)"
+    echo "GPU 1: NVIDIA H200 (UUID: GPU-2)" ;;
+esac`})
+	devices := look(t).Devices(KindCUDA)
+	if len(devices) != 2 || strings.Join(devices[0].MIG.All(), " ") != "MIG-11 MIG-12" || devices[1].MIG != "" {
+		t.Errorf("devices %+v", devices)
+	}
+}
+
+func TestKernelModuleListsTheGPUsWhoseProgramHangs(t *testing.T) {
+	folder := t.TempDir()
+	for bus, uuid := range map[string]string{"0000:3b:00.0": "GPU-1", "0000:86:00.0": "GPU-2"} {
+		if err := os.Mkdir(filepath.Join(folder, bus), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		text := "Model: \t\t NVIDIA H200\nIRQ:   \t\t 71\nGPU UUID: \t " + uuid + "\nBus Location: \t " + bus + "\n"
+		if err := os.WriteFile(filepath.Join(folder, bus, "information"), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := &CUDA{Devices: []Device{{Name: "NVIDIA H200", UUID: "GPU-1"}, {Index: 1, Name: "NVIDIA H200", UUID: "GPU-2"}}}
+	if diff := cmp.Diff(want, moduleDevices(folder)); diff != "" {
+		t.Error(diff)
+	}
+	if c := moduleDevices(t.TempDir()); c != nil {
+		t.Errorf("without the module: %+v", c)
+	}
+}
+
+func TestProgramThatCannotBeKilledIsRunNoSecondTime(t *testing.T) {
+	dir := programs(t, map[string]string{"stuck": "echo ran"})
+	path := filepath.Join(dir, "stuck")
+	unkillable.Store(path, true)
+	defer unkillable.Delete(path)
+	if text, err := output(t.Context(), "stuck"); !errors.Is(err, errSlow) || text != "" {
+		t.Errorf("it gives %q, %v", text, err)
 	}
 }

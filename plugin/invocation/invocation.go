@@ -5,6 +5,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin/lane"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 const (
@@ -24,8 +25,9 @@ func early(left time.Duration) time.Duration {
 func Request(inv driver.Invocation, now time.Time) lane.Request {
 	return lane.Request{
 		Early: early(inv.Deadline.Sub(now)),
-		ID:    inv.ID, Tool: inv.Tool, Session: string(inv.Session), Epoch: inv.Epoch, Away: inv.Away, Payload: inv.Payload,
-		Deadline: inv.Deadline, Stream: inv.Stream, Input: inv.Input, Metadata: inv.Metadata, Tables: inv.Tables,
+		ID:    inv.ID, Tool: inv.Tool, Session: string(inv.Session), Epoch: inv.Epoch, Away: inv.Away, Payload: inv.Payload, MorePayload: inv.MorePayload,
+		Deadline: inv.Deadline, Stream: inv.Stream, Input: inv.Input, Metadata: inv.Metadata, Tables: inv.Tables, Revocable: inv.Revocable, InPlace: inv.InPlace,
+		Keep: snakepitv1.Keep(inv.Keep), Resume: inv.Resume, Began: now,
 	}
 }
 
@@ -39,7 +41,7 @@ func Of(r lane.Request) driver.Invocation {
 
 // Message is a message of a call on a lane, as the engine takes it.
 func Message(m lane.Message) driver.Message {
-	out := driver.Message{Payload: m.Payload, Last: m.Last}
+	out := driver.Message{Payload: m.Payload, Last: m.Last, Owned: m.Borrowed, Release: m.Release}
 	if p := m.Progress; p != nil {
 		out.Progress = &driver.Progress{Done: p.Done, Total: p.Total, Message: p.Message}
 	}

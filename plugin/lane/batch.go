@@ -51,7 +51,7 @@ func (b *batch) control(id uint64, f *snakepitv1.Frame) {
 	s.frame.Optional = f.GetOptional()
 }
 
-func (b *batch) openCall(id uint64, r *Request, timeout uint64, payload []byte, more bool) {
+func (b *batch) openCall(id uint64, r *Request, timeout uint64, payload []byte, more bool) *snakepitv1.Call {
 	s := b.slot(id)
 	s.open.Payload = payload
 	if r != nil {
@@ -61,6 +61,7 @@ func (b *batch) openCall(id uint64, r *Request, timeout uint64, payload []byte, 
 	}
 	s.frame.Kind, s.frame.More = &s.call, more
 	b.bytes += len(payload)
+	return &s.open
 }
 
 func (b *batch) chunk(id uint64, payload []byte, more bool) {

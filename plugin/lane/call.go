@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // Call is a call that this side opened. Recv is called by one goroutine at a
@@ -19,9 +20,16 @@ type Call struct {
 	err         error // how it ended
 	read        bool  // Recv gave the result
 	parent      uint64
-	takesChunks bool     // Request.Stream
-	onEnd       func()   // Request.Over
-	req         *Request // until it's written
+	takesChunks bool             // Request.Stream
+	onEnd       func()           // Request.Over
+	req         *Request         // until it's written
+	loan        *snakepitv1.Loan // of the arguments; nil: they take the carrier
+	inPlace     bool             // Request.InPlace
+	giveBack    func()           // returns the loan of a result in place; nil once Recv has handed it on
+	borrowed    bool             // the result came as a loan
+	revocable   bool             // its number was added to the claims
+	size        int              // of the arguments
+	began       time.Time        // Request.Began
 }
 
 // Open opens a call and returns without waiting: what can't be written at once is
@@ -36,19 +44,24 @@ func (l *Lane) Open(ctx context.Context, req Request) (*Call, error) {
 	if err := req.check(); err != nil {
 		return nil, err.At(req.where())
 	}
-	if len(req.Payload) > l.peer.MaxPayload {
-		return nil, tooLarge("arguments", len(req.Payload), l.peer.MaxPayload).At(req.where())
+	if req.size() > l.peer.MaxPayload {
+		return nil, tooLarge("arguments", req.size(), l.peer.MaxPayload).At(req.where())
 	}
 	if !req.Deadline.IsZero() && !time.Now().Before(req.Deadline) {
 		return nil, deadlineError(req.where())
 	}
-	c := &Call{req: &req, parent: req.Parent, takesChunks: req.Stream, onEnd: req.Over}
+	c := &Call{req: &req, parent: req.Parent, takesChunks: req.Stream, onEnd: req.Over, inPlace: req.InPlace, size: req.size(), began: req.Began}
 	c.lane, c.deadline, c.at, c.closed = l, req.Deadline, req.where(), !req.Input
 	c.in = inbox{window: int64(l.own.CallWindow), balance: int64(l.own.CallWindow)}
 	c.out.init(l.peer.CallWindow)
+	c.loan = l.place(&req)
 	c.out.push(item{kind: kindCall, payload: req.Payload})
 	if err := l.admit(c); err != nil {
+		l.freeLoan(c)
 		return nil, err
+	}
+	if c.revocable {
+		signal(l.claims.added)
 	}
 	l.flush()
 	return c, nil
@@ -75,6 +88,10 @@ func (l *Lane) admit(c *Call) error {
 	}
 	c.id = l.nextID
 	l.nextID += 2
+	if c.req.Revocable && l.claims != nil && len(l.calls) > 0 && !c.req.Input && len(c.req.Payload) <= l.peer.MaxFrame {
+		c.revocable = true
+		l.claims.add(c.id)
+	}
 	c.ready = l.channel()
 	l.calls[c.id] = c
 	l.schedule(&c.stream)
@@ -146,8 +163,8 @@ func (c *Call) nextLocked() (Message, <-chan struct{}, error) {
 		return Message{}, nil, io.EOF
 	}
 	c.release()
-	m := Message{Payload: c.result, Last: true}
-	c.read, c.result = true, nil
+	m := Message{Payload: c.result, Last: true, Borrowed: c.borrowed, Release: c.giveBack}
+	c.read, c.result, c.giveBack = true, nil, nil
 	return m, nil, nil
 }
 
@@ -198,8 +215,11 @@ func (c *Call) Cancel(cause error) {
 	}
 	l := c.lane
 	l.mu.Lock()
-	e := l.cancelCall(c, cause)
+	e, giveBack := l.cancelCall(c, cause), c.giveBack
 	l.mu.Unlock()
+	if giveBack != nil {
+		giveBack()
+	}
 	e.fire()
 	signal(l.wake)
 }
@@ -236,6 +256,7 @@ func (l *Lane) finish(c *Call) chan struct{} {
 	}
 	c.out.clear()
 	c.req = nil
+	l.freeLoan(c)
 	delete(l.calls, c.id)
 	if p := l.served[c.parent]; c.parent != 0 && p != nil {
 		p.children--

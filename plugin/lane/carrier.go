@@ -9,7 +9,8 @@ import (
 // at a time, and so is Write; Close may be called at any time, more than once,
 // and frees both.
 type Carrier interface {
-	// Read blocks for the next frame, which is the reader's to keep.
+	// Read blocks for the next frame, which is the reader's to keep. Only where a lane has agreed
+	// on compact frames, one of those is valid until the next Read.
 	Read() (*snakepitv1.Frame, error)
 	// Write hands over frames, in order, as one unit where the carrier can. It
 	// keeps nothing of them once it has returned.

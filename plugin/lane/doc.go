@@ -13,7 +13,8 @@
 // # Concurrency
 //
 // A [Lane] is safe for concurrent use. It has a reading goroutine, a writing goroutine, and
-// one for each call that the other side has open. A call that this side opens has none. Run
+// one for each call that the other side has open. A call that this side opens has none. With
+// arenas one more empties them when they are idle, and with claims one revokes calls. Run
 // owns them all. One mutex per lane guards its memory. It's never held across a channel, a
 // timer, a context or the carrier. The reader waits only for the carrier, so two sides can't
 // wait for each other.

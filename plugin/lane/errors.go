@@ -102,6 +102,9 @@ func fit(e *snakepitv1.Error) *snakepitv1.Error {
 			*s = strings.ToValidUTF8(*s, "?")
 		}
 	}
+	if long {
+		e.Diagnosis = nil
+	}
 	list := func(l []string) []string {
 		if long && len(l) > maxTexts {
 			l = l[:maxTexts]
@@ -118,6 +121,9 @@ func fit(e *snakepitv1.Error) *snakepitv1.Error {
 	}
 	if x := e.GetException(); x != nil {
 		each(text, &x.Type, &x.Message, &x.Traceback)
+		if long {
+			x.Causes, x.Members, x.Details = nil, nil, nil
+		}
 		x.Bases, x.Notes = list(x.GetBases()), list(x.GetNotes())
 	}
 	if x := e.GetExit(); x != nil {

@@ -61,6 +61,10 @@ func golden() []struct {
 		{"progress", &snakepitv1.Frame{CallId: 1, Optional: true, Kind: &snakepitv1.Frame_Progress{Progress: &snakepitv1.Progress{Done: 3, Total: 20, Message: "epoch 3"}}}},
 		{"unknown-optional", newKind},
 		{"log-level", &snakepitv1.Frame{Optional: true, Kind: &snakepitv1.Frame_LogLevel{LogLevel: &snakepitv1.LogLevel{Level: "info"}}}},
+		{"call-loan", &snakepitv1.Frame{CallId: 7, Kind: &snakepitv1.Frame_Call{Call: &snakepitv1.Call{Tool: "echo", Revocable: true, Loan: &snakepitv1.Loan{Offset: 4096, Length: 70_000}}}}},
+		{"end-loan", &snakepitv1.Frame{CallId: 7, Kind: &snakepitv1.Frame_End{End: &snakepitv1.End{Loan: &snakepitv1.Loan{Length: 70_000}}}}},
+		{"end-revoked", &snakepitv1.Frame{CallId: 7, Kind: &snakepitv1.Frame_End{End: &snakepitv1.End{Revoked: true}}}},
+		{"loan-return", &snakepitv1.Frame{Kind: &snakepitv1.Frame_LoanReturn{LoanReturn: &snakepitv1.LoanReturn{Offsets: []uint64{0, 4096}, Idle: true}}}},
 	}
 }
 

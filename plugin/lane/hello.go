@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"errors"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -15,24 +16,32 @@ func open(ctx context.Context, carrier Carrier, cfg Config, dialled bool) (*Lane
 		defer close(broken)
 		_ = carrier.Close() // frees the two below, which say what's wrong
 	})
-	l, err := greet(carrier, cfg, dialled)
+	var shared sharing
+	l, err := greet(carrier, cfg, dialled, &shared)
 	if !stop() {
+		closeAll(shared)
 		<-broken
 		return nil, contextError(ctx, errdefs.Where{})
 	}
 	if err != nil {
+		closeAll(shared)
 		return nil, errors.Join(carrierError(err), carrier.Close())
 	}
+	l.sharing = shared
 	return l, nil
 }
 
 // greet exchanges hellos: the side that dialled speaks first.
-func greet(carrier Carrier, cfg Config, dialled bool) (*Lane, error) {
+func greet(carrier Carrier, cfg Config, dialled bool, shared *sharing) (*Lane, error) {
 	hello := cfg.Limits.own().hello()
 	hello.Agent = cut(cfg.Agent, maxName)
+	compact, hasCompact := carrier.(compacter)
+	if dialled && hasCompact {
+		hello.Features = append(hello.Features, featureCompact)
+	}
 	if dialled {
 		hello.Token = cfg.Token
-		if err := sayHello(carrier, hello); err != nil {
+		if err := shared.offer(carrier, cfg, hello); err != nil {
 			return nil, err
 		}
 	}
@@ -48,6 +57,10 @@ func greet(carrier Carrier, cfg Config, dialled bool) (*Lane, error) {
 			return nil, err
 		}
 	}
+	if dialled && hasCompact && slices.Contains(theirs.GetFeatures(), featureCompact) {
+		compact.useCompact()
+	}
+	shared.keep(theirs.GetFeatures())
 	return agree(carrier, cfg, dialled, theirs)
 }
 

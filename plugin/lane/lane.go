@@ -26,10 +26,19 @@ type Config struct {
 	Serve func(ctx context.Context, in *Inbound)
 	// Logger gets errors that no call can return; nil: they are dropped.
 	Logger hclog.Logger
+	// ArenaSize is how many bytes of memory Dial offers to share for each direction; zero: none.
+	// Like RevokeAfter it needs a Unix socket on Linux.
+	ArenaSize int
+	// LoanThreshold is the size in bytes from which arguments and results go through an arena.
+	LoanThreshold int
+	// RevokeAfter is for how long a revocable call may wait in the worker before it's revoked,
+	// at least. It's twice as long at most. Zero: no call is revocable.
+	RevokeAfter time.Duration
 }
 
 // Lane is one channel of frames. It's safe for concurrent use.
 type Lane struct {
+	sharing
 	carrier     Carrier
 	nonBlocking nonBlocking // the same carrier, where it can write without blocking
 	cfg         Config
@@ -42,13 +51,15 @@ type Lane struct {
 	closedChan  chan struct{} // closed from the start
 	serving     sync.WaitGroup
 
-	pings atomic.Uint64 // the last nonce
+	timers sync.Pool     // stopped ones
+	pings  atomic.Uint64 // the last nonce
 
 	mu           sync.Mutex // guards what follows: memory only, never across anything that waits
 	ended        bool
 	err          error
 	calls        map[uint64]*Call    // opened by this side; until their end
 	served       map[uint64]*Inbound // opened by the other side; until their end is written
+	lost         []OpenCall          // those of calls that the lane has ended with
 	nextID       uint64
 	lastSeen     uint64 // the other side's last number
 	draining     bool
@@ -101,7 +112,14 @@ func (l *Lane) Run(ctx context.Context) error {
 	inner, cancel := context.WithCancel(ctx)
 	defer cancel()
 	l.serving.Go(func() { l.fail(l.read(inner)) })
-	l.serving.Go(func() { l.fail(l.write()) })
+	l.serving.Go(func() { l.failWrite(l.write()) })
+	defer closeAll(l.sharing)
+	if l.loans != nil {
+		l.serving.Go(l.trimArenas)
+	}
+	if l.claims != nil {
+		l.serving.Go(l.watchClaims)
+	}
 	select {
 	case <-ctx.Done():
 		l.fail(errdefs.Wrap(errdefs.Cancelled, context.Cause(ctx), "the lane was closed"))
@@ -149,6 +167,18 @@ func (l *Lane) Err() error {
 	return l.err
 }
 
+// failWrite is fail for the error of a write. A worker that has died may have left results in
+// the socket, so the reader gets time to take them and to find the end itself.
+func (l *Lane) failWrite(cause error) {
+	if cause != nil && l.claims != nil {
+		l.pause(lastReads)
+	}
+	l.fail(cause)
+}
+
+// lastReads bounds that time, for a worker that has closed only its reading side.
+const lastReads = 250 * time.Millisecond
+
 // fail ends the lane, all open calls and all waits.
 func (l *Lane) fail(cause error) {
 	l.mu.Lock()
@@ -157,6 +187,10 @@ func (l *Lane) fail(cause error) {
 		return
 	}
 	l.ended, l.err = true, carrierError(cause)
+	l.mu.Unlock()
+	l.revoke()
+	l.mu.Lock()
+	l.lost = l.openCalls()
 	all := l.endAll()
 	waiters := l.pongWaiters
 	l.pongWaiters = nil

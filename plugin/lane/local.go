@@ -44,6 +44,9 @@ type local struct {
 	long []byte // for a frame that doesn't fit the read buffer
 
 	out []byte
+
+	compact bool  // both sides have named the feature
+	result  *slot // the last compact frame that was read
 }
 
 func (c *local) Read() (*snakepitv1.Frame, error) {
@@ -55,39 +58,40 @@ func (c *local) Read() (*snakepitv1.Frame, error) {
 		return nil, err
 	}
 	n := int64(binary.BigEndian.Uint32(head))
+	compact := c.compact && n >= compactMark
+	if compact {
+		n -= compactMark
+	}
 	if n > int64(c.longest) {
 		return nil, errdefs.New(errdefs.Protocol, "a frame of %d bytes, where at most %d are taken", n, c.longest)
 	}
 	if _, err := c.in.Discard(lengthBytes); err != nil {
 		return nil, err
 	}
-	return c.body(int(n))
+	raw, err := c.body(int(n))
+	switch {
+	case err != nil:
+		return nil, err
+	case compact:
+		return c.decodeResult(raw)
+	}
+	return decode(raw)
 }
 
-func (c *local) body(n int) (*snakepitv1.Frame, error) {
+// body returns the next n bytes, which are valid until the next read.
+func (c *local) body(n int) ([]byte, error) {
 	if n > c.in.Size() {
-		return c.longBody(n)
+		if cap(c.long) < n {
+			c.long = make([]byte, n)
+		}
+		return c.long[:n], readFull(c.in, c.long[:n])
 	}
 	raw, err := c.in.Peek(n)
 	if err != nil {
 		return nil, cutShort(err)
 	}
-	f, err := decode(raw)
-	if err != nil {
-		return nil, err
-	}
 	_, err = c.in.Discard(n)
-	return f, err
-}
-
-func (c *local) longBody(n int) (*snakepitv1.Frame, error) {
-	if cap(c.long) < n {
-		c.long = make([]byte, n)
-	}
-	if err := readFull(c.in, c.long[:n]); err != nil {
-		return nil, err
-	}
-	return decode(c.long[:n])
+	return raw, err
 }
 
 func decode(raw []byte) (*snakepitv1.Frame, error) {
@@ -111,8 +115,13 @@ func (c *local) encode(frames []*snakepitv1.Frame) error {
 		c.out = nil
 	}
 	c.out = c.out[:0]
-	for _, f := range frames {
-		at := len(c.out)
+	for len(frames) > 0 {
+		if c.compact && isCompact(frames[0]) {
+			c.out, frames = appendCalls(c.out, frames)
+			continue
+		}
+		f, at := frames[0], len(c.out)
+		frames = frames[1:]
 		buf, err := proto.MarshalOptions{}.MarshalAppend(append(c.out, 0, 0, 0, 0), f)
 		if err != nil {
 			return err
@@ -129,10 +138,11 @@ func (c *local) Close() error { return c.conn.Close() }
 // what doesn't fit the socket's buffer is left over.
 type instantLocal struct {
 	*local
-	raw   syscall.RawConn
-	rest  []byte                // of out, not yet handed over
-	err   error                 // of the last attempt
-	write func(fd uintptr) bool // made once, so that an attempt allocates nothing
+	socket *net.UnixConn
+	raw    syscall.RawConn
+	rest   []byte                // of out, not yet handed over
+	err    error                 // of the last attempt
+	write  func(fd uintptr) bool // made once, so that an attempt allocates nothing
 }
 
 func (c *instantLocal) WriteNow(frames []*snakepitv1.Frame) (bool, error) {

@@ -53,8 +53,13 @@ type pythonWorker struct {
 
 func startPython(t *testing.T, slots int) *pythonWorker {
 	t.Helper()
+	return startAdapter(t, filepath.Join("lanetest", "testdata", "conformance.py"), slots)
+}
+
+func startAdapter(t *testing.T, adapter string, slots int) *pythonWorker {
+	t.Helper()
 	ctx, kill := context.WithCancel(context.WithoutCancel(t.Context()))
-	cmd := exec.CommandContext(ctx, python(t), "-m", "snakepit", filepath.Join("lanetest", "testdata", "conformance.py"))
+	cmd := exec.CommandContext(ctx, python(t), "-m", "snakepit", adapter)
 	cmd.Env = append(os.Environ(), "SNAKEPIT_PLUGIN=0d1c8c52-5a0f-4c39-9a83-6e5e0b7d1f54", "PLUGIN_PROTOCOL_VERSIONS=1",
 		"CONFORMANCE_SLOTS="+strconv.Itoa(slots), "PLUGIN_UNIX_SOCKET_DIR="+socketDir(t))
 	cmd.Stderr = &lines{t: t}
@@ -153,6 +158,12 @@ func (w *pythonWorker) grpc(t *testing.T) (lane.Carrier, []byte) {
 func TestPythonWorkerConformsOverASocket(t *testing.T) {
 	w := startPython(t, 1)
 	lanetest.Run(t, lanetest.Peer{Dial: w.local, Slots: 1})
+}
+
+func TestPythonWorkerConformsWithSharedMemory(t *testing.T) {
+	for _, slots := range []int{1, 4} {
+		lanetest.Run(t, lanetest.Peer{Dial: startPython(t, slots).local, Slots: slots, ArenaSize: 1 << 20})
+	}
 }
 
 func TestPythonWorkerConformsOverGRPC(t *testing.T) {

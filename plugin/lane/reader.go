@@ -32,7 +32,15 @@ func (l *Lane) read(ctx context.Context) error {
 
 // handle takes in one frame.
 func (l *Lane) handle(ctx context.Context, f *snakepitv1.Frame) error {
-	now := time.Now()
+	if f.GetEnd().GetLoan() != nil {
+		if err := l.borrow(f); err != nil {
+			return err
+		}
+	}
+	var now time.Time
+	if f.GetCall() != nil {
+		now = time.Now()
+	}
 	l.mu.Lock()
 	if l.ended {
 		defer l.mu.Unlock()
@@ -289,10 +297,13 @@ func (l *Lane) onEnd(f *snakepitv1.Frame, payload []byte) (arrival, error) {
 	if c.isCancelled() {
 		return arrival{effects: effects{done: l.finish(c)}}, nil
 	}
-	c.result = msg
-	if e := f.GetEnd().GetError(); e != nil {
-		c.err = errdefs.FromProto(e).At(c.at)
-		c.result = nil
+	switch end := f.GetEnd(); {
+	case end.GetRevoked() && c.revocable:
+		c.result, c.err = nil, ErrRevoked
+	case end.GetError() != nil:
+		c.result, c.err = nil, errdefs.FromProto(end.GetError()).At(c.at)
+	case !c.borrowed:
+		c.result = msg
 	}
 	return arrival{effects: effects{ready: c.ready, room: c.room, done: l.finish(c)}}, nil
 }

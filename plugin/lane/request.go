@@ -12,26 +12,38 @@ import (
 
 // Request is what opens a call.
 type Request struct {
-	ID       string            // the engine's name for the call, for logs and errors; at most 256 bytes
-	Tool     string            // 1 to 64 bytes of [A-Za-z0-9][A-Za-z0-9_.-]*
-	Session  string            // empty: none; at most 256 bytes
-	Epoch    uint64            // of the session; zero: none
-	Away     bool              // the callee isn't the session's home
-	Payload  []byte            // the arguments; kept until they are written, so not to be changed
-	Deadline time.Time         // zero: none
-	Stream   bool              // the caller takes chunks
-	Input    bool              // the caller sends chunks
-	Tables   bool              // the caller reads data frames as tables (proto/VALUES.md), not as maps
-	Metadata map[string]string // at most 16 entries and 4 KiB
-	Early    time.Duration     // how long before Deadline the other side is to stop the call, so that its error arrives in time
-	Over     func()            // called once when the call is over for the other side too; may be nil. It runs under the lane's lock, so it must be brief
-	Parent   uint64            // the other side's call, by its number, during which this one is made; zero: none
+	ID          string            // the engine's name for the call, for logs and errors; at most 256 bytes
+	Tool        string            // 1 to 64 bytes of [A-Za-z0-9][A-Za-z0-9_.-]*
+	Session     string            // empty: none; at most 256 bytes
+	Epoch       uint64            // of the session; zero: none
+	Away        bool              // the callee isn't the session's home
+	Payload     []byte            // the arguments; kept until they are written, so not to be changed
+	Deadline    time.Time         // zero: none
+	Stream      bool              // the caller takes chunks
+	Input       bool              // the caller sends chunks
+	Tables      bool              // the caller reads data frames as tables (proto/VALUES.md), not as maps
+	Metadata    map[string]string // at most 16 entries and 4 KiB
+	Early       time.Duration     // how long before Deadline the other side is to stop the call, so that its error arrives in time
+	Over        func()            // called once when the call is over for the other side too; may be nil. It runs under the lane's lock, so it must be brief
+	MorePayload [][]byte          // further parts of Payload; Open copies them
+	// InPlace leaves a lent result in the arena until Message.Release. A call whose result isn't
+	// received must be cancelled.
+	InPlace bool
+	// Revocable lets the lane take the call back while it waits in the worker behind others: after
+	// Config.RevokeAfter, and when the lane ends. It has no effect on a call of several frames.
+	Revocable bool
+	Keep      snakepitv1.Keep // why the call outlives the lane; zero: it doesn't
+	Resume    bool            // the worker goes on with the kept call of this ID
+	Began     time.Time       // for OpenCalls
+	Parent    uint64          // the other side's call, by its number, during which this one is made; zero: none
 }
 
 // Message is a chunk, a progress report, or the result of a call.
 type Message struct {
 	Payload  []byte
 	Last     bool      // the result; no further message follows
+	Borrowed bool      // the result came through the arena
+	Release  func()    // set: Payload is still there, until this is called
 	Progress *Progress // set: a progress report, with no payload
 }
 
@@ -63,6 +75,14 @@ func (r *Request) check() *errdefs.Error {
 		return errdefs.New(errdefs.InvalidArguments, "a session or call id that isn't UTF-8")
 	}
 	return names.CheckMetadata(r.Metadata)
+}
+
+func (r *Request) size() int {
+	size := len(r.Payload)
+	for _, part := range r.MorePayload {
+		size += len(part)
+	}
+	return size
 }
 
 func (r *Request) where() errdefs.Where {

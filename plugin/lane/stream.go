@@ -48,8 +48,8 @@ func (s *stream) wait(ctx context.Context, ch <-chan struct{}) (late bool, err e
 	var timer <-chan time.Time
 	if !s.deadline.IsZero() {
 		if until, ok := ctx.Deadline(); !ok || until.After(s.deadline) {
-			t := time.NewTimer(time.Until(s.deadline))
-			defer t.Stop()
+			t := s.lane.timer(time.Until(s.deadline))
+			defer func() { t.Stop(); s.lane.timers.Put(t) }()
 			timer = t.C
 		}
 	}
@@ -64,6 +64,16 @@ func (s *stream) wait(ctx context.Context, ch <-chan struct{}) (late bool, err e
 		return true, nil
 	}
 	return false, contextError(ctx, s.at)
+}
+
+// timer returns a running timer, a used one if there is one.
+func (l *Lane) timer(d time.Duration) *time.Timer {
+	t, ok := l.timers.Get().(*time.Timer)
+	if !ok {
+		return time.NewTimer(d)
+	}
+	t.Reset(d)
+	return t
 }
 
 // send queues one chunk as soon as fewer than sendAhead bytes wait. closedErr is

@@ -27,6 +27,9 @@ type writer struct {
 	progress []*stream // with a report to write, sooner or later
 	data     ring      // with a frame that costs credit; they take turns
 
+	returns    []uint64 // the offsets of the worker's loans that were read
+	arenasIdle bool     // to be told
+
 	batch batch
 	rooms []chan struct{} // to be signalled when the batch is out
 }
@@ -45,7 +48,7 @@ func (w *writer) clear() {
 }
 
 func (w *writer) urgent() bool {
-	return w.drain || w.logLevel != "" || w.credit > 0 || len(w.control) > 0 || len(w.pings) > 0 || len(w.pongs) > 0 || len(w.refused) > 0
+	return len(w.returns) > 0 || w.arenasIdle || w.drain || w.logLevel != "" || w.credit > 0 || len(w.control) > 0 || len(w.pings) > 0 || len(w.pongs) > 0 || len(w.refused) > 0
 }
 
 // pending reports whether there is something to write and no goroutine is writing.
@@ -103,6 +106,7 @@ func (l *Lane) flush() {
 	}
 	frames := l.compose(time.Now())
 	l.mu.Unlock()
+	l.claims.flush()
 	all, err := l.nonBlocking.WriteNow(frames)
 	if err != nil {
 		l.fail(err)
@@ -124,6 +128,7 @@ func (l *Lane) write() error {
 		case flush:
 			err = l.nonBlocking.Flush()
 		case len(frames) > 0:
+			l.claims.flush()
 			err = l.carrier.Write(frames)
 		default:
 			if !l.awaitWork(due) {
@@ -201,6 +206,7 @@ func (l *Lane) endWrite(left bool) bool {
 func (l *Lane) compose(now time.Time) []*snakepitv1.Frame {
 	w := &l.writer
 	l.composeLane(now)
+	l.composeReturns()
 	l.composeReports(now)
 	for i, s := range w.control {
 		s.inControl = false
@@ -322,7 +328,11 @@ func (l *Lane) composeCall(s *stream, part []byte, more, first bool, now time.Ti
 	if first {
 		req, c.req = c.req, nil
 	}
-	l.writer.batch.openCall(s.id, req, req.timeout(now), part, more)
+	open := l.writer.batch.openCall(s.id, req, req.timeout(now), part, more)
+	open.Loan, open.Revocable = c.loan, c.revocable
+	if open.Keep, open.Resume = 0, false; req != nil {
+		open.Keep, open.Resume = req.Keep, req.Resume
+	}
 }
 
 func (l *Lane) composeEnd(s *stream, it item, part []byte, more bool, now time.Time) {

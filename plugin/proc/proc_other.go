@@ -31,3 +31,6 @@ func MachineID() string { return "" }
 
 // PIDNamespace is unknown here.
 func PIDNamespace() string { return "" }
+
+// CPUSeconds is unknown here.
+func CPUSeconds(ID) float64 { return 0 }

@@ -12,7 +12,7 @@ import (
 
 // Read reads one process's line. It fails with [ErrGone].
 func Read(pid int) (Stat, error) {
-	b, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	b, err := readStatFile(pid)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
 		return Stat{}, ErrGone
 	}
@@ -20,6 +20,25 @@ func Read(pid int) (Stat, error) {
 		return Stat{}, err
 	}
 	return parseStat(pid, b)
+}
+
+func readStatFile(pid int) ([]byte, error) {
+	return os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+}
+
+// CPUSeconds is the processor time of a process and of the children that it has reaped; zero:
+// it's gone.
+func CPUSeconds(id ID) (seconds float64) {
+	const ticksPerSecond = 100   // USER_HZ
+	b, _ := readStatFile(id.PID) // parseStat refuses an empty line
+	if s, err := parseStat(id.PID, b); err != nil || s.ID != id {
+		return 0
+	}
+	for _, field := range bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])[11:15] {
+		ticks, _ := strconv.ParseFloat(string(field), 64) // zero: unknown
+		seconds += ticks / ticksPerSecond
+	}
+	return seconds
 }
 
 // parseStat counts fields after the last parenthesis, since names may hold anything:

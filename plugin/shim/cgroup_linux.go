@@ -211,3 +211,9 @@ func sweepCgroup(dir string) {
 		time.Sleep(time.Millisecond) // they are being killed
 	}
 }
+
+// HasCgroups reports whether this process may make cgroups for workers.
+func HasCgroups() bool {
+	root, err := cgroupRoot()
+	return err == nil && unix.Access(root, unix.W_OK) == nil
+}

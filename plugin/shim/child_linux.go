@@ -40,6 +40,7 @@ type child struct {
 	cgroup     *cgroup
 	forkSocket *forkSocket // of a forkserver; nil: of any other worker
 
+	flow    outputFlow
 	pipes   []*os.File
 	reading int // pipes that haven't ended
 	exit    *event
@@ -83,6 +84,7 @@ func (s *shim) newChild(o *order) (*child, error) {
 	}
 	c := &child{shim: s, id: o.Worker, token: o.Token, slot: slot, mark: s.page.at(slot)}
 	s.setMark(c)
+	c.flow.reset(s.settings.Window)
 	if s.settings.Cgroups {
 		c.cgroup = s.cgroups.open()
 	}

@@ -237,6 +237,12 @@ func (c *Client) handleEvent(e event) {
 		ch.enqueue(func(s Sink) { s.Stopped(e.Event == eventStopped) })
 	case eventFrozen, eventThawed:
 		ch.enqueue(func(s Sink) { s.Frozen(e.Event == eventFrozen) })
+	case eventDropped:
+		ch.enqueue(func(s Sink) {
+			if d, ok := s.(DropSink); ok {
+				d.Dropped(e.Bytes)
+			}
+		})
 	}
 }
 

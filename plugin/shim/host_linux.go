@@ -112,6 +112,9 @@ func (s *shim) setHost(l *link, h hello) error {
 	}
 	s.setLease(h.Deadline) // before the welcome: a host that has it may send calls at once
 	s.host = l
+	for _, c := range s.workers {
+		c.flow.reset(s.settings.Window)
+	}
 	s.sendWorkers(l, newHandle(file))
 	s.outputHost.Store(l)
 	s.goroutines.Go(func() { s.readRequests(l) })
@@ -232,6 +235,11 @@ func (s *shim) serve(l *link, r request) {
 		if c != nil && len(r.Note) <= maxNote {
 			c.note = r.Note
 		}
+	case opLogged:
+		if c != nil {
+			c.flow.confirm(r.Bytes)
+			c.reportDropped(l)
+		}
 	case opLease:
 		s.setLease(r.Deadline)
 	case opDetach:
@@ -268,6 +276,9 @@ func (s *shim) dropHost() {
 		return
 	}
 	s.outputHost.Store(nil)
+	for _, c := range s.workers {
+		c.flow.reset(0) // nobody waits for a host that has gone
+	}
 	s.closeLastHost()
 	s.lastHost = s.host.peer
 	s.host.hangUp()

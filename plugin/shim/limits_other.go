@@ -17,3 +17,6 @@ func (l Limits) unmet(why string) []Limit {
 	}
 	return out
 }
+
+// HasCgroups is false on this system.
+func HasCgroups() bool { return false }

@@ -163,15 +163,17 @@ func TestAShimThatIsOutOfDescriptorsStillKills(t *testing.T) {
 		t.Fatal(err)
 	}
 	var workers []*shim.Child
+	var ends []*sink
 	var refused error
 	for i := 0; refused == nil && i < 70; i++ {
+		end := newSink()
 		ch, err := p.Spawn(shim.Spawn{
 			Worker: "w" + strconv.Itoa(i), Token: "t" + strconv.Itoa(i), Path: "/bin/sh", Dir: "/",
 			Args: []string{"sh", "-c", escapes + "while :; do sleep 60; done"},
 			Env:  []string{"PATH=/usr/bin:/bin", "SNAKEPIT_WORKER_TOKEN=t" + strconv.Itoa(i)},
-		}, newSink())
+		}, end)
 		if refused = err; err == nil {
-			workers = append(workers, ch)
+			workers, ends = append(workers, ch), append(ends, end)
 		}
 	}
 	if !errors.Is(refused, syscall.EMFILE) || len(workers) == 0 {
@@ -189,6 +191,9 @@ func TestAShimThatIsOutOfDescriptorsStillKills(t *testing.T) {
 		ch.Kill()
 	}
 	awaitGone(t, below...)
+	for _, end := range ends {
+		end.awaitExit(t) // from then on there's room for another worker
+	}
 	_, out := p.quick(t, "again", "/bin/true")
 	out.awaitExit(t)
 }

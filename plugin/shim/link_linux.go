@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// maxBacklog is how much of the workers' output waits for a slow host; beyond
-	// it, output is dropped (the files have it).
+	// maxBacklog is how much of the workers' output waits for a host that doesn't read it. Beyond
+	// that, the workers wait for outputPatience, and then output is dropped (the files have it).
 	maxBacklog = 1 << 20
 	// queuedFrameCost is what a queued frame counts beside its bytes.
 	queuedFrameCost = 256
@@ -31,8 +31,9 @@ type link struct {
 
 	mu      sync.Mutex // guards the fields below
 	queue   []queuedFrame
-	latest  map[any]int // where in the queue the frame of a state is
-	backlog int         // of output in the queue
+	latest  map[any]int   // where in the queue the frame of a state is
+	backlog int           // of output in the queue
+	taken   chan struct{} // closed when the queue is taken for writing; nil: nobody waits for that
 	closed  bool
 }
 
@@ -51,11 +52,21 @@ func newLink(conn *net.UnixConn, p *peer) *link {
 	}
 }
 
-func (l *link) push(p queuedFrame) {
+// push queues a frame. It returns false if that is output for which there is no room.
+func (l *link) push(p queuedFrame) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	cost := len(p.frame) + queuedFrameCost
-	if l.closed || p.output && l.backlog+cost > maxBacklog {
+	if p.output && l.backlog+cost > maxBacklog && !l.closed {
+		return false
+	}
+	l.enqueue(p, cost)
+	return true
+}
+
+// enqueue adds a frame to the queue. mu is held.
+func (l *link) enqueue(p queuedFrame, cost int) {
+	if l.closed {
 		return
 	}
 	if at, ok := l.latest[p.state]; ok && p.state != nil {
@@ -103,7 +114,28 @@ func (l *link) sendState(of any, e *event) {
 	}
 }
 
-func (l *link) sendOutput(frame []byte) { l.push(queuedFrame{frame: frame, output: true}) }
+// sendOutput sends output. It returns false if there is no room for it.
+func (l *link) sendOutput(frame []byte) bool { return l.push(queuedFrame{frame: frame, output: true}) }
+
+// awaitRoom waits until the queue is taken for writing, or returns false at the timeout.
+func (l *link) awaitRoom(timeout <-chan time.Time) bool {
+	l.mu.Lock()
+	if l.backlog == 0 {
+		l.mu.Unlock()
+		return true
+	}
+	if l.taken == nil {
+		l.taken = make(chan struct{})
+	}
+	taken := l.taken
+	l.mu.Unlock()
+	select {
+	case <-taken:
+		return true
+	case <-timeout:
+		return false
+	}
+}
 
 // write is the writing goroutine. It ends with the connection, or once all is
 // written after close.
@@ -126,6 +158,10 @@ func (l *link) take() ([]queuedFrame, bool) {
 	defer l.mu.Unlock()
 	batch := l.queue
 	l.queue, l.backlog = nil, 0
+	if l.taken != nil {
+		close(l.taken)
+		l.taken = nil
+	}
 	clear(l.latest)
 	return batch, l.closed
 }

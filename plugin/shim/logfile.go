@@ -14,12 +14,14 @@ type LogFile struct {
 	Path string
 	Max  int64 // zero: 4 MiB
 
-	file *os.File
-	size int64
+	file   *os.File
+	size   int64
+	failed bool // the last write did
 }
 
-// Write appends. After an error the file is left alone for good, and the error
-// returned once: what writes here has better to do than to fail.
+// Write appends. What can't be written is dropped, and the next Write tries again: the disk
+// may have been full. Only the first error in a row is returned, since what writes here has
+// better to do than to fail.
 func (l *LogFile) Write(p []byte) error {
 	if l.Path == "" {
 		return nil
@@ -32,9 +34,13 @@ func (l *LogFile) Write(p []byte) error {
 		n := min(int64(len(p)), limit)
 		if err := l.write(p[:n], limit); err != nil {
 			l.Close()
-			l.Path = ""
+			if l.failed {
+				return nil
+			}
+			l.failed = true
 			return err
 		}
+		l.failed = false
 		p = p[n:]
 	}
 	return nil

@@ -28,6 +28,10 @@ type Settings struct {
 	Cgroups bool `json:"cgroups"`
 	// Deadline is when the host's lease ends, in nanoseconds of CLOCK_BOOTTIME; zero: never.
 	Deadline int64 `json:"deadline,omitempty"`
+	// Window is how many bytes of a worker's output may be on their way into the host's log. The
+	// host says what it has logged ([Child.Logged]), and a worker that prints faster waits. Zero:
+	// the host doesn't say, and what it doesn't read is dropped.
+	Window int `json:"window,omitempty"`
 }
 
 // welcome answers a hello. Its frame carries the descriptor of the page of marks,
@@ -67,6 +71,7 @@ const (
 	opSignal = "signal" // to the worker's group
 	opKill   = "kill"   // the worker and all that descends from it
 	opNote   = "note"   // remember something about a worker for the next host
+	opLogged = "logged" // the host has logged some of a worker's output
 	opLease  = "lease"
 	opDetach = "detach" // the host goes without its workers
 	opEnd    = "end"    // kill everything and end
@@ -82,6 +87,7 @@ type request struct {
 	Deadline int64         `json:"deadline,omitempty"` // of the lease, in nanoseconds of CLOCK_BOOTTIME; zero: never
 	Grace    time.Duration `json:"grace,omitempty"`
 	Note     string        `json:"note,omitempty"`
+	Bytes    int           `json:"bytes,omitempty"` // that were logged
 }
 
 // maxNote bounds a worker's note.
@@ -174,6 +180,7 @@ const (
 	eventContinued = "continued"
 	eventFrozen    = "frozen" // by the end of the lease
 	eventThawed    = "thawed"
+	eventDropped   = "dropped" // output of the worker, for which the host was too slow
 )
 
 // event is what happened to a worker. Nothing follows its exit.
@@ -184,6 +191,7 @@ type event struct {
 	OOM    bool   `json:"oom,omitempty"`    // killed while the system was out of memory
 	Left   int    `json:"left,omitempty"`   // processes that it left behind and that were killed
 	Over   string `json:"over,omitempty"`   // the limit for which the kernel killed it: "memory"
+	Bytes  int    `json:"bytes,omitempty"`  // of output that were dropped
 }
 
 // Exit is how a worker ended.

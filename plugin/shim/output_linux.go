@@ -2,15 +2,16 @@ package shim
 
 import (
 	"os"
+	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
 // readSize is how much of a worker's output is read at once.
 const readSize = 16 << 10
 
 // read copies a pipe to the log file and to the host, until the pipe ends or its deadline
-// passes. The worker never waits for the host.
+// passes. A worker that prints faster than its host logs waits, but not for a host that is stuck.
 func (c *child) read(stream byte, pipe *os.File, log *LogFile) {
 	buf := make([]byte, readSize)
 	for {
@@ -20,27 +21,10 @@ func (c *child) read(stream byte, pipe *os.File, log *LogFile) {
 			break
 		}
 	}
-	c.readRest(stream, pipe, buf, log)
+	proc.ReadRest(pipe, buf, func(data []byte) { c.forwardOutput(stream, data, log) })
 	log.Close()
 	_ = pipe.Close() // only read
 	c.shim.tasks <- c.pipeEnded
-}
-
-// readRest reads what is left in a pipe whose deadline has passed: on a busy machine that may
-// be a dead worker's last lines. It never waits.
-func (c *child) readRest(stream byte, pipe *os.File, buf []byte, log *LogFile) {
-	raw, err := pipe.SyscallConn()
-	if err != nil {
-		return
-	}
-	const most = 1<<20/readSize + 1 // the largest pipe that an ordinary user can have; what is written after that is lost
-	for range most {
-		n := 0
-		if err := raw.Control(func(fd uintptr) { n, err = unix.Read(int(fd), buf) }); err != nil || n <= 0 {
-			return
-		}
-		c.forwardOutput(stream, buf[:n], log)
-	}
 }
 
 func (c *child) forwardOutput(stream byte, data []byte, log *LogFile) {
@@ -50,16 +34,50 @@ func (c *child) forwardOutput(stream byte, data []byte, log *LogFile) {
 	if err := log.Write(data); err != nil {
 		_ = logError(err)
 	}
-	c.shim.sendOutput(stream, c.id, data)
+	c.sendOutput(stream, data)
 }
 
-// sendOutput sends the host what a worker printed.
-func (s *shim) sendOutput(stream byte, worker string, data []byte) {
-	l := s.outputHost.Load()
+// sendOutput sends the host what the worker printed.
+func (c *child) sendOutput(stream byte, data []byte) {
+	l := c.shim.outputHost.Load()
 	if l == nil {
 		return
 	}
-	if frame, err := outputFrame(stream, worker, data); err == nil {
-		l.sendOutput(frame)
+	frame, err := outputFrame(stream, c.id, data)
+	if err != nil {
+		return
+	}
+	if !c.flow.reserve(len(data)) {
+		c.flow.drop(len(data))
+		return
+	}
+	c.reportDropped(l)
+	if !c.queueOutput(l, frame) {
+		c.flow.drop(len(data))
+	}
+}
+
+// queueOutput queues a frame of output. It returns false if the host doesn't read.
+func (c *child) queueOutput(l *link, frame []byte) bool {
+	if l.sendOutput(frame) {
+		return true
+	}
+	if !c.flow.waits() {
+		return false
+	}
+	timeout := time.After(outputPatience)
+	for l.awaitRoom(timeout) {
+		if l.sendOutput(frame) {
+			return true
+		}
+	}
+	c.flow.giveUp()
+	return false
+}
+
+// reportDropped tells the host how much output it didn't get.
+func (c *child) reportDropped(l *link) {
+	if n := c.flow.takeDropped(); n > 0 {
+		l.send(kindEvent, &event{Event: eventDropped, Worker: c.id, Bytes: n})
 	}
 }

@@ -194,6 +194,10 @@ func (c *child) finish() {
 		return // it's done already
 	}
 	delete(s.workers, c.id)
+	c.flow.reset(0)
+	if s.host != nil {
+		c.reportDropped(s.host)
+	}
 	s.freeSlots = append(s.freeSlots, c.slot)
 	c.pidfd.drop()
 	c.cgroup.remove()

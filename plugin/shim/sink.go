@@ -18,6 +18,12 @@ type Sink interface {
 	Exited(e Exit)
 }
 
+// DropSink is a [Sink] that is also told of output that it didn't get.
+type DropSink interface {
+	// Dropped says how many bytes are missing before what is printed next. It must not block.
+	Dropped(bytes int)
+}
+
 // ErrGone says that the shim has ended, or that this host has detached from it.
 var ErrGone = errors.New("the shim has ended")
 

@@ -157,9 +157,17 @@ func (ch *Child) nextQueued(first bool) (func(Sink), Sink) {
 // printed passes output to the sink. Without a sink it's dropped: the survivor's log file has
 // it.
 func (ch *Child) printed(stream byte, data []byte) {
-	if ch.adopted() {
-		ch.enqueue(func(s Sink) { s.Printed(stream, data) })
+	if !ch.adopted() {
+		ch.Logged(len(data))
+		return
 	}
+	ch.enqueue(func(s Sink) { s.Printed(stream, data) })
+}
+
+// Logged says that the host is done with some bytes of what the worker printed. The worker waits
+// once [Settings].Window bytes are open. It doesn't block.
+func (ch *Child) Logged(bytes int) {
+	_ = ch.client.send(request{Op: opLogged, Worker: ch.worker, Bytes: bytes}) // gone: the worker is too
 }
 
 func (ch *Child) exited(e Exit) {

@@ -38,7 +38,7 @@ type workerServer struct {
 func (s *workerServer) wait(ctx context.Context) error {
 	select {
 	case <-s.ready:
-		return errdefs.ToStatus(s.failed)
+		return errdefs.ToStatusFor(ctx, s.failed)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -68,7 +68,7 @@ func (s *workerServer) Attach(ctx context.Context, r *snakepitv1.AttachRequest) 
 	}
 	token, replaced, err := s.host.attach(r)
 	if err != nil {
-		return nil, errdefs.ToStatus(err)
+		return nil, errdefs.ToStatusFor(ctx, err)
 	}
 	if replaced {
 		s.calls.reopen()
@@ -82,7 +82,7 @@ func (s *workerServer) Call(ctx context.Context, r *snakepitv1.WorkerCallRequest
 		return nil, err
 	}
 	payload, err := s.rpc(ctx, r, nil)
-	return &snakepitv1.WorkerCallResponse{Payload: payload}, errdefs.ToStatus(err)
+	return &snakepitv1.WorkerCallResponse{Payload: payload}, errdefs.ToStatusFor(ctx, err)
 }
 
 // Stream implements snakepitv1.WorkerServer.
@@ -95,7 +95,7 @@ func (s *workerServer) Stream(r *snakepitv1.WorkerStreamRequest, out grpc.Server
 	if err == nil && len(payload) > 0 { // of a tool that sends no chunks
 		err = send(payload)
 	}
-	return errdefs.ToStatus(err)
+	return errdefs.ToStatusFor(out.Context(), err)
 }
 
 // Lane implements snakepitv1.WorkerServer: the portable carrier.
@@ -103,7 +103,7 @@ func (s *workerServer) Lane(stream grpc.BidiStreamingServer[snakepitv1.LaneReque
 	if err := s.wait(stream.Context()); err != nil {
 		return err
 	}
-	return errdefs.ToStatus(s.serveLane(stream.Context(), lane.ServerStream(stream)))
+	return errdefs.ToStatusFor(stream.Context(), s.serveLane(stream.Context(), lane.ServerStream(stream)))
 }
 
 // Drain implements snakepitv1.WorkerServer.

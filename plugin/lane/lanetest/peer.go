@@ -24,6 +24,8 @@ type Peer struct {
 	Dial func(t *testing.T) (lane.Carrier, []byte)
 	// Slots is how many calls the worker runs at once. What needs more isn't tested.
 	Slots int
+	// ArenaSize is that of the arenas which the suite offers; zero: it offers none.
+	ArenaSize int
 }
 
 // test is one rule.
@@ -85,7 +87,7 @@ func newRig(t *testing.T, p Peer, limits lane.Limits) *rig {
 func (r *rig) dial(p Peer, limits lane.Limits) {
 	r.Helper()
 	carrier, token := p.Dial(r.T)
-	l, err := lane.Dial(r.ctx, carrier, lane.Config{Token: token, Agent: "lanetest", Limits: limits, Serve: r.serve})
+	l, err := lane.Dial(r.ctx, carrier, lane.Config{Token: token, Agent: "lanetest", Limits: limits, Serve: r.serve, ArenaSize: p.ArenaSize, LoanThreshold: 4 << 10})
 	if err != nil {
 		r.Fatalf("dial: %v", err)
 	}

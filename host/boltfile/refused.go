@@ -1,0 +1,22 @@
+package boltfile
+
+import (
+	"errors"
+	"strings"
+	"syscall"
+)
+
+// Refused reports whether err says that the disk has refused a write which it may take later:
+// it's full, read-only, or fails. The file is as good as before. Other errors are of a file that
+// is damaged or closed, or of the caller.
+func Refused(err error) bool {
+	if err == nil || errors.Is(err, ErrTorn) {
+		return false
+	}
+	var number syscall.Errno
+	if errors.As(err, &number) {
+		return true
+	}
+	text := err.Error() // bbolt drops the cause when it makes its file longer
+	return strings.Contains(text, "file resize error") || strings.Contains(text, "file sync error")
+}

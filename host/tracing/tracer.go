@@ -1,0 +1,105 @@
+package tracing
+
+import (
+	"context"
+	"encoding/binary"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+)
+
+const (
+	// MaxQueued is how many spans may wait for their export. Further ones are dropped.
+	MaxQueued = 8192
+	// BatchSize is how many spans Take returns at most.
+	BatchSize = 256
+)
+
+// Tracer samples calls, and queues finished spans. A nil Tracer starts none.
+type Tracer struct {
+	ratio float64
+	batch chan struct{}
+
+	mu      sync.Mutex // guards the fields below; only sampled calls take it
+	queued  []*Span
+	dropped uint64
+}
+
+// NewTracer samples a share of the calls that belong to no trace yet, from 0 to 1.
+func NewTracer(ratio float64) *Tracer { return &Tracer{ratio: ratio, batch: make(chan struct{}, 1)} }
+
+// Start begins a span under the one that metadata name; nil: that one isn't sampled. Where they
+// name none and mayBegin is set, the ratio decides whether a new trace begins.
+func (t *Tracer) Start(ctx context.Context, metadata map[string]string, name string, mayBegin bool) *Span {
+	if t == nil {
+		return nil
+	}
+	if Has(metadata) {
+		if parent := trace.SpanContextFromContext(Extract(ctx, metadata)); parent.IsValid() {
+			return t.under(parent, name, trace.SpanKindServer)
+		}
+	}
+	if !mayBegin || rand.Float64() >= t.ratio { //nolint:gosec // sampling protects nothing
+		return nil
+	}
+	high, low := newID(), newID()
+	root := trace.SpanContextConfig{TraceID: trace.TraceID(append(high[:], low[:]...)), TraceFlags: trace.FlagsSampled}
+	return t.under(trace.NewSpanContext(root), name, trace.SpanKindServer)
+}
+
+func (t *Tracer) under(parent trace.SpanContext, name string, kind trace.SpanKind) *Span {
+	if !parent.IsSampled() {
+		return nil
+	}
+	return &Span{tracer: t, Context: parent.WithSpanID(newID()), Parent: parent.SpanID(), Name: name, Kind: kind, Start: time.Now()}
+}
+
+func newID() (id trace.SpanID) {
+	binary.BigEndian.PutUint64(id[:], max(rand.Uint64(), 1)) //nolint:gosec // ids are no secrets
+	return id
+}
+
+// Add queues a finished span.
+func (t *Tracer) Add(s *Span) {
+	if t.enqueue(s) >= BatchSize {
+		select {
+		case t.batch <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (t *Tracer) enqueue(s *Span) (queued int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.queued) < MaxQueued {
+		t.queued = append(t.queued, s)
+	} else {
+		t.dropped++
+	}
+	return len(t.queued)
+}
+
+// Batch gets a value when BatchSize spans wait.
+func (t *Tracer) Batch() <-chan struct{} { return t.batch }
+
+// Take removes the oldest spans from the queue.
+func (t *Tracer) Take() (spans []*Span) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	n := min(len(t.queued), BatchSize)
+	spans, t.queued = t.queued[:n:n], t.queued[n:]
+	return spans
+}
+
+// Dropped is the number of spans that found the queue full.
+func (t *Tracer) Dropped() uint64 {
+	if t == nil {
+		return 0
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.dropped
+}

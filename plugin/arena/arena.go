@@ -1,0 +1,152 @@
+package arena
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+)
+
+// Arena is one mapped memfd. Its pages exist from their first use until Trim.
+type Arena struct {
+	loans allocator
+	users atomic.Int64 // the views, and one until Close; the last one unmaps
+
+	mapped sync.RWMutex // held for reading while memory is copied, for writing while pages go
+	memory []byte       // nil after Close
+
+	growing  sync.Mutex // guards resident
+	resident int        // the pages below this offset exist
+}
+
+// New makes an arena of at least size bytes. The file is for the other process; the caller
+// closes it.
+func New(size int) (*Arena, *os.File, error) {
+	size = wholePages(size)
+	file, memory, err := mapNew(size)
+	if err != nil {
+		return nil, nil, fmt.Errorf("an arena of %d bytes: %w", size, err)
+	}
+	a := &Arena{memory: memory, loans: allocator{size: size}}
+	a.users.Store(1)
+	return a, file, nil
+}
+
+// Lend copies the parts of a message into the arena, where it stays until Free. It reports
+// false when there is no room, and never waits for any.
+func (a *Arena) Lend(parts ...[]byte) (offset int, ok bool) {
+	size := 0
+	for _, part := range parts {
+		size += len(part)
+	}
+	a.mapped.RLock()
+	defer a.mapped.RUnlock()
+	if a.memory == nil || size == 0 {
+		return 0, false
+	}
+	loan, ok := a.loans.take(wholePages(size))
+	if !ok {
+		return 0, false
+	}
+	if a.grow(loan.end) != nil || access(func() { gather(a.memory[loan.start:], parts) }) != nil {
+		a.loans.free(loan.start)
+		return 0, false
+	}
+	return loan.start, true
+}
+
+// Free takes back the loan at an offset. It doesn't block.
+func (a *Arena) Free(offset int) { a.loans.free(offset) }
+
+// View returns a message that the other process has lent, in place. It stays mapped until done
+// is called, once. View fails for a place outside of the arena.
+func (a *Arena) View(offset, length uint64) (message []byte, done func(), err error) {
+	a.mapped.RLock()
+	defer a.mapped.RUnlock()
+	memory, size := a.memory, uint64(len(a.memory))
+	if length == 0 || offset > size || length > size-offset {
+		return nil, nil, fmt.Errorf("%d bytes at %d aren't in an arena of %d", length, offset, size)
+	}
+	a.users.Add(1)
+	return memory[offset : offset+length : offset+length], func() { a.release(memory) }, nil
+}
+
+// Read returns a copy of what View does.
+func (a *Arena) Read(offset, length uint64) (message []byte, err error) {
+	view, done, err := a.View(offset, length)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	err = access(func() { message = bytes.Clone(view) })
+	return message, err
+}
+
+// Trim gives the pages behind the last loan back to the system, and reports whether that was
+// all of them.
+func (a *Arena) Trim() (empty bool) {
+	a.mapped.Lock()
+	defer a.mapped.Unlock()
+	end := a.loans.end()
+	if end < a.resident && discard(a.memory[end:a.resident]) == nil {
+		a.resident = end
+	}
+	return end == 0
+}
+
+// Close unmaps the arena once its views are done. Lend, View and Read fail after it.
+func (a *Arena) Close() {
+	a.mapped.Lock()
+	defer a.mapped.Unlock()
+	if a.memory != nil {
+		a.release(a.memory)
+		a.memory, a.resident = nil, 0
+	}
+}
+
+func (a *Arena) release(memory []byte) {
+	if a.users.Add(-1) == 0 {
+		unmap(memory)
+	}
+}
+
+// grow makes the pages up to end, which is quicker than a fault for each.
+func (a *Arena) grow(end int) error {
+	a.growing.Lock()
+	defer a.growing.Unlock()
+	if end <= a.resident {
+		return nil
+	}
+	err := populate(a.memory[a.resident:end])
+	a.resident = end // after an error too: Trim removes those that were made
+	return err
+}
+
+var errFault = errors.New("the system has no memory for a page of the arena")
+
+// access runs a copy from or to an arena. A page that the system refuses is a SIGBUS, which
+// becomes an error here.
+func access(copying func()) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if recover() != nil {
+			err = errFault
+		}
+	}()
+	copying()
+	return nil
+}
+
+func gather(to []byte, parts [][]byte) {
+	for _, part := range parts {
+		to = to[copy(to, part):]
+	}
+}
+
+func wholePages(size int) int {
+	page := os.Getpagesize()
+	return (size + page - 1) / page * page
+}

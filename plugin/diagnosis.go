@@ -1,0 +1,126 @@
+package plugin
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/crashes"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/stacks"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// diagnosisTime is how long an error or a kill waits for stacks.
+	diagnosisTime = 90 * time.Millisecond
+	// signalAfter is the part of it in which only the lane is asked: some turns of the interpreter's lock.
+	signalAfter    = 45 * time.Millisecond
+	diagnosisLines = 10
+)
+
+// diagnose adds to the error of a deadline, a hang or a crash what the tool was doing.
+func (r *running) diagnose(ctx context.Context, err error) error {
+	reason := errdefs.ReasonOf(err)
+	overdue := reason == errdefs.Deadline
+	lost := (reason == errdefs.WorkerCrashed || reason == errdefs.WorkerHung) && errdefs.MayHaveRun(err) && isClosed(r.w.done)
+	if !r.w.hasStacks || !overdue && !lost {
+		return err
+	}
+	e, call := *errdefs.Of(err), r.call.Describe()
+	r.w.RSS()
+	d := &errdefs.Diagnosis{RunTime: time.Since(call.Began), Memory: r.w.memory.Load(), Log: r.w.lastLines(diagnosisLines)}
+	switch {
+	case lost:
+		d.Stack = stacks.OfTool(r.w.stacksAtEnd(), call.Tool, r.isAlone())
+	case e.Diagnosis != nil:
+		d.Stack = stacks.Trim(e.Diagnosis.Stack)
+	default:
+		r.Cancel(err)
+		d.Stack = r.stack(ctx)
+	}
+	e.Diagnosis = d
+	return &e
+}
+
+// isAlone reports whether the call runs, and no other one does.
+func (r *running) isAlone() bool {
+	open := r.w.lane.OpenCalls()
+	return len(open) > 0 && open[0] == r.call.Describe() && (len(open) == 1 || r.w.desc.Slots == 1)
+}
+
+// stack asks a live worker where the tool is. A worker with other running calls gets no signal: it
+// may be silent because their threads are busy.
+func (r *running) stack(ctx context.Context) []errdefs.Frame {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), diagnosisTime)
+	call := r.call.Describe()
+	var dumped []errdefs.Frame
+	var dumping sync.WaitGroup
+	dumping.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-time.After(signalAfter):
+			if r.isAlone() {
+				dumped = stacks.OfTool(r.w.dumpStacks(ctx), call.Tool, true)
+				cancel()
+			}
+		}
+	})
+	told, _ := r.w.askStacks(ctx, call.Call, 0) // the error is that of the call
+	cancel()
+	dumping.Wait()
+	if len(told) > 0 {
+		return stacks.Trim(told[0].Frames)
+	}
+	return dumped
+}
+
+// lastLines are those of the worker's log, without the stacks of a fatal error.
+func (w *worker) lastLines(most int) []string {
+	lines := w.proc.log.last()
+	if report, before := w.fatalError(); report != nil {
+		lines = slices.Concat(before, report[:1])
+	}
+	lines = lines[max(len(lines)-most, 0):]
+	for i := range lines {
+		lines[i] = strings.ToValidUTF8(lines[i], "?")
+	}
+	return lines
+}
+
+// noteHang keeps the stacks of a worker that is about to be killed.
+func (w *worker) noteHang() {
+	ctx, cancel := context.WithTimeout(context.Background(), diagnosisTime)
+	defer cancel()
+	w.RSS()
+	all := w.dumpStacks(ctx)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.lastStacks = all
+}
+
+func (w *worker) stacksAtEnd() []driver.Stack {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.lastStacks
+}
+
+// reportCrash writes the report of a worker that has ended without being asked to.
+func (w *worker) reportCrash(at time.Time) {
+	e := errdefs.Of(w.Err())
+	if e == nil || w.crashDir == "" {
+		return
+	}
+	r := crashes.Report{
+		At: at, Worker: string(w.id), Pool: w.pool, PID: w.desc.Process.PID, Reason: string(e.Reason), Message: e.Message,
+		Exit: e.Exit.String(), Memory: w.memory.Load(), Log: w.lastLines(tailLines), Stacks: slices.DeleteFunc(slices.Clone(w.stacksAtEnd()), stacks.IsIdle),
+	}
+	for _, c := range w.lane.OpenCalls() {
+		r.Calls = append(r.Calls, crashes.Call{ID: c.Call, Tool: c.Tool, Session: c.Session, ArgumentBytes: c.Size, Seconds: at.Sub(c.Began).Seconds()})
+	}
+	if err := crashes.Write(w.crashDir, r); err != nil {
+		w.logger.Warn("the report of the worker's crash can't be written", "err", err)
+	}
+}

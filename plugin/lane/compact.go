@@ -1,0 +1,135 @@
+package lane
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// Compact frames are a second encoding of the local carrier, for calls without chunks and their
+// results. Python reads a whole batch of them in the time that it needs for one protobuf frame.
+const (
+	featureCompact = "compact"
+	compactMark    = 1 << 31 // is added to the length
+	loanMark       = 1 << 63 // is added to the number of a call whose result is a loan
+	// compactBytes bounds a frame with several calls, so that it stays within frameSlack.
+	compactBytes = 32 << 10
+)
+
+// The codes of msgpack that compact frames use.
+const (
+	msgFixArray = 0x90
+	msgNil      = 0xc0
+	msgFalse    = 0xc2
+	msgTrue     = 0xc3
+	msgBin32    = 0xc6
+	msgUint64   = 0xcf
+	msgStr32    = 0xdb
+	msgArray32  = 0xdd
+	msgMap32    = 0xdf
+)
+
+// A compacter is a carrier that has compact frames.
+type compacter interface {
+	// useCompact is called once, between the hellos and the next frame.
+	useCompact()
+}
+
+func (c *local) useCompact() { c.compact, c.result = true, newSlot() }
+
+func isCompact(f *snakepitv1.Frame) bool {
+	c := f.GetCall()
+	return c.GetTool() != "" && !f.GetMore() && !c.GetStream() && !c.GetInput() && c.GetParent() == 0 && !c.GetResume()
+}
+
+// appendCalls adds one compact frame with as many of the first frames as fit it, and returns the
+// others. The first frame must be compact.
+func appendCalls(out []byte, frames []*snakepitv1.Frame) ([]byte, []*snakepitv1.Frame) {
+	start, first := len(out), frames[0].GetCallId()
+	out = appendCallsHead(out, 0, 0, 0, 0)
+	count, cost := 0, int64(0)
+	for next := first; count < len(frames) && frames[count].GetCallId() == next && isCompact(frames[count]); next += 2 {
+		c := frames[count].GetCall()
+		if count > 0 && len(out)-start+len(c.GetPayload()) > compactBytes {
+			break
+		}
+		out = appendCall(out, c)
+		count, cost = count+1, cost+kindCall.cost(c.GetPayload())
+	}
+	appendCallsHead(out[:start], len(out)-start-lengthBytes, first, cost, count) // over the empty one
+	return out, frames[count:]
+}
+
+func appendCallsHead(out []byte, length int, first uint64, cost int64, count int) []byte {
+	out = binary.BigEndian.AppendUint32(out, compactMark|uint32(length))          //nolint:gosec // a frame is far below 2 GiB
+	out = appendUint(appendUint(append(out, msgFixArray+3), first), uint64(cost)) //nolint:gosec // positive
+	return appendLength(out, msgArray32, count)
+}
+
+func appendCall(out []byte, c *snakepitv1.Call) []byte {
+	const usual, all = 6, 11 // fields, without keep
+	start := len(out)
+	out = appendText(append(out, msgFixArray+usual), c.GetTool())
+	out = append(appendLength(out, msgBin32, len(c.GetPayload())), c.GetPayload()...)
+	out = appendText(appendUint(out, c.GetTimeoutUs()), c.GetId())
+	out = append(out, boolCode(c.GetTables()), boolCode(c.GetRevocable()))
+	if c.GetSession() == "" && c.GetEpoch() == 0 && !c.GetAway() && len(c.GetMetadata()) == 0 && c.GetLoan() == nil && c.GetKeep() == 0 {
+		return out
+	}
+	out[start] = msgFixArray + all
+	out = append(appendUint(appendText(out, c.GetSession()), c.GetEpoch()), boolCode(c.GetAway()))
+	out = appendLength(out, msgMap32, len(c.GetMetadata()))
+	for key, value := range c.GetMetadata() {
+		out = appendText(appendText(out, key), value)
+	}
+	if loan := c.GetLoan(); loan != nil {
+		out = appendUint(appendUint(append(out, msgFixArray+2), loan.GetOffset()), loan.GetLength())
+	} else {
+		out = append(out, msgNil)
+	}
+	if c.GetKeep() == 0 {
+		return out
+	}
+	out[start]++
+	return append(out, byte(c.GetKeep())) //nolint:gosec // 1 or 2
+}
+
+func appendUint(out []byte, n uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(out, msgUint64), n)
+}
+
+func appendLength(out []byte, code byte, n int) []byte {
+	return binary.BigEndian.AppendUint32(append(out, code), uint32(n)) //nolint:gosec // within a frame
+}
+
+func appendText(out []byte, text string) []byte {
+	return append(appendLength(out, msgStr32, len(text)), text...)
+}
+
+func boolCode(b bool) byte {
+	if b {
+		return msgTrue
+	}
+	return msgFalse
+}
+
+// decodeResult reads a worker's compact frame: a call's number, and its result. The frame is
+// valid until the next one, since only a lane reads a carrier with compact frames.
+func (c *local) decodeResult(raw []byte) (*snakepitv1.Frame, error) {
+	const numberBytes = 8
+	if len(raw) <= numberBytes {
+		return nil, broken("a compact frame without a result")
+	}
+	s, id, rest := c.result, binary.BigEndian.Uint64(raw), raw[numberBytes:]
+	s.frame.CallId, s.frame.Kind, s.last.Payload, s.last.Loan = id&^loanMark, &s.end, nil, nil
+	switch {
+	case id < loanMark:
+		s.last.Payload = bytes.Clone(rest)
+	case len(rest) == 2*numberBytes:
+		s.last.Loan = &snakepitv1.Loan{Offset: binary.BigEndian.Uint64(rest), Length: binary.BigEndian.Uint64(rest[numberBytes:])}
+	default:
+		return nil, broken("a compact loan of %d bytes", len(rest))
+	}
+	return &s.frame, nil
+}

@@ -1,0 +1,37 @@
+package lane
+
+import (
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// OpenCall describes a call of this side that the other one hasn't ended.
+type OpenCall struct {
+	errdefs.Where
+
+	Size  int       // of its arguments, in bytes
+	Began time.Time // Request.Began
+}
+
+// OpenCalls lists those that have a Request.Began, the oldest first. After the lane's end they are
+// those that it ended with.
+func (l *Lane) OpenCalls() []OpenCall {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return append(l.openCalls(), l.lost...)
+}
+
+func (l *Lane) openCalls() (all []OpenCall) {
+	for _, c := range l.calls {
+		if !c.began.IsZero() {
+			all = append(all, c.Describe())
+		}
+	}
+	slices.SortFunc(all, func(a, b OpenCall) int { return a.Began.Compare(b.Began) })
+	return all
+}
+
+// Describe says what the call is. It never changes.
+func (c *Call) Describe() OpenCall { return OpenCall{c.at, c.size, c.began} }

@@ -1,0 +1,60 @@
+package lane
+
+import (
+	"errors"
+	"os"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// WriteWithFiles implements filePasser.
+func (c *instantLocal) WriteWithFiles(frame *snakepitv1.Frame, files []*os.File) error {
+	if err := c.encode([]*snakepitv1.Frame{frame}); err != nil {
+		return err
+	}
+	fds := make([]int, len(files))
+	for i, f := range files {
+		fds[i] = int(f.Fd())
+	}
+	// Where descriptors are refused the frame goes without them, and the other side then doesn't
+	// name their features. Any other error comes again at the write.
+	n, _, _ := c.socket.WriteMsgUnix(c.out, unix.UnixRights(fds...), nil)
+	if n == len(c.out) {
+		return nil
+	}
+	_, err := c.conn.Write(c.out[max(n, 0):])
+	return err
+}
+
+// pipe is a descriptor that both reads and writes a pipe, and never blocks.
+type pipe int
+
+// newPipe also returns a reading end for the worker. The host's descriptor is opened anew, so
+// that the worker can't make it block by changing the flags of its own.
+func newPipe() (pipe, *os.File, error) {
+	var ends [2]int
+	if err := unix.Pipe2(ends[:], unix.O_CLOEXEC|unix.O_NONBLOCK); err != nil {
+		return 0, nil, os.NewSyscallError("pipe2", err)
+	}
+	defer pipe(ends[1]).close()
+	theirs := os.NewFile(uintptr(ends[0]), "claims")
+	ours, err := unix.Open("/proc/self/fd/"+strconv.Itoa(ends[0]), unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return 0, nil, errors.Join(os.NewSyscallError("open", err), theirs.Close())
+	}
+	return pipe(ours), theirs, nil
+}
+
+// write drops what doesn't fit.
+func (p pipe) write(data []byte) { _, _ = writeNow(int(p), data) }
+
+// read returns the part of into that it has filled.
+func (p pipe) read(into []byte) []byte {
+	n, _ := readNow(int(p), into) // the error is that it's empty
+	return into[:max(n, 0)]
+}
+
+func (p pipe) close() { _ = unix.Close(int(p)) }

@@ -1,0 +1,113 @@
+package shim
+
+import (
+	"sync"
+	"time"
+)
+
+// outputPatience is how long a worker that prints faster than its host logs is held up for a host
+// that logs nothing at all. After that, its output is dropped until the host goes on.
+const outputPatience = 2 * time.Second
+
+// outputFlow bounds the output of one worker that is on its way into the host's log. The
+// goroutines that read the worker's pipes wait in reserve, and so the worker waits once a pipe is
+// full.
+type outputFlow struct {
+	mu      sync.Mutex    // guards the fields below
+	window  int           // bytes that may be on their way; zero: the host doesn't say what it has logged
+	sent    int           // bytes that are
+	dropped int           // bytes that the host hasn't been told of
+	stuck   bool          // the host has logged nothing for outputPatience: nobody waits for it
+	changed chan struct{} // closed when a waiting goroutine has to look again; nil: none waits
+}
+
+// reset begins anew with another host, or without any.
+func (f *outputFlow) reset(window int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.window, f.sent, f.stuck = window, 0, false
+	f.wake()
+}
+
+// confirm notes that the host has logged some bytes.
+func (f *outputFlow) confirm(bytes int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.sent, f.stuck = max(f.sent-max(bytes, 0), 0), false
+	f.wake()
+}
+
+// wake has waiting goroutines look again. mu is held.
+func (f *outputFlow) wake() {
+	if f.changed != nil {
+		close(f.changed)
+		f.changed = nil
+	}
+}
+
+// reserve waits until some bytes can be sent. It returns false if they have to be dropped.
+func (f *outputFlow) reserve(bytes int) bool {
+	var timeout <-chan time.Time
+	for {
+		changed, ok := f.tryReserve(bytes)
+		if changed == nil {
+			return ok
+		}
+		if timeout == nil {
+			timeout = time.After(outputPatience)
+		}
+		select {
+		case <-changed:
+		case <-timeout:
+			f.giveUp()
+			return false
+		}
+	}
+}
+
+// tryReserve returns a channel if the caller has to wait for its closing.
+func (f *outputFlow) tryReserve(bytes int) (changed <-chan struct{}, ok bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case f.window == 0 || f.sent == 0 || f.sent+bytes <= f.window:
+		f.sent += bytes
+		return nil, true
+	case f.stuck:
+		return nil, false
+	}
+	if f.changed == nil {
+		f.changed = make(chan struct{})
+	}
+	return f.changed, false
+}
+
+// waits reports whether it's any use to wait for the host.
+func (f *outputFlow) waits() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.window > 0 && !f.stuck
+}
+
+// giveUp has nobody wait until the host has logged something.
+func (f *outputFlow) giveUp() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.stuck = true
+}
+
+// drop counts bytes that were dropped.
+func (f *outputFlow) drop(bytes int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.dropped += bytes
+}
+
+// takeDropped returns how many bytes were dropped since the last call.
+func (f *outputFlow) takeDropped() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	n := f.dropped
+	f.dropped = 0
+	return n
+}
