@@ -7,6 +7,9 @@ import (
 
 // What the registry holds, under the names that programs know.
 type (
+	// Event is a change that people who look after a cluster want to know of.
+	Event = fsm.Event
+
 	// Member is a node as the registry has it.
 	Member = fsm.Member
 	// Status is how a node is.

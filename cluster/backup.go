@@ -89,12 +89,18 @@ func (w contextWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-// readBackup reads a registry, and makes sure that the backup is whole.
-func readBackup(from io.Reader) (*fsm.Snapshot, backupHeader, error) {
+// readBackup reads a registry, and makes sure that the backup is whole. It refuses one whose
+// records have more than limit bytes.
+func readBackup(from io.Reader, limit int64) (*fsm.Snapshot, backupHeader, error) {
 	r := bufio.NewReaderSize(from, 64<<10)
 	header, err := readBackupHeader(r)
 	if err != nil {
 		return nil, header, err
+	}
+	if header.Size > limit {
+		e := errdefs.New(errdefs.PayloadTooLarge, "the backup has %d bytes, and this registry holds at most %d", header.Size, limit)
+		e.Hint = "nothing was changed: raise max_sessions"
+		return nil, header, e
 	}
 	sum := newHashingStream(io.LimitReader(r, header.Size))
 	s, err := fsm.ReadSnapshot(sum)

@@ -43,7 +43,7 @@ func TestClusterKeepsItsPromisesUnderFaults(t *testing.T) {
 	for seed := first; seed < first+seeds; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
-			c := &chaos{dice: rand.New(rand.NewPCG(uint64(seed), 7)), onDisk: seed%20 == 0, sees: seed%2 == 0}
+			c := &chaos{dice: rand.New(rand.NewPCG(uint64(seed), 7)), onDisk: seed%20 == 0, sees: seed%2 == 0, stalls: seed%3 == 0}
 			synctest.Test(t, c.run)
 			c.judge(t)
 		})
@@ -75,6 +75,7 @@ type chaos struct {
 	dice   *rand.Rand
 	onDisk bool
 	sees   bool // a start sees that the one before is gone, and has its shim freeze
+	stalls bool // leases grow and shrink
 	began  time.Time
 
 	mu      sync.Mutex // guards all below
@@ -97,6 +98,9 @@ func (c *chaos) run(t *testing.T) {
 	c.began = time.Now()
 	c.acked, c.owner, c.epochs = map[driver.SessionID]uint64{}, map[string]Owner{}, map[string]uint64{}
 	c.rig = newRig(t, 3+2*c.dice.IntN(2))
+	if c.stalls {
+		c.stallAllowance = time.Second
+	}
 	for _, name := range c.names {
 		c.nodes[name].rate = 0.9 + 0.2*c.dice.Float64()
 		if c.sees {
@@ -126,6 +130,7 @@ func (c *chaos) run(t *testing.T) {
 // faults brings about one fault after another.
 func (c *chaos) faults(ctx context.Context) {
 	for ctx.Err() == nil {
+		c.widenLeases()
 		c.sleep(ctx, 200, 1500)
 		victim := c.names[c.dice.IntN(len(c.names))]
 		if leader := c.leader(); leader != "" && c.dice.IntN(3) == 0 {
@@ -157,6 +162,15 @@ func (c *chaos) faults(ctx context.Context) {
 			if n := c.running(victim); n != nil {
 				_ = n.Transfer(ctx, "") // it may not lead any more
 			}
+		}
+	}
+}
+
+// widenLeases has some nodes ask for longer leases, for up to two seconds.
+func (c *chaos) widenLeases() {
+	for _, name := range c.names {
+		if c.stalls && c.dice.IntN(2) == 0 && c.running(name) != nil {
+			c.stalled(name, time.Duration(c.dice.IntN(500))*time.Millisecond, time.Duration(c.dice.IntN(2000))*time.Millisecond)
 		}
 	}
 }

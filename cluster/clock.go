@@ -8,3 +8,6 @@ import "time"
 type Clock interface {
 	Now() time.Duration
 }
+
+// NewClock returns the clock that a node uses by default. On Linux it's CLOCK_BOOTTIME.
+func NewClock() Clock { return newClock() }

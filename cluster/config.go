@@ -40,6 +40,9 @@ type Config struct {
 	// OnOwner is told of each session that this node begins or ceases to own, from one
 	// goroutine; changes in quick succession may come as one.
 	OnOwner func(OwnerChange)
+	// OnEvents is told what has happened to the cluster since this node's start, from one
+	// goroutine; changes in quick succession come together. It mustn't close the node.
+	OnEvents func([]Event)
 	// RehomeAfter is how long the sessions of this node wait for it when it's down,
 	// before others get them; at most 24 h.
 	RehomeAfter time.Duration
@@ -47,14 +50,23 @@ type Config struct {
 	// the start where there is any, and when it has changed, from one goroutine. It
 	// mustn't close the node.
 	OnOverrides func(map[string]map[string]string)
+	// OnDisk is told why the registry takes no new sessions, as [Node.DiskTrouble] has it, and
+	// nil when it takes them again. It mustn't block.
+	OnDisk func(trouble error)
 	// MaxRules is up to which version of the registry's rules this node goes along;
 	// zero: all that the program knows. It's for trying out an upgrade.
 	MaxRules uint32
 	// Timing says how soon others are missed, for the network between the nodes and the
 	// machines that they run on. "lan" is the default; "slow" waits three times as long, for
-	// machines that stall; "wan" six times. All nodes of a cluster must have the same:
-	// a node with another timing isn't let in. To change it, stop all of them first.
+	// machines that stall; "wan" six times. All nodes of a cluster should have the same. It can be
+	// changed on one after the other, once all know version 4 of the registry's rules.
 	Timing string
+	// StallAllowance is by how much this node's lease may grow after its process has stood
+	// still; at most 10 s. Zero: it never grows.
+	StallAllowance time.Duration
+	// RemoveAfter is how long another node is down before this one removes it, while it leads and
+	// three voters are ready. Zero: never.
+	RemoveAfter time.Duration
 	// Background has Open return while a node of several has no leader yet:
 	// see [Node.Ready].
 	Background bool
@@ -91,6 +103,12 @@ func (c Config) validate() error {
 	}
 	if c.RehomeAfter < 0 || c.RehomeAfter > fsm.MaxRehomeAfter {
 		return errdefs.New(errdefs.InvalidConfig, "RehomeAfter %s isn't 0 to %s", c.RehomeAfter, fsm.MaxRehomeAfter)
+	}
+	if c.StallAllowance < 0 || c.StallAllowance > maxStallAllowance {
+		return errdefs.New(errdefs.InvalidConfig, "StallAllowance %s isn't 0 to %s", c.StallAllowance, maxStallAllowance)
+	}
+	if c.RemoveAfter < 0 {
+		return errdefs.New(errdefs.InvalidConfig, "RemoveAfter %s is negative", c.RemoveAfter)
 	}
 	if c.MaxRules > fsm.RulesVersion {
 		return errdefs.New(errdefs.InvalidConfig, "MaxRules %d is more than the %d that this program knows", c.MaxRules, fsm.RulesVersion)

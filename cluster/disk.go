@@ -23,13 +23,16 @@ const keepSnaps = 2
 //	node.json         the identity
 //	raft.db           Raft's log, term and vote
 //	snapshots/        the registry at some index of the log, two of them
+//	tokens.json       how old join tokens are; without it their day begins anew
 //	*.torn*, *.bad    what was damaged and set aside
 type disk struct {
 	dir       string
 	log       hclog.Logger
-	fail      func(error)   // called when the log can't be written or read any more
+	fail      func(error) // called when the log can't be written or read any more
+	health    diskHealth
 	bolt      *store        // nil: in memory
 	logs      logStore      // bolt, or memory's
+	size      *logSize      // of the log, in bytes
 	watchdog  *diskWatchdog // what Raft uses: logs, and how long they take
 	memory    *memory       // nil: on disk
 	snapshots raft.SnapshotStore
@@ -61,7 +64,7 @@ type logStore interface {
 // gone beside a log, since an id or a generation is never guessed. Entries since the last
 // snapshot stay in the log that was set aside; nothing reads them.
 func openDisk(dir string, log hclog.Logger, fail func(error)) (*disk, error) {
-	d := &disk{dir: dir, log: log, fail: fail}
+	d := &disk{dir: dir, log: log, fail: fail, health: diskHealth{changed: make(chan struct{}, 1)}}
 	known, err := d.openIdentity()
 	if err != nil {
 		return nil, err
@@ -119,6 +122,14 @@ func (d *disk) openIdentity() (known bool, err error) {
 func (d *disk) makeDir() error {
 	if err := os.MkdirAll(d.dir, 0o700); err != nil {
 		return err
+	}
+	return d.probe()
+}
+
+// probe fails when no file can be written.
+func (d *disk) probe() error {
+	if d.memory != nil {
+		return nil
 	}
 	probe := d.path("probe")
 	if err := os.WriteFile(probe, []byte{0}, 0o600); err != nil {

@@ -23,8 +23,10 @@ const diskWait = time.Second
 type diskWatchdog struct {
 	logStore
 
-	log   hclog.Logger
-	bound time.Duration
+	log    hclog.Logger
+	bound  time.Duration
+	health *diskHealth // nil: unknown
+	times  *writeTimes
 
 	mu      sync.Mutex // guards all below
 	writing int        // writes under way; a change of term may come beside one of entries
@@ -32,7 +34,7 @@ type diskWatchdog struct {
 }
 
 func newDiskWatchdog(l logStore, log hclog.Logger, bound time.Duration) *diskWatchdog {
-	return &diskWatchdog{logStore: l, log: log, bound: bound}
+	return &diskWatchdog{logStore: l, log: log, bound: bound, times: newWriteTimes(bound / 5)}
 }
 
 // waiting is for how long writes have been under way; zero: there is none.
@@ -62,19 +64,29 @@ func (w *diskWatchdog) end() {
 // hangs reports whether the write under way takes too long.
 func (w *diskWatchdog) hangs() bool { return w.waiting() > w.bound }
 
+// unfit reports whether another node should lead rather than this one.
+func (w *diskWatchdog) unfit() bool { return w.waiting() > w.times.bound || w.times.unfit() }
+
 func (w *diskWatchdog) write(do func() error) error {
 	w.begin()
 	defer w.end()
 	late := time.AfterFunc(w.bound, func() {
+		if w.health != nil && w.health.refused() != nil {
+			return // it doesn't hang, but refuses, and the log has that
+		}
 		w.log.Error("the disk hangs: a write to the registry's log isn't done", "after", w.bound)
 	})
 	defer late.Stop() // also when the store ends this goroutine
-	err := do()
-	if !late.Stop() {
+	err := w.times.timeWrite(do)
+	if !late.Stop() && err == nil {
 		w.log.Warn("the disk goes on", "after", w.waiting())
 	}
 	return err
 }
+
+// IsMonotonic implements [raft.MonotonicLogStore]. It has Raft remove the whole log of a
+// node that is sent a snapshot: what it has is older, and a log with a hole is damaged.
+func (w *diskWatchdog) IsMonotonic() bool { return true }
 
 // StoreLogs implements [raft.LogStore].
 func (w *diskWatchdog) StoreLogs(l []*raft.Log) error {

@@ -16,12 +16,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// stalling is a log on a disk that may hang.
+// stalling is a log on a disk that may hang, or be slow.
 type stalling struct {
 	logStore
 
-	mu   sync.Mutex // guards all below
-	open chan struct{}
+	mu    sync.Mutex // guards all below
+	open  chan struct{}
+	write time.Duration // what each write takes
 }
 
 func stallable(m *memory) *stalling {
@@ -45,9 +46,17 @@ func (s *stalling) goOn() {
 
 func (s *stalling) wait() {
 	s.mu.Lock()
-	open := s.open
+	open, write := s.open, s.write
 	s.mu.Unlock()
 	<-open
+	time.Sleep(write)
+}
+
+// slow makes each write take so long.
+func (s *stalling) slow(write time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.write = write
 }
 
 func (s *stalling) StoreLogs(l []*raft.Log) error      { s.wait(); return s.logStore.StoreLogs(l) }

@@ -62,7 +62,7 @@ func (n *Node) checkEntry(data []byte) error {
 		return err
 	}
 	for _, c := range e.GetCommands() {
-		if err := n.checkRules(c); err != nil {
+		if err := firstOf(n.checkRules(c), n.checkRoom(c)); err != nil {
 			return err
 		}
 	}

@@ -1,16 +1,19 @@
 package cluster_test
 
 import (
-	"context"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -36,44 +39,84 @@ func remount(t *testing.T, dir string, flags uintptr, options string) {
 	}
 }
 
-func TestFullDiskEndsTheNodeAndLosesNothing(t *testing.T) {
-	t.Parallel()
-	dir := smallDisk(t, "size=1m")
-	n := open(t, dir)
-	padding := map[string]string{"k": strings.Repeat("x", 4000)}
-	acknowledged := 0
-	var err error
-	for ; err == nil; acknowledged++ {
-		s := session(fmt.Sprintf("s%05d", acknowledged))
-		s.Metadata = padding
-		_, err = n.OpenSession(t.Context(), s)
+// fillUp takes all the room that is left, and gives the file that has it.
+func fillUp(t *testing.T, dir string) string {
+	t.Helper()
+	f, err := os.Create(filepath.Join(dir, "filler"))
+	if err != nil {
+		t.Fatal(err)
 	}
-	acknowledged--
-	wantReason(t, err, errdefs.DiskFull)
-	select {
-	case <-n.Done():
-	case <-time.After(30 * time.Second):
-		t.Fatal("the node goes on")
+	defer f.Close()
+	for err == nil {
+		_, err = f.Write(make([]byte, 4096))
 	}
-	wantReason(t, n.Err(), errdefs.DiskFull)
-	_, err = n.Session(t.Context(), "s00000")
-	wantReason(t, err, errdefs.DiskFull)
+	if !errors.Is(err, unix.ENOSPC) {
+		t.Fatal(err)
+	}
+	return f.Name()
+}
 
-	if again, err := cluster.Open(context.WithoutCancel(t.Context()), cluster.Config{Dir: dir}); err == nil {
-		_ = again.Close() // room for one more entry may have been left
-	} else {
-		wantReason(t, err, errdefs.DiskFull)
+// openUntilFull opens sessions, many at a time, until the node refuses them, and gives how
+// many it took.
+func openUntilFull(t *testing.T, n *cluster.Node) int {
+	t.Helper()
+	padding := map[string]string{"k": strings.Repeat("x", 4000)}
+	var taken atomic.Int64
+	var opening sync.WaitGroup
+	for caller := range 200 {
+		opening.Go(func() {
+			for i := 0; ; i++ {
+				s := session(fmt.Sprintf("s%d-%d", i, caller))
+				s.Metadata = padding
+				if _, err := n.OpenSession(t.Context(), s); err != nil {
+					wantReason(t, err, errdefs.DiskFull)
+					return
+				}
+				taken.Add(1)
+			}
+		})
 	}
-	remount(t, dir, 0, "size=64m")
-	n = open(t, dir)
-	sessions, _ := contents(t, n)
-	if len(sessions) < acknowledged || len(sessions) > acknowledged+1 || acknowledged < 10 {
-		t.Errorf("%d sessions are there, and %d were acknowledged", len(sessions), acknowledged)
+	opening.Wait()
+	return int(taken.Load())
+}
+
+func TestFullDiskRefusesNewSessionsAndNothingElse(t *testing.T) {
+	t.Parallel()
+	dir := smallDisk(t, "size=16m")
+	told := make(chan error, 2)
+	n, err := cluster.Open(t.Context(), cluster.Config{Dir: dir, OnDisk: func(trouble error) { told <- trouble }})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if aside := n.SetAside(); len(aside) > 0 {
-		t.Errorf("set aside %q", aside)
+	mustOpen(t, n, "kept")
+	filler := fillUp(t, dir)
+	taken := openUntilFull(t, n)
+	wantReason(t, <-told, errdefs.DiskFull)
+	wantReason(t, n.DiskTrouble(), errdefs.DiskFull)
+	row, err := n.Session(t.Context(), "kept")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 100 { // as after so many deaths of its worker
+		if row, err = n.BindSession(t.Context(), "kept", driver.WorkerID(fmt.Sprintf("w%d", i)), row.Epoch); err != nil {
+			t.Fatalf("new home %d of an open session: %v", i, err)
+		}
+	}
+	if err := n.CloseSession(t.Context(), "s0-0", false); err != nil {
+		t.Errorf("a session can't be closed: %v", err)
+	}
+	if err := os.Remove(filler); err != nil {
+		t.Fatal(err)
+	}
+	if trouble := <-told; trouble != nil {
+		t.Errorf("with room again: %v", trouble)
 	}
 	mustOpen(t, n, "new")
+	closed(t, n)
+	n = open(t, dir)
+	if sessions, _ := contents(t, n); len(sessions) != taken+1 {
+		t.Errorf("%d sessions are there, and %d were acknowledged", len(sessions), taken+1)
+	}
 	closed(t, n)
 }
 

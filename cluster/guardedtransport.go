@@ -28,6 +28,7 @@ type guardedTransport struct {
 
 	cluster   func() string // empty: none yet
 	hangs     func() bool
+	heard     *heardFollowers
 	raft      atomic.Pointer[raft.Raft] // nil: it hasn't begun
 	passed    chan raft.RPC
 	closing   sync.Once
@@ -42,7 +43,7 @@ const resendWait = 50 * time.Millisecond
 var errDiskHangs = errors.New("this node's disk hangs, and so it leads nobody and owns nothing")
 
 func newGuardedTransport(t *raft.NetworkTransport, cluster func() string, hangs func() bool) *guardedTransport {
-	g := &guardedTransport{NetworkTransport: t, cluster: cluster, hangs: hangs, passed: make(chan raft.RPC), closed: make(chan struct{})}
+	g := &guardedTransport{NetworkTransport: t, cluster: cluster, hangs: hangs, heard: newHeardFollowers(), passed: make(chan raft.RPC), closed: make(chan struct{})}
 	g.filtering.Go(g.filter)
 	return g
 }
@@ -130,7 +131,11 @@ func (g *guardedTransport) refuse(rpc raft.RPC) bool {
 // time.
 func (g *guardedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, r *raft.AppendEntriesRequest, out *raft.AppendEntriesResponse) error {
 	for {
+		sent := time.Now()
 		err := g.appendOnce(id, to, r, out)
+		if err == nil && out.Success && out.Term == r.Term {
+			g.heard.note(id, r.Term, sent)
+		}
 		if err == nil || isHeartbeat(r) || !g.leadsMember(id, r.Term) {
 			return err
 		}

@@ -9,15 +9,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/host/boltfile"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
+	"github.com/snakepit-go/snakepit/cluster/leader"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
-
-// existsWait is how long a node waits for another node under its id to be dead: that may be
-// its own former start, which had a lease until now. A new leader gives the former start a
-// full lease, so the time begins anew when any other answer comes between.
-const existsWait = 3 * (leaseTTL + leaseGrace)
 
 // silentWait is how long a start may go on before the log says what it waits for. The cause
 // may need an operator.
@@ -99,7 +96,20 @@ func (m *membership) register(ctx context.Context) (incarnation uint64, err erro
 func (m *membership) isPermanent(err error, since time.Time) bool {
 	finals := []errdefs.Reason{errdefs.WrongCluster, errdefs.NodeRemoved, errdefs.VersionMismatch, errdefs.PermissionDenied, errdefs.InvalidArguments, errdefs.InvalidConfig}
 	r := errdefs.ReasonOf(err)
-	return slices.Contains(finals, r) || r == errdefs.Exists && time.Since(since) > m.n.timing.scale(existsWait)
+	return slices.Contains(finals, r) || r == errdefs.Exists && time.Since(since) > m.existsWait()
+}
+
+// existsWait is how long a node waits for another node under its id to be dead: that may be
+// its own former start, which had a lease until now, perhaps a longer one than this start asks
+// for. A new leader gives the former start a full lease, so the time begins anew when any other
+// answer comes between.
+func (m *membership) existsWait() time.Duration {
+	usual := m.n.timing.scale(leaseTTL)
+	former := usual + m.n.cfg.StallAllowance
+	if row := m.n.machine.Member(m.n.ID()); row != nil {
+		former = max(former, row.LeaseLength)
+	}
+	return leader.LeaseExpiry(0, former+2*usual)
 }
 
 func firstTime(t time.Time) time.Time {
@@ -122,6 +132,9 @@ func (m *membership) registerOnce(ctx context.Context) (incarnation uint64, err 
 	if m.n.cfg.Join != nil {
 		request.Token = m.n.cfg.Join.Token
 	}
+	if err := m.n.disk.probe(); err != nil { // each registration is an entry for all nodes
+		return 0, openError(m.n.cfg.Dir, err)
+	}
 	sent := m.clock.Now()
 	response, err := m.requestJoin(ctx, request)
 	if err != nil {
@@ -129,11 +142,14 @@ func (m *membership) registerOnce(ctx context.Context) (incarnation uint64, err 
 	}
 	as := start{Nonce: m.nonce, Machine: m.n.cfg.Machine, Process: m.n.cfg.Process}
 	if err := m.n.disk.register(response.GetCluster(), !m.n.isSoleMember(), as); err != nil {
+		refused := boltfile.Refused(err)
 		err = openError(m.n.cfg.Dir, err)
-		m.n.fail(err)
+		if !refused || m.n.isReady() != nil { // a node that serves already tries again
+			m.n.fail(err)
+		}
 		return 0, err
 	}
-	m.extendLease(response.GetIncarnation(), sent, false)
+	m.extendLease(response.GetIncarnation(), sent, nil)
 	return response.GetIncarnation(), nil
 }
 

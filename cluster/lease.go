@@ -11,7 +11,7 @@ const (
 	leaseTTL = time.Second
 	// leaseGrace is how much longer the leader waits before it declares a node down:
 	// a tenth of the lease for a slow clock, as much for a fast one,
-	// and a rest.
+	// and a rest. leader.LeaseExpiry adds that share to a lease of any length.
 	leaseGrace = 250 * time.Millisecond
 	// renewEvery is the time between two renewals.
 	renewEvery = 200 * time.Millisecond
@@ -30,3 +30,13 @@ type Lease struct {
 
 // Valid reports whether the lease lasts at an instant.
 func (l Lease) Valid(now time.Duration) bool { return now < l.Deadline }
+
+// leaseFrom is the lease of a node whose renewal was granted, sent at an instant of its own
+// clock. The node counts from an earlier moment than the leader, since a message isn't
+// received before it's sent.
+func leaseFrom(incarnation uint64, sent, length time.Duration, alone bool) Lease {
+	if alone {
+		return Lease{Incarnation: incarnation, Deadline: Forever}
+	}
+	return Lease{Incarnation: incarnation, Deadline: sent + length}
+}

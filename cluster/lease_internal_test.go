@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
-)
 
-// lan is the fast network.
-var lan = timing{TimingLAN, 1}
+	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/cluster/leader"
+)
 
 // world is one true time, and a clock of each node that runs at its own rate from
 // its own start.
@@ -27,13 +27,14 @@ func TestNoTwoLeasesAreValidAtOnce(t *testing.T) {
 		}
 		node, first, second := clock("node"), clock("leader"), clock("successor")
 		wait := func(name string) float64 { return rapid.Float64Range(0, 3e9).Draw(t, name) }
-		now, held, dead := 0.0, Lease{}, time.Duration(0)
+		now, held, dead, longest := 0.0, Lease{}, time.Duration(0), time.Duration(0)
 		for range rapid.IntRange(1, 20).Draw(t, "renewals") {
-			sent := now
+			sent, length := now, time.Duration(rapid.Int64Range(int64(leaseTTL), int64(fsm.MaxLeaseLength)).Draw(t, "length"))
+			longest = max(longest, length)
 			received := sent + wait("there")
 			now = received + wait("back")
-			dead = max(dead, lan.leaseExpiry(first.at(received)))
-			if l := lan.leaseFrom(1, node.at(sent), false); l.Deadline > held.Deadline {
+			dead = max(dead, leader.LeaseExpiry(first.at(received), length))
+			if l := leaseFrom(1, node.at(sent), length, false); l.Deadline > held.Deadline {
 				held = l
 			}
 			ends := float64(held.Deadline)/node.rate - node.began
@@ -43,7 +44,7 @@ func TestNoTwoLeasesAreValidAtOnce(t *testing.T) {
 			}
 			// A successor begins after the last message that the leader verified itself for.
 			elected := received + wait("election")
-			if after := float64(lan.leaseExpiry(second.at(elected)))/second.rate - second.began; after < ends {
+			if after := float64(leader.LeaseExpiry(second.at(elected), longest))/second.rate - second.began; after < ends {
 				t.Fatalf("the successor gives the sessions away at %v, and the lease ends at %v", after, ends)
 			}
 			now += wait("pause")
@@ -53,7 +54,7 @@ func TestNoTwoLeasesAreValidAtOnce(t *testing.T) {
 
 func TestLeaseIsValidUntilItsDeadlineAlone(t *testing.T) {
 	t.Parallel()
-	l := lan.leaseFrom(7, time.Second, false)
+	l := leaseFrom(7, time.Second, leaseTTL, false)
 	for at, want := range map[time.Duration]bool{0: true, 2*time.Second - 1: true, 2 * time.Second: false, 3 * time.Second: false} {
 		if l.Valid(at) != want {
 			t.Errorf("at %s it's %t", at, !want)
@@ -62,7 +63,7 @@ func TestLeaseIsValidUntilItsDeadlineAlone(t *testing.T) {
 	if (Lease{}).Valid(0) {
 		t.Error("no lease is valid")
 	}
-	if alone := lan.leaseFrom(7, time.Second, true); !alone.Valid(1 << 62) {
+	if alone := leaseFrom(7, time.Second, leaseTTL, true); !alone.Valid(1 << 62) {
 		t.Error("a sole member's lease ends")
 	}
 }

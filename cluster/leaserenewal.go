@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -66,28 +67,28 @@ func (m *membership) renewOnce(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, m.n.timing.scale(askWait))
 	defer cancel()
 	sent := m.clock.Now()
-	alone, err := m.requestRenewal(ctx, incarnation)
+	granted, err := m.requestRenewal(ctx, incarnation)
 	if errdefs.ReasonOf(err) == errdefs.Fenced {
 		m.dropLease()
 		return err
 	}
 	if err == nil {
-		m.extendLease(incarnation, sent, alone)
+		m.extendLease(incarnation, sent, granted)
 	}
 	return err
 }
 
 // requestRenewal asks the leader for an extension. Pools and room travel with renewals, not
 // in the log: they change with each session.
-func (m *membership) requestRenewal(ctx context.Context, incarnation uint64) (alone bool, err error) {
+func (m *membership) requestRenewal(ctx context.Context, incarnation uint64) (*snakepitv1.RenewResponse, error) {
 	request := &snakepitv1.RenewRequest{
 		Id: m.n.ID(), Incarnation: incarnation, Nonce: m.nonce, Applied: m.n.machine.Index(), Pools: m.poolRoom(), Draining: m.draining.Load(),
+		SlowDisk: m.n.disk.watchdog.unfit(), Length: durationpb.New(m.wantedLease()),
 	}
 	if after := m.n.cfg.RehomeAfter; after != 0 {
 		request.RehomeAfter = durationpb.New(after)
 	}
-	response, err := m.renewAt(ctx, "", request)
-	return response.GetAlone(), err
+	return m.renewAt(ctx, m.renewalTarget(), request)
 }
 
 // renewAt asks a node; empty: the leader, which may be this node.
@@ -126,11 +127,13 @@ func (m *membership) incarnation() uint64 {
 	return m.lease.Incarnation
 }
 
-// extendLease begins or extends the lease. It never shortens it.
-func (m *membership) extendLease(incarnation uint64, sent time.Duration, alone bool) {
+// extendLease begins or extends the lease. It never shortens it. granted is nil for a
+// registration. That and a leader of an earlier version grant the length of this node's timing.
+func (m *membership) extendLease(incarnation uint64, sent time.Duration, granted *snakepitv1.RenewResponse) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	next := m.n.timing.leaseFrom(incarnation, sent, alone && !m.limited)
+	length := cmp.Or(granted.GetLength().AsDuration(), m.n.timing.scale(leaseTTL))
+	next := leaseFrom(incarnation, sent, length, granted.GetAlone() && !m.limited)
 	if next.Incarnation < m.lease.Incarnation || next.Incarnation == m.lease.Incarnation && next.Deadline < m.lease.Deadline && m.lease.Deadline != Forever {
 		return
 	}
@@ -152,7 +155,7 @@ func (m *membership) limitLease() {
 	defer m.mu.Unlock()
 	m.limited = true
 	if m.lease.Deadline == Forever {
-		m.setLease(m.n.timing.leaseFrom(m.lease.Incarnation, m.clock.Now(), false))
+		m.setLease(leaseFrom(m.lease.Incarnation, m.clock.Now(), m.n.timing.scale(leaseTTL), false))
 	}
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -59,15 +60,22 @@ func (d *disk) mendLog(damage error, known bool) error {
 }
 
 func (d *disk) openBolt() error {
+	var file *os.File
+	open := func(path string, flag int, mode os.FileMode) (f *os.File, err error) {
+		f, err = os.OpenFile(path, flag, mode)
+		file = f
+		return f, err
+	}
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path:                    d.path(logFile),
-		BoltOptions:             &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, Timeout: lockWait},
+		BoltOptions:             &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, Timeout: lockWait, OpenFile: open},
 		MsgpackUseNewTimeFormat: true,
 	})
 	if err != nil {
 		return d.inUse(err)
 	}
-	d.bolt = &store{bolt: bolt, fail: d.fail}
+	d.size = newLogSize()
+	d.bolt = &store{bolt: bolt, file: file, fail: d.fail, health: &d.health, room: boltfile.NewReserve(file, logRoom)}
 	return nil
 }
 
@@ -138,6 +146,9 @@ func (d *disk) bounds() (first, last uint64, err error) {
 
 // checkLog reads the whole log, which is short, and says what is wrong with it. Raft would
 // find a hole on a goroutine of its own, and panic. With 10,000 sessions that takes 30 ms.
+//
+// A hole that the newest snapshot covers is no damage: earlier versions left one when a node
+// was sent a snapshot. The log begins after the snapshot then.
 func (d *disk) checkLog() error {
 	return d.bolt.guarded(func() error {
 		first, last, err := d.bounds()
@@ -152,12 +163,21 @@ func (d *disk) checkLog() error {
 		}
 		for i := first; i <= last; i++ {
 			var entry raft.Log
-			if err := d.bolt.bolt.GetLog(i, &entry); err != nil {
+			err := d.bolt.bolt.GetLog(i, &entry)
+			if errors.Is(err, raft.ErrLogNotFound) && i <= d.snapshotIndex() {
+				if err := d.bolt.bolt.DeleteRange(first, d.snapshotIndex()); err != nil {
+					return err
+				}
+				first, i = d.snapshotIndex()+1, d.snapshotIndex()
+				continue
+			}
+			if err != nil {
 				return fmt.Errorf("entry %d of %d to %d: %w", i, first, last, err)
 			}
 			if entry.Index != i {
 				return fmt.Errorf("entry %d of the log calls itself %d", i, entry.Index)
 			}
+			d.size.add(&entry)
 		}
 		return nil
 	})

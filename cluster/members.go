@@ -26,6 +26,7 @@ type Overview struct {
 	Level      uint32        // version of the registry's rules that all nodes know
 	Generation uint64        // of epochs
 	DiskHangs  time.Duration // for how long a write to this node's log has been under way; zero: the disk is well
+	DiskWrite  time.Duration // how long writes to this node's log have taken lately; zero: it isn't known
 	Members    []MemberOverview
 }
 
@@ -45,7 +46,7 @@ func (n *Node) Overview() Overview {
 		ID: n.ID(), Cluster: cluster, Level: level, Term: n.raft.CurrentTerm(),
 		Last: n.raft.LastIndex(), Commit: n.raft.CommitIndex(), Applied: n.machine.Index(),
 	}
-	o.Generation = n.machine.Generation()
+	o.Generation, o.DiskWrite = n.machine.Generation(), n.disk.watchdog.times.typical()
 	if n.disk.watchdog.hangs() {
 		o.DiskHangs = n.disk.watchdog.waiting()
 	}

@@ -38,7 +38,9 @@ type membership struct {
 	pending      pendingFutures
 	server       *grpc.Server
 	leading      atomic.Pointer[leader.Leader] // nil: this node doesn't lead, or not yet
+	successor    atomic.Pointer[string]        // which node this one hands over to, since its disk is slow; nil: none
 	draining     atomic.Bool
+	stalls       stallHistory
 	registration atomic.Pointer[registration] // nil: this start isn't registered yet
 
 	registered chan struct{} // closed when this start is registered
@@ -58,9 +60,8 @@ func newMembership(n *Node) *membership {
 		n: n, nonce: newUUID(), clock: n.cfg.Clock, addresses: newAddressBook(n.machine, n.ID(), n.cfg.Transport.address(), n.cfg.Join),
 		peers: newPeers(n.cfg.Transport, n.timing, n.clusterID), callPeers: newPeers(n.cfg.Transport, n.timing, n.clusterID), observer: newLeaderObserver(), watch: n.machine.WatchNode(n.ID()), registered: make(chan struct{}),
 	}
-	m.verifier = newVerifier(func(ctx context.Context) error {
-		return m.pending.await(ctx, func() error { return n.raft.VerifyLeader().Error() })
-	})
+	m.watch.Nonce = m.nonce
+	m.verifier = newVerifier(m.verifyLeadership)
 	m.server = newServer(m)
 	return m
 }
@@ -75,6 +76,9 @@ func (m *membership) start() {
 	m.running.Go(func() { m.verifier.run(ctx) })
 	m.running.Go(func() { m.followLeadership(ctx) })
 	m.running.Go(func() { m.tellOwners(ctx) })
+	m.running.Go(func() { m.tellEvents(ctx) })
+	m.running.Go(func() { m.yieldWithSlowDisk(ctx) })
+	m.running.Go(func() { m.measureStalls(ctx) })
 	m.renewer.Go(func() { m.renewLeases(holding) })
 }
 
@@ -189,9 +193,9 @@ func (m *membership) leaderConfig() leader.Config {
 	n := m.n
 	return leader.Config{
 		ID: n.ID(), Token: n.cfg.Token, Log: n.log, Machine: n.machine, Raft: n.raft,
-		Lease: n.timing.scale(leaseTTL), Grace: n.timing.scale(leaseGrace),
+		Lease: n.timing.scale(leaseTTL), RemoveAfter: n.cfg.RemoveAfter,
 		NodesChanged: m.watch.NodesChanged, Current: &m.leading,
-		Now: m.clock.Now, LeaseExpiry: n.timing.leaseExpiry, Servers: func() []raft.Server { return serversOf(n.raft) },
+		Now: m.clock.Now, Servers: func() []raft.Server { return serversOf(n.raft) },
 		Await: m.pending.await, Verify: m.verifier.leads, Propose: n.proposer.do,
 		RaiseLevel: n.raiseLevel, Address: m.address, NoteAddress: m.addresses.note,
 		Generation: func() uint64 { return n.disk.currentIdentity().Generation },
@@ -202,7 +206,7 @@ func (m *membership) leaderConfig() leader.Config {
 			m.limitLease()
 			return nil
 		},
-		SoleAgain: m.unlimitLease,
+		SoleAgain: m.unlimitLease, TokenAge: n.tokenAges.of,
 	}
 }
 
@@ -275,13 +279,14 @@ func (m *membership) selfMember() Member {
 	cfg := m.n.cfg
 	return Member{
 		ID: m.n.ID(), Name: cfg.Node, Address: cfg.Transport.address(), API: cfg.API, Machine: cfg.Machine, Process: cfg.Process,
-		Nonce: m.nonce, MinVersion: 1, MaxVersion: cfg.MaxRules, RehomeAfter: cfg.RehomeAfter,
+		Nonce: m.nonce, MinVersion: 1, MaxVersion: cfg.MaxRules, RehomeAfter: cfg.RehomeAfter, LeaseLength: m.wantedLease(),
 	}
 }
 
 // Dial gives the connection to another node over which the services of its [Transport] are
-// reached. The connection belongs to this node, and connects when it's used. Errors:
-// host_unreachable when that node's address isn't known; conflict for a host that isn't one
+// reached. The connection belongs to this node. Dial blocks while it asks a node that wasn't
+// heard lately for a sign of life; ctx bounds that. Errors: host_unreachable when that
+// node doesn't answer, or its address isn't known; conflict for a host that isn't one
 // of several nodes.
 func (n *Node) Dial(ctx context.Context, id string) (grpc.ClientConnInterface, error) {
 	if err := n.checkCluster(ctx); err != nil {
@@ -291,7 +296,7 @@ func (n *Node) Dial(ctx context.Context, id string) (grpc.ClientConnInterface, e
 	if address == "" {
 		return nil, unreachable(id)
 	}
-	return n.membership.callPeers.conn(peer{id, address})
+	return n.membership.callPeers.reach(ctx, peer{id, address})
 }
 
 // NodeAt is the id of the node at an address; empty: it isn't known here. Transports need

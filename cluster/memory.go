@@ -16,5 +16,5 @@ func newMemory() *memory {
 
 // open gives what is there, as a disk.
 func (m *memory) open() *disk {
-	return &disk{memory: m, identity: m.identity, logs: m.logs, snapshots: m.snapshots}
+	return &disk{memory: m, identity: m.identity, logs: m.logs, size: newLogSize(), snapshots: m.snapshots}
 }

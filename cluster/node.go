@@ -33,12 +33,15 @@ type Node struct {
 	membership *membership // nil: no other node can reach this one
 	began      uint64      // how many entries were applied before Open returned
 
-	telling sync.WaitGroup // the host, of overrides
-	ready   chan struct{}  // closed when the node has caught up
-	once    sync.Once
-	ending  chan struct{} // closed when the node is to end
-	cause   error         // why; written before ending is closed
-	done    chan struct{} // closed when nothing of it is left
+	telling    sync.WaitGroup // the host, of overrides; and the goroutine of tokenAges
+	compacting sync.WaitGroup // the log; Raft's end ends it
+
+	tokenAges *tokenAges    // nil: this host is no node of several
+	ready     chan struct{} // closed when the node has caught up
+	once      sync.Once
+	ending    chan struct{} // closed when the node is to end
+	cause     error         // why; written before ending is closed
+	done      chan struct{} // closed when nothing of it is left
 }
 
 var (
@@ -85,9 +88,11 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, openError(cfg.Dir, err)
 	}
 	n.id = n.disk.identity.ID
-	n.disk.watchdog = newDiskWatchdog(n.disk.logs, log, pace.scale(diskWait))
+	n.disk.watchdog = newDiskWatchdog(&sizedLog{n.disk.logs, n.disk.size}, log, pace.scale(diskWait))
+	n.disk.watchdog.health = &n.disk.health
 	if cfg.Transport != nil {
 		n.membership = newMembership(n)
+		n.tokenAges = newTokenAges(n.tokenAgesPath(), n.membership.clock, log)
 	}
 	if err := n.startRaft(); err != nil {
 		if n.trans != nil {
@@ -96,6 +101,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		n.cfg.Transport.close()
 		return nil, openError(cfg.Dir, firstOf(n.failure(), err, n.disk.close()))
 	}
+	n.compacting.Go(n.compactLog)
 	var proposing, catching, running sync.WaitGroup
 	if n.membership != nil {
 		n.membership.start() //nolint:contextcheck // it lives until Close
@@ -103,13 +109,21 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	if cfg.OnOverrides != nil {
 		n.telling.Go(func() { n.tellOverrides(n.ready, overridden) })
 	}
+	if n.tokenAges != nil {
+		n.telling.Go(func() { n.tokenAges.run(n.ready, n.ending, n.machine.Tokens) })
+	}
+	if n.disk.bolt != nil {
+		n.telling.Go(n.watchDisk)
+	}
 	proposing.Go(func() { n.proposer.run(n.ending) })
 	later := cfg.Background && n.membership != nil && !n.isSoleMember()
 	if later {
 		catching.Go(n.catchUpLater)
 	}
+	bolt := n.disk.bolt
 	running.Go(func() { n.run(&proposing, &catching) }) //nolint:contextcheck // it lives until Close, and Done waits for it
 	if later {
+		n.outlastDisk(bolt)
 		return n, nil
 	}
 	if err := n.catchUp(ctx); err != nil {
@@ -117,6 +131,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		<-n.done
 		return nil, openError(cfg.Dir, n.cause)
 	}
+	n.outlastDisk(bolt)
 	n.markReady()
 	return n, nil
 }
@@ -201,13 +216,14 @@ func (n *Node) run(proposing, catching *sync.WaitGroup) {
 		n.membership.stopServing()
 	}
 	var last sync.WaitGroup
-	if n.cause == nil && n.proposer.applied.Load() > n.began {
+	if n.cause == nil && n.proposer.applied.Load() > n.began && n.DiskTrouble() == nil {
 		n.lastSnapshot(&last)
 	}
 	if err := n.raft.Shutdown().Error(); err != nil {
 		n.log.Warn("raft ended badly", "error", err)
 	}
 	last.Wait()
+	n.compacting.Wait()
 	if n.membership != nil {
 		n.membership.closeConnections()
 	}

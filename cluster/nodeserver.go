@@ -43,12 +43,12 @@ func newServer(m *membership) *grpc.Server {
 	return s
 }
 
-// withReasons lets errors cross the wire with their reasons. Further services may return
-// gRPC statuses already.
+// withReasons lets errors cross the wire with their reasons, whole: nodes take them. Further
+// services may return gRPC statuses already.
 func withReasons(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	response, err := next(ctx, request)
 	if err != nil {
-		return nil, errdefs.ToStatus(errdefs.FromStatus(err))
+		return nil, errdefs.ToWholeStatus(errdefs.FromStatus(err))
 	}
 	return response, nil
 }
@@ -75,10 +75,10 @@ func (m *membership) mayMove(id string) bool {
 
 // Join implements [snakepitv1.NodeServer].
 func (s *nodeServer) Join(ctx context.Context, r *snakepitv1.JoinRequest) (response *snakepitv1.JoinResponse, err error) {
-	if err := s.m.n.timing.checkPeer(ctx, r.GetNode().GetId()); err != nil {
-		return nil, err
-	}
 	if l := s.m.leading.Load(); l != nil {
+		if err := s.m.n.timing.checkPeer(ctx, r.GetNode().GetId()); err != nil && !l.KnowsLeaseLengths() {
+			return nil, err
+		}
 		return l.Admit(ctx, r)
 	}
 	if r.GetPassedOn() {
@@ -86,7 +86,7 @@ func (s *nodeServer) Join(ctx context.Context, r *snakepitv1.JoinRequest) (respo
 	}
 	r.PassedOn = true
 	err = s.m.askLeader(ctx, func(ctx context.Context, c snakepitv1.NodeClient) error {
-		response, err = c.Join(ctx, r)
+		response, err = c.Join(passTimingOn(ctx), r)
 		return err
 	})
 	return response, err

@@ -146,7 +146,7 @@ func TestLargeOffersAreDividedAndTooLargeOnesRefusedWhole(t *testing.T) {
 		ctx, cancel := soon()
 		defer cancel()
 		for name, tools := range map[string][]driver.OfferedTool{
-			"too many":    offering("ml", 1, append(names, strings.Split(strings.Repeat("x ", 4096), " ")...)...),
+			"too many":    offering("ml", 1, append(names, strings.Split(strings.Repeat("x ", 32<<10), " ")...)...),
 			"a large one": append(offering("ml", 10, "small"), offering("ml", 96<<10, "large")...),
 			"too much":    offering("ml", 90<<10, names[:65]...),
 		} {

@@ -24,8 +24,12 @@ type peers struct {
 	within  time.Duration // a connection must be there
 	cluster func() string // that this node belongs to; empty: none yet
 
+	contactAge time.Duration // how long a node counts as reachable after it was last heard
+	probes     sync.WaitGroup
+
 	mu     sync.Mutex // guards all below, and the fields of conns
 	conns  map[peer]*connection
+	silent []*connection // over which a node gave no sign of life; calls may still run there
 	closed bool
 }
 
@@ -37,10 +41,11 @@ type connection struct {
 
 	asking  int
 	dropped bool // the last question closes it
+	contact *contact
 }
 
 func newPeers(t *Transport, pace timing, cluster func() string) *peers {
-	return &peers{dial: t.Dial, within: pace.scale(askWait), cluster: cluster, conns: map[peer]*connection{}}
+	return &peers{dial: t.Dial, within: pace.scale(askWait), contactAge: pace.scale(contactAge), cluster: cluster, conns: map[peer]*connection{}}
 }
 
 // conn gives the connection to a node, which connects when it's used.
@@ -62,15 +67,23 @@ func (p *peers) connLocked(to peer) (*connection, error) {
 	if c := p.conns[to]; c != nil {
 		return c, nil
 	}
+	last := newContact()
 	conn, err := grpc.NewClient("passthrough:///"+to.address,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return p.dial(ctx, to.id, to.address) }),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+			raw, err := p.dial(ctx, to.id, to.address)
+			if err != nil {
+				return nil, err
+			}
+			return heardConn{raw, last}, nil
+		}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 250 * time.Millisecond},
 			MinConnectTimeout: p.within,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 2 * time.Second}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage)),
+		grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithChainUnaryInterceptor(p.sendClusterID),
 	)
@@ -78,7 +91,8 @@ func (p *peers) connLocked(to peer) (*connection, error) {
 		return nil, err
 	}
 	p.forgetFormer(to)
-	c := &connection{ClientConn: conn}
+	p.closeSilent()
+	c := &connection{ClientConn: conn, contact: last}
 	p.conns[to] = c
 	return c, nil
 }
@@ -137,10 +151,14 @@ func (p *peers) end(to peer, c *connection, answered bool) {
 
 func (p *peers) close() {
 	p.mu.Lock()
-	conns := p.conns
-	p.conns, p.closed = nil, true
+	conns, silent := p.conns, p.silent
+	p.conns, p.silent, p.closed = nil, nil, true
 	p.mu.Unlock()
 	for _, c := range conns {
 		_ = c.Close() // it's closed either way
 	}
+	for _, c := range silent {
+		_ = c.Close() // likewise
+	}
+	p.probes.Wait()
 }

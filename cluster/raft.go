@@ -18,7 +18,8 @@ import (
 // whether the node has ended.
 const enqueueWait = 100 * time.Millisecond
 
-// raftConfig has Raft take snapshots early: after 512 entries, checked every 30 to 60 s. A
+// raftConfig has Raft take snapshots early: after 512 entries, checked every 30 to 60 s.
+// Beside that, compactLog has it take them when much was written. A
 // damaged log is mended with them. A snapshot of 10,000 sessions takes 27 ms, and stops the
 // state machine for 0.4 ms of them.
 func (n *Node) raftConfig() *raft.Config {
@@ -30,7 +31,7 @@ func (n *Node) raftConfig() *raft.Config {
 	c.CommitTimeout = 25 * time.Millisecond
 	c.SnapshotInterval = 30 * time.Second
 	c.SnapshotThreshold = 512
-	c.TrailingLogs = 8192
+	c.TrailingLogs = keepEntries
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true
 	c.Logger = quietLog(n.log)
@@ -150,6 +151,9 @@ func (n *Node) callElection() {
 
 // apply proposes an entry and blocks until it's applied, or can't be.
 func (n *Node) apply(data []byte) ([]fsm.Outcome, uint64, error) {
+	if err := n.stuck(); err != nil {
+		return nil, 0, err
+	}
 	if n.membership != nil {
 		return n.membership.applyOrForward(data)
 	}

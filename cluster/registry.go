@@ -16,7 +16,8 @@ import (
 
 // OpenSession implements driver.Registry. The session is on disk when it returns, and
 // this node owns it, unless it was there already. Among several nodes it fails with
-// fenced while this one has no lease.
+// fenced while this one has no lease. While one of them runs a program that can't open an
+// expired session's id again, it fails with session_expired for such an id.
 func (n *Node) OpenSession(ctx context.Context, s driver.Session) (driver.Session, error) {
 	if err := validateSession(s); err != nil {
 		return driver.Session{}, err
@@ -28,11 +29,28 @@ func (n *Node) OpenSession(ctx context.Context, s driver.Session) (driver.Sessio
 	if err != nil {
 		return driver.Session{}, err
 	}
-	o, err := n.propose(ctx, fsm.OpenSession(s, owner, n.cfg.MaxSessions))
+	open := fsm.ReopenSession
+	if level, _ := n.machine.Level(); level < 4 {
+		if err := n.refuseExpired(s.ID); err != nil {
+			return driver.Session{}, err
+		}
+		open = fsm.OpenSession
+	}
+	o, err := n.propose(ctx, open(s, owner, n.cfg.MaxSessions))
 	if err != nil {
 		return driver.Session{}, err
 	}
 	return n.callerCopy(o.Session), nil
+}
+
+// refuseExpired refuses an id whose session has expired, as the rules before version 4 do.
+func (n *Node) refuseExpired(id driver.SessionID) error {
+	_, missing := n.machine.Session(id)
+	if missing == nil || missing.Reason != errdefs.SessionExpired {
+		return nil
+	}
+	missing.Hint = "go on under a new id, or upgrade the last node: then the id can be used again"
+	return missing
 }
 
 // Session implements driver.Registry. It's read from memory.
@@ -148,7 +166,7 @@ func (n *Node) propose(ctx context.Context, c *snakepitv1.RegistryCommand) (fsm.
 	if err := n.check(ctx); err != nil {
 		return fsm.Outcome{}, err
 	}
-	if err := n.checkRules(c); err != nil {
+	if err := firstOf(n.checkRules(c), n.checkRoom(c)); err != nil {
 		return fsm.Outcome{}, err
 	}
 	o, err := n.proposer.propose(ctx, c)

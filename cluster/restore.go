@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -37,15 +38,29 @@ type Restored struct {
 // program wrote it; conflict when the directory has something in it; disk_full;
 // invalid_config for a directory that can't be made; internal.
 func Restore(dir string, backup io.Reader, past uint64) (Restored, error) {
+	return RestoreOver("", dir, backup, past)
+}
+
+// RestoreOver is [Restore] for a node that had a registry before, which is in the directory
+// former now. The node keeps its id, since its certificate names it, and its epochs are
+// greater than its former ones. Where no former identity can be read it's a new node.
+func RestoreOver(former, dir string, backup io.Reader, past uint64) (Restored, error) {
 	dir = filepath.Clean(dir) // with a slash at its end it would be its own parent
-	s, header, err := readBackup(backup)
+	was := identity{ID: newUUID()}
+	if former != "" {
+		if id, known, err := readIdentity(former); err == nil && known {
+			was = id
+		}
+	}
+	past = max(past, was.Generation)
+	s, header, err := readBackup(backup, math.MaxInt64)
 	if err != nil {
 		return Restored{}, err
 	}
 	if max(s.Generation(), past) >= fsm.MaxGeneration {
 		return Restored{}, errdefs.New(errdefs.InvalidArguments, "generation %d is the last one", uint64(fsm.MaxGeneration))
 	}
-	id := identity{ID: newUUID(), Generation: max(s.Generation(), past) + 1, Cluster: newUUID()}
+	id := identity{ID: was.ID, Generation: max(s.Generation(), past) + 1, Cluster: newUUID()}
 	s.BeginAnew(id.Cluster, id.Generation)
 	if err := writeAtomically(dir, func(to string) error { return writeRestored(to, s, id) }); err != nil {
 		return Restored{}, openError(dir, err)

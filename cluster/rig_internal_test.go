@@ -24,10 +24,11 @@ func sampleSession(id string) driver.Session {
 type rig struct {
 	*testing.T
 
-	timing string
-	net    *network
-	names  []string
-	nodes  map[string]*rigNode
+	timing                      string
+	stallAllowance, removeAfter time.Duration
+	net                         *network
+	names                       []string
+	nodes                       map[string]*rigNode
 }
 
 // rigNode is a place for a node: what it finds again when it starts anew.
@@ -48,6 +49,7 @@ type rigNode struct {
 	mu     sync.Mutex // guards all below
 	owned  map[driver.SessionID]uint64
 	leases []Lease                   // that it was told of
+	events []Event                   // that it was told of
 	first  time.Time                 // when it was told of the first one of its start
 	told   time.Time                 // when it was told of a session that it owns
 	gone   func(driver.Process) bool // nil: that's never known
@@ -102,8 +104,8 @@ func (r *rig) config(name string) Config {
 		Node: name, memory: node.memory, Dir: node.dir, Transport: r.net.transport(name, node.address),
 		Machine: driver.MachineID{Machine: node.machine, Boot: "b", PIDNamespace: "p"}, Clock: rated{time.Now(), node.rate},
 		Pools:   func() map[string]uint32 { return map[string]uint32{"ml": node.room} },
-		OnLease: node.leased, OnOwner: node.owns, Logger: logger(r.T), MaxRules: node.rules, RehomeAfter: node.rehomeAfter, OnOverrides: node.onOverrides, Timing: r.timing,
-		Gone: node.gone,
+		OnLease: node.leased, OnOwner: node.owns, OnEvents: node.happened, Logger: logger(r.T), MaxRules: node.rules, RehomeAfter: node.rehomeAfter, OnOverrides: node.onOverrides, Timing: r.timing,
+		Gone: node.gone, StallAllowance: r.stallAllowance, RemoveAfter: r.removeAfter,
 	}
 	if node.memory != nil {
 		cfg.Dir = ""
@@ -137,6 +139,12 @@ func (n *rigNode) leased(l Lease) {
 	if n.first.IsZero() {
 		n.first = time.Now()
 	}
+}
+
+func (n *rigNode) happened(events []Event) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.events = append(n.events, events...)
 }
 
 func (n *rigNode) owns(c OwnerChange) {

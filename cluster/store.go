@@ -3,31 +3,65 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"os"
 	"runtime"
+	"sync"
 	"sync/atomic"
-	"syscall"
+	"time"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/snakepit-go/snakepit/host/boltfile"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// logRoom is how much the log can grow while the disk is full: some thousand entries
+	// without which sessions couldn't go on, such as a new home after a worker's death. The
+	// log takes up to twice as much of the disk in advance.
+	logRoom = 2 << 20
+	// diskRetry is the pause before a write is tried again that the disk refused.
+	diskRetry = 200 * time.Millisecond
 )
 
 // store is Raft's log and its stable values on disk. Raft 1.8.0 panics when it can't save
-// its term or read its log. After a failed append it stands for election, which saves a
-// term. So a failed call tells the node to close, and never returns: runtime.Goexit ends
-// Raft's goroutine. Its deferred functions answer the callers that wait, and nothing after
-// them runs.
+// its term or read its log, and a follower that can't append forgets what it has. So none of
+// these calls returns an error to Raft. While the disk refuses to write, they wait: Raft does
+// nothing meanwhile, and the registry is read from memory. One write may fail, that of a
+// leader's new entries: Raft tells their callers and follows. To lead again it saves a term,
+// and that waits until there's room for entries.
+//
+// A file that is damaged, and a disk that refuses before the node is open, end the node. Then
+// a call never returns: runtime.Goexit ends Raft's goroutine. Its deferred functions answer
+// the callers that wait, and nothing after them runs.
 type store struct {
 	bolt    *raftboltdb.BoltStore
+	file    *os.File    // bolt's own
 	fail    func(error) // doesn't block
-	faulted atomic.Bool // a fault may have left bolt's locks taken
+	health  *diskHealth
+	ending  <-chan struct{}           // closed when the node is to end
+	raft    atomic.Pointer[raft.Raft] // nil: the node isn't open yet
+	faulted atomic.Bool               // a fault may have left bolt's locks taken
+
+	mu        sync.Mutex // held while the file is written; guards all below
+	room      *boltfile.Reserve
+	unsettled bool // a write has failed since boltfile.Settle
 }
 
 // StoreLogs implements [raft.LogStore].
 func (s *store) StoreLogs(logs []*raft.Log) error {
-	s.must("write", func() error { return s.bolt.StoreLogs(logs) })
+	write := func() error { return s.bolt.StoreLogs(logs) }
+	if r := s.raft.Load(); r != nil && r.State() == raft.Leader { // a follower's are another leader's
+		err := s.write(write)
+		if boltfile.Refused(err) {
+			err = diskError("write", err)
+			s.health.refuse(err)
+			return err
+		}
+		s.must("write", func() error { return err })
+		return nil
+	}
+	s.mustWrite(write)
 	return nil
 }
 
@@ -67,11 +101,11 @@ func (s *store) LastIndex() (last uint64, err error) {
 	return last, err
 }
 
-// DeleteRange implements [raft.LogStore]. Raft copes with its errors, so it returns them.
-// The node closes all the same.
+// DeleteRange implements [raft.LogStore]. Raft copes with its errors, and tries again later.
+// A damaged file ends the node all the same.
 func (s *store) DeleteRange(first, last uint64) error {
-	err := s.guarded(func() error { return s.bolt.DeleteRange(first, last) })
-	if err != nil {
+	err := s.write(func() error { return s.bolt.DeleteRange(first, last) })
+	if err != nil && !boltfile.Refused(err) {
 		s.fail(diskError("compact", err))
 	}
 	return err
@@ -79,13 +113,13 @@ func (s *store) DeleteRange(first, last uint64) error {
 
 // Set implements [raft.StableStore].
 func (s *store) Set(key, value []byte) error {
-	s.must("write", func() error { return s.bolt.Set(key, value) })
+	s.mustWrite(func() error { return s.bolt.Set(key, value) })
 	return nil
 }
 
 // SetUint64 implements [raft.StableStore].
 func (s *store) SetUint64(key []byte, value uint64) error {
-	s.must("write", func() error { return s.bolt.SetUint64(key, value) })
+	s.mustWrite(func() error { return s.bolt.SetUint64(key, value) })
 	return nil
 }
 
@@ -126,15 +160,4 @@ func (s *store) guarded(do func() error) error {
 		s.faulted.Store(true)
 	}
 	return err
-}
-
-func diskError(verb string, err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		e := errdefs.Wrap(errdefs.DiskFull, err, "the registry can't %s its log", verb)
-		e.Hint = "make room and start the host again: nothing that was acknowledged is lost"
-		return e
-	}
-	e := errdefs.Wrap(errdefs.Internal, err, "the registry can't %s its log", verb)
-	e.Hint = "see to the disk, and start the host again"
-	return e
 }

@@ -130,10 +130,10 @@ func TestStoreThatCannotGoOnNeverReturnsToRaft(t *testing.T) {
 	}
 }
 
-func TestFullDiskIsToldFromABrokenOne(t *testing.T) {
+func TestDiskThatRefusesIsToldFromADamagedFile(t *testing.T) {
 	t.Parallel()
 	for err, want := range map[error]errdefs.Reason{
-		syscall.ENOSPC: errdefs.DiskFull, syscall.EDQUOT: errdefs.DiskFull, syscall.EIO: errdefs.Internal, boltfile.ErrTorn: errdefs.Internal,
+		syscall.ENOSPC: errdefs.DiskFull, syscall.EDQUOT: errdefs.DiskFull, syscall.EIO: errdefs.DiskFull, syscall.EROFS: errdefs.DiskFull, boltfile.ErrTorn: errdefs.Internal,
 	} {
 		if got := errdefs.ReasonOf(diskError("write", fmt.Errorf("write raft.db: %w", err))); got != want {
 			t.Errorf("%v is %s, want %s", err, got, want)

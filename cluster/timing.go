@@ -70,23 +70,6 @@ func Patience(profile string, d time.Duration) time.Duration {
 
 func (t timing) scale(d time.Duration) time.Duration { return t.factor * d }
 
-// leaseFrom is the lease of a node whose renewal was granted, sent at an instant of its own
-// clock. The node counts from an earlier moment than the leader, since a message isn't
-// received before it's sent.
-func (t timing) leaseFrom(incarnation uint64, sent time.Duration, alone bool) Lease {
-	if alone {
-		return Lease{Incarnation: incarnation, Deadline: Forever}
-	}
-	return Lease{Incarnation: incarnation, Deadline: sent + t.scale(leaseTTL)}
-}
-
-// leaseExpiry is when a leader may be sure that a lease has ended whose renewal it received
-// at an instant of its clock. Clocks may be 10 % off: 1.25 s at 1.1 times the true rate is
-// longer than 1 s at 0.9.
-func (t timing) leaseExpiry(received time.Duration) time.Duration {
-	return received + t.scale(leaseTTL+leaseGrace)
-}
-
 // timingKey is the key of the metadata in which a node that joins sends its profile.
 const timingKey = "snakepit-timing"
 
@@ -95,15 +78,27 @@ func (t timing) sendTo(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, timingKey, t.name)
 }
 
-// checkPeer refuses a node with another profile: the leader would declare it down while its
-// own lease lasts, or wait for nothing.
+// passTimingOn adds the profile of a node that joins to the request that is passed on to the leader.
+func passTimingOn(ctx context.Context) context.Context {
+	if theirs := metadata.ValueFromIncomingContext(ctx, timingKey); len(theirs) > 0 {
+		return metadata.AppendToOutgoingContext(ctx, timingKey, theirs[0])
+	}
+	return ctx
+}
+
+// checkPeer refuses a node with another profile, for a registry that doesn't have the lengths of
+// all leases: a leader would declare a node down while that node's lease lasts.
 func (t timing) checkPeer(ctx context.Context, id string) error {
 	for _, theirs := range metadata.ValueFromIncomingContext(ctx, timingKey) {
 		if theirs != t.name {
 			e := errdefs.New(errdefs.InvalidConfig, "node %q has the timing %q, and the cluster %q", names.Cut(id), names.Cut(theirs), t.name)
-			e.Hint = "all nodes of a cluster need the same; to change it, stop all of them first"
+			e.Hint = "timings can differ once all nodes run this version: upgrade them first, with the timing that they have"
 			return e
 		}
 	}
 	return nil
 }
+
+// LeaseGrace is for how long after the end of a node's lease no other node gets its
+// sessions, under a timing profile.
+func LeaseGrace(profile string) time.Duration { return Patience(profile, leaseGrace) }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/cluster/leader"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -18,8 +20,11 @@ func TestBoundsOfEachTimingHoldTogether(t *testing.T) {
 		if lease, needed := pace.scale(leaseTTL), pace.scale(3*heartbeat+renewEvery/2); lease < needed {
 			t.Errorf("%s: a lease of %s ends while a lost leader is replaced, which takes %s", name, lease, needed)
 		}
-		if fast, slow := float64(pace.leaseExpiry(0))/1.1, float64(pace.scale(leaseTTL))/0.9; fast < slow {
+		if fast, slow := float64(leader.LeaseExpiry(0, pace.scale(leaseTTL)))/1.1, float64(pace.scale(leaseTTL))/0.9; fast < slow {
 			t.Errorf("%s: a fast clock ends the leader's patience after %v, and a slow one the lease after %v", name, fast, slow)
+		}
+		if pace.scale(leaseTTL)+maxStallAllowance > fsm.MaxLeaseLength {
+			t.Errorf("%s: the registry refuses its longest lease", name)
 		}
 		if pace.scale(leaderLease) > pace.scale(heartbeat) {
 			t.Errorf("%s: Raft refuses it", name)
@@ -50,14 +55,31 @@ func TestSlowerTimingsFailOverAsMuchLater(t *testing.T) {
 	}
 }
 
-func TestNodeOfAnotherTimingIsNotLetIn(t *testing.T) {
+func TestNodeOfAnotherTimingIsNotLetInUnderOlderRules(t *testing.T) {
 	t.Parallel()
-	inBubble(t, 2, func(r *rig) {
+	inPreparedBubble(t, 2, func(r *rig) { r.nodes["n2"].rules, r.nodes["n1"].rules = 3, 3 }, func(r *rig) {
 		r.add("n3")
 		r.timing = TimingSlow
 		wantReason(r, r.tryStart("n3", 10*time.Second), errdefs.InvalidConfig)
 		r.timing = TimingLAN
 		r.nodes["n3"].memory = newMemory()
 		r.start("n3")
+	})
+}
+
+func TestTimingIsChangedOnOneNodeAfterTheOther(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, func(r *rig) {
+		r.voters(3)
+		for _, r.timing = range []string{TimingWAN, TimingLAN} {
+			for _, name := range r.names {
+				if err := r.nodes[name].Close(); err != nil {
+					r.Fatal(err)
+				}
+				r.start(name)
+				r.hasLeasesOf(name, Patience(r.timing, leaseTTL))
+				r.open(name, r.timing+name)
+			}
+		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
@@ -14,15 +15,15 @@ import (
 // Token lets nodes join, by a secret of which the registry has the SHA-256 alone.
 type Token struct {
 	Hash  [sha256.Size]byte
-	Label string   // for people; at most 256 bytes of UTF-8
-	Uses  int      // how many nodes may join with it: 1 to 64
-	Spent []string // ids of those that did
+	Label string        // for people; at most 256 bytes of UTF-8
+	Uses  int           // how many nodes may join with it: 1 to 64
+	Spent []string      // ids of those that did
+	Left  time.Duration // how much longer it may be used, as this node knows it; AddToken ignores it
 }
 
-// AddToken records a token that all nodes take from now on, for a day, or longer
-// where the leader changes. One that is there already is left as it is. Errors:
-// invalid_arguments; queue_full when 64 can be used already; conflict for a host that
-// is no node of several; those of a write.
+// AddToken records a token that all nodes take from now on, for a day. One that is there
+// already is left as it is. Errors: invalid_arguments; queue_full when 64 can be used
+// already; conflict for a host that is no node of several; those of a write.
 func (n *Node) AddToken(ctx context.Context, t Token) error {
 	if t.Uses < 1 || t.Uses > fsm.MaxUses || len(t.Label) > names.MaxID || !utf8.ValidString(t.Label) {
 		return errdefs.New(errdefs.InvalidArguments, "a token has 1 to %d uses, and a label of at most %d bytes of UTF-8", fsm.MaxUses, names.MaxID)
@@ -73,7 +74,7 @@ func (n *Node) SpendToken(ctx context.Context, hash [sha256.Size]byte, node stri
 func (n *Node) Tokens() []Token {
 	all := []Token{}
 	for _, t := range n.machine.Tokens() {
-		all = append(all, Token{Hash: t.Hash, Label: t.Label, Uses: int(t.Uses), Spent: slices.Clone(t.Spent)})
+		all = append(all, Token{Hash: t.Hash, Label: t.Label, Uses: int(t.Uses), Spent: slices.Clone(t.Spent), Left: n.tokenLeft(t.Added)})
 	}
 	return all
 }

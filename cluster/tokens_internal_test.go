@@ -4,9 +4,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -76,6 +79,48 @@ func TestTokensAreDroppedAfterADay(t *testing.T) {
 			r.Errorf("tokens %+v", got)
 		}
 	})
+}
+
+func TestTokensDayGoesOnWhenAnotherNodeLeads(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 2, func(r *rig) {
+		if err := r.nodes["n1"].AddToken(r.Context(), Token{Hash: sha256.Sum256([]byte("old")), Uses: 1}); err != nil {
+			r.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		for _, name := range r.names { // each could lead next
+			if got := r.nodes[name].Tokens(); len(got) != 1 || got[0].Left > 24*time.Hour-8*time.Second {
+				r.Errorf("%s has %+v", name, got)
+			}
+		}
+	})
+}
+
+// setClock is a clock that a test sets.
+type setClock struct{ now time.Duration }
+
+func (c *setClock) Now() time.Duration { return c.now }
+
+func TestTokensDayGoesOnAfterARestart(t *testing.T) {
+	t.Parallel()
+	path, before := filepath.Join(t.TempDir(), tokenAgesFile), &setClock{time.Hour}
+	ages := newTokenAges(path, before, logger(t))
+	ages.observe([]*fsm.Token{{Added: 7}, {Added: 8}})
+	before.now += 20 * time.Hour
+	ages.observe([]*fsm.Token{{Added: 7}, {Added: 9}})
+	ages.save()
+	after := newTokenAges(path, &setClock{0}, logger(t))
+	for added, want := range map[uint64]time.Duration{7: 20 * time.Hour, 8: 0, 9: 0} {
+		if got := after.of(added); got != want {
+			t.Errorf("token %d is %s old, want %s", added, got, want)
+		}
+	}
+	if err := os.WriteFile(path, []byte("{half"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := newTokenAges(path, &setClock{0}, logger(t)).of(7); got != 0 {
+		t.Errorf("without the file it's %s old", got)
+	}
 }
 
 func TestKnobsOfPoolsReachAllHosts(t *testing.T) {

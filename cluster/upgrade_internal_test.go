@@ -19,8 +19,20 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// newWrites are what only version 3 of the rules has.
+// expiredID is the id of a session that oldWrites has opened on a node and that has expired.
+func expiredID(on string) driver.SessionID { return driver.SessionID("expired-on-" + on) }
+
+// newWrites are what only version 4 of the rules has.
 func newWrites(r *rig, on string) map[string]error {
+	n := r.nodes[on]
+	ctx, cancel := soon()
+	defer cancel()
+	_, reopened := n.OpenSession(ctx, driver.Session{ID: expiredID(on), Pool: "ml"})
+	return map[string]error{"expired id": reopened}
+}
+
+// version3Writes are what came with version 3.
+func version3Writes(r *rig, on string) map[string]error {
 	n := r.nodes[on]
 	ctx, cancel := soon()
 	defer cancel()
@@ -39,9 +51,14 @@ func newWrites(r *rig, on string) map[string]error {
 	return all
 }
 
-// oldWrites are what version 2 has as well.
+// oldWrites are what version 3 has as well.
 func oldWrites(r *rig, on string, round int) {
 	r.Helper()
+	for what, err := range version3Writes(r, on) {
+		if err != nil {
+			r.Errorf("%s on %s: %v", what, on, err)
+		}
+	}
 	n := r.nodes[on]
 	ctx, cancel := soon()
 	defer cancel()
@@ -64,6 +81,12 @@ func oldWrites(r *rig, on string, round int) {
 	}
 	if err := n.CloseSession(ctx, s.ID, false); err != nil {
 		r.Errorf("close on %s: %v", on, err)
+	}
+	if _, missing := n.Session(ctx, expiredID(on)); errdefs.ReasonOf(missing) == errdefs.SessionNotFound {
+		r.open(on, string(expiredID(on)))
+		if err := n.CloseSession(ctx, expiredID(on), true); err != nil {
+			r.Errorf("expire on %s: %v", on, err)
+		}
 	}
 }
 
@@ -111,7 +134,7 @@ func (r *rig) wantNew(name string, works bool) {
 		switch {
 		case works && err != nil:
 			r.Errorf("%s on %s: %v", what, name, err)
-		case !works && errdefs.ReasonOf(err) != errdefs.VersionMismatch:
+		case !works && errdefs.ReasonOf(err) != errdefs.VersionMismatch && errdefs.ReasonOf(err) != errdefs.SessionExpired:
 			r.Errorf("%s on %s, where not all know it: %v", what, name, err)
 		}
 	}
@@ -163,7 +186,7 @@ func (r *rig) restart(name string, rules uint32) {
 }
 
 // What is done at the level before has nothing that a program of that level wouldn't
-// know: all that came later has numbers from 60 on.
+// know: all that came later has numbers from 90 on.
 func TestSnapshotOfALowerLevelHasNothingNewer(t *testing.T) {
 	t.Parallel()
 	inPreparedBubble(t, 2, func(r *rig) {
@@ -179,7 +202,7 @@ func TestSnapshotOfALowerLevelHasNothingNewer(t *testing.T) {
 		}
 		records := r.records("n1")
 		for _, record := range records {
-			if highest := highestField(r, record); highest >= 60 {
+			if highest := highestField(r, record); highest >= 90 {
 				r.Errorf("it has field %d: %v", highest, record)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -93,5 +94,45 @@ func TestNewClusterHasNoOffersOfGoneNodes(t *testing.T) {
 	restored.BeginAnew("c", 1)
 	if s := restored.state; len(s.offers) != 0 || len(s.toolSets) != 0 {
 		t.Errorf("restored with %d offers of %d sets", len(s.offers), len(s.toolSets))
+	}
+}
+
+// A host takes 1,000 pools.
+func TestToolsOfAThousandPoolsAreOffered(t *testing.T) {
+	t.Parallel()
+	var tools []driver.OfferedTool
+	for pool := range 1000 {
+		for tool := range 10 {
+			tools = append(tools, driver.OfferedTool{Pool: fmt.Sprint("pool-", pool), Tool: driver.Tool{Name: fmt.Sprint("tool-", tool), Description: "what the tool is for, in a sentence or two"}})
+		}
+	}
+	sets, err := ToolSets(tools)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := newBench()
+	by := Owner{Node: "n1", Incarnation: b.apply(t, RegisterNode(Member{ID: "n1", MaxVersion: RulesVersion}, 0))[0].Node.Incarnation}
+	var sums []Sum
+	for _, content := range sets {
+		if o := b.apply(t, StoreTools(by, content))[0]; o.Err != nil {
+			t.Fatal(o.Err)
+		}
+		sums = append(sums, sha256.Sum256(content))
+	}
+	wantReason(t, b.apply(t, OfferTools(by, sums))[0].Err, errdefs.PayloadTooLarge) // not all nodes know the higher limit
+	b.apply(t, SetFeatureLevel(RulesVersion, "c", 0))
+	if o := b.apply(t, OfferTools(by, sums))[0]; o.Err != nil {
+		t.Fatal(o.Err)
+	}
+	if n := len(b.NodeTools("")); n != len(tools) {
+		t.Errorf("%d of %d tools are offered", n, len(tools))
+	}
+	again := newBench()
+	again.restored(t, b.written(t))
+	if n := len(again.NodeTools("")); n != len(tools) {
+		t.Errorf("%d of %d tools are offered after a snapshot", n, len(tools))
+	}
+	if few, err := ToolSets(tools[:20]); err != nil || len(few) != 2 {
+		t.Errorf("two pools are in %d sets (%v)", len(few), err)
 	}
 }

@@ -19,6 +19,23 @@ func OpenSession(s driver.Session, by Owner, limit int) *snakepitv1.RegistryComm
 	}}
 }
 
+// ReopenSession is [OpenSession], also for an id whose session has expired. Rules before
+// version 4 have no such command.
+func ReopenSession(s driver.Session, by Owner, limit int) *snakepitv1.RegistryCommand {
+	c := OpenSession(s, by, limit)
+	c.GetOpenSession().Reopen = true
+	return c
+}
+
+// RestoreSession is the command that records a session of a backup, with its state and
+// without an owner, unless limit sessions are open. An open session of that id gets the state if
+// replace is set; otherwise the command is refused with exists.
+func RestoreSession(s *Session, limit int, replace bool) *snakepitv1.RegistryCommand {
+	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_RestoreSession{
+		RestoreSession: &snakepitv1.RestoreSession{Session: savedSession(s), Limit: uint64(limit), Replace: replace}, //nolint:gosec // Config checks that it's positive
+	}}
+}
+
 // BindSession is the command that gives a session another home. It's refused unless the
 // session has the epoch from.
 func BindSession(id driver.SessionID, home driver.WorkerID, from uint64) *snakepitv1.RegistryCommand {
@@ -27,8 +44,9 @@ func BindSession(id driver.SessionID, home driver.WorkerID, from uint64) *snakep
 	}}
 }
 
-// ForgetSession is the command that ends a session; expired keeps its id from being opened
-// again. It's refused when the session has another epoch than from; zero: any.
+// ForgetSession is the command that ends a session; expired says that its time to live had
+// passed, which is remembered until the id is opened again. It's refused when the session
+// has another epoch than from; zero: any.
 func ForgetSession(id driver.SessionID, expired bool, from uint64) *snakepitv1.RegistryCommand {
 	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_ForgetSession{
 		ForgetSession: &snakepitv1.ForgetSession{Id: string(id), Expired: expired, FromEpoch: from},
@@ -125,6 +143,13 @@ func PauseNode(by Owner, within time.Duration) *snakepitv1.RegistryCommand {
 func SetRehomeAfter(of Owner, after time.Duration, term uint64) *snakepitv1.RegistryCommand {
 	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_SetRehomeAfter{
 		SetRehomeAfter: &snakepitv1.SetRehomeAfter{Id: of.Node, Incarnation: of.Incarnation, After: durationpb.New(after), Term: term},
+	}}
+}
+
+// SetLeaseLength is the command by which a leader records how long a node's leases may be.
+func SetLeaseLength(of Owner, length time.Duration, term uint64) *snakepitv1.RegistryCommand {
+	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_SetLeaseLength{
+		SetLeaseLength: &snakepitv1.SetLeaseLength{Id: of.Node, Incarnation: of.Incarnation, Length: durationpb.New(length), Term: term},
 	}}
 }
 

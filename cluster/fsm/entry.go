@@ -12,7 +12,7 @@ const (
 	// RulesVersion is the version of the rules by which this program changes the registry. It
 	// grows with each command, field or limit that a program of the version before doesn't
 	// know.
-	RulesVersion = 3
+	RulesVersion = 4
 	// MaxEntry is the size of the largest entry, in bytes.
 	MaxEntry = 256 << 10
 	// MaxCommands is how many commands one entry may have.
@@ -32,10 +32,12 @@ func EncodeEntry(origin string, answered uint64, commands []*snakepitv1.Registry
 
 // RulesFor is the version of the rules that has a command. Fields and commands that came
 // with version 2 have numbers from 30 on, but for two fields of a session. Those that came
-// with version 3 have numbers from 60 on.
+// with version 3 have numbers from 60 on, and those of version 4 from 90 on.
 func RulesFor(c *snakepitv1.RegistryCommand) uint32 {
 	s := c.GetOpenSession().GetSession()
 	switch highest := highest(c.ProtoReflect()); {
+	case highest >= 90:
+		return 4
 	case highest >= 60:
 		return 3
 	case highest >= 30 || s.GetAffinity() != "" || s.GetConcurrent():
@@ -156,7 +158,7 @@ func Subject(c *snakepitv1.RegistryCommand) string {
 	return memberSubject(c)
 }
 
-// memberSubject is the subject of a command of version 3.
+// memberSubject is the subject of a command of version 3 or 4.
 func memberSubject(c *snakepitv1.RegistryCommand) string {
 	switch c := c.GetCommand().(type) {
 	case *snakepitv1.RegistryCommand_PauseNode:
@@ -175,6 +177,10 @@ func memberSubject(c *snakepitv1.RegistryCommand) string {
 		return "token " + string(c.SpendToken.GetHash())
 	case *snakepitv1.RegistryCommand_SetPoolOverride:
 		return "pool " + c.SetPoolOverride.GetPool()
+	case *snakepitv1.RegistryCommand_SetLeaseLength:
+		return "node " + c.SetLeaseLength.GetId()
+	case *snakepitv1.RegistryCommand_RestoreSession:
+		return "session " + c.RestoreSession.GetSession().GetId()
 	}
 	return "registry"
 }

@@ -26,6 +26,7 @@ func FuzzEntry(f *testing.F) {
 	n1 := Owner{Node: "n1", Incarnation: 3<<generationShift + 7}
 	f.Add(b.entry(f, StoreTools(n1, toolsOf(f, "ml", "add")), AddToken(Sum{3}, 1, "x"), SetPoolOverride("web", map[string]string{"max": "1"})))
 	f.Add(b.entry(f, OfferTools(n1, []Sum{sha256.Sum256(toolsOf(f, "", "log"))}), DropToken(Sum{1}, 0, 0), SpendToken(Sum{2}, "n4")))
+	f.Add(b.entry(f, SetLeaseLength(n1, time.Second, 0), RestoreSession(&Session{Session: named("a"), Values: map[string]Value{"k": {}}}, 10, true)))
 	f.Add(b.entry(f, PauseNode(n1, time.Second)))
 	f.Add(b.entry(f, SetRehomeAfter(n1, time.Second, 0)))
 	f.Add(b.entry(f, RegisterNode(Member{ID: "n1", Nonce: "x", MaxVersion: RulesVersion}, 0)))

@@ -127,17 +127,6 @@ func TestOriginsAreBounded(t *testing.T) {
 	}
 }
 
-func TestExpiredSessionsAreForgottenOldestFirst(t *testing.T) {
-	t.Parallel()
-	e := newExpired(3)
-	for i := range 5 {
-		e.add(driver.SessionID(fmt.Sprint(i)))
-	}
-	if got := e.oldestFirst(); !slices.Equal(got, []driver.SessionID{"2", "3", "4"}) || e.has("1") || !e.has("2") || len(e.ids) != 3 {
-		t.Errorf("remembered %v", got)
-	}
-}
-
 func TestTwoCommandsOfOneEntryNeverShareAnEpoch(t *testing.T) {
 	t.Parallel()
 	b := newBench()

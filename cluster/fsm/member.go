@@ -24,6 +24,9 @@ type Member struct {
 	Status      Status
 	RehomeAfter time.Duration // how long its sessions wait for it when it's down
 	Pause       time.Duration // while it's pausing: within which time it's back
+	// LeaseLength is the most time that a lease of the node has left, whichever leader granted it;
+	// zero: as the leader's timing says.
+	LeaseLength time.Duration
 }
 
 // Status is how a node is.
@@ -63,6 +66,9 @@ func MemberToWire(m Member) *snakepitv1.NodeRecord {
 	if m.Pause != 0 {
 		w.Pause = durationpb.New(m.Pause)
 	}
+	if m.LeaseLength != 0 {
+		w.LeaseLength = durationpb.New(m.LeaseLength)
+	}
 	return w
 }
 
@@ -74,6 +80,7 @@ func MemberFromWire(w *snakepitv1.NodeRecord) Member {
 		Process:     driver.Process{PID: int(w.GetPid()), StartTime: w.GetStartTime()},
 		Incarnation: w.GetIncarnation(), Nonce: w.GetNonce(), MinVersion: w.GetMinVersion(), MaxVersion: w.GetMaxVersion(),
 		Status: statusFromWire(w.GetStatus()), RehomeAfter: w.GetRehomeAfter().AsDuration(), Pause: w.GetPause().AsDuration(),
+		LeaseLength: w.GetLeaseLength().AsDuration(),
 	}
 }
 

@@ -95,7 +95,9 @@ func drawCommand(rt *rapid.T, m *registryModel) *snakepitv1.RegistryCommand {
 	id := driver.SessionID(rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(rt, "id"))
 	worker := driver.WorkerID(rapid.SampledFrom([]string{"w1", "w2", "w3"}).Draw(rt, "worker"))
 	switch rapid.IntRange(0, 28).Draw(rt, "verb") {
-	case 0, 1, 2:
+	case 0:
+		return ReopenSession(driver.Session{ID: id, Pool: "ml", Home: worker}, Owner{}, rapid.IntRange(1, 4).Draw(rt, "limit"))
+	case 1, 2:
 		return openSession(driver.Session{ID: id, Pool: "ml", Home: worker}, rapid.IntRange(1, 4).Draw(rt, "limit"))
 	case 3, 4:
 		from := m.sessions[id].Epoch
@@ -132,7 +134,7 @@ func (m *registryModel) check(rt *rapid.T, c *snakepitv1.RegistryCommand, got Ou
 	epoch := m.generation<<generationShift + index
 	switch c := c.GetCommand().(type) {
 	case *snakepitv1.RegistryCommand_OpenSession:
-		want = m.open(rowFromWire(c.OpenSession.GetSession()), c.OpenSession.GetLimit(), got)
+		want = m.open(rowFromWire(c.OpenSession.GetSession()), c.OpenSession, got)
 	case *snakepitv1.RegistryCommand_BindSession:
 		want = m.bind(c.BindSession, got)
 	case *snakepitv1.RegistryCommand_ForgetSession:
@@ -161,14 +163,14 @@ func (m *registryModel) check(rt *rapid.T, c *snakepitv1.RegistryCommand, got Ou
 	m.checkEpoch(rt, about, got, index)
 }
 
-func (m *registryModel) open(s Session, limit uint64, got Outcome) errdefs.Reason {
+func (m *registryModel) open(s Session, c *snakepitv1.OpenSession, got Outcome) errdefs.Reason {
 	if _, known := m.sessions[s.ID]; known {
 		return ""
 	}
-	if m.expired[s.ID] {
+	if m.expired[s.ID] && !c.GetReopen() {
 		return errdefs.SessionExpired
 	}
-	if uint64(len(m.sessions)) >= limit {
+	if uint64(len(m.sessions)) >= c.GetLimit() {
 		return errdefs.SessionQuota
 	}
 	if s.Owner != (Owner{}) && !m.up(s.Owner) {
@@ -177,6 +179,7 @@ func (m *registryModel) open(s Session, limit uint64, got Outcome) errdefs.Reaso
 	if got.Session != nil {
 		s.Epoch = got.Session.Epoch
 	}
+	delete(m.expired, s.ID)
 	m.sessions[s.ID], m.owners[s.ID] = s.Session, s.Owner
 	return ""
 }
@@ -245,7 +248,7 @@ func (m *registryModel) compare(rt *rapid.T, b *bench) {
 		rt.Fatalf("processes %v, want %v", pids, m.processes)
 	}
 	m.compareMembers(rt, b)
-	if ids := b.state.expired.oldestFirst(); len(ids) != len(m.expired) || slices.ContainsFunc(ids, func(id driver.SessionID) bool { return !m.expired[id] }) {
+	if ids := b.state.expired.OldestFirst(); len(ids) != len(m.expired) || slices.ContainsFunc(ids, func(id driver.SessionID) bool { return !m.expired[id] }) {
 		rt.Fatalf("expired %v, want %v", ids, m.expired)
 	}
 }

@@ -38,7 +38,14 @@ func (s *state) rehomeSession(c *snakepitv1.MoveSession, at position) {
 	if known == nil || s.checkLocal(known, Owner{Node: c.GetNode()}) != nil {
 		return
 	}
-	if s.giveTo(c, at).Err == nil && known.Home != "" {
+	o := s.giveTo(c, at)
+	if o.Err != nil {
+		return
+	}
+	if known.Owner != (Owner{}) { // else it's from a backup, and no node has lost it
+		s.noteMove(SessionsTaken, known, o.Session.Owner)
+	}
+	if known.Home != "" {
 		s.rememberHome(known)
 	}
 }
@@ -46,7 +53,11 @@ func (s *state) rehomeSession(c *snakepitv1.MoveSession, at position) {
 // moveSession is a move that the session's owner asks for. That owner tells the session's
 // worker to forget it.
 func (s *state) moveSession(c *snakepitv1.MoveSession, at position) Outcome {
+	was := s.sessions[driver.SessionID(c.GetId())]
 	o := s.giveTo(c, at)
+	if o.Err == nil {
+		s.noteMove(SessionsMoved, was, o.Session.Owner)
+	}
 	if l, known := s.lastHomes[driver.SessionID(c.GetId())]; known && o.Err == nil {
 		l.kept = false
 		s.lastHomes[driver.SessionID(c.GetId())] = l

@@ -16,6 +16,7 @@ func (s *state) beginAnew(cluster string, generation uint64) {
 	s.index = max(s.index, 1)
 	s.nodes, s.processes, s.origins = map[string]*Member{}, map[driver.WorkerID]*driver.ProcessRecord{}, origins{}
 	s.offers, s.toolSets = map[string]*offer{}, map[Sum]*toolSet{}
+	s.tokens = map[Sum]*Token{} // they're older than a backup, and would be good for another day
 	for name, row := range s.sessions {
 		homeless := *row
 		homeless.Owner, homeless.Home = Owner{}, ""

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"time"
+
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -8,6 +10,9 @@ import (
 
 // MaxNodes is how many nodes may be recorded, with those that have left.
 const MaxNodes = 64
+
+// MaxLeaseLength is the longest lease that a node of several gets.
+const MaxLeaseLength = 16 * time.Second
 
 func (s *state) registerNode(c *snakepitv1.RegisterNode, at position) Outcome {
 	if err := at.checkTerm(c.GetTerm()); err != nil {
@@ -29,6 +34,9 @@ func (s *state) registerNode(c *snakepitv1.RegisterNode, at position) Outcome {
 		s.lostNodes[m.ID] = known.Incarnation
 	}
 	m.Status, m.Incarnation, m.Pause = StatusUp, at.epoch, 0
+	if known != nil {
+		m.LeaseLength = max(m.LeaseLength, known.LeaseLength) // the former start may still have its lease
+	}
 	if known != nil && (known.Nonce == "" || known.Nonce != m.Nonce) {
 		s.withdrawOffer(m.ID) // its workers may be others: it says anew what it offers
 	}
@@ -64,11 +72,29 @@ func (s *state) setNodeStatus(c *snakepitv1.SetNodeStatus, at position) Outcome 
 	return s.putNode(m)
 }
 
+func (s *state) setLeaseLength(c *snakepitv1.SetLeaseLength, at position) Outcome {
+	if err := at.checkTerm(c.GetTerm()); err != nil {
+		return refused(err)
+	}
+	if err := s.checkServes(c.GetId(), c.GetIncarnation()); err != nil {
+		return refused(err)
+	}
+	m := *s.nodes[c.GetId()]
+	if m.LeaseLength = c.GetLength().AsDuration(); m.LeaseLength <= 0 || m.LeaseLength > MaxLeaseLength {
+		return refused(errdefs.New(errdefs.InvalidArguments, "a lease can't last %s, only up to %s", m.LeaseLength, MaxLeaseLength))
+	}
+	return s.putNode(m)
+}
+
 func (s *state) forgetNode(c *snakepitv1.ForgetNode) Outcome {
 	known := s.nodes[c.GetId()]
 	if known != nil && known.Serves() {
 		return refused(errdefs.New(errdefs.Conflict, "node %q is %s", names.Cut(c.GetId()), known.Status))
 	}
+	if known != nil {
+		s.watch.noteEvent(Event{Kind: NodeForgotten, Node: known.ID, Name: known.Name})
+	}
+	s.watch.forgetStop(c.GetId())
 	delete(s.nodes, c.GetId())
 	delete(s.lostNodes, c.GetId())
 	s.withdrawOffer(c.GetId())
@@ -95,6 +121,8 @@ func (s *state) setFeatureLevel(c *snakepitv1.SetFeatureLevel, at position) Outc
 }
 
 func (s *state) putNode(m Member) Outcome {
+	s.watch.noteStart(m)
+	s.noteStatus(s.nodes[m.ID], &m)
 	s.nodes[m.ID] = &m
 	s.catalogue++
 	s.watch.noteNodes()

@@ -160,6 +160,8 @@ func parsed(t *testing.T, line string) *snakepitv1.RegistryCommand {
 		return SetState(driver.SessionID(words[1]), number("epoch", 0), []*snakepitv1.StateChange{change})
 	case "open":
 		return openSession(driver.Session{ID: driver.SessionID(words[1]), Pool: args["pool"], Home: driver.WorkerID(args["home"])}, int(number("limit", 100)))
+	case "reopen":
+		return ReopenSession(driver.Session{ID: driver.SessionID(words[1]), Pool: args["pool"], Home: driver.WorkerID(args["home"])}, Owner{}, int(number("limit", 100)))
 	case "bind":
 		return BindSession(driver.SessionID(words[1]), driver.WorkerID(args["home"]), number("from", 0))
 	case "close":
@@ -181,7 +183,7 @@ func parsed(t *testing.T, line string) *snakepitv1.RegistryCommand {
 	return parsedMember(t, words, args, number)
 }
 
-// parsedMember reads a command of version 3.
+// parsedMember reads a command of version 3 or 4.
 func parsedMember(t *testing.T, words []string, args map[string]string, number func(string, uint64) uint64) *snakepitv1.RegistryCommand {
 	t.Helper()
 	by := Owner{Node: words[1], Incarnation: number("inc", 0)}
@@ -197,6 +199,14 @@ func parsedMember(t *testing.T, words []string, args map[string]string, number f
 		return PauseNode(by, span(args["within"]))
 	case "patience":
 		return SetRehomeAfter(by, span(args["after"]), number("term", 0))
+	case "lease":
+		return SetLeaseLength(by, span(args["length"]), number("term", 0))
+	case "restore":
+		row := &Session{
+			Session: driver.Session{ID: driver.SessionID(words[1]), Pool: args["pool"], Home: "old", Epoch: 99, Owner: Owner{Node: "old", Incarnation: 1}},
+			Values:  map[string]Value{args["key"]: {Bytes: []byte(args["value"]), Version: 99}},
+		}
+		return RestoreSession(row, int(number("limit", 100)), args["replace"] != "")
 	case "store":
 		return StoreTools(by, toolsOf(t, args["pool"], strings.Split(args["tools"], ",")...))
 	case "offer":
@@ -266,6 +276,9 @@ func nodeLine(m Member) string {
 	if m.Pause != 0 {
 		line += " pause=" + m.Pause.String()
 	}
+	if m.LeaseLength != 0 {
+		line += " lease=" + m.LeaseLength.String()
+	}
 	if m.RehomeAfter != 0 {
 		line += " rehome_after=" + m.RehomeAfter.String()
 	}
@@ -320,7 +333,7 @@ func (s *scripted) show() []string {
 	rows = append(rows, memberRows(s.Machine)...)
 	slices.Sort(rows)
 	lines = append(lines, rows...)
-	for _, id := range s.state.expired.oldestFirst() {
+	for _, id := range s.state.expired.OldestFirst() {
 		lines = append(lines, "expired "+string(id))
 	}
 	return lines

@@ -11,7 +11,7 @@ func (s *state) openSession(c *snakepitv1.OpenSession, epoch uint64) Outcome {
 	if known := s.sessions[session.ID]; known != nil {
 		return Outcome{Session: known}
 	}
-	if s.expired.has(session.ID) {
+	if s.expired.Has(session.ID) && !c.GetReopen() {
 		return refused(errdefs.Of(driver.SessionExpired(session.ID)))
 	}
 	if uint64(len(s.sessions)) >= c.GetLimit() {
@@ -23,6 +23,7 @@ func (s *state) openSession(c *snakepitv1.OpenSession, epoch uint64) Outcome {
 		}
 	}
 	session.Values = nil
+	s.expired.Remove(session.ID)
 	return s.put(session, epoch)
 }
 
@@ -52,7 +53,7 @@ func (s *state) forgetSession(c *snakepitv1.ForgetSession) Outcome {
 	delete(s.lastHomes, id)
 	s.watch.noteOwner(id, known.Owner, Owner{})
 	if c.GetExpired() {
-		s.expired.add(id)
+		s.expired.Add(id)
 	}
 	return Outcome{}
 }
@@ -75,7 +76,7 @@ func (s *state) find(id driver.SessionID) (*Session, *errdefs.Error) {
 	if known := s.sessions[id]; known != nil {
 		return known, nil
 	}
-	if s.expired.has(id) {
+	if s.expired.Has(id) {
 		return nil, errdefs.Of(driver.SessionExpired(id))
 	}
 	return nil, errdefs.Of(driver.SessionNotFound(id))

@@ -56,6 +56,12 @@ func (s *Snapshot) Cluster() string { return s.state.cluster }
 // Sessions is how many there are.
 func (s *Snapshot) Sessions() int { return len(s.state.sessions) }
 
+// SessionIDs are the ids of its sessions, sorted.
+func (s *Snapshot) SessionIDs() []driver.SessionID { return slices.Sorted(maps.Keys(s.state.sessions)) }
+
+// Session is one of its sessions; nil: it has none of that id.
+func (s *Snapshot) Session(id driver.SessionID) *Session { return s.state.sessions[id] }
+
 // BeginAnew makes it the registry of a new cluster without nodes.
 func (s *Snapshot) BeginAnew(cluster string, generation uint64) {
 	s.state.beginAnew(cluster, generation)
@@ -82,7 +88,7 @@ func (s *state) write(to io.Writer) error {
 		w.write(&snakepitv1.RegistryRecord{Record: &snakepitv1.RegistryRecord_Node{Node: MemberToWire(*s.nodes[id])}})
 	}
 	s.saveMembers(w)
-	for _, id := range s.expired.oldestFirst() {
+	for _, id := range s.expired.OldestFirst() {
 		w.write(&snakepitv1.RegistryRecord{Record: &snakepitv1.RegistryRecord_Expired{Expired: string(id)}})
 	}
 	for _, name := range s.origins.byIndex() {
@@ -185,10 +191,10 @@ func (s *state) restore(record *snakepitv1.RegistryRecord) error {
 		}
 		s.nodes[m.ID] = &m
 	case *snakepitv1.RegistryRecord_Expired:
-		if id := driver.SessionID(r.Expired); s.expired.has(id) {
+		if id := driver.SessionID(r.Expired); s.expired.Has(id) {
 			return badSnapshot("an expired session is there twice")
 		}
-		s.expired.add(driver.SessionID(r.Expired))
+		s.expired.Add(driver.SessionID(r.Expired))
 	case *snakepitv1.RegistryRecord_Origin:
 		return s.restoreOrigin(r.Origin)
 	default:

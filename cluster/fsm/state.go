@@ -34,7 +34,7 @@ type state struct {
 	offers     map[string]*offer // by node
 	tokens     map[Sum]*Token
 	overrides  map[string]map[string]string // knobs by pool, never changed, only replaced
-	expired    *expired
+	expired    *driver.ExpiredSessions
 	origins    origins
 
 	// What follows is no part of the state.
@@ -81,7 +81,7 @@ func newState() *state {
 		offers:    map[string]*offer{},
 		tokens:    map[Sum]*Token{},
 		overrides: map[string]map[string]string{},
-		expired:   newExpired(maxExpired),
+		expired:   driver.NewExpiredSessions(maxExpired),
 		origins:   origins{},
 		lastHomes: lastHomes{},
 		lostNodes: lostNodes{},
@@ -102,7 +102,7 @@ func (s *state) clone() *state {
 		offers:     maps.Clone(s.offers),
 		tokens:     maps.Clone(s.tokens),
 		overrides:  maps.Clone(s.overrides),
-		expired:    s.expired.clone(),
+		expired:    s.expired.Clone(),
 		origins:    s.origins.clone(),
 	}
 }
@@ -178,7 +178,7 @@ func (s *state) runNode(c *snakepitv1.RegistryCommand, at position) (o Outcome, 
 	return Outcome{}, false
 }
 
-// runMember runs the commands that came with version 3.
+// runMember runs the commands that came with versions 3 and 4.
 func (s *state) runMember(c *snakepitv1.RegistryCommand, at position) (o Outcome, ok bool) {
 	switch c := c.GetCommand().(type) {
 	case *snakepitv1.RegistryCommand_PauseNode:
@@ -197,6 +197,10 @@ func (s *state) runMember(c *snakepitv1.RegistryCommand, at position) (o Outcome
 		return s.spendToken(c.SpendToken), true
 	case *snakepitv1.RegistryCommand_SetPoolOverride:
 		return s.setPoolOverride(c.SetPoolOverride), true
+	case *snakepitv1.RegistryCommand_SetLeaseLength:
+		return s.setLeaseLength(c.SetLeaseLength, at), true
+	case *snakepitv1.RegistryCommand_RestoreSession:
+		return s.restoreSession(c.RestoreSession, at.epoch), true
 	}
 	return Outcome{}, false
 }

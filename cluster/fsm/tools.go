@@ -21,7 +21,8 @@ const (
 	maxToolSet  = 96 << 10 // bytes of one set
 	maxToolSets = 256      // of all nodes
 	maxOffered  = 64       // sets of one node
-	maxTools    = 4096     // of one node
+	maxTools    = 32768    // of one node
+	maxToolsV3  = 4096     // the same, before version 4 of the rules
 )
 
 // Sum is a SHA-256.
@@ -88,7 +89,7 @@ func (s *state) toolSetOf(content []byte) (*toolSet, *errdefs.Error) {
 // readToolSet gives nil for bytes that aren't a set.
 func readToolSet(content []byte) *toolSet {
 	w := &snakepitv1.ToolSet{}
-	if proto.Unmarshal(content, w) != nil || len(w.GetTools()) > maxTools {
+	if proto.Unmarshal(content, w) != nil || len(w.GetTools()) > maxToolsV3 {
 		return nil
 	}
 	set := &toolSet{content: bytes.Clone(content)}
@@ -107,6 +108,10 @@ func (s *state) offerTools(c *snakepitv1.OfferTools) Outcome {
 	if len(c.GetSets()) > maxOffered {
 		return refused(errdefs.New(errdefs.PayloadTooLarge, "node %q offers %d sets of tools, where %d is the limit", names.Cut(c.GetId()), len(c.GetSets()), maxOffered))
 	}
+	limit := maxTools
+	if s.level() < 4 {
+		limit = maxToolsV3
+	}
 	next, tools := &offer{}, 0
 	for _, b := range c.GetSets() {
 		hash, ok := sumFromWire(b)
@@ -114,8 +119,8 @@ func (s *state) offerTools(c *snakepitv1.OfferTools) Outcome {
 		if !ok || set == nil {
 			return refused(errdefs.New(errdefs.Conflict, "a set of tools that node %q offers isn't stored", names.Cut(c.GetId())))
 		}
-		if tools += len(set.tools); tools > maxTools {
-			return refused(errdefs.New(errdefs.PayloadTooLarge, "node %q offers more than %d tools", names.Cut(c.GetId()), maxTools))
+		if tools += len(set.tools); tools > limit {
+			return refused(errdefs.New(errdefs.PayloadTooLarge, "node %q offers more than %d tools", names.Cut(c.GetId()), limit))
 		}
 		next.sets = append(next.sets, hash)
 	}

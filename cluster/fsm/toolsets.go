@@ -17,7 +17,9 @@ import (
 const pieceSize = 64 << 10
 
 // ToolSets divides tools into sets, since a command has to fit half an entry. They're
-// ordered by pool and name, and a set has tools of one pool. Equal tools give equal sets.
+// ordered by pool and name. A set has tools of one pool, so that nodes with the same adapter
+// share it, unless there are more pools than sets that a node may offer. Equal tools give
+// equal sets.
 func ToolSets(tools []driver.OfferedTool) ([][]byte, error) {
 	if len(tools) > maxTools {
 		return nil, errdefs.New(errdefs.PayloadTooLarge, "a node offers %d tools, where %d is the limit", len(tools), maxTools)
@@ -26,9 +28,20 @@ func ToolSets(tools []driver.OfferedTool) ([][]byte, error) {
 	slices.SortFunc(sorted, func(a, b driver.OfferedTool) int {
 		return cmp.Or(strings.Compare(a.Pool, b.Pool), strings.Compare(a.Name, b.Name))
 	})
-	var pieces [][]byte
+	pieces, err := divide(sorted, false)
+	if err == nil && len(pieces) > maxOffered {
+		pieces, err = divide(sorted, true)
+	}
+	if err == nil && len(pieces) > maxOffered {
+		return nil, errdefs.New(errdefs.PayloadTooLarge, "%d tools are described in more than %d KiB", len(tools), maxOffered*pieceSize>>10)
+	}
+	return pieces, err
+}
+
+// divide fills sets with sorted tools, of several pools each if mixed is set.
+func divide(sorted []driver.OfferedTool, mixed bool) (pieces [][]byte, err error) {
 	for len(sorted) > 0 {
-		set, taken := fill(sorted)
+		set, taken := fill(sorted, mixed)
 		content, err := toolSetToWire(set)
 		if err != nil {
 			return nil, errdefs.Wrap(errdefs.InvalidArguments, err, "the tools of pool %q can't be written down", sorted[0].Pool)
@@ -38,20 +51,17 @@ func ToolSets(tools []driver.OfferedTool) ([][]byte, error) {
 		}
 		pieces, sorted = append(pieces, content), sorted[taken:]
 	}
-	if len(pieces) > maxOffered {
-		return nil, errdefs.New(errdefs.PayloadTooLarge, "%d tools are described in %d pieces, where %d is the limit", len(tools), len(pieces), maxOffered)
-	}
 	return pieces, nil
 }
 
-// fill takes tools of one pool from the front, at least one of them.
-func fill(tools []driver.OfferedTool) (set *snakepitv1.ToolSet, taken int) {
+// fill takes tools from the front, at least one of them.
+func fill(tools []driver.OfferedTool, mixed bool) (set *snakepitv1.ToolSet, taken int) {
 	set = &snakepitv1.ToolSet{}
 	size := 0
 	for _, t := range tools {
 		w := offeredToWire(t)
 		size += proto.Size(w) + 8
-		if taken > 0 && (size > pieceSize || t.Pool != tools[0].Pool) {
+		if taken > 0 && (size > pieceSize || !mixed && t.Pool != tools[0].Pool) {
 			break
 		}
 		set.Tools = append(set.Tools, w)

@@ -12,14 +12,19 @@ type Watch struct {
 	self          string        // changes of this node's sessions are told
 	OwnersChanged chan struct{} // has room for one: TakeOwners has something new
 	NodesChanged  chan struct{} // has room for one: a node or its offers changed
+	EventsChanged chan struct{} // has room for one: TakeEvents has something new
+	Nonce         string        // of the node's start, whose registration begins the events; set before Raft starts
 
 	mu      sync.Mutex // guards all below
 	touched map[driver.SessionID]struct{}
 	all     bool // instead of touched: a snapshot was restored
+	told    bool // the node's start is registered: what happens now is news
+	events  []Event
+	stopped map[string]uint64 // the last start of each node that has ended in order
 }
 
 func newWatch(self string) *Watch {
-	return &Watch{self: self, touched: map[driver.SessionID]struct{}{}, OwnersChanged: make(chan struct{}, 1), NodesChanged: make(chan struct{}, 1)}
+	return &Watch{self: self, touched: map[driver.SessionID]struct{}{}, stopped: map[string]uint64{}, OwnersChanged: make(chan struct{}, 1), NodesChanged: make(chan struct{}, 1), EventsChanged: make(chan struct{}, 1)}
 }
 
 // noteNodes notes that a node or its offers changed.

@@ -33,8 +33,12 @@ func (l *Leader) Admit(ctx context.Context, r *snakepitv1.JoinRequest) (*snakepi
 	if err := l.replaceFormer(ctx, m); err != nil {
 		return nil, err
 	}
-	if level, _ := l.Machine.Level(); level < 3 {
+	level, _ := l.Machine.Level()
+	if level < 3 {
 		m.RehomeAfter = 0
+	}
+	if level < leaseLengthLevel {
+		m.LeaseLength = 0
 	}
 	l.NoteAddress(m.ID, m.Address) // Raft is about to send to it
 	if err := l.addServer(ctx, m); err != nil {
@@ -60,6 +64,16 @@ func (l *Leader) lockMembership(ctx context.Context) error {
 	}
 }
 
+// tryLockMembership takes the right to change the membership if it's free, and reports whether it was.
+func (l *Leader) tryLockMembership() bool {
+	select {
+	case l.membershipLock <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
 // noteLeaseEnd remembers when the lease of a node's present incarnation ends, before the
 // node gets another incarnation.
 func (l *Leader) noteLeaseEnd(id string) {
@@ -82,7 +96,7 @@ func (l *Leader) beginLease(m *fsm.Member) {
 	now := l.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.leases[m.ID] = &nodeLease{incarnation: m.Incarnation, expires: l.LeaseExpiry(now)}
+	l.leases[m.ID] = l.assumeLease(m, now)
 	signal(l.wake)
 }
 
@@ -96,6 +110,8 @@ func (l *Leader) checkJoin(m fsm.Member, r *snakepitv1.JoinRequest) error {
 		return errdefs.New(errdefs.InvalidArguments, "a node needs an id and an address, and none of its names may have more than %d bytes", names.MaxID)
 	case m.RehomeAfter < 0 || m.RehomeAfter > fsm.MaxRehomeAfter:
 		return errdefs.New(errdefs.InvalidArguments, "the sessions of node %q are to wait %s for it, which isn't 0 to %s", names.Cut(m.ID), m.RehomeAfter, fsm.MaxRehomeAfter)
+	case m.LeaseLength < 0 || m.LeaseLength > fsm.MaxLeaseLength:
+		return errdefs.New(errdefs.InvalidArguments, "node %q asks for leases of %s, which isn't 0 to %s", names.Cut(m.ID), m.LeaseLength, fsm.MaxLeaseLength)
 	case r.GetCluster() != "" && r.GetCluster() != cluster:
 		e := errdefs.New(errdefs.WrongCluster, "node %q belongs to cluster %s, and this is %s", names.Cut(m.ID), names.Cut(r.GetCluster()), cluster)
 		e.Hint = "move its directory away, and let it join as a new one"
@@ -277,7 +293,7 @@ func (l *Leader) removeMember(ctx context.Context, id string) error {
 func (l *Leader) awaitRemovable(ctx context.Context, id string) error {
 	for {
 		err := checkRemoval(l.memberStates(), id)
-		if err == nil || l.Now() >= l.LeaseExpiry(l.began) {
+		if err == nil || l.Now() >= LeaseExpiry(l.began, l.Lease) {
 			return err
 		}
 		select {

@@ -39,8 +39,8 @@ type Leader struct {
 	wake           chan struct{} // has room for one: look now
 
 	// Only Run uses what follows.
-	tokens        map[uint64]time.Duration       // when it first saw each token, by its epoch
 	orphanedSince map[driver.Owner]time.Duration // when it first saw orphans of each owner
+	downSince     map[driver.Owner]time.Duration // when it first saw each node down
 
 	mu           sync.Mutex // guards all below
 	sole         bool       // no other node is a member
@@ -50,23 +50,22 @@ type Leader struct {
 	paused       map[string]pausedNode
 }
 
-// Config is what a leader needs of its node. All fields are needed, but for Token.
+// Config is what a leader needs of its node. All fields are needed, but for Token and RemoveAfter.
 type Config struct {
 	ID      string
 	Token   string // lets any node join; empty: a new node needs none
 	Log     hclog.Logger
 	Machine *fsm.Machine
 	Raft    *raft.Raft
-	Lease   time.Duration // how long a node's lease lasts, by the node's clock
-	Grace   time.Duration // for clocks that run at another rate
+	Lease   time.Duration // how long the lease of a node lasts that has no length of its own
+
+	RemoveAfter time.Duration // how long a node is down before it's removed; zero: never
 
 	NodesChanged <-chan struct{}         // receives after a node or its offers have changed
 	Current      *atomic.Pointer[Leader] // the leader that may act; nil: none
 
-	Now func() time.Duration // of the clock that stamps leases
-	// LeaseExpiry is when a lease has surely ended whose renewal was received at an instant.
-	LeaseExpiry func(received time.Duration) time.Duration
-	Servers     func() []raft.Server // Raft's present configuration
+	Now     func() time.Duration // of the clock that stamps leases
+	Servers func() []raft.Server // Raft's present configuration
 	// Await waits for an answer of Raft's, or until ctx ends.
 	Await func(ctx context.Context, ask func() error) error
 	// Verify fails unless this node leads at some moment after the call.
@@ -80,6 +79,8 @@ type Config struct {
 	NoteAddress func(id, address string)
 	SecondJoins func() error // called before a sole member is one of two
 	SoleAgain   func()       // called when no other member is left
+	// TokenAge is how old the token is that was added at an epoch.
+	TokenAge func(added uint64) time.Duration
 }
 
 // New makes the leader of a term that has just begun. It does nothing before Run.
@@ -116,11 +117,13 @@ func (l *Leader) Run(ctx context.Context) {
 			return
 		}
 		l.updateStatuses(ctx)
+		l.recordLeaseLengths(ctx)
 		if l.Now() >= next {
 			next = l.rehome(ctx)
 		}
 		if n%4 == 0 {
 			l.adjustVoters(ctx)
+			l.removeDead(ctx)
 			l.dropTokens(ctx)
 		}
 	}
@@ -142,7 +145,7 @@ func (l *Leader) takeOver(ctx context.Context) bool {
 	l.sole = len(l.Servers()) == 1
 	for _, row := range l.Machine.Members() {
 		if row.Serves() {
-			l.leases[row.ID] = &nodeLease{incarnation: row.Incarnation, expires: l.LeaseExpiry(l.began)}
+			l.leases[row.ID] = l.assumeLease(row, l.began)
 		}
 	}
 	return true

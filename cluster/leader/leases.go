@@ -1,8 +1,11 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -16,11 +19,24 @@ type nodeLease struct {
 	incarnation uint64
 	expires     time.Duration
 	revoked     bool // gets no more leases under this incarnation
+	released    bool // the node gave it back, since it ends in order
 	pools       map[string]uint32
 	applied     uint64
 	draining    bool
 	rehomeAfter time.Duration
 	renewed     bool // in this term
+	slowDisk    bool
+
+	heard   time.Duration // when its last renewal was received
+	wanted  time.Duration // the length that it asked for then
+	granted time.Duration // the length that it got
+	limit   time.Duration // the longest that it may get: never more than the registry has
+}
+
+// renewedBy reports whether a node's present incarnation has renewed the lease in this term, and
+// may do so again. It's false for a nil lease.
+func (w *nodeLease) renewedBy(row *fsm.Member) bool {
+	return w != nil && w.renewed && !w.revoked && w.incarnation == row.Incarnation
 }
 
 // Renew grants a lease, or takes it back. A majority is asked after the renewal came
@@ -37,18 +53,18 @@ func (l *Leader) Renew(ctx context.Context, r *snakepitv1.RenewRequest) (*snakep
 		return nil, err
 	}
 	if r.GetRelease() {
-		w.revoked, w.expires = true, min(w.expires, received)
+		w.revoked, w.released, w.expires = true, true, min(w.expires, received)
 		signal(l.wake)
 		return &snakepitv1.RenewResponse{}, nil
 	}
-	w.expires = max(w.expires, l.LeaseExpiry(received))
-	w.applied, w.draining, w.renewed = r.GetApplied(), r.GetDraining(), true
+	w.grant(received, cmp.Or(max(r.GetLength().AsDuration(), 0), l.Lease))
+	w.applied, w.draining, w.slowDisk, w.renewed = r.GetApplied(), r.GetDraining(), r.GetSlowDisk(), true
 	w.rehomeAfter = min(max(0, r.GetRehomeAfter().AsDuration()), fsm.MaxRehomeAfter)
 	w.pools = map[string]uint32{}
 	for _, p := range r.GetPools() {
 		w.pools[p.GetName()] = p.GetRoom()
 	}
-	return &snakepitv1.RenewResponse{Alone: l.sole && r.GetId() == l.ID}, nil
+	return &snakepitv1.RenewResponse{Alone: l.sole && r.GetId() == l.ID, Length: durationpb.New(w.granted)}, nil
 }
 
 // holder finds the lease that a node asks for, and refuses a node that may have none.
@@ -87,7 +103,7 @@ func (l *Leader) statusChanges() []*snakepitv1.RegistryCommand {
 	var all []*snakepitv1.RegistryCommand
 	for _, row := range l.Machine.Members() {
 		w := l.leases[row.ID]
-		if w == nil || !w.renewed || w.revoked || w.incarnation != row.Incarnation || !row.Serves() || l.pausing(row, now) {
+		if !w.renewedBy(row) || !row.Serves() || l.pausing(row, now) {
 			continue
 		}
 		to := fsm.StatusUp
@@ -105,6 +121,8 @@ func (l *Leader) statusChanges() []*snakepitv1.RegistryCommand {
 }
 
 // expireLeases gives the commands that declare nodes down, those whose leases have ended.
+// A node that ends in order may not have had the time to say that it drains. It's recorded
+// as draining first, so that all nodes can tell its end from a loss.
 // If this check comes late, the leader itself was stopped, and renewals may wait unread. So
 // it adds that time to every lease.
 func (l *Leader) expireLeases() []*snakepitv1.RegistryCommand {
@@ -114,6 +132,7 @@ func (l *Leader) expireLeases() []*snakepitv1.RegistryCommand {
 	if gap := now - l.lastCheck; gap > pausedAfter {
 		for _, w := range l.leases {
 			w.expires += gap
+			w.heard += gap
 		}
 	}
 	l.lastCheck = now
@@ -124,11 +143,14 @@ func (l *Leader) expireLeases() []*snakepitv1.RegistryCommand {
 		}
 		w := l.leases[row.ID]
 		if w == nil || w.incarnation != row.Incarnation { // a registration whose outcome was unknown
-			l.leases[row.ID] = &nodeLease{incarnation: row.Incarnation, expires: l.LeaseExpiry(now)}
+			l.leases[row.ID] = l.assumeLease(row, now)
 			continue
 		}
 		if now >= w.expires && !l.pausing(row, now) {
 			w.revoked = true
+			if w.released && row.Status == fsm.StatusUp {
+				down = append(down, fsm.SetNodeStatus(row.ID, w.incarnation, fsm.StatusDraining, l.term))
+			}
 			down = append(down, fsm.SetNodeStatus(row.ID, w.incarnation, fsm.StatusDown, l.term))
 		}
 	}
@@ -144,7 +166,7 @@ func (l *Leader) Renewals() map[string]time.Duration {
 	all := map[string]time.Duration{}
 	for id, w := range l.leases {
 		if w.renewed && !w.revoked {
-			all[id] = max(now-(w.expires-l.LeaseExpiry(0)), 0)
+			all[id] = max(now-w.heard, 0)
 		}
 	}
 	return all

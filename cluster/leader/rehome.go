@@ -144,7 +144,7 @@ func (l *Leader) leaseOver(lost fsm.Orphan) bool {
 	defer l.mu.Unlock()
 	end, known := l.formerLeases[lost.Owner]
 	if !known {
-		end = l.LeaseExpiry(l.began)
+		end = LeaseExpiry(l.began, l.longestLease(lost.Row))
 	}
 	return l.Now() >= end
 }
@@ -158,7 +158,7 @@ func (l *Leader) candidates() []candidate {
 	var all []candidate
 	for _, row := range l.Machine.Members() {
 		w := l.leases[row.ID]
-		if row.Status != fsm.StatusUp || w == nil || w.incarnation != row.Incarnation || w.revoked || !w.renewed || now > w.expires-(l.Grace+l.Lease/2) {
+		if row.Status != fsm.StatusUp || !w.renewedBy(row) || now > w.heard+w.granted/2 {
 			continue
 		}
 		all = append(all, candidate{driver.Owner{Node: row.ID, Incarnation: row.Incarnation}, row.Machine, maps.Clone(w.pools)})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // memberState is a member as the leader sees it when it chooses the voters.
@@ -18,6 +17,7 @@ type memberState struct {
 	leader bool
 	ready  bool // alive, and has what the leader has
 	lost   bool // down for so long that another member may vote in its place
+	slow   bool // its disk is, and so it should lead nobody
 }
 
 // voteChange gives a member a vote, or takes it.
@@ -135,11 +135,12 @@ func (l *Leader) memberStates() []memberState {
 	var all []memberState
 	for _, s := range l.Servers() {
 		row, w := l.Machine.Member(string(s.ID)), l.leases[string(s.ID)]
-		alive := row != nil && row.Serves() && w != nil && !w.revoked && w.renewed && now < w.expires-l.Grace
+		alive := row != nil && row.Serves() && w != nil && !w.revoked && w.renewed && now < w.heard+w.granted
 		all = append(all, memberState{
 			id: string(s.ID), voter: s.Suffrage == raft.Voter, leader: string(s.ID) == l.ID,
 			ready: alive && w.applied+maxLag >= index,
 			lost:  !alive && now-l.began > replaceAfter && (w == nil || now-w.expires > replaceAfter),
+			slow:  w != nil && w.slowDisk,
 		})
 	}
 	return all
@@ -148,12 +149,10 @@ func (l *Leader) memberStates() []memberState {
 // adjustVoters makes the changes of planVotes, unless the membership is being changed
 // already.
 func (l *Leader) adjustVoters(ctx context.Context) {
-	select {
-	case l.membershipLock <- struct{}{}:
-		defer func() { <-l.membershipLock }()
-	default:
+	if !l.tryLockMembership() {
 		return
 	}
+	defer func() { <-l.membershipLock }()
 	changes := planVotes(l.memberStates())
 	for i, c := range changes {
 		err := l.changeVote(ctx, c)
@@ -207,25 +206,4 @@ func (l *Leader) EnsureOtherVoter(ctx context.Context) error {
 			return contextError(ctx)
 		}
 	}
-}
-
-// HandOver makes another voter the leader; empty: any that is alive and has caught up.
-// Raft's own choice may be a dead one.
-func (l *Leader) HandOver(id string) error {
-	err := error(errdefs.New(errdefs.Conflict, "no other voter is alive and has caught up"))
-	if id != "" {
-		err = errdefs.New(errdefs.Conflict, "node %q isn't another voter, and so can't lead", names.Cut(id))
-	}
-	for _, s := range l.memberStates() {
-		if !s.voter || s.leader || id != "" && s.id != id || id == "" && !s.ready {
-			continue
-		}
-		future := l.Raft.LeadershipTransferToServer(raft.ServerID(s.id), raft.ServerAddress(l.Address(s.id)))
-		if failed := future.Error(); failed != nil {
-			err = errdefs.Wrap(errdefs.Conflict, failed, "the leadership stays where it is")
-			continue
-		}
-		return nil
-	}
-	return err
 }

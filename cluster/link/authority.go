@@ -127,14 +127,24 @@ func (a *Authority) Sign(request []byte, node string) ([]byte, error) {
 	})
 }
 
-// SignClient makes a client's certificate, which opens the API only. Otherwise it's
-// like [Authority.Sign].
+// SignClient makes a client's certificate without a role, which allows everything in the
+// API. Otherwise it's like [Authority.Sign]. Use [Authority.SignClientAs].
 func (a *Authority) SignClient(request []byte, name string) ([]byte, error) {
+	return a.SignClientAs(request, name, NoRole)
+}
+
+// SignClientAs makes the certificate of a client with a role. It opens the API only.
+// Otherwise it's like [Authority.Sign].
+func (a *Authority) SignClientAs(request []byte, name string, role Role) ([]byte, error) {
 	if err := names.CheckID("client", name); err != nil {
 		return nil, err
 	}
+	uris := []*url.URL{ClientURI(name)}
+	if role != NoRole {
+		uris = append(uris, role.uri())
+	}
 	return a.sign(request, &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, URIs: []*url.URL{ClientURI(name)},
+		Subject: pkix.Name{CommonName: name}, URIs: uris,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 }

@@ -163,7 +163,7 @@ func TestReadableAuthorityKeyIsRefused(t *testing.T) {
 	}
 }
 
-func TestNodeKeepsItsCertificateAndTakesNoOther(t *testing.T) {
+func TestNodeKeepsItsCertificateAndReplacesAnothers(t *testing.T) {
 	t.Parallel()
 	_, dir := newAuthority(t)
 	files, err := link.IssueNode(dir, "one", []string{"127.0.0.1"})
@@ -180,7 +180,10 @@ func TestNodeKeepsItsCertificateAndTakesNoOther(t *testing.T) {
 	if after, err := os.ReadFile(files.Certificate); err != nil || string(after) != string(before) {
 		t.Errorf("it has another one: %v", err)
 	}
-	if _, err := link.IssueNode(dir, "two", nil); errdefs.ReasonOf(err) != errdefs.InvalidConfig || !strings.Contains(err.Error(), files.Certificate) {
-		t.Errorf("as another node: %v", err)
+	if _, err := link.IssueNode(dir, "two", nil); err != nil {
+		t.Fatalf("as another node: %v", err)
+	}
+	if who := loadIdentity(t, files).Who(); who.Name != "two" {
+		t.Errorf("the new certificate is of %v", who)
 	}
 }

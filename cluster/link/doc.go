@@ -14,7 +14,7 @@
 //
 //	certificate   may use
 //	a node's      Raft, calls between nodes, the API, enrolment
-//	a client's    the API, enrolment
+//	a client's    the API, enrolment; its [Role] says what in the API
 //	none          enrolment
 //
 // A certificate of an outside authority may have no such URI. With the server usage it

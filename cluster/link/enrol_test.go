@@ -181,8 +181,11 @@ func TestNodeWithACertificateAsksNoMember(t *testing.T) {
 	if err != nil || string(after) != string(before) {
 		t.Errorf("the certificate is another: %v", err)
 	}
-	if _, err := joinWithTimeout(t, nowhere, text, dir, "three"); errdefs.ReasonOf(err) != errdefs.InvalidConfig {
-		t.Errorf("as another node: %v", err)
+	if _, err := joinWithTimeout(t, []string{one.Addr()}, cluster.addToken(one.NewToken()), dir, "three"); err != nil {
+		t.Errorf("as another node, whose machine had this one before: %v", err)
+	}
+	if who := loadIdentity(t, link.NodeFiles(dir)).Who(); who.Name != "three" {
+		t.Errorf("its certificate is of %v", who)
 	}
 	others, _ := newAuthority(t)
 	if _, err := joinWithTimeout(t, nowhere, link.NewToken(others.Hash()).String(), dir, "two"); errdefs.ReasonOf(err) != errdefs.WrongCluster {

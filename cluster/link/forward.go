@@ -54,7 +54,7 @@ func (e *Enrolment) askMember(ctx context.Context, id string, r *snakepitv1.Enro
 // errNoAuthority is the error of a cluster where no reachable member can sign.
 func errNoAuthority() error {
 	e := errdefs.New(errdefs.InvalidConfig, "no member that can be reached has the authority's key, ca-key.pem in its tls_dir")
-	e.Hint = "start the host where `snakepit cluster init-tls` ran; where somebody else signs, put the newcomer's node.pem, node-key.pem and ca.pem into its tls_dir"
+	e.Hint = "start the host where `snakepit cluster init-tls` ran, or put a copy of its ca-key.pem into the tls_dir of a member; where somebody else signs, put the newcomer's node.pem, node-key.pem and ca.pem into its tls_dir"
 	return e
 }
 

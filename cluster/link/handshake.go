@@ -63,8 +63,12 @@ func (l *Link) handle(ctx context.Context, raw net.Conn) {
 		return
 	}
 	t := &trackedConn{Conn: conn, raw: raw, link: l}
-	if p == protocolJoin {
+	switch p {
+	case protocolJoin:
 		t.closeAfter(joinConnLifetime)
+	case protocolAPI:
+		l.withoutRole.note(WhoIs(t))
+	case protocolRaft, protocolNode, tlsHello:
 	}
 	if !l.listeners[p].deliver(t) {
 		l.log.Debug("a connection was refused: there are too many, or nobody takes them any more", "from", raw.RemoteAddr(), "kind", p.alpn())

@@ -15,25 +15,59 @@ import (
 )
 
 // IssueNode makes a node's certificate in a folder that has the authority's key. It
-// keeps a certificate of that node that hasn't expired. hosts are the names and
-// addresses by which clients reach the node.
+// keeps a certificate that serves the node. One that has expired is replaced, and so is
+// one of another node, which this machine had before it lost its data. No running node
+// may use the folder then. hosts are the names and addresses by which clients reach the
+// node.
 //
-// Errors: invalid_config for files that can't be used or are another node's.
+// Errors: invalid_config for files that can't be used.
 func IssueNode(dir, node string, hosts []string) (Files, error) {
 	files := NodeFiles(dir)
-	if c, err := readCertificate(files.Certificate); err == nil && time.Now().After(c.NotAfter) && whoFromCertificate(c).Name == node {
-		if err := os.Remove(files.Certificate); err != nil {
-			return files, errdefs.Wrap(errdefs.InvalidConfig, err, "a certificate that has expired")
-		}
-	}
-	if exists(files.Certificate) {
+	if exists(files.Certificate) && !files.isOutdated(node) {
 		return files, files.checkNode(node)
 	}
 	a, err := OpenAuthority(dir)
 	if err != nil {
 		return files, err
 	}
-	return a.IssueNode(dir, node, hosts)
+	return files, a.reissue(files, hosts, func(request []byte) ([]byte, error) { return a.Sign(request, node) })
+}
+
+// NamesAnother reports whether the certificate in a folder names another node than this
+// one. [IssueNode] and [Join] replace such a certificate.
+func NamesAnother(dir, node string) bool {
+	c, err := readCertificate(NodeFiles(dir).Certificate)
+	if err != nil {
+		return false
+	}
+	who := whoFromCertificate(c)
+	return who.Kind == Node && who.Name != "" && who.Name != node
+}
+
+// isOutdated reports whether a certificate has expired or names another node. It's false
+// for a certificate that names no node: that is of an outside authority, and nobody here
+// can replace it.
+func (f Files) isOutdated(node string) bool {
+	c, err := readCertificate(f.Certificate)
+	if err != nil {
+		return false
+	}
+	who := whoFromCertificate(c)
+	return who.Kind == Node && who.Name != "" && (who.Name != node || time.Now().After(c.NotAfter))
+}
+
+// CheckNode checks the certificate of a node that can't get a new one: its folder hasn't
+// the authority's key, and it asks no member with a token.
+//
+// Errors: invalid_config, with what gives the node a certificate.
+func CheckNode(dir, node string) error {
+	files := NodeFiles(dir)
+	if exists(files.Certificate) && !files.isOutdated(node) {
+		return files.checkNode(node)
+	}
+	e := errdefs.New(errdefs.InvalidConfig, "%s has no valid certificate of this node, and no ca-key.pem to make one", dir)
+	e.Hint = "a node that joins gets one for a --join-token, of `snakepit cluster token` on a member. Else copy ca.pem and ca-key.pem there, from where the authority was made. If that key is lost, move the folder away, and make a new authority: `snakepit cluster init-tls --dir " + dir + "`"
+	return e
 }
 
 // HasAuthority reports whether a folder of certificates has the authority's key.
@@ -46,17 +80,28 @@ func (a *Authority) IssueNode(dir, node string, hosts []string) (Files, error) {
 	return NodeFiles(dir), a.issue(NodeFiles(dir), hosts, func(request []byte) ([]byte, error) { return a.Sign(request, node) })
 }
 
-// IssueClient does the same for a client.
+// IssueClient does the same for a client without a role, which may do everything in the
+// API. Use [Authority.IssueClientAs].
 func (a *Authority) IssueClient(dir, name string) (Files, error) {
+	return a.IssueClientAs(dir, name, NoRole)
+}
+
+// IssueClientAs does the same for a client with a role.
+func (a *Authority) IssueClientAs(dir, name string, role Role) (Files, error) {
 	f := NodeFiles(dir)
 	f.Certificate, f.Key = filepath.Join(dir, clientFile), filepath.Join(dir, clientKeyFile)
-	return f, a.issue(f, nil, func(request []byte) ([]byte, error) { return a.SignClient(request, name) })
+	return f, a.issue(f, nil, func(request []byte) ([]byte, error) { return a.SignClientAs(request, name, role) })
 }
 
 func (a *Authority) issue(f Files, hosts []string, sign func([]byte) ([]byte, error)) error {
 	if exists(f.Certificate) {
 		return writeNew(f.Certificate, nil) // returns the error exists
 	}
+	return a.reissue(f, hosts, sign)
+}
+
+// reissue is issue where a certificate may be replaced.
+func (a *Authority) reissue(f Files, hosts []string, sign func([]byte) ([]byte, error)) error {
 	key, err := f.key()
 	if err != nil {
 		return err

@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/ecdsa"
 	"crypto/sha256"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"net"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -33,7 +35,10 @@ const (
 // An empty dir is for a cluster without certificates, which stays on loopback: Join
 // only spends the token then.
 //
-// If dir has the node's certificate already, Join asks no member and returns addrs.
+// If dir has the node's certificate already, Join asks no member and returns addrs. A
+// certificate that has expired or is another node's is replaced: a machine that lost its
+// data comes back as a new node. No running node may use dir then.
+//
 // Otherwise it blocks until a member has accepted or refused the token. While none can,
 // it asks all of them again, until ctx ends.
 //
@@ -75,12 +80,13 @@ func (n newcomer) joinPlain(ctx context.Context, addrs []string) ([]string, erro
 
 func (n newcomer) joinTLS(ctx context.Context, addrs, hosts []string) ([]string, error) {
 	if !n.token.hasAuthority() {
-		e := errdefs.New(errdefs.WrongCluster, "this token's cluster has no certificates and stays on its machine's loopback, and this node has certificates")
-		e.Hint = "leave tls_dir away to join it"
-		return nil, e
+		return nil, errPlainToken()
 	}
-	if exists(n.files.Certificate) {
+	if exists(n.files.Certificate) && !n.files.isOutdated(n.node) {
 		return addrs, n.checkExistingFiles()
+	}
+	if err := n.checkExistingAuthority(); err != nil {
+		return nil, err
 	}
 	key, err := n.files.key()
 	if err != nil {
@@ -97,19 +103,58 @@ func (n newcomer) joinTLS(ctx context.Context, addrs, hosts []string) ([]string,
 	return addresses(response), n.writeFiles(response, key)
 }
 
+// errPlainToken refuses the token of a cluster without TLS, for a node with certificates.
+func errPlainToken() error {
+	e := errdefs.New(errdefs.WrongCluster, "this token's cluster has no certificates and stays on its machine's loopback, and this node has certificates")
+	e.Hint = "leave tls_dir away to join it"
+	return e
+}
+
 // hasAuthority reports whether the token's cluster has an authority, and so uses TLS.
 func (t Token) hasAuthority() bool { return t.Authority != [sha256.Size]byte{} }
+
+// Secure reports whether the token's cluster uses TLS.
+func (t Token) Secure() bool { return t.hasAuthority() }
 
 // checkExistingFiles refuses a folder that is another node's or another cluster's.
 func (n newcomer) checkExistingFiles() error {
 	if err := n.files.checkNode(n.node); err != nil {
 		return err
 	}
-	authority, err := readFile(n.files.Authority)
+	return n.checkExistingAuthority()
+}
+
+// checkExistingAuthority refuses a folder with the authority of another cluster than the
+// token's.
+func (n newcomer) checkExistingAuthority() error {
+	if !exists(n.files.Authority) {
+		return nil
+	}
+	return CheckToken(filepath.Dir(n.files.Authority), n.token)
+}
+
+// CheckToken refuses a token of another cluster than the one whose authority is in a
+// folder. Errors: wrong_cluster; invalid_config for a file that can't be read.
+func CheckToken(dir string, t Token) error {
+	if !t.hasAuthority() {
+		return errPlainToken()
+	}
+	authority, err := readFile(NodeFiles(dir).Authority)
 	if err != nil {
 		return err
 	}
-	return n.checkAuthority(authority, n.files.Authority+" is of another cluster than the token")
+	err = newcomer{token: t}.checkAuthority(authority, NodeFiles(dir).Authority+" is of another cluster than the token")
+	if errdefs.ReasonOf(err) == errdefs.WrongCluster {
+		return withHint(err, "if this machine is to leave its former cluster for good, move "+dir+" away: the node gets new certificates for the token")
+	}
+	return err
+}
+
+// withHint is an error with another hint.
+func withHint(err error, hint string) error {
+	e := *errdefs.Of(err)
+	e.Hint = hint
+	return &e
 }
 
 // checkAuthority refuses an authority that isn't the token's.
@@ -196,6 +241,7 @@ func (n newcomer) askOnce(ctx context.Context, addr string, request []byte) (*sn
 	over, err := grpc.NewClient("passthrough:///"+addr,
 		grpc.WithTransportCredentials(insecure.NewCredentials()), // DialJoin has done the TLS handshake
 		grpc.WithContextDialer(singleUseDialer(conn)),
+		grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList),
 		grpc.WithDisableServiceConfig(),
 	)
 	if err != nil {
@@ -230,7 +276,10 @@ func singleUseDialer(conn net.Conn) func(context.Context, string) (net.Conn, err
 // asked.
 func (n newcomer) explainFailure(addr string, err error) error {
 	var op *net.OpError
+	var record tls.RecordHeaderError
 	switch r := errdefs.ReasonOf(err); {
+	case errors.As(err, &record):
+		return explainPlain(addr, err, true)
 	case r == errdefs.Unauthenticated || r == errdefs.InvalidConfig:
 		return err
 	case errors.As(err, &op) && op.Op == remoteError:

@@ -47,6 +47,7 @@ type Link struct {
 	tcpListener net.Listener
 	listeners   map[protocol]*protocolListener
 	pending     *pendingConns
+	withoutRole clientsWithoutRole
 
 	mu     sync.Mutex // guards the fields below
 	closed bool

@@ -40,6 +40,7 @@ func (k Kind) String() string {
 type Who struct {
 	Kind Kind
 	Name string // the node's id or the client's name; empty if the certificate has none
+	Role Role   // of a client
 }
 
 const nodeScheme, nodePrefix, clientPrefix = "snakepit", "node/", "client/"
@@ -57,6 +58,14 @@ func ClientURI(name string) *url.URL {
 // outside authority may have no snakepit URI: with the server usage they're a node's,
 // otherwise a client's. A certificate with several snakepit URIs is a Stranger's.
 func whoFromCertificate(c *x509.Certificate) Who {
+	who := nameFromCertificate(c)
+	if who.Kind == Client {
+		who.Role = roleFromCertificate(c)
+	}
+	return who
+}
+
+func nameFromCertificate(c *x509.Certificate) Who {
 	var named []string
 	for _, u := range c.URIs {
 		if u.Scheme == nodeScheme {
@@ -88,11 +97,8 @@ func parseURIName(text string) Who {
 // WhoIs is the identity in the certificate of a link's connection. Without TLS it's a
 // [Stranger].
 func WhoIs(c net.Conn) Who {
-	if t, ok := c.(*trackedConn); ok {
-		c = t.Conn
-	}
-	t, ok := c.(*tls.Conn)
-	if !ok {
+	t := tlsOf(c)
+	if t == nil {
 		return Who{}
 	}
 	certs := t.ConnectionState().PeerCertificates
@@ -100,6 +106,23 @@ func WhoIs(c net.Conn) Who {
 		return Who{}
 	}
 	return whoFromCertificate(certs[0])
+}
+
+// tlsOf finds the TLS connection in a link's connection, which a server may have wrapped
+// in others that have a method NetConn. It's nil without TLS.
+func tlsOf(c net.Conn) *tls.Conn {
+	for {
+		switch outer := c.(type) {
+		case *tls.Conn:
+			return outer
+		case *trackedConn:
+			c = outer.Conn
+		case interface{ NetConn() net.Conn }:
+			c = outer.NetConn()
+		default:
+			return nil
+		}
+	}
 }
 
 // Peer is the id of the node at the other end of a connection. It's empty without TLS,
@@ -143,10 +166,8 @@ type connCredentials struct{}
 // ServerHandshake implements credentials.TransportCredentials.
 func (connCredentials) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	level := credentials.NoSecurity
-	if t, ok := c.(*trackedConn); ok {
-		if _, ok := t.Conn.(*tls.Conn); ok {
-			level = credentials.PrivacyAndIntegrity
-		}
+	if tlsOf(c) != nil {
+		level = credentials.PrivacyAndIntegrity
 	}
 	return c, connIdentity{credentials.CommonAuthInfo{SecurityLevel: level}, WhoIs(c)}, nil
 }

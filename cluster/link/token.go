@@ -106,6 +106,9 @@ func (t Token) handshake(ctx context.Context, raw net.Conn) (net.Conn, error) {
 // then checks that this authority signed the member's own certificate, and that it's a
 // node's: a client mustn't get the token.
 func (t Token) verify(s tls.ConnectionState) error {
+	if err := checkMemberValidity(s.PeerCertificates[0]); err != nil {
+		return err
+	}
 	roots := x509.NewCertPool()
 	for _, c := range s.PeerCertificates[1:] {
 		if hash := sha256.Sum256(c.Raw); subtle.ConstantTimeCompare(hash[:], t.Authority[:]) == 1 {

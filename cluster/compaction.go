@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"errors"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// minLogBytes is how many bytes the log may take, at least, before a snapshot shortens it.
+	minLogBytes = 8 << 20
+	// keepEntries is how many entries a snapshot leaves in the log, at most.
+	keepEntries = 8192
+)
+
+// compactLog has Raft take a snapshot whenever as much was written since the last one as
+// that has itself, and at least minLogBytes. As much is left in the log, for nodes that are
+// behind: one that needs more is sent the snapshot, which is shorter. So the log takes twice
+// what is stored, whatever was written, and snapshots at most double what is written.
+//
+// Raft itself takes a snapshot after 512 entries, when 30 to 60 s have passed.
+func (n *Node) compactLog() {
+	select {
+	case <-n.ready: // before, there is nothing that a snapshot could have
+	case <-n.ending:
+		return
+	}
+	for {
+		select {
+		case <-n.disk.size.grown:
+		case <-n.ending:
+			return
+		}
+		if err := n.compactOnce(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) {
+			n.log.Debug("the log isn't shortened yet", "error", err)
+		}
+	}
+}
+
+// compactOnce tells Raft how many entries to leave in the log, and takes a snapshot if it's
+// time for one.
+func (n *Node) compactOnce() error {
+	first, err := n.disk.watchdog.FirstIndex()
+	if err != nil {
+		return err
+	}
+	snapshots, err := n.disk.snapshots.List()
+	if err != nil {
+		return err
+	}
+	newest := &raft.SnapshotMeta{}
+	if len(snapshots) > 0 {
+		newest = snapshots[0]
+	}
+	limit, size := max(minLogBytes, uint64(max(newest.Size, 0))), n.disk.size
+	size.forget(first)
+	if err := n.keepInLog(size.lastEntries(limit, n.raft.LastIndex(), keepEntries)); err != nil {
+		return err
+	}
+	if size.after(newest.Index) < limit {
+		return nil
+	}
+	return n.raft.Snapshot().Error()
+}
+
+// keepInLog sets how many entries the next snapshots leave in the log.
+func (n *Node) keepInLog(entries uint64) error {
+	cfg := n.raft.ReloadableConfig()
+	if cfg.TrailingLogs == entries {
+		return nil
+	}
+	cfg.TrailingLogs = entries
+	return n.raft.ReloadConfig(cfg)
+}

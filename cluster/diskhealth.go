@@ -1,0 +1,140 @@
+package cluster
+
+import (
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// diskCheck is how often a node looks whether its disk has room again.
+const diskCheck = time.Second
+
+// diskHealth is whether the disk takes what the registry writes. The zero value is that of a
+// disk that does.
+type diskHealth struct {
+	changed chan struct{} // has room for one: there's something new; nil: nobody waits for that
+
+	mu      sync.Mutex
+	short   error // why there's no reserve for the log; nil: there is
+	refusal error // why the last write failed; nil: it didn't
+}
+
+// refuse notes that a write has failed.
+func (h *diskHealth) refuse(why error) {
+	h.mu.Lock()
+	h.refusal = why
+	h.mu.Unlock()
+	h.signal()
+}
+
+// note notes that a write has succeeded, and whether there's a reserve for the next ones.
+func (h *diskHealth) note(short error) {
+	h.mu.Lock()
+	was := h.short != nil || h.refusal != nil
+	h.short, h.refusal = short, nil
+	h.mu.Unlock()
+	if was != (short != nil) {
+		h.signal()
+	}
+}
+
+func (h *diskHealth) signal() {
+	select {
+	case h.changed <- struct{}{}:
+	default:
+	}
+}
+
+// refused is why the last write failed; nil: it didn't.
+func (h *diskHealth) refused() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.refusal
+}
+
+// trouble is why nothing may be written that could wait; nil: all may.
+func (h *diskHealth) trouble() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.refusal != nil || h.short == nil {
+		return h.refusal
+	}
+	e := errdefs.Wrap(errdefs.DiskFull, h.short, "the registry takes no new sessions and no changes of state: its disk has no room")
+	e.Hint = "make room on the disk of the data directory: the host goes on by itself"
+	return e
+}
+
+// DiskTrouble is why the node's registry takes no new sessions and no changes of state: its
+// disk is full, or refuses to write. nil: it takes them. Reads go on all the while, and as
+// long as its reserve lasts, so do the writes without which open sessions couldn't go on.
+func (n *Node) DiskTrouble() error { return n.disk.health.trouble() }
+
+// outlastDisk has the node go on from here when its disk refuses to write. bolt is the
+// disk's, which forgets it when the node ends; nil: in memory.
+func (n *Node) outlastDisk(bolt *store) {
+	if bolt == nil {
+		return
+	}
+	bolt.ending = n.ending
+	bolt.raft.Store(n.raft)
+}
+
+// watchDisk tells people and the host when the disk is in trouble, and when it isn't any more.
+func (n *Node) watchDisk() {
+	troubled := false
+	for {
+		var again <-chan time.Time
+		if troubled {
+			again = time.After(diskCheck)
+		}
+		select {
+		case <-n.disk.health.changed:
+		case <-again:
+			_ = n.disk.bolt.makeRoom() // health has the error
+		case <-n.ending:
+			return
+		}
+		if now := n.DiskTrouble(); (now != nil) != troubled {
+			troubled = now != nil
+			n.tellDisk(now)
+		}
+	}
+}
+
+func (n *Node) tellDisk(trouble error) {
+	if trouble != nil {
+		n.log.Error("the registry's disk is full or fails: new sessions and changes of state are refused with disk_full, and all else goes on", "dir", n.cfg.Dir, "error", trouble)
+	} else {
+		n.log.Warn("the registry's disk can be written again: new sessions and changes of state are taken", "dir", n.cfg.Dir)
+	}
+	if n.cfg.OnDisk != nil {
+		n.cfg.OnDisk(trouble)
+	}
+}
+
+// checkRoom refuses a command that could wait while the disk is in trouble. Where there are
+// several nodes, the leader's disk counts.
+func (n *Node) checkRoom(c *snakepitv1.RegistryCommand) error {
+	trouble := n.DiskTrouble()
+	if trouble == nil || !fsm.Grows(c) || n.raft.State() != raft.Leader && !n.isAlone() {
+		return nil
+	}
+	return trouble
+}
+
+// isAlone reports whether no other node can write in this one's place.
+func (n *Node) isAlone() bool { return n.membership == nil || n.isSoleMember() }
+
+// stuck is why this node can write nothing, and no other node can for it; nil: one can.
+func (n *Node) stuck() error {
+	if refused := n.disk.health.refused(); refused != nil && n.isAlone() {
+		return refused
+	}
+	return nil
+}

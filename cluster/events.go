@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/cluster/fsm"
+)
+
+const (
+	// eventPause is how long events are collected, so that a burst is told at once.
+	eventPause = 500 * time.Millisecond
+	// fateWait is how long a change of the leader isn't told until it's known what became of
+	// the former one. A lost leader is down by then.
+	fateWait = 3 * leaseTTL
+)
+
+// tellEvents tells the host what happens to the cluster.
+func (m *membership) tellEvents(ctx context.Context) {
+	var last formerLeader
+	for {
+		var events []Event
+		leader, changed := m.observer.leader()
+		if leader != "" && leader != last.id {
+			events = append(events, m.leaderChange(ctx, last, leader))
+			last.id = leader
+		}
+		if leader != "" {
+			last.row = m.n.machine.Member(leader)
+		}
+		events = append(events, m.watch.TakeEvents()...)
+		if m.n.cfg.OnEvents != nil && len(events) > 0 {
+			m.n.cfg.OnEvents(events)
+		}
+		select {
+		case <-changed:
+		case <-m.watch.EventsChanged:
+			m.waitForLeader(ctx, eventPause, changed)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// formerLeader is the node that led until now. The zero value: none that this start of the
+// node knew.
+type formerLeader struct {
+	id  string
+	row *fsm.Member // as it was while it led; nil: unknown
+}
+
+// leaderChange says that leader leads now, once it's known what became of the one before.
+func (m *membership) leaderChange(ctx context.Context, last formerLeader, leader string) Event {
+	e := Event{Kind: fsm.LeaderChanged, Node: last.id, To: leader, Planned: last.id != "" && m.awaitEnd(ctx, last)}
+	if row := m.n.machine.Member(last.id); row != nil {
+		e.Name = row.Name
+	}
+	if row := m.n.machine.Member(leader); row != nil {
+		e.ToName = row.Name
+	}
+	return e
+}
+
+// awaitEnd reports whether a former leader ends in order. Such a node hands the leadership
+// over first, and then gives its lease back. A lost one, and one that goes on, don't.
+func (m *membership) awaitEnd(ctx context.Context, last formerLeader) bool {
+	limit := time.NewTimer(m.n.timing.scale(fateWait))
+	defer limit.Stop()
+	for {
+		row := m.n.machine.Member(last.id)
+		switch {
+		case last.row != nil && m.watch.HasStopped(last.row): // it may have started again since
+			return true
+		case row == nil:
+			return false
+		case row.Status == StatusDown:
+			return m.watch.HasStopped(row)
+		case row.Status != StatusUp: // it drains, pauses or has left
+			return true
+		}
+		select {
+		case <-m.watch.EventsChanged: // tellEvents takes the events
+		case <-limit.C:
+			return false
+		case <-ctx.Done():
+			return false
+		}
+	}
+}

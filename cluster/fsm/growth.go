@@ -1,0 +1,22 @@
+package fsm
+
+import snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+
+// Grows reports whether a command only adds to what the registry holds, so that it can be
+// refused while the disk is full. The others free room, or keep what is there going.
+func Grows(c *snakepitv1.RegistryCommand) bool {
+	switch c := c.GetCommand().(type) {
+	case *snakepitv1.RegistryCommand_OpenSession, *snakepitv1.RegistryCommand_RestoreSession,
+		*snakepitv1.RegistryCommand_StoreTools, *snakepitv1.RegistryCommand_AddToken:
+		return true
+	case *snakepitv1.RegistryCommand_SetPoolOverride:
+		return len(c.SetPoolOverride.GetKnobs()) > 0
+	case *snakepitv1.RegistryCommand_SetState:
+		for _, change := range c.SetState.GetChanges() {
+			if change.Value != nil {
+				return true
+			}
+		}
+	}
+	return false
+}

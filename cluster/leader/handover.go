@@ -1,0 +1,62 @@
+package leader
+
+import (
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+// HandOver makes another voter the leader; empty: any that is alive and has caught up,
+// preferably one whose disk isn't slow. Raft's own choice may be a dead one.
+func (l *Leader) HandOver(id string) error {
+	err := error(errdefs.New(errdefs.Conflict, "no other voter is alive and has caught up"))
+	if id != "" {
+		err = errdefs.New(errdefs.Conflict, "node %q isn't another voter, and so can't lead", names.Cut(id))
+	}
+	for _, s := range l.successors() {
+		if id != "" && s.id != id || id == "" && !s.ready {
+			continue
+		}
+		if err = l.handOverTo(s.id); err == nil {
+			return nil
+		}
+	}
+	return err
+}
+
+// GoodSuccessor is a voter that could lead at once, and whose disk isn't slow; empty: there
+// is none.
+func (l *Leader) GoodSuccessor() string {
+	for _, s := range l.successors() {
+		if s.ready && !s.slow {
+			return s.id
+		}
+	}
+	return ""
+}
+
+// successors are the other voters, those with slow disks last.
+func (l *Leader) successors() []memberState {
+	all := slices.DeleteFunc(l.memberStates(), func(s memberState) bool { return !s.voter || s.leader })
+	slices.SortStableFunc(all, func(a, b memberState) int {
+		switch {
+		case a.slow == b.slow:
+			return 0
+		case a.slow:
+			return 1
+		}
+		return -1
+	})
+	return all
+}
+
+func (l *Leader) handOverTo(id string) error {
+	future := l.Raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(l.Address(id)))
+	if err := future.Error(); err != nil {
+		return errdefs.Wrap(errdefs.Conflict, err, "the leadership stays where it is")
+	}
+	return nil
+}

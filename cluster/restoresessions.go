@@ -1,0 +1,145 @@
+package cluster
+
+import (
+	"context"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+const (
+	// restoreWriters is how many sessions are restored at once. They share entries of the log, and
+	// the writes of calls wait behind no more than these.
+	restoreWriters = 32
+	// restoreWait bounds the write of one session.
+	restoreWait = 30 * time.Second
+	// backupBytesPerSession and backupBytesBesides bound what a running node reads of a backup.
+	backupBytesPerSession = 80 << 10
+	backupBytesBesides    = 256 << 20
+)
+
+// RestoreSessions takes sessions with their state from a backup, while the cluster runs. Nodes,
+// tokens, overrides and the sessions that the backup lacks stay as they are. The leader finds
+// owners for those that weren't open. Each gets an epoch above all that the backup has.
+//
+// Nothing changes unless the backup is whole. After that each session is one write, so an error
+// leaves those restored that the counts say, and perhaps those under way. It blocks until all are
+// on disk; ctx bounds that.
+//
+// Errors: invalid_arguments for what isn't a whole backup; payload_too_large; session_not_found
+// for an id that the backup lacks; session_quota; version_mismatch when a newer program wrote
+// the backup, or a node runs an earlier one; those of a write.
+func (n *Node) RestoreSessions(ctx context.Context, backup io.Reader, how driver.SessionRestore) (driver.RestoreCounts, error) {
+	if err := firstOf(n.check(ctx), n.checkRules(fsm.RestoreSession(&fsm.Session{}, 0, false))); err != nil {
+		return driver.RestoreCounts{}, err
+	}
+	s, _, err := readBackup(backup, backupBytesBesides+int64(n.cfg.MaxSessions)*backupBytesPerSession)
+	if err != nil {
+		return driver.RestoreCounts{}, err
+	}
+	rows, err := chooseSessions(s, how.Only)
+	if err != nil {
+		return driver.RestoreCounts{}, err
+	}
+	if err := n.exceedEpochsOf(ctx, s); err != nil {
+		return driver.RestoreCounts{}, err
+	}
+	r := &sessionRestore{node: n, how: how, counts: driver.RestoreCounts{Total: uint64(len(rows))}}
+	err = r.run(ctx, rows)
+	return r.counts, err
+}
+
+// chooseSessions finds the sessions of a backup that have one of these ids; none: all.
+func chooseSessions(s *fsm.Snapshot, only []driver.SessionID) ([]*fsm.Session, error) {
+	ids := slices.Compact(slices.Sorted(slices.Values(only)))
+	if len(ids) == 0 {
+		ids = s.SessionIDs()
+	}
+	rows := make([]*fsm.Session, 0, len(ids))
+	for _, id := range ids {
+		row := s.Session(id)
+		if row == nil {
+			e := errdefs.New(errdefs.SessionNotFound, "the backup has no session %q", names.Cut(string(id)))
+			e.Hint = "nothing was changed: check the id, or take a backup of another time"
+			return nil, e
+		}
+		if err := validateSession(row.Session); err != nil {
+			return nil, err
+		}
+		rows = append(rows, row)
+	}
+	return rows, nil
+}
+
+// exceedEpochsOf begins a new generation of epochs for the backup of another cluster, whose
+// fencing tokens may be ahead of this one's.
+func (n *Node) exceedEpochsOf(ctx context.Context, s *fsm.Snapshot) error {
+	own := n.machine.Generation()
+	if s.Generation() < own || s.Generation() == own && s.Cluster() == n.clusterID() {
+		return nil
+	}
+	if s.Generation() >= fsm.MaxGeneration {
+		return errdefs.New(errdefs.InvalidArguments, "generation %d is the last one", uint64(fsm.MaxGeneration))
+	}
+	if err := n.disk.noteGeneration(s.Generation() + 1); err != nil {
+		return openError(n.cfg.Dir, err)
+	}
+	_, err := n.propose(ctx, fsm.RaiseGeneration(s.Generation()+1))
+	return err
+}
+
+// sessionRestore is one run of RestoreSessions.
+type sessionRestore struct {
+	node *Node
+	how  driver.SessionRestore
+
+	mu     sync.Mutex // guards counts, and orders the calls of OnSession
+	counts driver.RestoreCounts
+}
+
+// run begins no further write after an error or the end of ctx. Those under way go on, so that
+// OnSession hears of them.
+func (r *sessionRestore) run(ctx context.Context, rows []*fsm.Session) error {
+	writers, going := errgroup.WithContext(ctx)
+	writers.SetLimit(restoreWriters)
+	for _, row := range rows {
+		if going.Err() != nil {
+			if err := writers.Wait(); err != nil {
+				return err
+			}
+			return errdefs.Ended(ctx, "while sessions were restored")
+		}
+		writers.Go(func() error { return r.write(context.WithoutCancel(ctx), row) })
+	}
+	return writers.Wait()
+}
+
+func (r *sessionRestore) write(ctx context.Context, row *fsm.Session) error {
+	ctx, cancel := context.WithTimeout(ctx, r.node.timing.scale(restoreWait))
+	defer cancel()
+	o, err := r.node.propose(ctx, fsm.RestoreSession(row, r.node.cfg.MaxSessions, r.how.Replace))
+	if err != nil && errdefs.ReasonOf(err) != errdefs.Exists {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var restored *driver.Session
+	if err == nil {
+		restored = new(r.node.callerCopy(o.Session))
+		r.counts.Restored++
+	} else {
+		r.counts.Kept++
+	}
+	if r.how.OnSession != nil {
+		r.how.OnSession(restored, r.counts)
+	}
+	return nil
+}

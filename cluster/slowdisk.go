@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	// warnEvery is the time between two warnings of a disk that stays slow.
+	warnEvery = time.Minute
+	// yieldWait is how long a node with a slow disk may take to step down: three writes that
+	// nearly hang, and those that were under way.
+	yieldWait = 5 * diskWait
+)
+
+// yieldWithSlowDisk lets another node lead while this one's disk is slow, until ctx ends.
+// Each write of the cluster waits for the leader's disk, and of the other voters' for the
+// faster half. It looks after each slow write: there may be no good disk elsewhere yet.
+func (m *membership) yieldWithSlowDisk(ctx context.Context) {
+	times, warned := m.n.disk.watchdog.times, time.Time{}
+	for {
+		select {
+		case <-times.slowed:
+		case <-ctx.Done():
+			return
+		}
+		took := times.slow()
+		if took == 0 {
+			continue
+		}
+		if time.Since(warned) > warnEvery {
+			warned = time.Now()
+			m.n.log.Warn("the disk of the registry is slow: look at the disk, or what else uses it", "write", took)
+		}
+		m.yield(ctx, took)
+	}
+}
+
+// yield hands over the leadership, if this node has it and there is a node with a good disk.
+func (m *membership) yield(ctx context.Context, took time.Duration) {
+	l := m.leading.Load()
+	if now, _ := m.observer.leader(); l == nil || now != m.n.ID() {
+		return
+	}
+	to := l.GoodSuccessor()
+	if to == "" {
+		m.n.log.Debug("no other voter has a better disk")
+		return
+	}
+	m.n.log.Warn("another node is to lead, since this one's disk is slow", "write", took, "node", to)
+	m.successor.Store(&to)
+	defer m.successor.Store(nil)
+	if err := l.HandOver(to); err != nil {
+		m.n.log.Debug("it doesn't lead yet", "node", to, "error", err)
+	}
+	m.awaitOtherLeader(ctx)
+}
+
+// awaitOtherLeader waits until another node leads and this one has stepped down, or for a
+// while. Raft writes three values to the slow disk before that. Meanwhile this node renews
+// its lease at renewalTarget.
+func (m *membership) awaitOtherLeader(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, m.n.timing.scale(yieldWait))
+	defer cancel()
+	for ctx.Err() == nil {
+		leader, changed := m.observer.leader()
+		if leader != "" && leader != m.n.ID() && m.leading.Load() == nil {
+			return
+		}
+		m.waitForLeader(ctx, retryEvery, changed)
+	}
+}
+
+// renewalTarget is the node to renew the lease at; empty: the leader as this node knows it.
+func (m *membership) renewalTarget() string {
+	next := m.successor.Load()
+	if next == nil {
+		return ""
+	}
+	if leader, _ := m.observer.leader(); leader != "" && leader != m.n.ID() {
+		return leader
+	}
+	return *next
+}

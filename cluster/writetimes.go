@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// timedWrites is how many writes are looked at. Most of them must be slow before the disk
+	// is: one write may wait for something else.
+	timedWrites = 5
+	// timedFor is how long what was measured says something of the disk.
+	timedFor = time.Minute
+)
+
+// writeTimes knows how long writes to a log have taken lately.
+type writeTimes struct {
+	bound  time.Duration // above it, writes are slow
+	slowed chan struct{} // has room for one: receives after a write while the disk is slow
+
+	mu   sync.Mutex // guards all below
+	last []time.Duration
+	at   time.Time // when the last of them ended
+}
+
+func newWriteTimes(bound time.Duration) *writeTimes {
+	return &writeTimes{bound: bound, slowed: make(chan struct{}, 1)}
+}
+
+// timeWrite makes a write, and measures it.
+func (w *writeTimes) timeWrite(do func() error) error {
+	began := time.Now()
+	err := do()
+	ended := time.Now()
+	w.add(ended.Sub(began), ended)
+	return err
+}
+
+func (w *writeTimes) add(took time.Duration, ended time.Time) {
+	w.mu.Lock()
+	if len(w.last) == timedWrites {
+		w.last = slices.Delete(w.last, 0, 1)
+	}
+	w.last, w.at = append(w.last, took), ended
+	w.mu.Unlock()
+	if took <= w.bound || w.slow() == 0 {
+		return
+	}
+	select {
+	case w.slowed <- struct{}{}:
+	default:
+	}
+}
+
+// typical is the median of the last writes; zero: there were too few lately.
+func (w *writeTimes) typical() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.last) <= timedWrites/2 || time.Since(w.at) > timedFor {
+		return 0
+	}
+	return slices.Sorted(slices.Values(w.last))[len(w.last)/2]
+}
+
+// unfit reports whether this disk mustn't be a leader's: any of the last writes was slow.
+// Disks that become slow at one time, since they are one, show it a write after the leader's.
+func (w *writeTimes) unfit() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.last) > 0 && slices.Max(w.last) > w.bound && time.Since(w.at) <= timedFor
+}
+
+// slow is how long writes take; zero: not too long.
+func (w *writeTimes) slow() time.Duration {
+	if took := w.typical(); took > w.bound {
+		return took
+	}
+	return 0
+}
