@@ -20,12 +20,19 @@ func DecodeArgs(args []byte, out any) error {
 // DecodeResult decodes a result into out, a pointer; nil discards the result. It's for
 // implementations of [Caller]. It fails with invalid_result and the path of the value
 // that doesn't fit.
-func DecodeResult(result []byte, out any) error {
+func DecodeResult(result []byte, out any) error { return decodeResult(values.Decode, result, out) }
+
+// DecodeOwnedResult is DecodeResult for bytes that nothing else refers to: out may keep them.
+func DecodeOwnedResult(result []byte, out any) error {
+	return decodeResult(values.DecodeOwned, result, out)
+}
+
+func decodeResult(decode func([]byte, any) error, result []byte, out any) error {
 	if out == nil {
 		return nil
 	}
 	var bad *values.Error
-	if err := values.Decode(result, out); errors.As(err, &bad) {
+	if err := decode(result, out); errors.As(err, &bad) {
 		e := errdefs.New(errdefs.InvalidResult, "%s", bad.Error())
 		e.Path, e.Hint = bad.Path, "the call itself succeeded"
 		return e

@@ -106,5 +106,7 @@ type CallOptions struct {
 	// empty: strict.
 	Availability string
 	Input        iter.Seq2[any, error] // the caller's chunks; nil: none
+	Loan         *Loan                 // takes a result that is read in place; nil: the result is copied
 	OnProgress   func(Progress)
+	CallID       string // an idempotency key; empty: none
 }

@@ -7,6 +7,9 @@ import (
 
 // Apply folds options into one value. It's for implementations of [Caller].
 func Apply(opts []CallOption) CallOptions {
+	if len(opts) == 0 { // o would be allocated
+		return CallOptions{}
+	}
 	var o CallOptions
 	for _, opt := range opts {
 		opt(&o)
@@ -49,7 +52,8 @@ func As(caller string) CallOption { return func(o *CallOptions) { o.Caller = cal
 // after them, though not forever.
 func Priority(p int) CallOption { return func(o *CallOptions) { o.Priority = p } }
 
-// MustExist makes a call fail with session_not_found instead of opening its session.
+// MustExist makes a call fail instead of opening its session: with session_expired when the
+// session expired not long ago, and with session_not_found otherwise.
 func MustExist() CallOption { return func(o *CallOptions) { o.MustExist = true } }
 
 // Idempotent says that the call may run again after it may have run.
@@ -65,7 +69,9 @@ func Timeout(d time.Duration) CallOption { return func(o *CallOptions) { o.Timeo
 func Metadata(m map[string]string) CallOption { return func(o *CallOptions) { o.Metadata = m } }
 
 // Input sends chunks to a tool that takes them. The tool's reading paces the sequence.
-// An error in the sequence cancels the call and becomes its error.
+// An error in the sequence cancels the call and becomes its error. A sequence that returns
+// after the call's context has ended isn't complete: the tool is cancelled, and never reads
+// an end of its input.
 //
 // The sequence runs in a goroutine of its own. The call doesn't wait for it: a sequence
 // that blocks, on a channel for example, can go on after the call has ended, until it gives

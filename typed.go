@@ -1,6 +1,7 @@
 package snakepit
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"iter"
@@ -98,17 +99,26 @@ func Withdraw(ctx context.Context, sp Caller, name string) error {
 // EncodeArgs encodes the arguments of a call: a struct or a map with string keys;
 // nil means none.
 func EncodeArgs(in any) ([]byte, error) {
+	first, more, err := EncodeArgsInParts(in)
+	if more == nil {
+		return first, err
+	}
+	return bytes.Join(append([][]byte{first}, more...), nil), nil
+}
+
+// EncodeArgsInParts is EncodeArgs by [values.EncodeParts]. It's for implementations of [Caller].
+func EncodeArgsInParts(in any) (first []byte, more [][]byte, err error) {
 	if in == nil {
 		in = map[string]any{}
 	}
-	args, err := values.Encode(in)
+	first, more, err = values.EncodeParts(in)
 	if err != nil {
-		return nil, invalidArguments(err)
+		return nil, nil, invalidArguments(err)
 	}
-	if !isMap(args) {
-		return nil, errdefs.New(errdefs.InvalidArguments, "arguments of type %T; give a struct or a map with string keys in UTF-8", in)
+	if !isMap(first) {
+		return nil, nil, errdefs.New(errdefs.InvalidArguments, "arguments of type %T; give a struct or a map with string keys in UTF-8", in)
 	}
-	return args, nil
+	return first, more, nil
 }
 
 // isMap reports whether a msgpack value is a map: fixmap, map 16 or map 32.

@@ -54,6 +54,7 @@ const (
 	EventBreakerHalf    = pool.EventBreakerHalf
 	EventBreakerClosed  = pool.EventBreakerClosed
 	WorkerStarting      = pool.WorkerStarting
+	WorkerSpare         = pool.WorkerSpare
 	WorkerReady         = pool.WorkerReady
 	WorkerDraining      = pool.WorkerDraining
 	WorkerStopping      = pool.WorkerStopping

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -29,6 +31,7 @@ type Call struct {
 	attempt            atomic.Pointer[attempt]
 	arrived            time.Duration // on the host's clock, as is began
 	began              time.Duration // the first start on a worker; zero: none yet
+	span               *tracing.Span // nil: the call isn't sampled
 
 	ended      atomic.Bool
 	err        error                           // returned by Recv after the end; accessed by Recv's goroutine alone
@@ -43,13 +46,18 @@ type attempt struct {
 	call      *Call
 	run       driver.Running
 	grant     *pool.Grant   // nil for a host tool, and on another node
-	place     *driver.Place // where the call runs on another node; nil: it runs here
+	place     *driver.Place // where the call runs on another node, or for another caller; nil: the run is its own
 	began     time.Duration
 	turn      *session.Turn
 	atHome    bool
+	resumable bool   // it counts in Host.resumable
 	isHook    bool   // it runs a session's hook, for which the tool's timeout and Cancel don't hold
 	onRelease func() // called by release; may be nil
-	released  atomic.Bool
+	released  sync.Once
+	span      *tracing.Span // of a run on a worker; nil: none
+
+	startWatch  func()                   // starts the goroutine of watch
+	unwatchedAt *atomic.Pointer[attempt] // its place in Host.unwatched; nil: it never had one
 }
 
 // ID names the call in logs and errors.
@@ -98,13 +106,9 @@ func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
 			return m, nil
 		}
 		if err != nil {
-			a.grant.NoteCrash(err)
-			if err = a.grant.AttributeKill(err); c.retry(ctx, a, err) {
-				a.countError(err)
+			if err = c.afterError(ctx, a, err); err == nil {
 				continue
 			}
-			err = c.failure(ctx, c.markFenced(ctx, err))
-			a.run.Cancel(err)
 		}
 		c.countOutput(m)
 		c.end(err)
@@ -112,6 +116,27 @@ func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
 		return m, err
 	}
 }
+
+// afterError starts another attempt, or returns the error that the call ends with.
+func (c *Call) afterError(ctx context.Context, a *attempt, err error) error {
+	if errors.Is(err, driver.ErrRevoked) {
+		if err = c.requeue(ctx, a); err != nil {
+			return c.locate(c.explainLeft(err))
+		}
+		return nil
+	}
+	a.grant.NoteCrash(err)
+	if err = a.grant.AttributeKill(err); c.retry(ctx, a, err) {
+		a.countError(err)
+		return nil
+	}
+	err = c.failure(ctx, c.markFenced(ctx, c.explainLeft(err)))
+	a.run.Cancel(err)
+	return err
+}
+
+// isAwaited reports whether the caller does nothing but wait for the result.
+func (c *Call) isAwaited() bool { return c.req.Awaited && !c.req.Stream && !c.req.Input }
 
 // failure completes an error: which deadline has passed, where the call was, and that the
 // tool may have run.
@@ -131,7 +156,9 @@ func (c *Call) failure(ctx context.Context, err error) error {
 }
 
 // locate adds to an error where the call was.
-func (c *Call) locate(err error) *errdefs.Error {
+func (c *Call) locate(err error) *errdefs.Error { return errdefs.Locate(err, c.where()) }
+
+func (c *Call) where() errdefs.Where {
 	w := errdefs.Where{Node: c.host.cfg.Node, Pool: c.req.Pool, Session: string(c.req.Session), Tool: names.Cut(c.req.Tool), Call: c.id}
 	if c.target.pool != nil {
 		w.Pool = c.target.pool.Name()
@@ -140,7 +167,7 @@ func (c *Call) locate(err error) *errdefs.Error {
 		w.Worker = string(c.Worker())
 		w.Node = a.node(w.Node)
 	}
-	return errdefs.Locate(err, w)
+	return w
 }
 
 // end counts the call and releases its context and timer.
@@ -159,8 +186,16 @@ func (c *Call) count(err error) {
 	if c.ended.Swap(true) {
 		return
 	}
+	if c.span != nil {
+		c.span.Finish(c.where(), err)
+	}
+	if tell := c.host.cfg.OnCall; tell != nil && !c.isForwarded {
+		tell(c.where(), c.host.clock()-c.arrived, err)
+	}
 	if p := c.target.pool; p != nil {
-		p.Calls().End(c.arrived, c.began, c.host.clock(), err)
+		now := c.host.clock()
+		p.Calls().End(c.arrived, c.began, now, err)
+		p.ToolCalls().End(c.target.tool.Name, c.began, now, err)
 	} else if err != nil && !c.attempt.Load().isRemote() {
 		c.host.refused.Add(errdefs.ReasonOf(err))
 	}
@@ -176,7 +211,7 @@ func (c *Call) Send(ctx context.Context, payload []byte) error {
 	if !c.req.Input {
 		return c.locate(errNoInput())
 	}
-	if err := c.target.checkPayload(payload); err != nil {
+	if err := c.target.checkPayload(len(payload)); err != nil {
 		return c.locate(err)
 	}
 	if err := c.attempt.Load().run.Send(ctx, payload); err != nil {
@@ -203,6 +238,9 @@ func (c *Call) hasTarget() bool { return c.target.pool != nil || c.target.host !
 // Close cancels the call if it hasn't ended, and doesn't wait for it: the slot stays taken
 // until the tool has stopped. It may be called any number of times.
 func (c *Call) Close() {
+	if c.ended.Load() {
+		return
+	}
 	cause := errdefs.New(errdefs.Cancelled, "the caller left")
 	cause.MayHaveRun = true
 	c.leave(cause)
@@ -256,29 +294,31 @@ func (a *attempt) cancel(cause *errdefs.Error) {
 }
 
 // releaseIfDone releases the attempt at once when its run is done, so that the next call
-// doesn't wait for watch's goroutine.
+// doesn't wait for watch's goroutine. Otherwise it sees to it that there is one.
 func (a *attempt) releaseIfDone() {
-	select {
-	case <-a.run.Done():
+	unwatched := a.leaveUnwatched()
+	if pool.IsDone(a.run.Done()) {
 		a.release()
-	default:
+	} else if unwatched {
+		a.startWatch()
 	}
 }
 
-// release frees the slot, passes the session's turn on, and leaves the gate. Only its first
-// call does something.
-func (a *attempt) release() {
-	if a.released.Swap(true) {
-		return
-	}
+// release frees the slot, passes the session's turn on, and leaves the gate, once. Each of its
+// calls returns after that: whoever has the result finds the slot free.
+func (a *attempt) release() { a.released.Do(a.free) }
+
+func (a *attempt) free() {
 	if a.grant != nil {
 		a.grant.CheckOutcome(a.run, a.call.probe.Swap(0))
 		a.countRun()
+		a.finishSpan()
 		a.grant.Release()
 	}
 	if a.onRelease != nil {
 		a.onRelease()
 	}
 	a.turn.Pass()
+	a.call.host.leaveResumable(a.resumable)
 	a.call.host.gate.leave()
 }

@@ -14,7 +14,7 @@ func (h *Host) clock() time.Duration { return time.Since(h.epoch) }
 // countArrival counts a call that has found its pool.
 func (c *Call) countArrival() {
 	if p := c.target.pool; p != nil {
-		p.Calls().Arrive(len(c.req.Payload))
+		p.Calls().Arrive(c.req.PayloadSize())
 	}
 }
 
@@ -22,6 +22,10 @@ func (c *Call) countArrival() {
 func (a *attempt) countStart() {
 	c := a.call
 	a.began = c.host.clock()
+	if c.tries.revoked {
+		a.grant.CountRestart()
+		return
+	}
 	first := c.began == 0
 	if first {
 		c.began = a.began

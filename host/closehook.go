@@ -13,15 +13,11 @@ import (
 // maxCloseHooks is the number of close hooks that run at once.
 const maxCloseHooks = 32
 
-// closeHookWait is how long the next call under a closed session's id waits for the close
-// hook. moveHookWait is the limit for close hooks that no call waits for.
-const (
-	closeHookWait = 2 * time.Second
-	moveHookWait  = 30 * time.Second
-)
+// moveHookWait is the limit for close hooks that no call waits for.
+const moveHookWait = 30 * time.Second
 
-// notifyMoved runs the close hook of a session that has moved or expired, in the
-// background. No call waits for it, so a busy home has moveHookWait.
+// notifyMoved runs the close hook of a session that has moved, in the background. No call
+// waits for it, so a busy home has moveHookWait.
 func (h *Host) notifyMoved(n *session.CloseNotice) {
 	if !n.Due() {
 		return
@@ -30,16 +26,26 @@ func (h *Host) notifyMoved(n *session.CloseNotice) {
 }
 
 // notifyClosed runs the close hook of a session in the background, and calls rest after it.
-// The closer doesn't wait, but the next call under the session's id does, for closeHookWait
-// at most: a worker that saw the new session's open hook first would take the close for the
+// The closer doesn't wait, but the next call under the session's id does, for
+// session.CloseHookWait at most: a worker that saw the new session's open hook first would take the close for the
 // new session's.
 func (h *Host) notifyClosed(n *session.CloseNotice, rest func()) {
+	h.notifyEnded(context.Background(), n, session.CloseHookWait, rest)
+}
+
+// notifyExpired is notifyClosed for a session that has expired. Mostly no call waits for it,
+// so a busy home has moveHookWait. A call that does wait ends ctx.
+func (h *Host) notifyExpired(ctx context.Context, n *session.CloseNotice, rest func()) {
+	h.notifyEnded(ctx, n, moveHookWait, rest)
+}
+
+func (h *Host) notifyEnded(ctx context.Context, n *session.CloseNotice, timeout time.Duration, rest func()) {
 	if !n.Due() {
 		rest()
 		return
 	}
 	told := h.background(func() {
-		h.runCloseHook(context.Background(), n, closeHookWait)
+		h.runCloseHook(ctx, n, timeout)
 		rest()
 	})
 	if !told {

@@ -95,13 +95,14 @@ func TestSessionClosedByItsOwnCallEndsAfterIt(t *testing.T) {
 	for name, end := range ends {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, nil, func(r *rig) {
-				var failed error
+				ended := make(chan error, 1) // a terminated call may return before its host tool
 				r.offer("logout", true, func(ctx context.Context, _ []byte) ([]byte, error) {
-					failed = end(r, ctx)
-					return nil, failed
+					err := end(r, ctx)
+					ended <- err
+					return nil, err
 				})
 				took := timed(func() { _, _ = r.do(r.Context(), host.Request{Tool: "ask", Payload: []byte("logout"), Session: "s"}) })
-				if failed != nil || took != 0 {
+				if failed := <-ended; failed != nil || took != 0 {
 					r.Errorf("%v after %s", failed, took)
 				}
 				r.wantSessions(0)

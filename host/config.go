@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -34,6 +35,7 @@ type Config struct {
 	Launcher        driver.Launcher  // starts the workers of every pool
 	Logger          hclog.Logger     // nil: silent; logging.FromSlog makes one of a *slog.Logger
 	Events          func(pool.Event) // called for each event of pools and workers; it mustn't block; may be nil
+	Tracer          *tracing.Tracer  // records sampled calls; nil: trace context is only passed on
 	CallTimeout     time.Duration    // deadline of calls whose context has none; zero: 30 s
 	StreamTimeout   time.Duration    // the same for calls whose caller takes chunks; zero: CallTimeout
 	ShutdownTimeout time.Duration    // how long Run lets running calls finish; zero: 10 s; negative: no time
@@ -45,6 +47,11 @@ type Config struct {
 	QuorumWait      time.Duration    // how long a session's call waits on a node without a lease before it fails with no_quorum; zero: 2 s
 	LaunchLimit     int              // workers that start at once; zero: one for each CPU, at least 2
 	HostToolLimit   int              // host tools that run at once for workers; zero: 256
+	ResumeWait      time.Duration    // how long resumable calls wait for the next host; zero: calls end with their host
+	ResultTTL       time.Duration    // how long the result of a named call is kept; zero: 10 min
+	ResultMemory    int64            // bytes of such results; zero: 64 MiB
+	// OnCall is called at the end of each call, which waits for it; may be nil.
+	OnCall func(where errdefs.Where, took time.Duration, err error)
 }
 
 func (c Config) withDefaults() Config {
@@ -60,6 +67,8 @@ func (c Config) withDefaults() Config {
 	c.MaxSaved = max(cmp.Or(c.MaxSaved, 1<<20), 0)
 	c.LaunchLimit = cmp.Or(c.LaunchLimit, max(runtime.GOMAXPROCS(0), 2))
 	c.HostToolLimit = cmp.Or(c.HostToolLimit, 256)
+	c.ResultTTL = cmp.Or(c.ResultTTL, 10*time.Minute)
+	c.ResultMemory = cmp.Or(c.ResultMemory, 64<<20)
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}

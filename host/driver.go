@@ -49,6 +49,7 @@ type (
 	SavedSession    = driver.SavedSession
 	Session         = driver.Session
 	SessionID       = driver.SessionID
+	SessionUse      = driver.SessionUse
 	Spec            = driver.Spec
 	StateChange     = driver.StateChange
 	StateRegistry   = driver.StateRegistry

@@ -43,7 +43,7 @@ func (r *routes) forward(wait, ctx context.Context, c *Call, to forwardTarget) e
 
 // startOnNode has a node start the call, and cancels the call when wait ends first.
 func (r *routes) startOnNode(wait, ctx context.Context, cancel context.CancelCauseFunc, c *Call, to forwardTarget) (*attempt, error) {
-	f := driver.Forwarded{Request: c.req, ID: c.id, From: r.host.cfg.Node, Epoch: to.epoch, Ancestors: Ancestors(ctx), Callers: Callers(ctx)}
+	f := driver.Forwarded{Request: c.req.Joined(), ID: c.id, From: r.host.cfg.Node, Epoch: to.epoch, Ancestors: Ancestors(ctx), Callers: Callers(ctx)}
 	f.Pool = to.pool
 	stop := context.AfterFunc(wait, func() { cancel(context.Cause(wait)) })
 	run, place, err := r.start(ctx, to.node, f)

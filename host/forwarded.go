@@ -7,6 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -23,6 +24,7 @@ func (h *Host) OpenForwarded(ctx context.Context, f driver.Forwarded) (*Call, er
 	ctx = h.findCallers(WithCallers(WithAncestors(ctx, f.Ancestors), f.Callers))
 	ctx, c := h.newCall(ctx, f.Request)
 	c.isForwarded = true
+	c.startSpan(ctx)
 	return c.opened(h.openForwarded(ctx, c, f))
 }
 
@@ -77,7 +79,7 @@ func (h *Host) servePeer(ctx context.Context, inv driver.Invocation) ([]byte, er
 	if pool.LineageOf(ctx) == nil {
 		ctx = pool.WithLineage(ctx, pool.SessionLineage(inv.Session))
 	}
-	ctx = h.findCallers(ctx)
+	ctx = tracing.Extract(h.findCallers(ctx), inv.Metadata)
 	tool, err := h.tools.claim(inv.Tool)
 	if err != nil {
 		return nil, err
@@ -93,9 +95,7 @@ func hasRun(err error) error {
 	if err == nil || !mayTryNext(err) {
 		return err
 	}
-	e := *errdefs.Of(err)
-	e.MayHaveRun = true
-	return &e
+	return hasBegun(err)
 }
 
 // until returns ctx with a deadline, unless that is zero.

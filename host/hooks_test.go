@@ -374,6 +374,41 @@ func TestHomeIsToldOfAnExpiry(t *testing.T) {
 	})
 }
 
+func TestHomeIsToldOfAnExpiryBeforeTheIdIsOpenedAnew(t *testing.T) {
+	d := &diary{}
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+		d.hooked("open", "restore", "close")(c, l)
+		c.SessionTTL = time.Minute
+	}, func(r *rig) {
+		r.must(host.Request{Tool: "noted", Session: "s"})
+		time.Sleep(time.Minute + time.Nanosecond)
+		d.slow(500 * time.Millisecond)
+		r.all([]<-chan error{
+			r.start(r.Context(), host.Request{Tool: "noted", Session: "s"}),
+			r.start(r.Context(), host.Request{Tool: "noted", Session: "s"}),
+		})
+		d.want(r, "open s", "noted s", "close moved=false s", "open s", "noted s", "noted s")
+	})
+}
+
+func TestExpiredSessionOfABusyHomeHoldsItsIdUpForShort(t *testing.T) {
+	d := &diary{}
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+		d.hooked("close")(c, l)
+		c.SessionTTL = time.Second
+	}, func(r *rig) {
+		c := r.open(host.Request{Tool: "noted", Session: "s"})
+		_, _ = c.Recv(r.Context())
+		r.busyOn(c.Worker())
+		time.Sleep(time.Second + time.Nanosecond)
+		took := timed(func() { r.must(host.Request{Tool: "noted", Session: "s"}) })
+		if took > 2*time.Second {
+			r.Errorf("its id could be used again after %s", took)
+		}
+		d.want(r, "noted s", "noted s")
+	})
+}
+
 func TestSessionThatNeverOpenedIsClosedWithoutAHook(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked("open", "close"), func(r *rig) {

@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/procrecords"
+	"github.com/snakepit-go/snakepit/host/results"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -53,6 +54,15 @@ type Host struct {
 	stopping chan struct{} // closed when running calls must end
 	stopped  chan struct{} // closed when Run returns
 	work     sync.WaitGroup
+
+	unwatched unwatched
+
+	results     *results.Table
+	resumed     resumedCalls
+	horizon     horizon
+	resumable   atomic.Int64  // how many of those in the gate can be left to the next host
+	leavesCalls atomic.Bool   // set when LeaveCalls begins to end the host
+	callsLeft   chan struct{} // closed when it has closed the pools
 }
 
 // New makes a host; nothing runs before [Host.Run]. It fails with invalid_config, and names
@@ -80,11 +90,15 @@ func New(cfg Config) (*Host, error) {
 		epoch:          time.Now().Add(-1),
 		gate:           newGate(),
 
+		results:       results.NewTable(cfg.ResultMemory),
+		callsLeft:     make(chan struct{}),
 		reconfiguring: make(chan struct{}, 1),
 		seated:        make(chan struct{}),
 		stopping:      make(chan struct{}),
 		stopped:       make(chan struct{}),
 	}
+	h.unwatched.added, h.unwatched.stopping = make(chan struct{}, 1), h.stopping
+	h.tools.onSameName = h.expectLoss
 	h.adoptions.rejoin = h.rejoin
 	var o *session.Owners
 	if cfg.Peers != nil {
@@ -93,13 +107,13 @@ func New(cfg Config) (*Host, error) {
 	h.routes = newRoutes(h, o)
 	h.sessions = session.New(session.Engine{
 		Pool: func(name string) *pool.Pool { return h.pools[name] },
-		Kill: h.killFor, NotifyMoved: h.notifyMoved, NotifyClosed: h.notifyClosed, Rejoin: h.rejoinInBackground,
+		Kill: h.killFor, NotifyMoved: h.notifyMoved, NotifyClosed: h.notifyClosed, NotifyExpired: h.notifyExpired, Rejoin: h.rejoinInBackground,
 	}, cfg.Registry, o, cfg.MaxSessions, cfg.MaxSaved, h.log)
 	h.registerStateTools()
 	for _, p := range cfg.Pools {
 		h.pools[p.Name] = pool.New(p, pool.Env{
 			Node: cfg.Node, Log: cfg.Logger, Tell: cfg.Events, LeaseLost: h.sessions.LeaseLost, Go: h.work.Go, ToolsChanged: func() { h.toolsChanged(p.Name) },
-			HandOver: h.handOverHome,
+			HandOver: h.handOverHome, Resume: h.resumeCalls,
 		})
 		h.order = append(h.order, h.pools[p.Name])
 	}
@@ -133,6 +147,7 @@ func (h *Host) Run(ctx context.Context) error {
 		return errdefs.New(errdefs.Conflict, "a host runs only once")
 	}
 	defer close(h.stopped)
+	defer h.results.Close()
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	var seats errgroup.Group
@@ -146,21 +161,34 @@ func (h *Host) Run(ctx context.Context) error {
 	if err != nil {
 		h.work.Go(func() { h.restoreLater(life) })
 	}
+	h.work.Go(func() { h.unwatched.run(h.clock) })
 	h.startWorkers(life, &seats)
 	h.work.Go(func() { h.sessions.Sweep(life, h.shortestTTL()) })
 	h.work.Go(func() { h.records.Run(life, left) })
 	h.work.Go(func() { h.toolPublisher.run(life) })
 
-	<-ctx.Done()
-	h.drain(ctx)
-	end()
-	if err := seats.Wait(); err != nil {
+	if err := h.shutDown(ctx, func() error { end(); return seats.Wait() }); err != nil {
 		return err // a goroutine that waits for that worker would never end
 	}
 	h.gate.wait(context.WithoutCancel(ctx))
 	h.work.Wait()
 	h.records.Flush(ctx)
 	return nil
+}
+
+// shutDown ends the calls and then the pools, once ctx has ended. After LeaveCalls the pools come
+// first, so that no cancel reaches a worker.
+func (h *Host) shutDown(ctx context.Context, endPools func() error) error {
+	select {
+	case <-ctx.Done():
+	case <-h.callsLeft:
+	}
+	if pool.IsDone(h.callsLeft) {
+		defer close(h.stopping)
+	} else {
+		h.drain(ctx)
+	}
+	return endPools()
 }
 
 // abortStart refuses the calls that wait for a host that couldn't start. The survivors stay
@@ -207,6 +235,9 @@ func (h *Host) drain(ctx context.Context) {
 // Calls under way may finish for LeaveWait, and the next host finds the workers with what
 // they hold in memory. It's called before Run's context ends.
 func (h *Host) Leave() { h.leaving.Store(true) }
+
+// Stay takes Leave back: the workers that Run hasn't left yet are stopped at its end.
+func (h *Host) Stay() { h.leaving.Store(false) }
 
 // Seated is closed once Run has put the workers of an earlier host into their seats, and
 // its sessions into the table. A call that comes before may take a session's home for dead.
@@ -270,7 +301,7 @@ func (h *Host) Offer(tool HostTool) (remove func(), err error) {
 func (h *Host) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
 	ctx, cancel := until(ctx, inv.Deadline)
 	defer cancel()
-	result, err := h.serveTool(ctx, h.callerLineage(from, inv), inv)
+	result, err := h.traceTool(ctx, h.callerLineage(from, inv), inv)
 	if err != nil {
 		return nil, errdefs.Locate(err, errdefs.Where{
 			Node: h.cfg.Node, Worker: string(from), Session: string(inv.Session), Tool: names.Cut(inv.Tool), Call: inv.ID,

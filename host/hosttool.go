@@ -52,8 +52,9 @@ const (
 
 // hostTools are the functions that the host offers.
 type hostTools struct {
-	log     hclog.Logger
-	running chan struct{} // bounds the tools that workers run at once
+	onSameName func() // called when a pool has a tool of a host tool's name; may be nil
+	log        hclog.Logger
+	running    chan struct{} // bounds the tools that workers run at once
 
 	changed func()                   // called when a tool was added or removed; it doesn't block
 	others  func() []driver.NodeTool // the tools that other nodes offer

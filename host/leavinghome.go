@@ -168,7 +168,7 @@ func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessi
 	case n.Due():
 		hook, err := n.Hook()
 		if err == nil {
-			_, err = hooks.run(ctx, hook, closeHookWait)
+			_, err = hooks.run(ctx, hook, session.CloseHookWait)
 		}
 		l.host.logNotTold(n, err)
 	}

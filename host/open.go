@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 
+	"go.opentelemetry.io/otel/trace"
+
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -27,7 +30,10 @@ import (
 // has a lease again. A call that the other node never answered may have run.
 func (h *Host) Open(ctx context.Context, req driver.Request) (*Call, error) {
 	ctx, c := h.newCall(ctx, req)
-	c.id = h.newCallID()
+	if c.id = req.CallID; c.id == "" {
+		c.id = h.newCallID()
+	}
+	c.startSpan(ctx)
 	return c.opened(h.open(ctx, c))
 }
 
@@ -46,7 +52,7 @@ func (c *Call) opened(err error) (*Call, error) {
 	if err == nil {
 		return c, nil
 	}
-	e := c.locate(err)
+	e := c.locate(c.explainLeft(err))
 	c.end(e)
 	return nil, e
 }
@@ -68,6 +74,14 @@ func (h *Host) open(ctx context.Context, c *Call) error {
 // openHere runs a call on this node. wait bounds the time until a worker has it, ctx the
 // whole call. accepted: the call may begin while the host drains.
 func (h *Host) openHere(wait, ctx context.Context, c *Call, accepted bool) error {
+	if c.req.CallID != "" {
+		return h.openByID(wait, ctx, c, accepted)
+	}
+	return h.openRun(wait, ctx, c, accepted)
+}
+
+// openRun is openHere for a call that needs a run of its own.
+func (h *Host) openRun(wait, ctx context.Context, c *Call, accepted bool) error {
 	if err := c.resolveTarget(wait); err != nil {
 		return err
 	}
@@ -112,15 +126,15 @@ func (t target) check(r driver.Request) error {
 	if r.Input && t.tool.InputStream == "" {
 		return errdefs.New(errdefs.InvalidArguments, "tool %s takes no chunks", r.Tool)
 	}
-	return t.checkPayload(r.Payload)
+	return t.checkPayload(r.PayloadSize())
 }
 
-func (t target) checkPayload(payload []byte) error {
+func (t target) checkPayload(size int) error {
 	limit := int64(pool.DefaultMaxPayload)
 	if t.pool != nil {
 		limit = t.pool.Config().Settings.MaxPayload
 	}
-	if size := int64(len(payload)); size > limit {
+	if int64(size) > limit {
 		return errdefs.New(errdefs.PayloadTooLarge, "%d bytes; at most %d", size, limit)
 	}
 	return nil
@@ -133,15 +147,21 @@ func (h *Host) begin(wait, ctx context.Context, c *Call, accepted bool) error {
 	if err := h.gate.enter(accepted); err != nil {
 		return err
 	}
+	resumable := c.target.pool != nil && c.enterResumable()
 	a, err := h.try(wait, c)
 	switch {
 	case a == nil:
+		h.leaveResumable(resumable)
 		h.gate.leave()
 		return err
 	case err == nil:
 		c.attempt.Store(a)
 	}
-	h.work.Go(func() { a.watch(ctx) })
+	a.resumable = resumable
+	a.startWatch = func() { h.work.Go(func() { a.watch(ctx) }) }
+	if err != nil || a.grant == nil || !c.isAwaited() || !h.unwatched.add(a) {
+		a.startWatch()
+	}
 	return err
 }
 
@@ -164,9 +184,21 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 	}
 	t := pool.NewTicket(c.target.pool, c.id, c.req, line)
 	defer t.Close()
+	if c.tries.revoked {
+		t.WasRevoked()
+	} else if c.isRevocable() {
+		t.AllowRevoking()
+	}
+	if c.req.Session == "" && c.req.OtherNodes {
+		t.LeaveAtLeaseEnd(h.sessions.LeaseOver())
+	}
 	turn, err := h.sessions.Enter(ctx, &c.req, c.target.pool, t)
 	if err != nil {
 		c.target.pool.TellIfFull(err)
+		return nil, err
+	}
+	if err := h.awaitResumed(ctx, c); err != nil {
+		turn.Pass()
 		return nil, err
 	}
 	a, err := c.place(ctx, turn, t)
@@ -181,7 +213,7 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 // an error is a session hook that hasn't stopped yet.
 func (c *Call) place(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*attempt, error) {
 	for {
-		g, err := c.target.pool.Checkout(ctx, turn.Placement(), t)
+		g, err := c.checkout(ctx, turn, t)
 		if err != nil {
 			if turn.FollowsHome(err) {
 				t.GoFirst()
@@ -225,12 +257,12 @@ func (c *Call) startOn(ctx context.Context, turn *session.Turn, g *pool.Grant) (
 	if a, err := c.runOpenHook(ctx, turn, g); err != nil {
 		return a, err
 	}
-	run, err := g.Worker().Start(ctx, c.invocation(turn, atHome))
+	run, span, err := c.startRun(ctx, g.Worker(), c.invocation(g, turn, atHome))
 	if err != nil {
 		return nil, c.notStarted(ctx, g, err)
 	}
 	turn.MarkReached(atHome)
-	a := &attempt{call: c, run: run, grant: g, turn: turn, atHome: atHome}
+	a := &attempt{call: c, run: run, grant: g, turn: turn, atHome: atHome, span: span}
 	a.countStart()
 	return a, nil
 }
@@ -249,15 +281,21 @@ func (c *Call) notStarted(ctx context.Context, g *pool.Grant, err error) error {
 	return e
 }
 
-func (c *Call) invocation(turn *session.Turn, atHome bool) driver.Invocation {
+func (c *Call) invocation(g *pool.Grant, turn *session.Turn, atHome bool) driver.Invocation {
 	r := c.req
+	if _, ok := g.Worker().(driver.Gatherer); !ok {
+		r = r.Joined()
+	}
 	inv := driver.Invocation{
 		ID: c.id, Tool: r.Tool, Payload: r.Payload, Session: r.Session, Deadline: c.deadline,
-		Stream: r.Stream, Input: r.Input, Metadata: r.Metadata, Tables: r.Tables,
+		Stream: r.Stream, Input: r.Input, Metadata: r.Metadata, Tables: r.Tables, MorePayload: r.MorePayload, Revocable: g.Revocable(), InPlace: r.InPlace,
 	}
 	if turn != nil {
 		inv.Epoch, inv.Local = turn.Terms()
 		inv.Away = !atHome
+	}
+	if inv.Keep = c.keep(g, inv); inv.Keep != 0 {
+		g.MayOutliveHost()
 	}
 	return inv
 }
@@ -265,8 +303,11 @@ func (c *Call) invocation(turn *session.Turn, atHome bool) driver.Invocation {
 // runLocal runs a host tool for a Go caller.
 func (h *Host) runLocal(ctx context.Context, c *Call) *attempt {
 	ctx = pool.WithNested(ctx)
+	if c.span != nil || !trace.SpanContextFromContext(ctx).IsValid() { // else the caller's own span stays current
+		ctx = tracing.Extract(ctx, c.req.Metadata)
+	}
 	ctx, stop := context.WithCancelCause(ctx)
-	run := newLocalRun(stop)
-	h.work.Go(func() { h.tools.function(c.target.host).RunHere(ctx, c.req.Payload, run.finish) })
+	run, args := newLocalRun(stop), c.req.Joined().Payload
+	h.work.Go(func() { h.tools.function(c.target.host).RunHere(ctx, args, run.finish) })
 	return &attempt{call: c, run: run, atHome: true}
 }

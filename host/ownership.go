@@ -43,6 +43,28 @@ func (h *Host) Disown() {
 	forget()
 }
 
+// LeaseEnded handles the news that this node's lease ended so long ago that other nodes may
+// own its sessions. Their calls fail with fenced, and those that run may have run. Frozen
+// workers stay, but get no calls until LeaseReturned is called. It doesn't block, and does
+// nothing while the node has a lease.
+func (h *Host) LeaseEnded() {
+	if !h.sessions.LeaseLost() {
+		return
+	}
+	h.sessions.LeaseEnded()
+	for _, p := range h.order {
+		p.WithdrawFrozen()
+	}
+}
+
+// LeaseReturned handles the news that this node has a lease again after LeaseEnded: its
+// workers go on. It doesn't block.
+func (h *Host) LeaseReturned() {
+	for _, p := range h.order {
+		p.ReturnFrozen()
+	}
+}
+
 // Room is the number of further sessions that each pool has room for.
 func (h *Host) Room() map[string]uint32 {
 	left := h.sessions.Room()

@@ -299,6 +299,18 @@ func TestOnlyTheOwnerExpiresASessionAndAMoveRenewsItsTime(t *testing.T) {
 	})
 }
 
+func TestExpiredIDIsOpenedAnewFromAnyNode(t *testing.T) {
+	bubbleOfOwners(t, 2, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(n *owners) {
+		n.opened("s", "n1")
+		time.Sleep(2 * time.Minute)
+		n.rigs["n2"].fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired)
+		n.rigs["n2"].must(host.Request{Tool: "echo", Session: "s"})
+		n.rigs["n1"].must(host.Request{Tool: "echo", Session: "s", MustExist: true})
+		time.Sleep(time.Minute + time.Nanosecond) // its owner hasn't swept it yet
+		n.rigs["n1"].must(host.Request{Tool: "echo", Session: "s"})
+	})
+}
+
 func TestSessionDoesNotExpireWithoutALease(t *testing.T) {
 	bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(n *owners) {
 		n.opened("s", "n1")

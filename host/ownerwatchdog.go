@@ -42,7 +42,7 @@ func (r *routes) watchOwner(ctx context.Context, cancel context.CancelCauseFunc,
 
 func (w *ownerWatchdog) check(ctx context.Context) {
 	if w.isLost(ctx) {
-		e := errdefs.New(errdefs.Fenced, "node %s is down, and the session belongs to another node", w.node)
+		e := errdefs.New(errdefs.Fenced, "node %s is lost, and the session belongs to another node or will", w.node)
 		e.MayHaveRun = true // the reader of the call may get this cause as it is
 		w.cancel(e)
 		return
@@ -52,10 +52,18 @@ func (w *ownerWatchdog) check(ctx context.Context) {
 	}
 }
 
-// isLost reports whether the session has another owner and the watched node is down.
+// isLost reports whether the session has another owner and the watched node is down. This
+// node learns of neither while it's cut off. Then it counts whether the watched node answers.
 func (w *ownerWatchdog) isLost(ctx context.Context) bool {
 	owner, _, err := w.routes.owners.Owner(ctx, w.session)
-	return err == nil && owner.Node != w.node && !w.routes.serves(w.node)
+	return err == nil && owner.Node != w.node && !w.routes.serves(w.node) ||
+		w.routes.host.sessions.WithoutLease() > 0 && !w.routes.reaches(ctx, w.node)
+}
+
+// reaches reports whether another node answers, as far as the peers can tell.
+func (r *routes) reaches(ctx context.Context, node string) bool {
+	p, ok := r.peers.(driver.PeerReacher)
+	return !ok || p.Reach(ctx, node) == nil || ctx.Err() != nil
 }
 
 func (w *ownerWatchdog) stop() {

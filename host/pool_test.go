@@ -167,12 +167,16 @@ func TestDeadWorkerIsReplacedAfterBackoff(t *testing.T) {
 	})
 }
 
+// manyDeaths is one worker, whose deaths refuse no call.
+func manyDeaths(c *host.Config, _ *hosttest.Launcher) {
+	c.Pools[0].Size, c.Pools[0].QueueTimeout, c.Pools[0].Breaker.Threshold = 1, time.Minute, 1000
+}
+
 func TestWorkersThatKeepDyingAreReplacedEverMoreSlowly(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { one(c, l); c.Pools[0].QueueTimeout = time.Minute }, func(r *rig) {
+	inBubble(t, manyDeaths, func(r *rig) {
 		var last time.Duration
-		for range 12 {
-			r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
-			last = timed(func() { r.must(host.Request{Tool: "echo"}) })
+		for range 13 {
+			last = timed(func() { r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed) })
 		}
 		if last < 5*time.Second || last > 10*time.Second {
 			r.Errorf("the twelfth was replaced after %s, want 5 to 10 s", last)
@@ -181,6 +185,21 @@ func TestWorkersThatKeepDyingAreReplacedEverMoreSlowly(t *testing.T) {
 		r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
 		if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took > 10*time.Millisecond {
 			r.Errorf("after a long life replaced after %s, want 10 ms", took)
+		}
+	})
+}
+
+func TestWorkerThatServedWellIsReplacedAtOnceHoweverManyDiedBefore(t *testing.T) {
+	inBubble(t, manyDeaths, func(r *rig) {
+		for range 12 {
+			r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+		}
+		for range 3 {
+			r.must(host.Request{Tool: "echo"})
+			r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+			if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took > 0 {
+				r.Errorf("replaced after %s, want at once", took)
+			}
 		}
 	})
 }

@@ -83,7 +83,7 @@ func (h *Host) inPool(ctx context.Context, p *pool.Pool, name string) (target, e
 	if err != nil {
 		return target{}, err
 	}
-	if t := tools.Find(name); t != nil {
+	if t := tools.Resolve(name); t != nil {
 		return target{tool: t, pool: p}, nil
 	}
 	return target{}, toolNotFound(name, "pool "+p.Name(), h.nearby(p))

@@ -17,7 +17,9 @@ func (h *Host) reattachWorkers() (seated []driver.WorkerID) {
 	if !ok {
 		return nil
 	}
-	for _, s := range launcher.Survivors() {
+	survivors := launcher.Survivors()
+	h.openHorizon(len(survivors))
+	for _, s := range survivors {
 		if p := h.pools[s.Pool]; p != nil && p.SeatReattached(s.Worker) {
 			seated = append(seated, s.Worker)
 			continue

@@ -137,7 +137,7 @@ func TestTimeToLiveBeginsAnewAfterARestart(t *testing.T) {
 		<-time.After(40 * time.Second) // 90 s after the restart, 140 after its last use
 		synctest.Wait()
 		next.wantAsked(s, map[string]int{"close": 1})
-		next.fails(host.Request{Tool: "echo", Session: "unused"}, errdefs.SessionExpired)
+		next.fails(host.Request{Tool: "echo", Session: "unused", MustExist: true}, errdefs.SessionExpired)
 		next.inSession("used")
 	})
 }

@@ -16,6 +16,7 @@ type tries struct {
 	pauses  int // pauses before an offer, which grow
 	lookups int // searches for the node that has the call's session or tool
 
+	revoked     bool          // a worker has given the call back, and no other has it yet
 	leaseLostAt time.Duration // when the call first found this node without a lease, on the host's clock; zero: it has one
 }
 
@@ -60,6 +61,30 @@ func (c *Call) retry(ctx context.Context, a *attempt, err error) bool {
 		return c.host.routes.pause(ctx, c) && again(ctx) == nil
 	}
 	return c.pause(ctx, a.grant.Member().ID(), err, false) && again(ctx) == nil
+}
+
+// isRevocable reports whether the call can be placed again if a worker gives it back. Large
+// arguments gain nothing from being there early.
+func (c *Call) isRevocable() bool {
+	const maxPayload = 16 << 10
+	t := c.target.tool
+	return c.isAwaited() && c.began == 0 && c.retryStart != nil && c.req.PayloadSize() <= maxPayload && !t.Stream && t.Cancel != "kill"
+}
+
+// requeue places a call again that its worker has given back. That's no further attempt.
+func (c *Call) requeue(ctx context.Context, a *attempt) error {
+	if c.retryStart == nil {
+		return errdefs.New(errdefs.Protocol, "the worker has given back a call that it had begun")
+	}
+	if err := c.host.gate.enter(true); err != nil { // a drain waits for the call between its attempts
+		return err
+	}
+	defer c.host.gate.leave()
+	a.releaseIfDone()
+	c.tries.offers--
+	c.tries.revoked = true
+	defer func() { c.tries.revoked = false }()
+	return c.retryStart(ctx)
 }
 
 // mayRetryElsewhere reports whether err says that the call should be tried on another node.

@@ -78,8 +78,8 @@ func (r *routes) startSomewhere(wait, ctx context.Context, c *Call, accepted boo
 		if !c.mayTryAgain(node, err) {
 			return c.withEarlierRuns(err)
 		}
-		if r.hasNoQuorum(c) {
-			return c.withEarlierRuns(noQuorum(err))
+		if e := r.withoutLease(c, err); e != nil {
+			return c.withEarlierRuns(e)
 		}
 		if !r.pause(wait, c) {
 			return c.withEarlierRuns(r.noNodeError(wait, c, node, err))
@@ -87,21 +87,33 @@ func (r *routes) startSomewhere(wait, ctx context.Context, c *Call, accepted boo
 	}
 }
 
-// hasNoQuorum reports whether this node has had no lease for QuorumWait. What it knows of
-// owners may be outdated then, and the caller may know other nodes to call.
-func (r *routes) hasNoQuorum(c *Call) bool {
-	if _, holds := r.owners.Self(); holds || c.req.Session == "" {
+// withoutLease is the error of a call that this node can't serve for want of a lease; nil:
+// the call is tried again here. What the node knows of owners may be outdated, so a caller
+// that knows other nodes is sent there at once. Any other session's call waits for
+// QuorumWait. last is the error of the call's last attempt.
+func (r *routes) withoutLease(c *Call, last error) error {
+	if _, holds := r.owners.Self(); holds || c.req.Session == "" && !c.req.OtherNodes {
 		c.tries.leaseLostAt = 0
-		return false
+		return nil
 	}
 	now := r.host.clock()
 	if c.tries.leaseLostAt == 0 {
 		c.tries.leaseLostAt = now
 	}
-	return now-c.tries.leaseLostAt >= r.host.cfg.QuorumWait
+	waited := now - c.tries.leaseLostAt
+	if c.req.OtherNodes {
+		waited = r.host.sessions.WithoutLease()
+	}
+	switch {
+	case c.req.Session != "" && waited >= r.host.cfg.QuorumWait:
+		return noQuorum(last)
+	case c.req.OtherNodes:
+		return last
+	}
+	return nil
 }
 
-// noQuorum is the error of a call that hasNoQuorum ends; last is that of its last attempt.
+// noQuorum is the error of a call that has waited in vain for this node to get a lease.
 func noQuorum(last error) error {
 	e := errdefs.New(errdefs.NoQuorum, "this node has no lease, and can't tell who has the call's session (%s)", errdefs.Of(last).Message)
 	e.Hint = "call another node; this one goes on by itself once it reaches a majority of the others again"
@@ -114,9 +126,7 @@ func (c *Call) withEarlierRuns(err error) error {
 	if c.tries.reruns == 0 || errdefs.MayHaveRun(err) {
 		return err
 	}
-	e := *errdefs.Of(err)
-	e.MayHaveRun = true
-	return &e
+	return hasBegun(err)
 }
 
 // try gives the call to its session's owner, and a call without a session to a node that
@@ -137,7 +147,7 @@ func (r *routes) try(wait, ctx context.Context, c *Call, accepted bool) (node st
 		return "", r.runHere(wait, ctx, c, accepted)
 	}
 	if err != nil {
-		if errdefs.ReasonOf(err) == errdefs.SessionNotFound && !c.req.MustExist {
+		if session.MayOpen(&c.req, err) {
 			return r.routeByTool(wait, ctx, c, accepted)
 		}
 		return "", err

@@ -108,6 +108,23 @@ func TestSessionIsOpenedByItsFirstCallAndThenCostsNothing(t *testing.T) {
 	})
 }
 
+// restoredFirst is a registry in which a session is restored, without a home, just before a call opens it.
+type restoredFirst struct{ host.Registry }
+
+func (r restoredFirst) OpenSession(ctx context.Context, s host.Session) (host.Session, error) {
+	s.Home = ""
+	return r.Registry.OpenSession(ctx, s)
+}
+
+func TestCallThatFindsItsSessionRestoredGivesItAHome(t *testing.T) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = restoredFirst{newSpy()} }, func(r *rig) {
+		c := r.open(host.Request{Tool: "echo", Session: "s"})
+		if _, err := c.Recv(r.Context()); err != nil || !c.Home() {
+			r.Errorf("at its home: %t, %v", c.Home(), err)
+		}
+	})
+}
+
 func TestMustExistOpensNothing(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		r.wantRan(r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound), false)
@@ -234,19 +251,33 @@ func TestQueueSizeBoundsThoseWhoWaitForTheirTurn(t *testing.T) {
 	})
 }
 
-func TestExpiredSessionIsNeverSilentlyANewOne(t *testing.T) {
+func TestCallUnderAnExpiredIDOpensANewSession(t *testing.T) {
 	s := newSpy()
 	change := func(c *host.Config, _ *hosttest.Launcher) { c.Registry, c.SessionTTL = s, time.Minute }
 	inBubble(t, change, func(r *rig) {
 		r.must(host.Request{Tool: "echo", Session: "s"})
+		first, _ := s.Session(r.Context(), "s")
 		time.Sleep(time.Minute)
 		r.must(host.Request{Tool: "echo", Session: "s"}) // exactly its time, and renewed
+		if _, err := s.SetState(r.Context(), "s", first.Epoch, host.StateChange{Key: "k", Value: []byte("old")}); err != nil {
+			r.Fatal(err)
+		}
 		time.Sleep(time.Minute + time.Nanosecond)
 		for range 2 {
-			r.wantRan(r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.SessionExpired), false)
+			r.wantRan(r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired), false)
 		}
 		time.Sleep(time.Hour)
-		r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.SessionExpired)
+		r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired)
+		r.must(host.Request{Tool: "echo", Session: "s"})
+		again, err := s.Session(r.Context(), "s")
+		state, _ := s.State(r.Context(), "s")
+		if err != nil || again.Epoch <= first.Epoch || len(state) != 0 {
+			r.Errorf("the new session has epoch %d after %d, and the state %v (%v)", again.Epoch, first.Epoch, state, err)
+		}
+		if err := r.CloseSession(r.Context(), "s"); err != nil {
+			r.Error(err)
+		}
+		r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
 	})
 }
 
@@ -271,7 +302,8 @@ func TestUnusedSessionsAreSwept(t *testing.T) {
 		if n := r.Status().Sessions; n != 300 {
 			r.Errorf("%d sessions are in use while the registry can't be told, want 300", n)
 		}
-		r.fails(host.Request{Tool: "echo", Session: "s7"}, errdefs.SessionExpired)
+		r.fails(host.Request{Tool: "echo", Session: "s7", MustExist: true}, errdefs.SessionExpired)
+		r.fails(host.Request{Tool: "echo", Session: "s7"}, errdefs.NoQuorum)
 		s.failing(nil)
 		time.Sleep(time.Minute)
 		list, _ := r.Sessions(r.Context())

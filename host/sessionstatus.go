@@ -28,12 +28,16 @@ func (h *Host) SessionStatuses(ctx context.Context, pool string) ([]SessionStatu
 	now := time.Now()
 	for _, r := range records {
 		if pool == "" || pool == r.Pool {
-			s := SessionStatus{Session: r, Node: cmp.Or(r.Owner.Node, h.cfg.Node), Away: h.sessions.OwnsElsewhere(r.Owner)}
-			if !s.Away {
-				s.ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
-			}
-			list = append(list, s)
+			list = append(list, h.sessionStatus(r, now))
 		}
 	}
 	return list, nil
+}
+
+func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {
+	s := SessionStatus{Session: r, Node: cmp.Or(r.Owner.Node, h.cfg.Node), Away: h.sessions.OwnsElsewhere(r.Owner)}
+	if !s.Away {
+		s.ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
+	}
+	return s
 }

@@ -1,9 +1,11 @@
 package host
 
 import (
+	"context"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -75,4 +77,23 @@ func (h *Host) Workers(name string) []pool.WorkerStatus {
 		}
 	}
 	return list
+}
+
+// ToolCalls returns the ended calls by pool and tool.
+func (h *Host) ToolCalls() map[string]map[string]stats.ToolTotals {
+	all := map[string]map[string]stats.ToolTotals{}
+	for _, p := range h.order {
+		all[p.Name()] = p.ToolCalls().Totals()
+	}
+	return all
+}
+
+// CheckPool fails unless a pool can serve calls now. It blocks for less than a second.
+// Errors: pool_not_found, and those of [pool.Pool.Check].
+func (h *Host) CheckPool(ctx context.Context, name string) error {
+	p := h.pools[name]
+	if p == nil {
+		return h.poolNotFound(name)
+	}
+	return p.Check(ctx)
 }

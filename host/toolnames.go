@@ -101,6 +101,9 @@ func (t *hostTools) noteSameName(tool *HostTool, p *pool.Pool) {
 	if !hasTool(p, tool.Name) || !t.noteOnce(tool, p.Name()) {
 		return
 	}
+	if t.onSameName != nil {
+		t.onSameName()
+	}
 	run := "run the host tool"
 	if tool.Yields {
 		run = "run the pool's, and workers the host tool"

@@ -18,6 +18,9 @@ import (
 // this node has the tool, the call runs here, even while the pool is starting. Otherwise it
 // runs on a node that offers the tool.
 func (r *routes) routeByTool(wait, ctx context.Context, c *Call, accepted bool) (node string, err error) {
+	if c.req.Named || c.req.Tool == driver.Result {
+		return r.routeByID(wait, ctx, c, accepted)
+	}
 	if c.wasRemote() {
 		return r.routeToOthers(wait, ctx, c, nil, accepted)
 	}
@@ -85,10 +88,19 @@ func (r *routes) tryEachOffer(wait, ctx context.Context, c *Call, offers []drive
 	return node, err
 }
 
-// spills reports whether so many calls wait in the call's pool that another node should run
-// it. Calls of sessions stay, and so do nested calls, which go first in the queue.
+// lacksDisk reports whether this node's registry takes no new sessions.
+func (r *routes) lacksDisk() bool {
+	disk, ok := r.host.cfg.Registry.(interface{ DiskTrouble() error })
+	return ok && disk.DiskTrouble() != nil
+}
+
+// spills reports whether another node should run the call: it opens a session while this node's
+// disk is full, or so many calls wait in its pool. Other calls of sessions stay, and so do nested calls, which go first in the queue.
 func (r *routes) spills(ctx context.Context, c *Call) bool {
 	p := c.target.pool
+	if p != nil && !c.spilled && c.req.Session != "" && r.lacksDisk() {
+		return true // the session is new, and this node couldn't record it
+	}
 	if p == nil || c.spilled || c.req.Session != "" || p.Config().Spill == 0 || pool.LineageOf(ctx) != nil {
 		return false
 	}

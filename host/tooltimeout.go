@@ -42,17 +42,23 @@ func (a *attempt) awaitTimeout(ctx context.Context, timeout time.Duration) *errd
 
 // awaitOr is awaitEnd that also returns errOverdue, once overdue gives a time.
 func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdefs.Error {
-	select {
-	case <-a.run.Done():
-		return nil
-	case <-ctx.Done():
-		return errdefs.Ended(ctx, "while the tool ran")
-	case <-a.turn.Terminated():
-		return a.turn.WhyTerminated()
-	case <-a.call.host.stopping:
-		return driver.Draining()
-	case <-overdue:
-		return errOverdue
+	for {
+		select {
+		case <-a.run.Done():
+			return nil
+		case <-ctx.Done():
+			return errdefs.Ended(ctx, "while the tool ran")
+		case <-a.turn.Terminated():
+			return a.turn.WhyTerminated()
+		case <-a.turn.LeaseOver():
+			if a.turn.LostLease() {
+				return driver.NoLease()
+			}
+		case <-a.call.host.stopping:
+			return driver.Draining()
+		case <-overdue:
+			return errOverdue
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -37,6 +38,24 @@ func (h *Host) KillWorker(ctx context.Context, id driver.WorkerID) error {
 		return h.atWorker(errdefs.New(errdefs.Conflict, "the worker isn't in service"), m)
 	}
 	return nil
+}
+
+// Stacks tells what a worker's threads do, once or sampled for up to 5 s. Errors: worker_not_found;
+// conflict when the worker isn't in service; those of driver.Inspector.
+func (h *Host) Stacks(ctx context.Context, id driver.WorkerID, sample time.Duration) ([]driver.Stack, error) {
+	_, m := h.worker(id)
+	if m == nil {
+		return nil, workerNotFound(id)
+	}
+	inspector, ok := m.Worker().(driver.Inspector)
+	if !ok {
+		return nil, h.atWorker(errdefs.New(errdefs.Conflict, "the worker isn't in service"), m)
+	}
+	all, err := inspector.Stacks(ctx, min(sample, 5*time.Second))
+	if err != nil {
+		return nil, h.atWorker(err, m)
+	}
+	return all, nil
 }
 
 // worker finds a worker that isn't dead, and its pool.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -25,7 +26,7 @@ func (c *Client) Call(ctx context.Context, tool string, in, out any, opts ...sna
 	if err != nil {
 		return err
 	}
-	return snakepit.DecodeResult(result, out)
+	return snakepit.DecodeOwnedResult(result, out)
 }
 
 // Payload is arguments in their encoded form.
@@ -37,22 +38,33 @@ type Payload struct {
 // CallRaw is Call for encoded arguments. The result is encoded in the same way.
 func (c *Client) CallRaw(ctx context.Context, tool string, args Payload, opts ...snakepit.CallOption) ([]byte, error) {
 	o := snakepit.Apply(opts)
+	o.Input = input.Within(ctx, o.Input)
 	request, cancel := bound(ctx, o)
 	defer cancel()
 	if err := checkTime(ctx, request); err != nil {
 		return nil, err
 	}
-	if o.Input == nil && o.OnProgress == nil {
-		r, err := c.api.Call(request, &snakepitv1.HostCallRequest{Invocation: withTimeout(request, invocationOf(ctx, tool, args.ContentType, o)), Payload: args.Data})
-		return r.GetPayload(), errdefs.WithCause(ctx, err)
+	r, err := c.newRequest(tool, args, o)
+	for err == nil {
+		var result []byte
+		if result, err = c.callOnce(request, r); err == nil {
+			return result, nil
+		}
+		err = r.resume(request, err)
 	}
-	result, err := c.callByStream(request, tool, args, o)
-	return result, errdefs.WithCause(ctx, err)
+	return nil, errdefs.WithCause(ctx, err)
+}
+
+func (c *Client) callOnce(ctx context.Context, r *callRequest) ([]byte, error) {
+	if r.Input == nil && r.OnProgress == nil {
+		return c.unary(ctx, &snakepitv1.HostCallRequest{Invocation: r.invocation(ctx), Payload: r.payload()})
+	}
+	return c.callByStream(ctx, r)
 }
 
 // callByStream is a call with input or progress, which a unary request can't carry.
-func (c *Client) callByStream(ctx context.Context, tool string, args Payload, o snakepit.CallOptions) ([]byte, error) {
-	s, err := c.open(ctx, tool, args, o, false)
+func (c *Client) callByStream(ctx context.Context, r *callRequest) ([]byte, error) {
+	s, err := c.open(ctx, r, false)
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +74,8 @@ func (c *Client) callByStream(ctx context.Context, tool string, args Payload, o 
 		if err != nil {
 			return nil, err
 		}
-		if r, ok := m.GetKind().(*snakepitv1.HostStreamResponse_Result); ok {
-			return r.Result, nil
+		if last, ok := m.GetKind().(*snakepitv1.HostStreamResponse_Result); ok {
+			return last.Result, nil
 		}
 	}
 }
@@ -88,19 +100,46 @@ func (c *Client) Stream(ctx context.Context, tool string, in any, opts ...snakep
 func (c *Client) StreamRaw(ctx context.Context, tool string, args Payload, opts ...snakepit.CallOption) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		o := snakepit.Apply(opts)
+		o.Input = input.Within(ctx, o.Input)
 		request, cancel := bound(ctx, o)
 		defer cancel()
 		if err := checkTime(ctx, request); err != nil {
 			yield(nil, err)
 			return
 		}
-		s, err := c.open(request, tool, args, o, true)
-		if err != nil {
-			yield(nil, errdefs.WithCause(ctx, err))
-			return
+		r, err := c.newRequest(tool, args, o)
+		for err == nil {
+			if err = c.streamOnce(request, r, yield); err == nil {
+				return
+			}
+			err = r.resume(request, err)
 		}
-		defer s.close()
-		s.each(func(chunk []byte, err error) bool { return yield(chunk, errdefs.WithCause(ctx, err)) }) //nolint:contextcheck // the stream has its own
+		yield(nil, errdefs.WithCause(ctx, err))
+	}
+}
+
+// streamOnce yields the chunks of one request. A tool that returns a value instead of yielding
+// gives that as the only chunk.
+func (c *Client) streamOnce(ctx context.Context, r *callRequest, yield func([]byte, error) bool) error {
+	s, err := c.open(ctx, r, true)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	for {
+		m, err := s.next() //nolint:contextcheck // the stream has its own
+		if err != nil {
+			return err
+		}
+		if last, ok := m.GetKind().(*snakepitv1.HostStreamResponse_Result); ok {
+			if len(last.Result) > 0 {
+				yield(last.Result, nil)
+			}
+			return nil
+		}
+		if r.chunks++; !yield(m.GetChunk(), nil) {
+			return nil
+		}
 	}
 }
 
@@ -117,57 +156,59 @@ type stream struct {
 // open begins a call over a stream. With several nodes it retries on another node until
 // the first answer arrives, unless the call has input: a chunk that was taken from the
 // sequence can't be taken again.
-func (c *Client) open(ctx context.Context, tool string, args Payload, o snakepit.CallOptions, chunks bool) (*stream, error) {
-	if c.nodes == nil {
-		return c.openOnce(ctx, tool, args, o, chunks)
+func (c *Client) open(ctx context.Context, r *callRequest, chunks bool) (*stream, error) {
+	if c.nodes.Load() == nil {
+		return c.openOnce(ctx, r, chunks)
 	}
-	ctx = withSession(ctx, o.Session)
-	if o.Input != nil {
-		return c.openOnce(ctx, tool, args, o, chunks)
+	ctx = withSession(ctx, r.Session)
+	if r.Input != nil {
+		return c.openOnce(ctx, r, chunks)
 	}
-	return c.openWithRetry(ctx, tool, args, o, chunks)
+	return c.openWithRetry(ctx, r, chunks)
 }
 
 // openWithRetry begins a call on the first node that accepts it.
-func (c *Client) openWithRetry(ctx context.Context, tool string, args Payload, o snakepit.CallOptions, chunks bool) (*stream, error) {
+func (c *Client) openWithRetry(ctx context.Context, r *callRequest, chunks bool) (*stream, error) {
 	seeking, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
+	nodes, began, ran := c.nodes.Load(), time.Now(), false
 	for wait := minRetryWait; ; wait = min(2*wait, maxRetryWait) {
-		s, err := c.openOnce(ctx, tool, args, o, chunks)
+		s, err := c.openOnce(ctx, r, chunks)
 		if err == nil {
 			if s.first, err = s.Recv(); err == nil {
 				return s, nil
 			}
 			s.close()
 		}
-		if !retryable(err, o.Idempotent) {
-			return nil, s.explain(err) //nolint:contextcheck // the stream has its own
+		if !retryable(err, r.Idempotent || r.lost != nil) || nodes.givesUp(err, began) {
+			return nil, withEarlierRuns(s.explain(err), ran) //nolint:contextcheck // the stream has its own
 		}
+		ran = ran || errdefs.MayHaveRun(err)
 		if !pause(seeking, wait) {
-			return nil, errNoNodeTook(seeking, err)
+			return nil, withEarlierRuns(errNoNodeTook(seeking, err), ran)
 		}
 	}
 }
 
-func (c *Client) openOnce(ctx context.Context, tool string, args Payload, o snakepit.CallOptions, chunks bool) (*stream, error) {
+func (c *Client) openOnce(ctx context.Context, r *callRequest, chunks bool) (*stream, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	raw, err := c.api.Stream(ctx)
 	if err == nil {
 		err = raw.Send(&snakepitv1.HostStreamRequest{Kind: &snakepitv1.HostStreamRequest_Open{Open: &snakepitv1.HostStreamOpen{
-			Invocation: withTimeout(ctx, invocationOf(ctx, tool, args.ContentType, o)), Payload: args.Data, Input: o.Input != nil, Gather: !chunks,
+			Invocation: r.invocation(ctx), Payload: r.payload(), Input: r.Input != nil, Gather: !chunks,
 		}}})
 	}
 	if err != nil && !errors.Is(err, io.EOF) { // EOF: the host refused it, and Recv returns the reason
 		cancel(err)
 		return nil, err
 	}
-	s := &stream{BidiStreamingClient: raw, onProgress: o.OnProgress, cancel: cancel}
-	if o.Input != nil {
+	s := &stream{BidiStreamingClient: raw, onProgress: r.OnProgress, cancel: cancel}
+	if r.Input != nil {
 		s.input = input.Start(input.Call{
-			Send:      func(chunk any, err error) bool { return s.send(chunk, err, args.ContentType) },
+			Send:      func(chunk any, err error) bool { return s.send(chunk, err, r.args.ContentType) },
 			CloseSend: func() { _ = s.CloseSend() }, // an error shows at the next Recv
 			Abort:     func() { s.cancel(nil) },
-		}, o.Input)
+		}, r.Input)
 	} else {
 		_ = s.CloseSend() // an error shows at the next Recv
 	}
@@ -236,27 +277,6 @@ func (s *stream) explain(err error) error {
 		return errdefs.New(errdefs.Protocol, "the host ended the stream without a result")
 	}
 	return err
-}
-
-// each yields the chunks. A tool that returns a value instead of yielding gives that as
-// the only chunk.
-func (s *stream) each(yield func([]byte, error) bool) {
-	for {
-		m, err := s.next()
-		if err != nil {
-			yield(nil, err)
-			return
-		}
-		if r, ok := m.GetKind().(*snakepitv1.HostStreamResponse_Result); ok {
-			if len(r.Result) > 0 {
-				yield(r.Result, nil)
-			}
-			return
-		}
-		if !yield(m.GetChunk(), nil) {
-			return
-		}
-	}
 }
 
 // close cancels the call if it hasn't ended, and lets go of its input. It panics if that

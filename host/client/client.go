@@ -5,9 +5,8 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -33,15 +32,17 @@ const (
 type Client struct {
 	conn  connection
 	api   snakepitv1.HostClient
-	nodes *clusterConn // nil: there's one host
+	nodes atomic.Pointer[clusterConn] // nil: there's one host
 
 	log     func(message string, fields ...any)
 	serving sync.WaitGroup
 	ctx     func() context.Context // the context of goroutines and of the stream that offers tools; stop ends it
 	stop    context.CancelCauseFunc
 
-	offers *offers
-	done   chan struct{} // closed by finish
+	ids      callIDs
+	batching batching
+	offers   *offers
+	done     chan struct{} // closed by finish
 
 	mu       sync.Mutex // guards the fields below
 	offering bool       // the goroutine of offers was started
@@ -66,8 +67,12 @@ type connection interface {
 // host that this user runs on this machine. The error says where it was looked for.
 //
 // With several nodes, a session's calls go directly to the node that owns it. A call
-// that certainly didn't run, because its node was gone, is sent to another node until
-// its deadline, and for at most 30 s.
+// that certainly didn't run, because its node was gone or couldn't take it, is sent to
+// another node until its deadline, and for at most 30 s.
+//
+// A client that was given the host:port of one node learns from it where the others are.
+// It calls them when that node doesn't answer, or can't take a call. What is about a host
+// itself, such as Status, always goes to the one that was named.
 func Dial(ctx context.Context, target string, opts ...Option) (*Client, error) {
 	if target == "" {
 		var err error
@@ -82,12 +87,19 @@ func Dial(ctx context.Context, target string, opts ...Option) (*Client, error) {
 		stop(err)
 		return nil, errdefs.Wrap(errdefs.HostUnreachable, err, "dial %s", target)
 	}
+	named, _ := c.conn.(*namedConn)
 	c.conn = closableConn{c.conn, live.Done()}
 	c.api = snakepitv1.NewHostClient(c.conn)
 	c.offers = newOffers(c.api, c.finish, c.log)
-	if _, err := c.Status(ctx); err != nil {
+	st, err := c.Status(ctx)
+	if err != nil {
 		_ = c.Close() // nothing was begun
 		return nil, err
+	}
+	c.ids.learn(st)
+	if named != nil && named.mayLearn() {
+		c.noteNodes(named, st)                       //nolint:contextcheck // what it begins outlives ctx
+		c.serving.Go(func() { c.learnNodes(named) }) //nolint:contextcheck // likewise
 	}
 	return c, nil
 }
@@ -97,14 +109,17 @@ func (c *Client) connect(addresses []string, dial func(address string, several b
 	case 0:
 		return errors.New("no address")
 	case 1:
-		c.conn, err = newHostConn(addresses[0], func() (*grpc.ClientConn, error) { return dial(addresses[0], false) })
+		c.conn, err = newNamedConn(addresses[0], dial)
 		return err
 	}
-	if c.nodes, err = newClusterConn(addresses, dial); err == nil {
-		c.conn = c.nodes
-		c.serving.Go(func() { c.nodes.probeSilent(c.ctx()) })
+	all, err := newClusterConn(addresses, dial)
+	if err != nil {
+		return err
 	}
-	return err
+	c.conn = all
+	c.nodes.Store(all)
+	c.serving.Go(func() { all.probeSilent(c.ctx()) })
+	return nil
 }
 
 // dial makes a connection, which connects when it's first used. With several nodes it
@@ -115,7 +130,11 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 		grpc.WithTransportCredentials(o.creds),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
 		grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(4 * window),
+		grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList),
 		grpc.WithUnaryInterceptor(unaryErrors), grpc.WithStreamInterceptor(streamErrors),
+	}
+	if o.token != "" {
+		opts = append(opts, grpc.WithPerRPCCredentials(o.token))
 	}
 	if several {
 		alive = keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 2 * time.Second}
@@ -125,14 +144,6 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 		}))
 	}
 	return grpc.NewClient(address, append(opts, grpc.WithKeepaliveParams(alive))...)
-}
-
-// address translates a path into gRPC's form.
-func address(target string) string {
-	if !strings.Contains(target, "://") && (filepath.IsAbs(target) || strings.HasPrefix(target, ".")) {
-		return "unix:" + target
-	}
-	return target
 }
 
 // Close ends the connection and withdraws the tools that were offered over it. It
@@ -248,6 +259,11 @@ func (c *Client) KillWorker(ctx context.Context, id string) error {
 	return err
 }
 
+// Stacks tells what the threads of a worker do: once, or sampled for a time of up to 5 s.
+func (c *Client) Stacks(ctx context.Context, worker string, sample time.Duration) (*snakepitv1.StacksResponse, error) {
+	return snakepitv1.NewDebugClient(c.conn).Stacks(ctx, &snakepitv1.StacksRequest{Worker: worker, SampleUs: errdefs.Microseconds(sample)})
+}
+
 // Workers lists the workers of a pool; those of all pools if pool is empty.
 func (c *Client) Workers(ctx context.Context, pool string) ([]*snakepitv1.WorkerStatus, error) {
 	r, err := c.api.ListWorkers(ctx, &snakepitv1.ListWorkersRequest{Pool: pool})
@@ -258,6 +274,12 @@ func (c *Client) Workers(ctx context.Context, pool string) ([]*snakepitv1.Worker
 func (c *Client) Sessions(ctx context.Context, pool string) ([]*snakepitv1.SessionStatus, error) {
 	r, err := c.api.ListSessions(ctx, &snakepitv1.ListSessionsRequest{Pool: pool})
 	return r.GetSessions(), err
+}
+
+// SessionDetails gives one session, with what it's doing and its state. It's for operators
+// alone where the host tells them from callers.
+func (c *Client) SessionDetails(ctx context.Context, id string) (*snakepitv1.GetSessionResponse, error) {
+	return c.api.GetSession(ctx, &snakepitv1.GetSessionRequest{Session: id})
 }
 
 // OfferedTools lists the tools of a pool with their schemas; if pool is empty, those of

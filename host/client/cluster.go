@@ -15,10 +15,33 @@ func (c *Client) ClusterStatus(ctx context.Context) (*snakepitv1.ClusterStatusRe
 	return c.cluster().Status(ctx, &snakepitv1.ClusterStatusRequest{})
 }
 
+// ClusterEvents lists what has happened to the cluster since the start of this client's
+// node, oldest first. Errors: conflict for a host that isn't a node of a cluster;
+// unimplemented when its version can't tell.
+func (c *Client) ClusterEvents(ctx context.Context) ([]*snakepitv1.ClusterEvent, error) {
+	r, err := c.cluster().Events(ctx, &snakepitv1.ClusterEventsRequest{})
+	return r.GetEvents(), err
+}
+
 // NewClusterToken makes a token with which uses nodes may join within a day; zero: one
 // node. label, of at most 256 bytes, says what the token is for.
 func (c *Client) NewClusterToken(ctx context.Context, uses uint32, label string) (token string, err error) {
 	r, err := c.cluster().NewToken(ctx, &snakepitv1.ClusterNewTokenRequest{Uses: uses, Label: label})
+	return r.GetToken(), err
+}
+
+// JoinTokens lists the tokens with which nodes may join or have joined, the oldest first.
+// They come without their secrets.
+func (c *Client) JoinTokens(ctx context.Context) ([]*snakepitv1.ClusterToken, error) {
+	r, err := c.cluster().ListTokens(ctx, &snakepitv1.ClusterListTokensRequest{})
+	return r.GetTokens(), err
+}
+
+// RevokeJoinToken revokes a token, and returns it. id is its id, or the beginning that no
+// other has. Nodes that have joined with it stay. It blocks until the token is of no use
+// any more. Errors: invalid_arguments for an unknown id; those of a write.
+func (c *Client) RevokeJoinToken(ctx context.Context, id string) (*snakepitv1.ClusterToken, error) {
+	r, err := c.cluster().RevokeToken(ctx, &snakepitv1.ClusterRevokeTokenRequest{Id: id})
 	return r.GetToken(), err
 }
 

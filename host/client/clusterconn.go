@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -24,6 +23,8 @@ const (
 	// retryTimeout is how long a call looks for a node that accepts it, at most. Its
 	// deadline may end that earlier.
 	retryTimeout = 30 * time.Second
+	// quorumWait is how long a session's call looks for a node that reaches a majority.
+	quorumWait = 2 * time.Second
 )
 
 // clusterConn connects to several nodes of a cluster, any of which may be down. A
@@ -31,8 +32,9 @@ const (
 // turn to the nodes that answer. A call that certainly didn't run is sent to another
 // node, until its deadline or retryTimeout.
 type clusterConn struct {
-	dial   func(address string, several bool) (*grpc.ClientConn, error)
-	owners owners
+	dial      func(address string, several bool) (*grpc.ClientConn, error)
+	owners    owners
+	preferred *nodeConn // gets all calls while it answers; nil: there's none
 
 	mu     sync.Mutex // guards all below
 	nodes  []*nodeConn
@@ -94,6 +96,9 @@ func (c *clusterConn) inOrder() []*nodeConn {
 	n := c.next % len(c.nodes)
 	all := slices.Concat(c.nodes[n:], c.nodes[:n])
 	c.mu.Unlock()
+	if i := slices.Index(all, c.preferred); i > 0 {
+		all = slices.Insert(slices.Delete(all, i, i+1), 0, c.preferred)
+	}
 	now := time.Now()
 	slices.SortStableFunc(all, func(a, b *nodeConn) int { return a.availableAt(now).Compare(b.availableAt(now)) })
 	return all
@@ -102,7 +107,7 @@ func (c *clusterConn) inOrder() []*nodeConn {
 // forSession is inOrder with the session's owner first.
 func (c *clusterConn) forSession(session string) []*nodeConn {
 	all := c.inOrder()
-	if owner := c.owners.of(session); owner != nil && owner.answers(time.Now()) {
+	if owner := c.owners.of(session); c.preferred == nil && owner != nil && owner.answers(time.Now()) {
 		all = slices.DeleteFunc(all, func(n *nodeConn) bool { return n == owner })
 		all = append([]*nodeConn{owner}, all...)
 	}
@@ -154,25 +159,67 @@ func (c *clusterConn) streamTo(ctx context.Context, n *nodeConn, session string,
 func (c *clusterConn) try(ctx context.Context, session string, again bool, ask func(*nodeConn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
+	began, ran := time.Now(), false
 	for wait := minRetryWait; ; wait = min(2*wait, maxRetryWait) {
-		err := c.round(ctx, session, again, ask)
-		if err == nil || !retryable(err, again) || errdefs.ReasonOf(err) == errdefs.NoQuorum {
-			return err
+		err := c.round(ctx, session, again, &ran, ask)
+		if err == nil || !retryable(err, again) || c.givesUp(err, began) {
+			return withEarlierRuns(err, ran)
 		}
 		if !pause(ctx, wait) {
-			return errNoNodeTook(ctx, err)
+			return withEarlierRuns(errNoNodeTook(ctx, err), ran)
 		}
 	}
 }
 
-// round asks each node at most once.
-func (c *clusterConn) round(ctx context.Context, session string, again bool, ask func(*nodeConn) error) (err error) {
+// round asks each node at most once. If none accepts the call, the error is the one that
+// says most. ran is set when the call may have run on one of them.
+func (c *clusterConn) round(ctx context.Context, session string, again bool, ran *bool, ask func(*nodeConn) error) (most error) {
 	for _, n := range c.nearParent(ctx, c.forSession(session)) {
-		if err = ask(n); err == nil || !retryable(err, again) || ctx.Err() != nil {
+		err := ask(n)
+		if err == nil || !retryable(err, again) || ctx.Err() != nil {
 			return err
 		}
+		*ran = *ran || errdefs.MayHaveRun(err)
+		if most == nil || weight(err) >= weight(most) {
+			most = err
+		}
 	}
-	return err
+	return most
+}
+
+// weight orders the errors of nodes that haven't accepted a call by how much they say.
+func weight(err error) int {
+	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest say something about one node
+	case errdefs.HostUnreachable:
+		return 0
+	case errdefs.NoQuorum:
+		return 2
+	}
+	return 1
+}
+
+// givesUp reports whether a call that began at an instant isn't tried again after a round
+// with this error: there has been no majority for quorumWait. A client that was given one
+// node also gives up when it reaches none, as one does whose host has no cluster.
+func (c *clusterConn) givesUp(err error, began time.Time) bool {
+	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest may pass
+	case errdefs.NoQuorum:
+		return time.Since(began) >= quorumWait
+	case errdefs.HostUnreachable:
+		return c.preferred != nil
+	}
+	return false
+}
+
+// withEarlierRuns turns the error of the last attempt into that of a call, which may have
+// run in an earlier one.
+func withEarlierRuns(err error, ran bool) error {
+	if err == nil || !ran || errdefs.MayHaveRun(err) {
+		return err
+	}
+	e := *errdefs.Of(err)
+	e.MayHaveRun = true
+	return &e
 }
 
 // retryable reports whether the call may succeed on another node, or later, and may be
@@ -182,7 +229,7 @@ func retryable(err error, again bool) bool {
 		return false
 	}
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest say what everybody would
-	case errdefs.HostUnreachable, errdefs.Draining, errdefs.SessionMoved, errdefs.Fenced, errdefs.NodeRemoved, errdefs.NotLeader, errdefs.NoQuorum:
+	case errdefs.HostUnreachable, errdefs.Draining, errdefs.SessionMoved, errdefs.Fenced, errdefs.NodeRemoved, errdefs.NotLeader, errdefs.NoQuorum, errdefs.DiskFull:
 		return again || !errdefs.MayHaveRun(err)
 	}
 	return false
@@ -225,7 +272,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 // noteAnswer records whether a node answers, and which node owns the session.
 func (c *clusterConn) noteAnswer(n *nodeConn, session string, header metadata.MD, err error) {
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest are answers
-	case errdefs.HostUnreachable, errdefs.Draining, errdefs.NoQuorum, errdefs.Fenced, errdefs.NodeRemoved:
+	case errdefs.HostUnreachable, errdefs.Draining, errdefs.NoQuorum, errdefs.Fenced, errdefs.NodeRemoved, errdefs.DiskFull:
 		n.markDown() // it accepts no calls for now
 		c.owners.forget(session, n)
 	case errdefs.Deadline, errdefs.Cancelled:
@@ -250,13 +297,3 @@ func (c *clusterConn) noteAnswer(n *nodeConn, session string, header metadata.MD
 
 // ownerHeader names the node that owns a session.
 const ownerHeader = "snakepit-owner"
-
-// splitAddresses splits a list of addresses, and drops repeated ones.
-func splitAddresses(target string) (all []string) {
-	for a := range strings.SplitSeq(target, ",") {
-		if a = strings.TrimSpace(a); a != "" && !slices.Contains(all, address(a)) {
-			all = append(all, address(a))
-		}
-	}
-	return all
-}

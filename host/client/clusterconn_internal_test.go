@@ -57,3 +57,61 @@ func TestSilentNodeWithOnlyShortCallsIsProbed(t *testing.T) {
 		}
 	})
 }
+
+// twoNodes are the connections to a and b, which are never used.
+func twoNodes() *clusterConn {
+	return &clusterConn{nodes: []*nodeConn{newNodeConn("a", nil, nil), newNodeConn("b", nil, nil)}}
+}
+
+func TestCallThatANodeCantTakeGoesToAnother(t *testing.T) {
+	t.Parallel()
+	for _, reason := range []errdefs.Reason{errdefs.DiskFull, errdefs.Draining, errdefs.NoQuorum, errdefs.Fenced, errdefs.SessionMoved, errdefs.HostUnreachable} {
+		c := twoNodes()
+		ask := func(n *nodeConn) error {
+			err := error(nil)
+			if n.address == "a" {
+				err = errdefs.New(reason, "not here")
+			}
+			c.noteAnswer(n, "s", nil, err)
+			return err
+		}
+		for range 3 { // each node is the first to be asked once
+			if err := c.try(t.Context(), "s", false, ask); err != nil {
+				t.Errorf("after %s: %v", reason, err)
+			}
+		}
+		ran := errdefs.New(reason, "it was under way")
+		ran.MayHaveRun = true
+		if err := c.try(t.Context(), "s", false, func(*nodeConn) error { return ran }); !errdefs.MayHaveRun(err) {
+			t.Errorf("a call that may have run, after %s: %v", reason, err)
+		}
+	}
+}
+
+// TestCallWithoutAMajorityIsGivenUpSoon: one node has no majority, and the other one is gone.
+func TestCallWithoutAMajorityIsGivenUpSoon(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		for _, mayHaveRun := range []bool{false, true} {
+			c, began := twoNodes(), time.Now()
+			first := errdefs.New(errdefs.Fenced, "its lease has ended")
+			first.MayHaveRun = mayHaveRun
+			answers := []error{first}
+			err := c.try(t.Context(), "s", true, func(n *nodeConn) error {
+				if n.address == "b" {
+					return errdefs.New(errdefs.HostUnreachable, "it's off")
+				}
+				answers = append(answers, errdefs.New(errdefs.NoQuorum, "it's alone"))
+				last := answers[0]
+				answers = answers[1:]
+				return last
+			})
+			if errdefs.ReasonOf(err) != errdefs.NoQuorum || errdefs.MayHaveRun(err) != mayHaveRun {
+				t.Errorf("%v (may have run: %t)", err, errdefs.MayHaveRun(err))
+			}
+			if took := time.Since(began); took < quorumWait || took > 2*quorumWait {
+				t.Errorf("it took %s", took)
+			}
+		}
+	})
+}

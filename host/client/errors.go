@@ -19,7 +19,7 @@ import (
 // unaryErrors translates the statuses of unary requests into *errdefs.Error.
 func unaryErrors(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	var to peer.Peer // filled in once the request has a connection
-	err := invoke(ctx, method, req, reply, cc, append(opts, grpc.Peer(&to))...)
+	err := invoke(errdefs.AskForWhole(ctx), method, req, reply, cc, append(opts, grpc.Peer(&to))...)
 	if status.Code(err) == codes.Internal {
 		if refused := refusal(req); refused != nil {
 			return refused
@@ -30,7 +30,7 @@ func unaryErrors(ctx context.Context, method string, req, reply any, cc *grpc.Cl
 
 // streamErrors is unaryErrors for streams.
 func streamErrors(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	s, err := open(ctx, desc, cc, method, opts...)
+	s, err := open(errdefs.AskForWhole(ctx), desc, cc, method, opts...)
 	if err != nil {
 		return nil, fromStatus(false, err)
 	}

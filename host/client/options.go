@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"crypto/tls"
 	"log/slog"
 
@@ -13,6 +14,7 @@ type Option func(*options)
 
 type options struct {
 	creds credentials.TransportCredentials
+	token bearer
 	log   *slog.Logger // nil: slog.Default
 }
 
@@ -22,6 +24,21 @@ type options struct {
 func WithTLS(cfg *tls.Config) Option {
 	return func(o *options) { o.creds = credentials.NewTLS(cfg) }
 }
+
+// WithToken sends a token of `snakepit token create` with each request. The target is then the address of
+// the host's http_listen, with [WithTLS] unless that's plain loopback.
+func WithToken(token string) Option {
+	return func(o *options) { o.token = bearer(token) }
+}
+
+// bearer implements credentials.PerRPCCredentials.
+type bearer string
+
+func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{"authorization": "Bearer " + string(b)}, nil
+}
+
+func (bearer) RequireTransportSecurity() bool { return false }
 
 // WithLogger sets where the client logs the errors of its host tools that callers don't get
 // to read. Without this option it's slog.Default, as that is when such an error occurs.

@@ -6,12 +6,14 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/toolfunc"
+	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // begin runs a function of this client for the host, and sends the result.
 func (s *toolStream) begin(ctx context.Context, call *snakepitv1.ServeCall) {
+	ctx = tracing.Extract(ctx, call.GetMetadata())
 	ctx, cancel := deadline(withParent(ctx, call.GetParent()), call.GetTimeoutUs())
 	tool := s.offers.find(call.GetTool())
 	s.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/tracing"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -21,7 +22,7 @@ func toolOf(o *snakepitv1.OfferedTool) snakepit.Tool {
 func invocationOf(ctx context.Context, tool, contentType string, o snakepit.CallOptions) *snakepitv1.Invocation {
 	return &snakepitv1.Invocation{
 		Tool: tool, Pool: o.Pool, Session: o.Session, MustExist: o.MustExist, Idempotent: o.Idempotent,
-		ContentType: contentType, Metadata: o.Metadata, Caller: o.Caller,
+		ContentType: contentType, Metadata: tracing.Inject(ctx, o.Metadata), Caller: o.Caller,
 		Priority: int32(min(max(o.Priority, -2), 2)), //nolint:gosec // bounded
 		Affinity: o.Affinity, Concurrent: o.Concurrent, Availability: o.Availability, Tables: true,
 		Parent: parentOf(ctx),

@@ -54,7 +54,7 @@ func upper(text string) string {
 // sets for a service called snakepit.
 func isForeign(name string) bool {
 	switch name {
-	case envPrefix + "CONFIG", envPrefix + "HOST", envPrefix + "HANDED_OVER":
+	case envPrefix + "CONFIG", envPrefix + "HOST", envPrefix + "TOKEN", envPrefix + "HANDED_OVER":
 		return true
 	}
 	for _, prefix := range []string{"TEST_", "SERVICE_", "PORT", "SHIM_"} {

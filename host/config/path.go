@@ -17,6 +17,9 @@ func (c *Config) DataDirectory() string { return c.whole("data_dir", c.DataDir) 
 // SocketPath is the knob socket, in the same way.
 func (c *Config) SocketPath() string { return c.whole("socket", c.Socket) }
 
+// BackupDirectory is the knob backup_dir, in the same way.
+func (c *Config) BackupDirectory() string { return c.whole("backup_dir", c.BackupDir) }
+
 func (c *Config) whole(knob, path string) string {
 	if c.Origin(knob).Kind == FromFile && path != "" && !filepath.IsAbs(path) {
 		return filepath.Join(c.Folder(), path)

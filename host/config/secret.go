@@ -32,6 +32,28 @@ func hide(k Knob, v any) any {
 	return shown
 }
 
+// Secrets are the values that a log must not show: the join token, and the variables and
+// arguments of pools whose names suggest a secret. environ has further variables, as os.Environ.
+func (c *Config) Secrets(environ []string) []string {
+	inherited := map[string]string{}
+	for _, entry := range environ {
+		name, value, _ := strings.Cut(entry, "=")
+		inherited[name] = value
+	}
+	all, sources := []string{c.JoinToken}, []map[string]string{inherited}
+	for _, p := range c.Pools {
+		sources = append(sources, p.Settings.Env, p.Settings.AdapterArgs)
+	}
+	for _, named := range sources {
+		for name, value := range named {
+			if isSecret(name) {
+				all = append(all, value)
+			}
+		}
+	}
+	return all
+}
+
 // isSecret reports whether a variable's name suggests that it holds a secret.
 func isSecret(name string) bool {
 	for part := range strings.SplitSeq(strings.ToUpper(name), "_") {

@@ -26,6 +26,9 @@ type Settings struct {
 	MaxWorkers      int
 	ProbeTimeout    time.Duration
 	OrphanGrace     time.Duration
+	ResumeCalls     bool
+	ResultTTL       time.Duration
+	ResultMemory    int64
 	StopAfter       time.Duration
 	UpgradeWait     time.Duration
 	ShutdownTimeout time.Duration
@@ -39,24 +42,53 @@ type Settings struct {
 	JoinToken        string
 	TLSDir           string
 	Timing           string
+	StallAllowance   time.Duration
+	RemoveAfter      time.Duration // zero: never
 	RehomeAfter      time.Duration
 	SaveTimeout      time.Duration
 	MaxSaved         int64
 
+	// Of the host: its telemetry.
+	HTTPListen       string // empty: no listener
+	HTTPTLSCert      string
+	HTTPTLSKey       string
+	HTTPTLSAuto      bool
+	HTTPClientCA     string
+	HTTPHosts        []string
+	MCPTools         []string
+	OTLPEndpoint     string // empty: nothing is pushed
+	OTLPProtocol     string
+	OTLPInterval     time.Duration // zero: no metrics are pushed
+	TraceRatio       float64
+	LogCategories    []string // none: all
+	AdapterTelemetry []string // patterns of names
+	AdapterSeries    int
+
+	// Of the host: backups of its registry.
+	BackupDir      string // empty: none are written
+	BackupInterval time.Duration
+	BackupKeep     int
+
 	// Of a pool: what its workers are.
-	Adapter       string
-	Python        string
-	Directory     string // empty: see the knob
-	Env           map[string]string
-	InheritEnv    []string          // patterns of names
-	AdapterArgs   map[string]string // each value is text or JSON
-	WorkerProfile string
-	Slots         int // zero: as the adapter says
-	Lane          string
-	MaxPayload    int64
-	StrictResults bool
-	BLASThreads   int
-	GPUsPerWorker int
+	Adapter               string
+	Python                string
+	Requirements string
+	Packages []string
+	Project string
+	EnvironmentDir string
+	Directory             string // empty: see the knob
+	Env                   map[string]string
+	InheritEnv            []string          // patterns of names
+	AdapterArgs           map[string]string // each value is text or JSON
+	WorkerProfile         string
+	Slots                 int // zero: as the adapter says
+	Lane                  string
+	MaxPayload            int64
+	SharedMemory          int64
+	SharedMemoryThreshold int64
+	StrictResults         bool
+	BLASThreads           int
+	GPUsPerWorker         int
 
 	// Of a pool: its size, its queue and its sessions.
 	PoolSize     int
@@ -69,6 +101,8 @@ type Settings struct {
 	Affinity     string
 	Weights      map[string]int
 	Prefetch     int
+	AutoPrefetch bool
+	SpareWorkers int
 	SessionTTL   time.Duration
 	Spill        int // zero: off
 

@@ -11,7 +11,7 @@ import (
 func Knobs() []Knob {
 	return slices.Concat(
 		workerKnobs(), sizeKnobs(), scheduleKnobs(), callKnobs(), sessionKnobs(),
-		startKnobs(), recycleKnobs(), retryKnobs(), barrierKnobs(), breakerKnobs(), heartbeatKnobs(), limitKnobs(), hostKnobs(), clusterKnobs(),
+		startKnobs(), recycleKnobs(), retryKnobs(), barrierKnobs(), breakerKnobs(), heartbeatKnobs(), limitKnobs(), hostKnobs(), httpKnobs(), telemetryKnobs(), clusterKnobs(),
 	)
 }
 
@@ -33,7 +33,7 @@ func workerKnobs() []Knob {
 	return []Knob{
 		{
 			Name: "adapter", Kind: Text, Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "Code of the tools: FILE.py, FILE.py:CLASS, MODULE or MODULE:CLASS; exec:COMMAND for a worker in another language. In a file, paths are relative to the file's folder.",
+			Text: "Code of the tools: FILE.py, FILE.py:CLASS, MODULE or MODULE:CLASS; module:NAME for the functions of any module; exec:COMMAND for a worker in another language. In a file, paths are relative to the file's folder.",
 			home: adapterHome, slot: in(func(s *Settings) *string { return &s.Adapter }),
 		},
 		{
@@ -55,6 +55,26 @@ func workerKnobs() []Knob {
 			Name: "inherit_env", Kind: Texts, Default: "*", Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text:  "Variables of the host's environment that workers get: names, in which * stands for any text, and ! before one takes it away. operations.md says what always comes, and what never does.",
 			check: checkInherited, slot: in(func(s *Settings) *[]string { return &s.InheritEnv }),
+		},
+		{
+			Name: "requirements", Kind: Text, Scope: OfPool, Layer: layer, Effect: ByWorkers, home: userfile.Expand,
+			Text: "A requirements.txt. With it, packages or project, workers run in an environment that is built for them with the interpreter of python.",
+			slot: in(func(s *Settings) *string { return &s.Requirements }),
+		},
+		{
+			Name: "packages", Kind: Texts, Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "Packages for that environment, as pip takes them.",
+			slot: in(func(s *Settings) *[]string { return &s.Packages }),
+		},
+		{
+			Name: "project", Kind: Text, Scope: OfPool, Layer: layer, Effect: ByWorkers, home: userfile.Expand,
+			Text: "A folder with a pyproject.toml, whose dependencies and code that environment gets.",
+			slot: in(func(s *Settings) *string { return &s.Project }),
+		},
+		{
+			Name: "environment_dir", Kind: Text, Scope: OfPool, Layer: layer, Effect: ByWorkers, home: userfile.Expand,
+			Text: "Where such environments are kept. Empty: snakepit/environments in the user's cache folder.",
+			slot: in(func(s *Settings) *string { return &s.EnvironmentDir }),
 		},
 		{
 			Name: "adapter_args", Kind: ValueMap, Scope: OfPool, Layer: layer, Effect: ByWorkers,
@@ -86,6 +106,16 @@ func workerKnobs() []Knob {
 			Name: "lane", Kind: Choice, Default: "auto", Choices: []string{"auto", "local", "grpc"}, Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "How calls reach workers. local: by a Unix socket. grpc: by a gRPC stream. auto: by the faster one that the worker offers.",
 			slot: in(func(s *Settings) *string { return &s.Lane }),
+		},
+		{
+			Name: "shared_memory", Kind: Bytes, Default: "64MiB", Min: "0", Max: "1GiB", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "Memory that each worker shares with the host in each direction, for large arguments and results. Only what is in use counts as used. What doesn't fit takes the socket. 0: none. Linux only.",
+			slot: in(func(s *Settings) *int64 { return &s.SharedMemory }),
+		},
+		{
+			Name: "shared_memory_threshold", Kind: Bytes, Default: "64KiB", Min: "4KiB", Max: "256MiB", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "Size from which arguments and results go through shared_memory.",
+			slot: in(func(s *Settings) *int64 { return &s.SharedMemoryThreshold }),
 		},
 		{
 			Name: "stop_timeout", Aliases: []Alias{{"graceful_shutdown_timeout_ms", Milliseconds}}, Kind: Duration, Default: "2s", Min: "1ms", Max: "1h", Scope: OfPool, Layer: layer, Effect: ByWorkers,
@@ -122,6 +152,11 @@ func sizeKnobs() []Knob {
 			Name: "max_size", Kind: Int, Default: "off", Min: "1", Max: "10000", Words: []Word{{"off", 0}}, Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "Workers that the pool can grow to while calls wait. off: its size is fixed.",
 			slot: in(func(s *Settings) *int { return &s.MaxSize }),
+		},
+		{
+			Name: "spare_workers", Kind: Int, Default: "0", Min: "0", Max: "10000", Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "Started workers that stand by, beside those that serve. One takes the place of a worker that dies at once. Each needs the memory and the GPUs of a worker.",
+			slot: in(func(s *Settings) *int { return &s.SpareWorkers }),
 		},
 		{
 			Name: "scale_up_delay", Kind: Duration, Default: "100ms", Min: "1ms", Max: "1h", Scope: OfPool, Layer: layer, Effect: Live,
@@ -161,8 +196,13 @@ func scheduleKnobs() []Knob {
 		},
 		{
 			Name: "prefetch", Kind: Int, Default: "0", Min: "0", Max: "64", Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "Calls that a worker gets beyond its slots, so that it doesn't wait for the next one. Useful for tools that take less than a millisecond.",
+			Text: "Calls that a worker gets beyond its slots, so that it doesn't wait for the next one. They wait behind a slow call, and count as having run if the worker dies. 0: auto_prefetch decides.",
 			slot: in(func(s *Settings) *int { return &s.Prefetch }),
+		},
+		{
+			Name: "auto_prefetch", Kind: Bool, Default: "true", Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "true: while calls without a session take far less than a millisecond, workers get some in advance. They are taken back when a call runs long or the worker dies.",
+			slot: in(func(s *Settings) *bool { return &s.AutoPrefetch }),
 		},
 	}
 }

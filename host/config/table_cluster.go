@@ -36,8 +36,18 @@ func clusterKnobs() []Knob {
 		},
 		{
 			Name: "timing", Kind: Choice, Default: "lan", Choices: []string{"lan", "slow", "wan"}, Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "Lengths of leases and elections: lan, slow for machines that stall, wan for slow networks. The same on all nodes.",
+			Text: "Lengths of leases and elections: lan, slow for machines that stall, wan for slow networks. The same on all nodes; change it on one after the other.",
 			slot: in(func(s *Settings) *string { return &s.Timing }),
+		},
+		{
+			Name: "stall_allowance", Kind: Duration, Default: "3s", Min: "0s", Max: "10s", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "By how much this node's lease may grow after its machine has stood still, so that the next stall doesn't cost it its sessions. 0: it never grows.",
+			slot: in(func(s *Settings) *time.Duration { return &s.StallAllowance }),
+		},
+		{
+			Name: "remove_after", Kind: Duration, Default: "never", Min: "1s", Max: "8760h", Words: []Word{{"never", time.Duration(0)}, {"off", time.Duration(0)}}, Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "How long a node is down before the leader removes it for good, if three voters are up. The same on all nodes.",
+			slot: in(func(s *Settings) *time.Duration { return &s.RemoveAfter }),
 		},
 		{
 			Name: "rehome_after", Kind: Duration, Default: "0s", Min: "0s", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
@@ -58,6 +68,21 @@ func clusterKnobs() []Knob {
 			Name: "max_saved", Kind: Bytes, Default: "1MiB", Min: "0", Max: "64MiB", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "Largest size of what on_session_save returns for a session. 0: nothing is saved, and the session moves with its replicated state.",
 			slot: in(func(s *Settings) *int64 { return &s.MaxSaved }),
+		},
+		{
+			Name: "backup_dir", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "Folder where this host writes backups of its sessions, also without a cluster. Empty: it writes none.",
+			home: userfile.ExpandFolder, slot: in(func(s *Settings) *string { return &s.BackupDir }),
+		},
+		{
+			Name: "backup_interval", Kind: Duration, Default: "1h", Min: "1s", Max: "8760h", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "Time between two backups in backup_dir.",
+			slot: in(func(s *Settings) *time.Duration { return &s.BackupInterval }),
+		},
+		{
+			Name: "backup_keep", Kind: Int, Default: "24", Min: "1", Max: "10000", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "How many of its backups this host keeps in backup_dir. It removes the oldest.",
+			slot: in(func(s *Settings) *int { return &s.BackupKeep }),
 		},
 	}
 }

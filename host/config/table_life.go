@@ -155,13 +155,28 @@ func hostKnobs() []Knob {
 		},
 		{
 			Name: "upgrade_wait", Kind: Duration, Default: "30s", Min: "1ms", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How long running calls may go on during an upgrade. Then they fail, and may have run.",
+			Text: "How long running calls may go on during an upgrade, unless all can be resumed by the new process. Then they fail, and may have run.",
 			slot: in(func(s *Settings) *time.Duration { return &s.UpgradeWait }),
 		},
 		{
 			Name: "orphan_grace", Kind: Duration, Default: "10s", Min: "0s", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How long workers wait for a new host after theirs has crashed, with their memory. Then they're killed. 0: at once. Needs a data directory.",
 			slot: in(func(s *Settings) *time.Duration { return &s.OrphanGrace }),
+		},
+		{
+			Name: "resume_calls", Kind: Bool, Default: "true", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "Running calls go on when the host crashes or is upgraded, and their clients wait up to orphan_grace for the next host. false: they fail at once.",
+			slot: in(func(s *Settings) *bool { return &s.ResumeCalls }),
+		},
+		{
+			Name: "result_ttl", Kind: Duration, Default: "10m", Min: "1s", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "For how long after its end a call's id gives its result again, instead of another run.",
+			slot: in(func(s *Settings) *time.Duration { return &s.ResultTTL }),
+		},
+		{
+			Name: "result_memory", Kind: Bytes, Default: "64MiB", Min: "1KiB", Max: "64GiB", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "Memory for such results. The id of one that doesn't fit gives outcome_unknown, and still no other run.",
+			slot: in(func(s *Settings) *int64 { return &s.ResultMemory }),
 		},
 		{
 			Name: "stop_after", Kind: Duration, Default: "10s", Min: "1ms", Max: "24h", Scope: OfHost, Layer: layer, Effect: ByRestart,

@@ -28,6 +28,9 @@ func set(pairs ...string) (*config.Config, error) {
 
 // another is a value of the knob that isn't its default.
 func another(k config.Knob) string {
+	if v, ok := map[string]string{"http_listen": "9568", "otlp_endpoint": "http://localhost:4318", "log_categories": "pool"}[k.Name]; ok {
+		return v
+	}
 	switch k.Kind {
 	case config.Int, config.Bytes, config.Duration, config.Number:
 		if k.Min != k.Default {

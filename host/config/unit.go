@@ -90,6 +90,9 @@ func scaled(n float64, unit time.Duration, text string) (time.Duration, error) {
 }
 
 // parseBytes reads 1048576, 64KiB, 256 MiB, 1.5GiB, 512M or 512MB.
+// ParseBytes reads a size as a knob takes it: 16MiB, or a number of bytes.
+func ParseBytes(text string) (int64, error) { return parseBytes(text) }
+
 func parseBytes(text string) (int64, error) {
 	plain := plainNumber(text)
 	digits := strings.TrimRight(plain, " abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")

@@ -56,7 +56,7 @@ func Target(environ []string) (string, error) {
 		e.Hint = "name that one if you mean it: by its socket, or with SNAKEPIT_HOST or SNAKEPIT_DATA_DIR"
 		return "", e
 	}
-	return "unix:" + found.Host.Socket, nil
+	return SocketTarget(found.Host.Socket), nil
 }
 
 func lookup(environ []string) func(string) string {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/rpc"
 )
 
@@ -70,12 +71,18 @@ func (h *Host) serve(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
+	return h.newAPI().Serve(ctx, listeners...) //nolint:contextcheck // it reads memory
+}
+
+func (h *Host) newAPI() *rpc.Server {
 	return rpc.NewServer(h.engine, rpc.Config{
-		Version: h.record.Version, DataDir: h.dirs.data, Logger: h.logger.Named("rpc"),
+		Version: h.record.Version, DataDir: h.dirs.data, Warnings: h.Warnings, Logger: h.logger.Named("rpc"),
 		Upgrade: h.upgradeFunc(), StopTimeout: h.stopTimeout, ReloadConfig: h.ReloadConfig, Overrides: h,
-		Cluster: h.clusterParts(),
-		Owner:   h.ownerOf(), //nolint:contextcheck // it reads memory
-	}).Serve(ctx, listeners...)
+		Cluster: h.clusterParts(), MaxClients: h.maxClients(), Credentials: link.Credentials(),
+		MayOperate: func(ctx context.Context) bool { return link.Caller(ctx).MayOperate() },
+		Owner:      h.ownerOf(),
+		OtherNodes: h.otherNodes(), Events: h.telemetry.History(), Health: h.Health, Audit: h.audit,
+	})
 }
 
 // listeners returns the Unix socket and the cluster's port, where the host has them.

@@ -116,6 +116,7 @@ func (h *Host) applyOverrides(ctx context.Context) {
 		h.logger.Error("what is set for all hosts can't be applied", "error", err)
 		return
 	}
+	h.applyLogPolicy(next)
 	wanted := next.pools
 	next.pools = slices.Clone(was.pools)
 	for i, p := range wanted {

@@ -14,13 +14,17 @@ import (
 )
 
 // loadIdentity obtains this node's certificate if it has none, and reads it. It returns
-// nil where no folder for certificates is configured: the link is in plain text then.
-func (h *Host) loadIdentity(ctx context.Context, id string) (*link.Identity, error) {
+// nil where no folder for certificates is configured: the link is in plain text then. The
+// node keeps the folder locked.
+func (h *Host) loadIdentity(ctx context.Context, n *node, id string) (_ *link.Identity, err error) {
 	dir := h.set.host.TLSDir
 	if dir == "" {
 		return nil, nil //nolint:nilnil // a link without an identity is one in plain text
 	}
-	if err := h.obtainCertificate(ctx, id); err != nil {
+	if err := replaceForeign(dir, id, func() error { return h.obtainCertificate(ctx, id) }); err != nil {
+		return nil, err
+	}
+	if n.certificates, err = lockCertificates(dir, lockShared); err != nil {
 		return nil, err
 	}
 	return link.LoadIdentity(link.NodeFiles(dir), func(err error) {
@@ -29,23 +33,43 @@ func (h *Host) loadIdentity(ctx context.Context, id string) (*link.Identity, err
 }
 
 // obtainCertificate signs this node's certificate if the authority's key is on this
-// machine. Otherwise a new node gets one from a member, for its token. An existing
-// certificate is kept.
+// machine. Otherwise a new node gets one from a member, for its token. A certificate that
+// serves this node is kept.
 func (h *Host) obtainCertificate(ctx context.Context, id string) error {
 	k := h.set.host
-	if link.HasAuthority(k.TLSDir) {
-		_, err := link.IssueNode(k.TLSDir, id, h.certificateHosts())
+	belongs, err := cluster.Belongs(h.dirs.registry())
+	if err != nil {
 		return err
 	}
-	belongs, err := cluster.Belongs(h.dirs.registry())
-	if err != nil || belongs != "" || len(k.Join) == 0 || k.JoinToken == "" {
-		return err
+	joins := belongs == "" && len(k.Join) > 0 && k.JoinToken != ""
+	switch {
+	case link.HasAuthority(k.TLSDir):
+		return h.issueCertificate(id, joins)
+	case !joins:
+		return link.CheckNode(k.TLSDir, id)
 	}
 	var members []string
 	for _, address := range k.Join {
 		members = append(members, config.WithPort(address))
 	}
 	_, err = link.Join(ctx, members, k.JoinToken, k.TLSDir, id, h.certificateHosts()...)
+	return err
+}
+
+// issueCertificate signs this node's certificate with the authority's key on this machine.
+// A new node's token must be of that authority.
+func (h *Host) issueCertificate(id string, joins bool) error {
+	k := h.set.host
+	if joins {
+		t, err := link.ParseToken(k.JoinToken)
+		if err != nil {
+			return err
+		}
+		if err := link.CheckToken(k.TLSDir, t); err != nil {
+			return err
+		}
+	}
+	_, err := link.IssueNode(k.TLSDir, id, h.certificateHosts())
 	return err
 }
 

@@ -3,6 +3,8 @@
 package embed_test
 
 import (
+	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -54,5 +56,66 @@ func TestNodeJoinsUnderTLSForATokenAndStartsAgainWithout(t *testing.T) {
 	again := start(t, tlsConfig(t, data, theirs, joining[0]))
 	if again.Cluster().ID() != id {
 		t.Errorf("it's %s, and was %s", again.Cluster().ID(), id)
+	}
+}
+
+// tokenOf makes a running node of an authority admit new nodes.
+func tokenOf(t *testing.T, h *embed.Host, a *link.Authority) string {
+	t.Helper()
+	token := link.NewToken(a.Hash())
+	if err := h.Cluster().AddToken(t.Context(), cluster.Token{Hash: token.SecretHash(), Uses: 1}); err != nil {
+		t.Fatal(err)
+	}
+	return token.String()
+}
+
+func TestMachineThatLostItsDataComesBackWithItsOldCertificates(t *testing.T) {
+	t.Parallel()
+	certificates, theirs := t.TempDir(), filepath.Join(t.TempDir(), "tls")
+	authority, err := link.NewAuthority(certificates, "a test's cluster")
+	if err != nil {
+		t.Fatal(err)
+	}
+	one := start(t, tlsConfig(t, t.TempDir(), certificates))
+	var ids []string
+	for range 2 {
+		joining := []string{"join=" + one.ClusterAddress(), "join_token=" + tokenOf(t, one, authority)}
+		two, err := embed.Start(t.Context(), tlsConfig(t, t.TempDir(), theirs, joining...))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := embed.Start(t.Context(), tlsConfig(t, t.TempDir(), theirs, joining...)); errdefs.ReasonOf(err) != errdefs.Exists {
+			t.Errorf("another node got the folder of a running one: %v", err)
+		}
+		ids = append(ids, two.Cluster().ID())
+		if err := two.Shutdown(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if ids[0] == ids[1] {
+		t.Errorf("both are %s", ids[0])
+	}
+}
+
+func TestRestoredNodeKeepsItsCertificateWithoutTheAuthoritysKey(t *testing.T) {
+	t.Parallel()
+	certificates, data := t.TempDir(), t.TempDir()
+	if _, err := link.NewAuthority(certificates, "a test's cluster"); err != nil {
+		t.Fatal(err)
+	}
+	one, err := embed.Start(t.Context(), tlsConfig(t, data, certificates))
+	if err != nil {
+		t.Fatal(err)
+	}
+	id := one.Cluster().ID()
+	var backup bytes.Buffer
+	if err := errors.Join(one.Cluster().Backup(t.Context(), &backup), one.Shutdown(t.Context()), os.Remove(filepath.Join(certificates, "ca-key.pem"))); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := embed.Restore(data, &backup, 0); err != nil || r.Node != id {
+		t.Fatalf("%+v, %v; want node %s", r, err, id)
+	}
+	if again := start(t, tlsConfig(t, data, certificates)); again.Cluster().ID() != id {
+		t.Errorf("it's %s", again.Cluster().ID())
 	}
 }

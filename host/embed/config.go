@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"time"
 	"io"
 	"log/slog"
 	"os"
@@ -53,9 +54,15 @@ type Config struct {
 	// as Inherit. Nil: the host can't be upgraded in place. Set it only in a program
 	// that is a host and nothing else, and stops it at SIGTERM: `snakepit stop` sends that.
 	Successor func(files []*os.File) (*os.Process, error)
+	// OnHandOver is called with the pid of the successor when this host has nothing left, right
+	// before the successor takes over. The successor waits for it. Nil: nothing is called.
+	OnHandOver func(pid int)
 	// Inherit are the files that a host gave to its Successor. With them, Start waits
 	// until that host has handed over.
 	Inherit []*os.File
+	// OnTakeOver is called once that host has handed over, before this one starts anything. Nil:
+	// nothing is called.
+	OnTakeOver func()
 	// BesideAdapter changes where tools run if neither File nor the knob directory says it:
 	// in the folder of the adapter's file, not in the program's current folder.
 	BesideAdapter bool
@@ -65,17 +72,26 @@ type Config struct {
 	// Serve opens the API on a Unix socket in the run folder. The data directory's
 	// host.json names the socket.
 	Serve bool
+	// Debugger is where a tool's breakpoint() leads: a port on loopback for debugpy, or the socket
+	// of the command line's terminal; empty: nowhere.
+	Debugger string
+	// Progress gets lines while a Python environment is built; nil: Logger does.
+	Progress io.Writer
+	// OnCall is called at the end of each call, which waits for it; may be nil.
+	OnCall func(where errdefs.Where, took time.Duration, err error)
+	// OnReload is called when Watch has reloaded a pool, or couldn't; may be nil.
+	OnReload func(pool string, err error)
 }
 
-// logger is the one that is set, or one that drops everything.
-func (cfg Config) logger() (hclog.Logger, error) {
+// logger is the one that is set, under a policy, or one that drops everything.
+func (cfg Config) logger(policy *logging.Policy) (hclog.Logger, error) {
 	switch {
 	case cfg.Logger != nil && cfg.Slog != nil:
 		return nil, &errdefs.Error{Reason: errdefs.InvalidConfig, Message: "Logger and Slog are both set", Hint: "set one of them"}
 	case cfg.Slog != nil:
-		return logging.FromSlog(cfg.Slog), nil
+		return policy.Filter(logging.FromSlog(cfg.Slog)), nil
 	case cfg.Logger != nil:
-		return cfg.Logger, nil
+		return policy.Filter(cfg.Logger), nil
 	}
 	return hclog.NewNullLogger(), nil
 }

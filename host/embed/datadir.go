@@ -247,3 +247,11 @@ func (d *dirs) closeLocks() error {
 	}
 	return errors.Join(errs...)
 }
+
+// inData is the path of a name in the data directory; empty: the host has none.
+func (d *dirs) inData(name string) string {
+	if d.data == "" {
+		return ""
+	}
+	return filepath.Join(d.data, name)
+}

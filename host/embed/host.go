@@ -14,8 +14,12 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/backups"
 	"github.com/snakepit-go/snakepit/host/inprocess"
+	"github.com/snakepit-go/snakepit/host/logging"
+	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -37,13 +41,21 @@ type Host struct {
 	listener net.Listener  // nil: no API
 	shared   *sharedSocket // that of the knob socket; nil: none
 	watchers []watched
+	backups  *backups.Schedule // nil: none are written
+
+	telemetry *telemetry.Hub
+	web       *web.Server // nil: no HTTP listener
+	logPolicy *logging.Policy
+	auditing  sync.Mutex // held while the audit log is written
 
 	caller    *inprocess.Caller
+	buffers   sync.Map                  // the files of Put that aren't released, as keys
 	complete  chan struct{}             // closed when every pool has its workers
 	inherited *inheritance              // nil: the host doesn't take over from another process
 	upgrading atomic.Bool               // Upgrade is starting a successor, or has started one
 	leaving   atomic.Bool               // the node's membership ends with the host
 	successor atomic.Pointer[successor] // nil: no process takes over
+	heirless  atomic.Bool               // no process may take over any more
 
 	quit     chan struct{} // closed by the first Shutdown
 	quitOnce sync.Once
@@ -57,13 +69,14 @@ type Host struct {
 
 	configLock       chan struct{} // capacity 1: held while applied changes
 	overridesChanged chan struct{} // capacity 1: the overrides of pools may have changed
+	diskChanged      chan struct{} // capacity 1: the disk is full, or isn't any more
 }
 
 // Start starts a host and returns it once every pool has its workers. ctx bounds only
 // the start. A failed start leaves no process, folder or listener of its own. Workers
 // that an earlier host left in the data directory survive it.
 func Start(ctx context.Context, cfg Config) (*Host, error) {
-	h, err := prepare(cfg)
+	h, err := prepare(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -106,6 +119,9 @@ func (h *Host) awaitPredecessor(ctx context.Context) error {
 	if err := h.inherited.awaitRelease(ctx); err != nil {
 		return errors.Join(err, h.inherited.listener.Close())
 	}
+	if h.cfg.OnTakeOver != nil {
+		h.cfg.OnTakeOver()
+	}
 	var errs []error
 	if old := h.inherited.shared; old != h.shared { // the configuration has another one, or none
 		errs = append(errs, old.remove())
@@ -117,12 +133,16 @@ func (h *Host) awaitPredecessor(ctx context.Context) error {
 }
 
 // prepare checks the configuration, then locks the folders.
-func prepare(cfg Config) (*Host, error) {
-	set, err := loadSettings(cfg, nil)
+func prepare(ctx context.Context, cfg Config) (*Host, error) {
+	set, err := loadWithEnvironments(ctx, cfg, nil)
 	if err != nil {
 		return nil, err
 	}
-	logger, err := cfg.logger()
+	if err := set.checkOpenFiles(maxOpenFiles()); err != nil {
+		return nil, err
+	}
+	policy := logging.NewPolicy()
+	logger, err := cfg.logger(policy)
 	if err != nil {
 		return nil, err
 	}
@@ -144,13 +164,13 @@ func prepare(cfg Config) (*Host, error) {
 	}
 	h := &Host{
 		inherited: in,
-		cfg:       cfg, set: set, logger: logger, dirs: d,
+		cfg:       cfg, set: set, logger: logger, logPolicy: policy, dirs: d,
 		record: Record{
 			PID: os.Getpid(), Node: set.host.Node, Socket: d.socket(), StartedAt: time.Now(),
 			Version: cmp.Or(cfg.Version, version()), DataDir: d.data, OwnProcess: cfg.Successor != nil,
 		},
 		complete: make(chan struct{}), quit: make(chan struct{}), done: make(chan struct{}),
-		configLock: make(chan struct{}, 1), overridesChanged: make(chan struct{}, 1),
+		configLock: make(chan struct{}, 1), overridesChanged: make(chan struct{}, 1), diskChanged: make(chan struct{}, 1),
 	}
 	identify(&h.record)
 	if h.shared, err = openShared(cfg, set.loaded, in); err != nil {
@@ -161,6 +181,7 @@ func prepare(cfg Config) (*Host, error) {
 	}
 	h.onOverrides(nil) // followOverrides checks them once, whether or not they change
 	h.applied.Store(&h.set)
+	h.applyLogPolicy(set)
 	h.logWarnings(set.loaded.Warnings)
 	return h, nil
 }
@@ -235,6 +256,16 @@ func (h *Host) Sessions(ctx context.Context, pool string) ([]host.SessionStatus,
 		return nil, err
 	}
 	return h.engine.SessionStatuses(ctx, pool)
+}
+
+// SessionDetails returns one session, with what it's doing and what it keeps. It blocks for
+// two seconds at most while another node that owns the session doesn't answer. Errors:
+// session_not_found; session_expired; those of the registry.
+func (h *Host) SessionDetails(ctx context.Context, id string) (host.SessionDetails, error) {
+	if err := h.refuseEnded(); err != nil {
+		return host.SessionDetails{}, err
+	}
+	return h.engine.SessionDetails(ctx, host.SessionID(id))
 }
 
 // Invoke starts a call whose arguments are encoded already. The caller reads the call's

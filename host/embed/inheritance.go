@@ -48,6 +48,9 @@ func openInheritance(cfg Config) (*inheritance, error) {
 	return in, nil
 }
 
+// lastLook is the time to read what has arrived already.
+const lastLook = 100 * time.Millisecond
+
 // awaitRelease reports to the old process that this one is prepared, then waits until
 // that process has handed over or died. ctx bounds the wait.
 func (in *inheritance) awaitRelease(ctx context.Context) error {
@@ -56,8 +59,14 @@ func (in *inheritance) awaitRelease(ctx context.Context) error {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = in.control.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
-	_, _ = bufio.NewReader(in.control).ReadString('\n') // an error: it has died, and what it left is ours all the same
-	if ctx.Err() != nil {
+	// An error is the old process's death: what it left is ours all the same.
+	line, _ := bufio.NewReader(in.control).ReadString('\n')
+	if ctx.Err() != nil && line != goLine {
+		// The old process may ask this one to stop right after the line, which then hasn't been read.
+		_ = in.control.SetReadDeadline(time.Now().Add(lastLook))
+		line, _ = bufio.NewReader(in.control).ReadString('\n')
+	}
+	if ctx.Err() != nil && line != goLine {
 		return errors.Join(context.Cause(ctx), in.control.Close())
 	}
 	return in.control.Close()

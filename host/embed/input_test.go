@@ -3,9 +3,11 @@
 package embed_test
 
 import (
+	"context"
 	"errors"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -131,4 +133,43 @@ func last(seq func(func(snakepit.Chunk, error) bool)) (err error) {
 		err = e
 	}
 	return err
+}
+
+// lateContext ends, but the contexts that are derived from it don't notice: the moment after a
+// cancel, drawn out.
+type lateContext struct {
+	context.Context //nolint:containedctx // it's a context
+
+	ended atomic.Bool
+}
+
+func (c *lateContext) Err() error {
+	if c.ended.Load() {
+		return context.Canceled
+	}
+	return c.Context.Err()
+}
+
+func TestInputThatEndsWithItsContextIsNotComplete(t *testing.T) {
+	for name, sp := range callersBothWays(t) {
+		t.Run(name, func(t *testing.T) {
+			for way, run := range map[string]func(context.Context, ...snakepit.CallOption) error{
+				"call": func(ctx context.Context, o ...snakepit.CallOption) error {
+					return sp.Call(ctx, "total", nil, nil, o...)
+				},
+				"stream": func(ctx context.Context, o ...snakepit.CallOption) error {
+					return last(sp.Stream(ctx, "sums", nil, o...))
+				},
+			} {
+				ctx := &lateContext{Context: t.Context()}
+				half := snakepit.Input(func(yield func(int, error) bool) {
+					yield(1, nil)
+					ctx.ended.Store(true)
+				})
+				if err := run(ctx, half, snakepit.Timeout(300*time.Millisecond)); err == nil {
+					t.Errorf("%s: the tool took half of its input for all of it", way)
+				}
+			}
+		})
+	}
 }

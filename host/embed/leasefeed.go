@@ -24,6 +24,9 @@ type leaseFeed struct {
 	launcher leaseSetter
 	log      hclog.Logger
 	wake     chan struct{} // capacity 1: there is news
+	clock    cluster.Clock
+	grace    time.Duration
+	ended    bool // the engine was told that the lease has ended; run alone uses it
 
 	mu          sync.Mutex // guards all below
 	lease       cluster.Lease
@@ -38,14 +41,17 @@ type leaseSetter interface{ SetLease(deadline int64) error }
 // ownerEngine is the part of the engine that ownership of sessions concerns.
 type ownerEngine interface {
 	OwnerChanged(c driver.OwnerChange)
+	LeaseEnded()
+	LeaseReturned()
 	Disown()
 	Room() map[string]uint32
 }
 
 // newLeaseFeed returns a feed without a lease: workers that survived an earlier host
-// stay frozen until the registry grants one.
-func newLeaseFeed(l leaseSetter, log hclog.Logger) *leaseFeed {
-	return &leaseFeed{launcher: l, log: log, wake: make(chan struct{}, 1), changes: map[driver.SessionID]driver.OwnerChange{}}
+// stay frozen until the registry grants one. grace is for how long after the end of a
+// lease no other node gets the sessions.
+func newLeaseFeed(l leaseSetter, log hclog.Logger, clock cluster.Clock, grace time.Duration) *leaseFeed {
+	return &leaseFeed{launcher: l, log: log, clock: clock, grace: grace, wake: make(chan struct{}, 1), changes: map[driver.SessionID]driver.OwnerChange{}}
 }
 
 // onLease stores a change of the lease. It doesn't block.
@@ -94,10 +100,19 @@ func (t *leaseFeed) signal() {
 // first lease lets frozen survivors go on.
 func (t *leaseFeed) run(ctx context.Context) {
 	t.signal()
+	lost := time.NewTimer(0)
+	defer lost.Stop()
 	for {
 		select {
 		case <-t.wake:
 			t.deliver()
+			lost.Reset(t.untilLost())
+		case <-lost.C:
+			if left := t.untilLost(); left > 0 {
+				lost.Reset(left) // the clocks differ after the machine has slept
+				continue
+			}
+			t.leaseEnded()
 		case <-ctx.Done():
 			return
 		}
@@ -119,9 +134,34 @@ func (t *leaseFeed) deliver() {
 		engine.Disown()
 	}
 	t.setLease(deadlineOf(lease))
+	if t.ended && t.untilLost() > 0 {
+		t.ended = false
+		engine.LeaseReturned()
+	}
 	for _, c := range changes {
 		engine.OwnerChanged(c)
 	}
+}
+
+// leaseEnded tells the engine that other nodes may own its sessions.
+func (t *leaseFeed) leaseEnded() {
+	t.mu.Lock()
+	engine := t.engine
+	t.mu.Unlock()
+	t.ended = true
+	engine.LeaseEnded()
+}
+
+// untilLost is how long it takes until other nodes may own this node's sessions, unless its
+// lease is renewed.
+func (t *leaseFeed) untilLost() time.Duration {
+	t.mu.Lock()
+	end := t.lease.Deadline
+	t.mu.Unlock()
+	if end == cluster.Forever || end == 0 { // zero: the leader has refused to renew it
+		return end
+	}
+	return max(end+t.grace-t.clock.Now(), 0)
 }
 
 func (t *leaseFeed) setLease(deadline int64) {

@@ -38,7 +38,7 @@ func lockFolder(dir string) (release func()) {
 }
 
 // listenWith listens at a path. The access holds before the first client can connect.
-func listenWith(path string, a access) (net.Listener, error) {
+func listenWith(path string, a socketAccess) (net.Listener, error) {
 	syscall.ForkLock.RLock() // a program that is started now mustn't get the socket
 	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM, 0)
 	if err == nil {
@@ -68,7 +68,7 @@ func listenWith(path string, a access) (net.Listener, error) {
 }
 
 // apply sets group and mode of a socket. It never follows a link.
-func (a access) apply(path string) error {
+func (a socketAccess) apply(path string) error {
 	if a.group >= 0 {
 		if err := os.Lchown(path, -1, a.group); err != nil {
 			return fmt.Errorf("its group can't be %d, because the host's user isn't in it: %w", a.group, pathless(err))

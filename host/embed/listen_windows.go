@@ -8,6 +8,6 @@ const isWindows = true
 func lockFolder(string) (release func()) { return func() {} }
 
 // listenWith listens at a path. On Windows the folder's access list says who can connect.
-func listenWith(path string, _ access) (net.Listener, error) { return net.Listen("unix", path) }
+func listenWith(path string, _ socketAccess) (net.Listener, error) { return net.Listen("unix", path) }
 
-func (access) apply(string) error { return nil }
+func (socketAccess) apply(string) error { return nil }

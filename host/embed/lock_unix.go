@@ -15,6 +15,14 @@ func lock(f *os.File) error {
 	return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 }
 
+// lockShared locks a file against lock, and not against other shared locks.
+func lockShared(f *os.File) error {
+	return unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)
+}
+
+// isHeld reports whether lock or lockShared failed since another process has the lock.
+func isHeld(err error) bool { return errors.Is(err, unix.EWOULDBLOCK) }
+
 // openToLock opens a folder for lock.
 func openToLock(dir string) (*os.File, error) { return os.Open(dir) }
 

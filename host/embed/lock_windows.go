@@ -16,6 +16,15 @@ func lock(f *os.File) error {
 		windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, all, all, &windows.Overlapped{})
 }
 
+// lockShared locks a file against lock, and not against other shared locks.
+func lockShared(f *os.File) error {
+	const all = ^uint32(0)
+	return windows.LockFileEx(windows.Handle(f.Fd()), windows.LOCKFILE_FAIL_IMMEDIATELY, 0, all, all, &windows.Overlapped{})
+}
+
+// isHeld reports whether lock or lockShared failed since another process has the lock.
+func isHeld(err error) bool { return errors.Is(err, windows.ERROR_LOCK_VIOLATION) }
+
 // openToLock opens a folder for lock.
 func openToLock(dir string) (*os.File, error) {
 	return os.OpenFile(filepath.Join(dir, lockFile), os.O_CREATE|os.O_RDWR, 0o600)

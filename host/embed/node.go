@@ -28,6 +28,7 @@ type node struct {
 	enrolment *link.Enrolment
 	peers     *rpc.PeerServer
 	leaseFeed *leaseFeed
+	events    *eventHistory
 	self      atomic.Pointer[cluster.Node] // nil until the registry is open; the port answers before that
 
 	cancel   context.CancelFunc // ends the port
@@ -35,6 +36,8 @@ type node struct {
 	linkLost chan error // capacity 1: the error that ended the port
 
 	left chan error // capacity 1: the result of leaving the cluster
+
+	certificates *certificateLock // until stop
 
 	frozen []driver.WorkerID // survivors that were frozen when they were found; only the start and serveNode use it
 }
@@ -49,27 +52,34 @@ func (h *Host) openNode(ctx context.Context) (err error) {
 		return e
 	}
 	n := &node{peers: rpc.NewPeerServer(h.logger.Named("peers")), linkLost: make(chan error, 1), left: make(chan error, 1)}
-	n.leaseFeed = newLeaseFeed(h.launcher, h.logger.Named("lease"))
+	n.leaseFeed = newLeaseFeed(h.launcher, h.logger.Named("lease"), cluster.NewClock(), cluster.LeaseGrace(h.set.host.Timing))
+	n.events = &eventHistory{log: h.logger.Named("cluster"), emit: h.telemetry.ClusterEvent}
 	cfg := link.Config{
 		Addr: config.WithPort(k.ClusterListen), Advertise: config.WithPort(k.ClusterAdvertise), Removed: n.removed, Logger: h.logger,
 	}
 	if cfg.Node, err = cluster.NodeID(h.dirs.registry()); err != nil {
 		return err
 	}
-	if cfg.Identity, err = h.loadIdentity(ctx, cfg.Node); err != nil {
+	belongs, err := cluster.Belongs(h.dirs.registry())
+	if err != nil {
 		return err
 	}
-	if n.link, err = link.Listen(ctx, cfg); err != nil {
+	if belongs == "" && len(k.Join) > 0 {
+		if err := h.checkJoining(ctx); err != nil {
+			return err
+		}
+	}
+	if cfg.Identity, err = h.loadIdentity(ctx, n, cfg.Node); err == nil {
+		n.link, err = link.Listen(ctx, cfg)
+	}
+	if err != nil {
+		n.certificates.release()
 		return err
 	}
 	n.enrolment = h.newEnrolment(n, cfg.Node)
 	h.node = n
 	n.start(ctx)
 	nodeConfig := h.nodeConfig()
-	belongs, err := cluster.Belongs(h.dirs.registry())
-	if err != nil {
-		return err
-	}
 	nodeConfig.Background = belongs != "" // a new node must be accepted before it goes on
 	registry, err := cluster.Open(ctx, nodeConfig)
 	if err != nil {
@@ -107,6 +117,7 @@ func (n *node) stop() {
 	n.cancel()
 	n.linking.Wait()
 	n.peers.Wait()
+	n.certificates.release()
 }
 
 // api is the listener for clients at the cluster's port; nil for a host by itself.
@@ -146,7 +157,8 @@ func (h *Host) nodeConfig() cluster.Config {
 		API:   n.link.Addr(), Machine: h.machine(), Process: ownProcess(),
 		Gone:   func(p driver.Process) bool { return proc.Gone(identityOf(p)) },
 		Timing: k.Timing, RehomeAfter: k.RehomeAfter, Pools: n.leaseFeed.room, OnLease: n.leaseFeed.onLease, OnOwner: n.leaseFeed.onOwner,
-		OnOverrides: h.onOverrides,
+		OnOverrides: h.onOverrides, Clock: n.leaseFeed.clock,
+		OnEvents: n.events.add, OnDisk: h.onDisk, StallAllowance: k.StallAllowance, RemoveAfter: k.RemoveAfter,
 	}
 	if !h.hasName() {
 		cfg.Node = n.link.Addr()
@@ -210,6 +222,22 @@ func (h *Host) ownerOf() func(driver.SessionID) string {
 			return ""
 		}
 		return h.registry.API(owner.Node)
+	}
+}
+
+// otherNodes returns a function that tells where clients reach the other nodes that are up.
+// It returns nil for a host by itself.
+func (h *Host) otherNodes() func() []string {
+	if h.node == nil {
+		return nil
+	}
+	return func() (all []string) {
+		for _, m := range h.registry.Members() { // from memory
+			if m.ID != h.registry.ID() && m.Serves() && m.API != "" {
+				all = append(all, m.API)
+			}
+		}
+		return all
 	}
 }
 

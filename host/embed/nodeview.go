@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"cmp"
 	"context"
 
 	"google.golang.org/grpc"
@@ -14,7 +15,7 @@ import (
 func (h *Host) clusterParts() rpc.Cluster {
 	var parts rpc.Cluster
 	if h.registry != nil {
-		parts.Backup = h.registry
+		parts.Backup = registryBackups{h}
 	}
 	if h.node != nil {
 		parts.View, parts.Admin = nodeView{h}, nodeAdmin{h}
@@ -25,7 +26,28 @@ func (h *Host) clusterParts() rpc.Cluster {
 // nodeView shows the cluster as this host's node sees it.
 type nodeView struct{ h *Host }
 
-var _ rpc.ClusterView = nodeView{}
+var (
+	_ rpc.ClusterView    = nodeView{}
+	_ rpc.ClusterHistory = nodeView{}
+)
+
+// Events implements rpc.ClusterHistory.
+func (v nodeView) Events() []members.Event {
+	all, names := v.h.node.events.list(), map[string]string{}
+	for _, n := range v.View().Nodes {
+		names[n.ID] = n.Name
+	}
+	for i := range all { // a node's name may have been unknown at that time
+		e := &all[i]
+		if e.Node == e.NodeID {
+			e.Node = cmp.Or(names[e.NodeID], e.Node)
+		}
+		if e.To == e.ToID {
+			e.To = cmp.Or(names[e.ToID], e.To)
+		}
+	}
+	return all
+}
 
 // View implements rpc.ClusterView. It's empty until the node is open.
 func (v nodeView) View() members.Cluster {
@@ -36,7 +58,7 @@ func (v nodeView) View() members.Cluster {
 	o, left := n.Overview(), n.LeaseLeft()
 	c := members.Cluster{
 		ID: o.Cluster, Self: o.ID, Leader: o.Leader, Term: o.Term, Last: o.Last, Commit: o.Commit, Applied: o.Applied, Level: o.Level, Generation: o.Generation,
-		Tokens: countOpenTokens(n.Tokens()),
+		Tokens: countOpenTokens(n.Tokens()), ClientsWithoutRole: v.h.node.link.ClientsWithoutRole(),
 	}
 	c.Lease.Held, c.Lease.Endless = left > 0, left == cluster.Forever
 	if !c.Lease.Endless {
@@ -52,7 +74,8 @@ func (v nodeView) View() members.Cluster {
 		if m.ID == o.ID {
 			one.Answers, one.LeaseHeld, one.Applied = true, c.Lease.Held, o.Applied
 			one.Version, one.Disk = v.h.record.Version, diskOf(v.h.dirs.registry())
-			one.Disk.Write = o.DiskHangs
+			one.Timing = v.h.set.host.Timing
+			one.Disk.Write = max(o.DiskHangs, o.DiskWrite)
 		}
 		c.Nodes = append(c.Nodes, one)
 	}
@@ -62,7 +85,7 @@ func (v nodeView) View() members.Cluster {
 func nodeOf(m cluster.MemberOverview) members.Node {
 	return members.Node{
 		ID: m.ID, Name: m.Name, Address: m.Address, API: m.API, Status: string(m.Status), Member: m.Joined, Voter: m.Voter,
-		Incarnation: m.Incarnation, Sessions: m.Sessions, Rules: m.MaxVersion, Machine: m.Machine.Machine,
+		Incarnation: m.Incarnation, Sessions: m.Sessions, Rules: m.MaxVersion, Machine: m.Machine.Machine, LeaseLength: m.LeaseLength,
 	}
 }
 

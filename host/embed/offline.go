@@ -25,8 +25,9 @@ type RegistryReport struct {
 }
 
 // Restore makes a data directory's registry from a backup, as a new cluster of one
-// node. It makes the directory if needed. An existing registry is renamed. The new
-// generation exceeds that of the backup, and past; zero: no later one is known.
+// node. It makes the directory if needed. An existing registry is renamed; its node keeps
+// its id, and so its certificate. The new generation exceeds that of the backup, that of
+// the existing registry, and past; zero: no later one is known.
 //
 // Errors: exists when a host has the directory; those of cluster.Restore, and then
 // nothing has changed.
@@ -37,7 +38,7 @@ func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, err
 		if err != nil {
 			return err
 		}
-		made, err := cluster.Restore(registry, backup, past)
+		made, err := cluster.RestoreOver(aside, registry, backup, past)
 		if err != nil {
 			return errors.Join(err, putBack(aside, registry))
 		}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -114,4 +115,20 @@ func TestRecoveryNeedsANode(t *testing.T) {
 	if _, err := embed.Recover(dir); errdefs.ReasonOf(err) != errdefs.Conflict {
 		t.Errorf("of one that is alone: %v", err)
 	}
+}
+
+func TestNodeThatCannotGetACertificateIsToldHow(t *testing.T) {
+	t.Parallel()
+	data, certificates := t.TempDir(), t.TempDir()
+	if _, err := embed.Restore(data, bytes.NewReader(recorded(t, t.TempDir(), "s")), 0); err != nil {
+		t.Fatal(err)
+	}
+	_, err := embed.Start(t.Context(), tlsConfig(t, data, certificates))
+	if e := errdefs.Of(err); e == nil || e.Reason != errdefs.InvalidConfig || !strings.Contains(e.Hint, "snakepit cluster init-tls --dir "+certificates) {
+		t.Fatalf("%v: %+v", err, e)
+	}
+	if _, err := link.NewAuthority(certificates, "a new one"); err != nil {
+		t.Fatal(err)
+	}
+	start(t, tlsConfig(t, data, certificates))
 }

@@ -3,9 +3,11 @@ package embed
 import (
 	"context"
 	"errors"
+	"runtime"
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host/crashes"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 )
@@ -17,6 +19,10 @@ const lockWait = 2 * time.Second
 // openParts opens the files, the registry and the listeners, and finds what the last host
 // left. No worker is launched before launchParts.
 func (h *Host) openParts(ctx context.Context) (err error) {
+	h.openTelemetry(ctx)
+	if err := h.openHTTP(ctx); err != nil {
+		return err
+	}
 	if h.ledger, err = ledger.Open(h.dirs.ledger(), ledger.Options{NoSync: h.dirs.data == "", LockTimeout: lockWait}); err != nil {
 		return err
 	}
@@ -76,11 +82,15 @@ func (h *Host) registryDone() <-chan struct{} {
 }
 
 // abandon closes what a failed start has opened. Workers that it found stay for the
-// next start.
+// next start. Those of a host that was being upgraded end: whoever stops the new process means the
+// host.
 func (h *Host) abandon(ctx context.Context) error {
-	errs := []error{h.watch(ended(ctx))}
+	errs := []error{h.watch(ended(ctx)), h.web.Close()}
 	if h.launcher != nil {
-		errs = append(errs, h.launcher.Leave(h.set.host.OrphanGrace), h.launcher.Run(ended(ctx)))
+		if h.inherited == nil || ctx.Err() == nil {
+			errs = append(errs, h.launcher.Leave(h.set.host.OrphanGrace))
+		}
+		errs = append(errs, h.launcher.Run(ended(ctx)))
 	}
 	return errors.Join(append(errs, h.closeFiles())...)
 }
@@ -118,5 +128,15 @@ func (h *Host) launcherConfig() plugin.Config {
 		Dir: h.dirs.run, LogDir: h.dirs.logs(), Host: k.Node, Instance: h.dirs.instance, Ledger: h.ledger,
 		OrphanGrace: grace, StopAfter: k.StopAfter, ProbeTimeout: k.ProbeTimeout,
 		Isolated: k.Isolation == "pidns", NoCgroups: k.Cgroups == "off", Secret: k.JoinToken, Logger: h.logger, Output: h.cfg.Output,
+		Observer: h.telemetry, Debugger: h.cfg.Debugger, CrashDir: h.dirs.inData(crashes.Folder),
+		ResumeCalls: h.resumeWait() > 0, ResultTTL: k.ResultTTL, LossFile: h.dirs.inData("last-loss"),
 	}
+}
+
+// resumeWait is how long calls wait for the next host; zero: they end with this one.
+func (h *Host) resumeWait() time.Duration {
+	if h.record.DataDir == "" || !h.set.host.ResumeCalls || runtime.GOOS != "linux" {
+		return 0
+	}
+	return h.set.host.OrphanGrace
 }

@@ -30,9 +30,9 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 	k := p.Settings
 	return host.PoolConfig{
 		Name: p.Name, Command: cmd, Settings: settings,
-		Size: k.PoolSize, Scale: scale(k),
+		Size: k.PoolSize, Spares: k.SpareWorkers, Scale: scale(k),
 		QueueSize: orNone(k.QueueSize), QueueTimeout: k.QueueTimeout,
-		Affinity: affinity(k), Weights: k.Weights, Prefetch: k.Prefetch, Spill: k.Spill,
+		Affinity: affinity(k), Weights: k.Weights, Prefetch: k.Prefetch, AutoPrefetch: k.AutoPrefetch, Spill: k.Spill,
 		StartBatch: unbounded(k.StartBatchSize, config.Unlimited, 0), StartDelay: k.StartBatchDelay, StartTimeout: k.StartTimeout,
 		CancelGrace: k.CancelGrace, NeighbourGrace: orNone(k.NeighbourGrace),
 		SessionTTL: unbounded(k.SessionTTL, config.Forever, -1),
@@ -62,6 +62,7 @@ func workerSettings(k config.Settings) host.WorkerSettings {
 	}
 	return host.WorkerSettings{
 		StrictResults: k.StrictResults, MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
+		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs),
 		Slots:       k.Slots, Fork: k.Start == "fork", Threads: k.BLASThreads, GPUs: k.GPUsPerWorker,
 		Limits: host.Limits{

@@ -3,12 +3,14 @@ package embed
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -33,7 +35,10 @@ func (h *Host) ReloadConfig(ctx context.Context) (config.Reload, error) {
 		return config.Reload{}, err
 	}
 	defer release()
-	next, err := loadSettings(h.cfg, h.overrides())
+	next, err := loadWithEnvironments(ctx, h.cfg, h.overrides())
+	if err == nil {
+		err = next.checkOpenFiles(maxOpenFiles())
+	}
 	if err != nil {
 		h.logger.Error("the configuration is wrong, and nothing of it was applied", "error", err)
 		return config.Reload{}, err
@@ -41,12 +46,14 @@ func (h *Host) ReloadConfig(ctx context.Context) (config.Reload, error) {
 	h.logWarnings(next.loaded.Warnings)
 	out := config.Reload{Changes: h.changes(next), Warnings: next.loaded.Warnings}
 	next.pools = h.keptPools(next)
+	h.applyLogPolicy(next)
 	done, err := h.engine.Reconfigure(ctx, next.pools)
 	if err != nil {
 		return config.Reload{}, err
 	}
 	out.Failures = h.applyReload(next, done)
 	h.logChanges(out.Changes)
+	h.telemetry.Emit(events.Event{Kind: events.ConfigReloaded, Detail: fmt.Sprintf("changed knobs: %d", len(out.Changes))})
 	return out, nil
 }
 

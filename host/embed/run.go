@@ -12,6 +12,7 @@ func (h *Host) launchParts(ctx context.Context) {
 	live := context.WithoutCancel(ctx)
 	forced, force := context.WithCancel(live)
 	h.force = force
+	h.backups = h.scheduleBackups()
 	var all sync.WaitGroup
 	all.Go(func() { h.run(forced) })
 }
@@ -20,10 +21,17 @@ func (h *Host) launchParts(ctx context.Context) {
 // the launcher, the files.
 func (h *Host) run(forced context.Context) {
 	defer close(h.done)
+	defer h.buffers.Range(h.releaseBuffer)
 	defer h.force()
 	var parts sync.WaitGroup
 	launching, endLaunching := context.WithCancel(forced)
-	parts.Go(func() { _ = h.launcher.Run(launching) }) // it ends only with its context
+	observing, endObserving := context.WithCancel(forced)
+	parts.Go(func() { h.telemetry.Run(observing, h.record.Node) })
+	parts.Go(func() { h.serveHTTP(launching) })
+	parts.Go(func() {
+		defer endObserving()          // after the last reports of workers
+		_ = h.launcher.Run(launching) // it ends only with its context
+	})
 
 	engineCtx, endEngine := context.WithCancel(forced)
 	engineDone := make(chan error, 1)
@@ -33,6 +41,10 @@ func (h *Host) run(forced context.Context) {
 	parts.Go(func() { h.serveNode(launching) })
 	parts.Go(func() { h.followOverrides(engineCtx) })
 	parts.Go(func() { h.reapDeadNodes(launching) })
+	parts.Go(func() { h.followDisk(engineCtx) })
+	if h.backups != nil {
+		parts.Go(func() { h.backups.Run(engineCtx) })
+	}
 
 	apiCtx, endAPI := context.WithCancel(forced)
 	apiDone := make(chan error, 1)
@@ -62,7 +74,7 @@ func (h *Host) run(forced context.Context) {
 	err = errors.Join(err, h.endMembership(forced))
 	endAPI()
 	err = errors.Join(err, <-apiDone)
-	if h.Heir() != 0 {
+	if h.handsOver() {
 		err = errors.Join(err, h.launcher.Leave(max(h.set.host.OrphanGrace, successorGrace)))
 	}
 	endLaunching()

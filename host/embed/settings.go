@@ -46,6 +46,9 @@ func loadSettings(cfg Config, over config.Overrides) (settings, error) {
 		}
 		s.pools = append(s.pools, pc)
 	}
+	if s.host.HTTPListen != "" { // here, so that an upgrade fails before the old host lets go
+		return s, s.webConfig().Check()
+	}
 	return s, nil
 }
 
@@ -125,10 +128,11 @@ const quorumWait = 2 * time.Second
 func (h *Host) engineConfig(l host.Launcher) host.Config {
 	k := h.set.host
 	cfg := host.Config{
-		Node: k.Node, Pools: h.set.pools, Launcher: l, Logger: h.logger,
+		Node: k.Node, Pools: h.set.pools, Launcher: l, Logger: h.logger, Events: h.telemetry.PoolEvent, Tracer: h.telemetry.Tracer(),
 		CallTimeout: k.CallTimeout, StreamTimeout: k.StreamTimeout, ShutdownTimeout: k.ShutdownTimeout, LeaveWait: k.UpgradeWait,
 		QuorumWait: cluster.Patience(k.Timing, quorumWait),
 		SessionTTL: unbounded(k.SessionTTL, config.Forever, -1), MaxSessions: k.MaxSessions,
+		ResumeWait: h.resumeWait(), ResultTTL: k.ResultTTL, ResultMemory: k.ResultMemory, OnCall: h.cfg.OnCall,
 		LaunchLimit: k.LaunchLimit, HostToolLimit: k.HostToolLimit,
 		Machine: h.machine(), Peers: h.peers(), SaveTimeout: k.SaveTimeout, MaxSaved: orNone(int(k.MaxSaved)),
 	}

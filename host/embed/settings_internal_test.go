@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -103,7 +104,7 @@ func TestEveryBoundIsTakenByTheEngine(t *testing.T) {
 			case "max_size":
 				set = append(set, "pool_size=1")
 			}
-			h := &Host{set: mustLoadSettings(t, set...)}
+			h := &Host{telemetry: telemetry.NewHub(telemetry.Config{}), set: mustLoadSettings(t, set...)}
 			if _, err := host.New(h.engineConfig(noLauncher{})); err != nil {
 				t.Errorf("%v: %v", set, err)
 			}

@@ -36,15 +36,15 @@ func openShared(cfg Config, c *config.Config, in *inheritance) (*sharedSocket, e
 	if err != nil {
 		return nil, socketError(path, err, "")
 	}
-	access, err := accessOf(c)
+	socketAccess, err := accessOf(c)
 	if err != nil {
 		return nil, socketError(path, err, "`getent group` lists the groups")
 	}
-	if err := checkFolder(path, access.mode); err != nil {
+	if err := checkFolder(path, socketAccess.mode); err != nil {
 		return nil, err
 	}
 	if in != nil && in.shared != nil && in.shared.path == path {
-		return in.shared, access.apply(path)
+		return in.shared, socketAccess.apply(path)
 	}
 	if most := len(syscall.RawSockaddrUnix{}.Path) - 1; len(path) > most {
 		return nil, socketError(path, errors.New("the path has "+strconv.Itoa(len(path))+" bytes, and a socket's can have "+strconv.Itoa(most)), "choose a shorter one, like /run/snakepit.sock")
@@ -53,7 +53,7 @@ func openShared(cfg Config, c *config.Config, in *inheritance) (*sharedSocket, e
 	if err := removeStale(path); err != nil {
 		return nil, err
 	}
-	l, err := listenWith(path, access)
+	l, err := listenWith(path, socketAccess)
 	if err != nil {
 		return nil, socketError(path, err, "the host's user must be able to write the folder; with systemd, RuntimeDirectory=NAME makes one in /run")
 	}
@@ -105,15 +105,15 @@ func (s *sharedSocket) giveBack(in *inheritance) error {
 	return s.remove()
 }
 
-// access says who can open a socket.
-type access struct {
+// socketAccess says who can open a socket.
+type socketAccess struct {
 	mode  os.FileMode
 	group int // negative: that of the host's process
 }
 
-func accessOf(c *config.Config) (access, error) {
+func accessOf(c *config.Config) (socketAccess, error) {
 	mode, err := strconv.ParseUint(c.SocketMode, 8, 9)
-	a := access{os.FileMode(mode), -1}
+	a := socketAccess{os.FileMode(mode), -1}
 	if err != nil || c.SocketGroup == "" {
 		return a, err
 	}

@@ -1,11 +1,9 @@
 package embed
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"time"
 
@@ -25,6 +23,8 @@ const (
 	leaveWait = 30 * time.Second
 	// successorGrace is the least time that workers wait for the successor.
 	successorGrace = 30 * time.Second
+	// killWait bounds the wait for the death of a process that was killed.
+	killWait = 5 * time.Second
 	// maxPause is the longest pause that the registry takes.
 	maxPause = 5 * time.Minute
 )
@@ -38,13 +38,6 @@ const (
 	runLockFile
 	handedFiles
 )
-
-// successor is the process that takes over from this host.
-type successor struct {
-	process *os.Process
-	pid     int
-	control net.Conn
-}
 
 // Upgrade starts a new process with Config.Successor. It takes over this host's data
 // directory, listener, workers and sessions. Upgrade blocks until the new process has
@@ -60,6 +53,8 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 		return 0, err
 	}
 	switch {
+	case h.heirless.Load():
+		return 0, errdefs.New(errdefs.Draining, "this host was told to stop")
 	case h.cfg.Successor == nil || h.listener == nil || h.dirs.data == "":
 		return 0, errdefs.New(errdefs.InvalidConfig, "only a host with a data directory, an API and a program of its own can be upgraded in place")
 	case h.upgrading.Swap(true):
@@ -74,8 +69,12 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 		h.logger.Warn("other nodes may take this one's sessions over meanwhile", "error", err)
 	}
 	h.logger.Info("another process takes over", "pid", next.pid)
-	h.successor.Store(next)
 	h.engine.Leave()
+	h.successor.Store(next)
+	if h.heirless.Load() { // StopHeir came before there was one
+		h.StopHeir()
+		return 0, errdefs.New(errdefs.Draining, "this host was told to stop: no process takes over")
+	}
 	h.quitOnce.Do(func() { close(h.quit) })
 	return next.pid, nil
 }
@@ -83,7 +82,7 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 // Heir returns the pid of the process that takes over from this host, or has taken
 // over; zero: there is none.
 func (h *Host) Heir() int {
-	if next := h.successor.Load(); next != nil {
+	if next := h.successor.Load(); next != nil && !next.dropped() {
 		return next.pid
 	}
 	return 0
@@ -115,42 +114,42 @@ func (h *Host) startSuccessor(ctx context.Context) (*successor, error) {
 		return nil, errors.Join(fmt.Errorf("start the new process: %w", err), ours.Close())
 	}
 	_ = theirs.Close() // while it's open here, the new process's death isn't noticed
-	next := &successor{process, process.Pid, ours}
+	next := &successor{process: process, pid: process.Pid, control: ours}
 	if err := next.awaitPrepared(ctx); err != nil {
-		_ = process.Kill() // it may have ended
-		_, _ = process.Wait()
-		return nil, errors.Join(err, ours.Close())
+		next.kill()
+		return nil, err
 	}
 	return next, nil
 }
 
-// awaitPrepared waits for preparedLine, for at most prepareTimeout. ctx bounds it too.
-func (n *successor) awaitPrepared(ctx context.Context) error {
-	if err := n.control.SetReadDeadline(time.Now().Add(prepareTimeout)); err != nil {
-		return err
+// StopHeir ends the process that takes over from this host, or has taken over, so that no host is
+// left. It's for a program that's told to stop during an upgrade, and doesn't wait for more than
+// the death of a process that it kills. If that process has no workers yet, this host keeps them,
+// and they end with it at [Host.Shutdown]; otherwise that process stops them, as at SIGTERM.
+// An upgrade that is still starting its process fails with draining, and so do later ones.
+func (h *Host) StopHeir() {
+	h.heirless.Store(true)
+	if next := h.successor.Load(); next != nil && next.end() {
+		h.engine.Stay()
 	}
-	stop := context.AfterFunc(ctx, func() { _ = n.control.SetReadDeadline(time.Unix(1, 0)) })
-	defer stop()
-	line, err := bufio.NewReader(n.control).ReadString('\n')
-	if err == nil && line != preparedLine {
-		err = fmt.Errorf("it sent %.40q", line)
-	}
-	if err != nil {
-		e := errdefs.New(errdefs.StartFailed, "the new process isn't fit to take over: this one goes on (%v)", err)
-		e.Hint = "what it said is in the log of this host"
-		return e
-	}
-	return nil
+}
+
+// handsOver decides whether the workers are left to a successor. From then on this host can't keep
+// them any more.
+func (h *Host) handsOver() bool {
+	next := h.successor.Load()
+	return next != nil && next.claim()
 }
 
 // releaseSuccessor tells the successor, if there is one, that everything belongs to it.
 func (h *Host) releaseSuccessor() error {
-	next := h.successor.Load()
-	if next == nil {
+	if h.Heir() == 0 {
 		return nil
 	}
-	_, err := next.control.Write([]byte(goLine))
-	return errors.Join(err, next.control.Close(), next.process.Release())
+	if h.cfg.OnHandOver != nil {
+		h.cfg.OnHandOver(h.Heir())
+	}
+	return h.successor.Load().release()
 }
 
 // announcePause tells the other nodes that this node restarts, so that they leave its

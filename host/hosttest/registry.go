@@ -230,10 +230,20 @@ func expiredSessionIsRemembered(t *testing.T, r driver.Registry) {
 	}
 	_, err := r.Session(t.Context(), "a")
 	wantReason(t, err, errdefs.SessionExpired)
-	_, err = r.OpenSession(t.Context(), sample("a"))
-	wantReason(t, err, errdefs.SessionExpired)
 	_, err = r.BindSession(t.Context(), "a", "w2", s.Epoch)
 	wantReason(t, err, errdefs.SessionExpired)
+	again, err := r.OpenSession(t.Context(), sample("a"))
+	if errdefs.ReasonOf(err) == errdefs.SessionExpired {
+		return // the registry can't open such an id again
+	}
+	if err != nil || again.Epoch <= s.Epoch {
+		t.Fatalf("opened again at epoch %d after %d (%v)", again.Epoch, s.Epoch, err)
+	}
+	if err = r.CloseSession(t.Context(), "a", false); err != nil {
+		t.Fatal(err)
+	}
+	_, err = r.Session(t.Context(), "a")
+	wantReason(t, err, errdefs.SessionNotFound) // it was closed, and hasn't expired
 }
 
 func epochsGrowOverAClose(t *testing.T, r driver.Registry) {

@@ -29,6 +29,15 @@ func (p Peers) TerminateSession(ctx context.Context, node string, id driver.Sess
 	return p.node.closePeerSession(ctx, node, id, true)
 }
 
+// SessionUse implements driver.SessionObserver.
+func (p Peers) SessionUse(ctx context.Context, node string, id driver.SessionID) (driver.SessionUse, error) {
+	_, engine, _, err := p.node.reach(ctx, node)
+	if err != nil {
+		return driver.SessionUse{}, err
+	}
+	return engine.SessionUse(id)
+}
+
 // HandOver implements driver.Peers.
 func (p Peers) HandOver(ctx context.Context, node string, s driver.SavedSession) error {
 	return p.node.handOver(ctx, node, s)

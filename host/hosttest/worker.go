@@ -13,7 +13,7 @@ import (
 )
 
 // Worker is a fake worker. It implements driver.Worker, driver.Killer, driver.Leaver,
-// driver.Pinner and driver.Weigher.
+// driver.Pinner, driver.Freezer and driver.Weigher.
 type Worker struct {
 	Spec driver.Spec
 
@@ -126,6 +126,9 @@ func (w *Worker) Unpin() {
 	defer w.mu.Unlock()
 	w.pins--
 }
+
+// Frozen implements driver.Freezer: a pinned worker waits for a lease.
+func (w *Worker) Frozen() bool { return w.Pins() > 0 && !w.launcher.holds() }
 
 // Pins counts the current pins of the worker.
 func (w *Worker) Pins() int {

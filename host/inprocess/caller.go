@@ -35,6 +35,7 @@ func (h *Caller) refused() error {
 // Call is that of snakepit.Caller.
 func (h *Caller) Call(ctx context.Context, tool string, in, out any, opts ...snakepit.CallOption) error {
 	o := snakepit.Apply(opts)
+	o.Input = input.Within(ctx, o.Input)
 	ctx, cancel := bound(ctx, o)
 	defer cancel()
 	c, err := h.open(ctx, tool, in, o, false)
@@ -48,7 +49,7 @@ func (h *Caller) Call(ctx context.Context, tool string, in, out any, opts ...sna
 			return err
 		}
 		if m.Last {
-			return snakepit.DecodeResult(m.Payload, out)
+			return decode(m, out, o.Loan)
 		}
 	}
 }
@@ -57,6 +58,7 @@ func (h *Caller) Call(ctx context.Context, tool string, in, out any, opts ...sna
 func (h *Caller) Stream(ctx context.Context, tool string, in any, opts ...snakepit.CallOption) iter.Seq2[snakepit.Chunk, error] {
 	return func(yield func(snakepit.Chunk, error) bool) {
 		o := snakepit.Apply(opts)
+		o.Input = input.Within(ctx, o.Input)
 		ctx, cancel := bound(ctx, o)
 		defer cancel()
 		c, err := h.open(ctx, tool, in, o, true)
@@ -88,7 +90,7 @@ func bound(ctx context.Context, o snakepit.CallOptions) (context.Context, contex
 	if o.Timeout != 0 {
 		return context.WithTimeout(ctx, o.Timeout)
 	}
-	return context.WithCancel(ctx)
+	return ctx, func() {} // close ends the call
 }
 
 // call is one call with its caller's options.
@@ -106,14 +108,15 @@ func (h *Caller) open(ctx context.Context, tool string, in any, o snakepit.CallO
 	if err := h.refused(); err != nil {
 		return nil, err
 	}
-	args, err := snakepit.EncodeArgs(in)
+	args, more, err := snakepit.EncodeArgsInParts(in)
 	if err != nil {
 		return nil, err
 	}
 	hc, err := h.Engine.Open(ctx, host.Request{
-		Tool: tool, Payload: args, Pool: o.Pool, Session: host.SessionID(o.Session), MustExist: o.MustExist,
+		Tool: tool, Payload: args, MorePayload: more, Awaited: true, InPlace: o.Loan != nil && !stream, Pool: o.Pool, Session: host.SessionID(o.Session), MustExist: o.MustExist,
 		Idempotent: o.Idempotent, Stream: stream, Input: o.Input != nil, Metadata: o.Metadata,
 		Caller: o.Caller, Priority: host.Priority(o.Priority), Affinity: host.Affinity(o.Affinity), Concurrent: o.Concurrent, Availability: host.Availability(o.Availability), Tables: true,
+		CallID: o.CallID, Named: o.CallID != "",
 	})
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package input
 
 import (
+	"errors"
 	"iter"
 	"runtime"
 	"runtime/debug"
@@ -73,7 +74,7 @@ func (s *Sender) run(chunks iter.Seq2[any, error]) {
 
 func (s *Sender) send(chunk any, err error) bool {
 	call := s.call.Load()
-	return call != nil && call.Send(chunk, err)
+	return call != nil && !errors.Is(err, errCutShort) && call.Send(chunk, err)
 }
 
 // Close lets go of the sequence after the call has ended, and returns soon. A sequence that

@@ -1,5 +1,6 @@
 // Package logging connects the loggers of Go programs to Snakepit's. Snakepit logs with
-// hclog, and [FromSlog] makes such a logger of a *slog.Logger.
+// hclog, and [FromSlog] makes such a logger of a *slog.Logger. A [Policy] filters a logger by
+// category, and hides secrets.
 //
 // # Concurrency
 //

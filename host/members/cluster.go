@@ -18,6 +18,9 @@ type Cluster struct {
 	Tokens     int    // with which a node can still join
 	Lease      Lease  // of Self
 	Nodes      []Node // by name
+	// ClientsWithoutRole are the names of clients that have connected with a certificate
+	// that has no role, and so allows everything.
+	ClientsWithoutRole []string
 
 	State    State
 	Summary  string // a sentence
@@ -64,6 +67,8 @@ type Node struct {
 	Unverified  int            // processes of its workers whose end hasn't been seen
 	Disk        Disk           // with its registry
 	LeaseHeld   bool           // known only for nodes that have answered
+	LeaseLength time.Duration  // how long its leases last; zero: unknown
+	Timing      string         // its knob timing; empty: unknown
 }
 
 // Disk is the disk with a node's registry. The zero value means unknown.

@@ -17,6 +17,7 @@ func (c *Cluster) Hear(answers map[string]*Cluster) {
 			continue
 		}
 		applyAnswer(n, a)
+		c.ClientsWithoutRole = append(c.ClientsWithoutRole, a.ClientsWithoutRole...)
 		switch {
 		case a.Leader == n.ID && (a.Term > term || !leads):
 			c.Leader, term, leads = n.ID, a.Term, true
@@ -31,7 +32,7 @@ func (c *Cluster) Hear(answers map[string]*Cluster) {
 func applyAnswer(n *Node, a *Cluster) {
 	own, _ := a.Node(n.ID)
 	n.Applied, n.LeaseHeld = a.Applied, a.Lease.Held
-	n.Version, n.Disk = own.Version, own.Disk
+	n.Version, n.Disk, n.Timing = own.Version, own.Disk, own.Timing
 	if own.Rules > 0 {
 		n.Rules = own.Rules
 	}

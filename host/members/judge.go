@@ -27,6 +27,7 @@ func (c *Cluster) Judge() {
 	default:
 		c.State, c.Summary = OK, c.workingSummary(v)
 	}
+	c.Warnings = append(c.Warnings, c.aboutClients()...) // they don't make it work any worse
 }
 
 // rank sorts nodes that have left last.

@@ -22,13 +22,19 @@ const (
 	TwoNodes    = "two_nodes"   // the cluster can't lose the one that votes
 	EvenVoters  = "even_voters" // an even number of voters survives no more losses than one less
 	VersionMix  = "version_mix" // an upgrade isn't finished
+	TimingMix   = "timing_mix"  // a change of the knob timing isn't finished
 	OneMachine  = "one_machine" // one machine runs the majority
 	NoSpare     = "no_spare"    // the next loss ends the majority
+	NoRole      = "no_role"     // a client's certificate allows everything, since it has no role
 )
 
+// LowDisk is the free space below which the disk of a registry is said to be almost full: twice
+// what a registry may take.
+const LowDisk = 256 << 20
+
 const (
-	lowDisk  = 256 << 20              // bytes: twice what a registry may take
 	slowDisk = 200 * time.Millisecond // a slower write endangers leases
+	fullDisk = 4 << 20                // with less room a node hands over what it serves
 )
 
 func (c *Cluster) warnings(v voting) []Warning {
@@ -38,6 +44,7 @@ func (c *Cluster) warnings(v voting) []Warning {
 	}
 	all = append(all, c.aboutVoters(v)...)
 	all = append(all, c.aboutVersions()...)
+	all = append(all, c.aboutTimings()...)
 	return append(all, c.aboutMachines(v)...)
 }
 
@@ -63,7 +70,7 @@ func (c *Cluster) aboutNode(n Node) []Warning {
 		warn(Unreachable, "doesn't answer "+c.label(c.Self)+", and isn't known to be down"+voteNote(n), "look at the network between them, and whether it runs at "+n.Address)
 		return all
 	case n.Status == "draining":
-		warn(Draining, "drains: it gets no new sessions", "nothing, while it's about to stop; else start it again")
+		warn(Draining, "drains: it gets no new sessions", drainHint(n))
 	}
 	if !n.LeaseHeld && c.hasLeader() {
 		warn(NoLease, "has no lease, and serves no session", "it gets one when it reaches "+c.label(c.Leader)+"; if it stays so, look at the network between them and at its log")
@@ -82,13 +89,22 @@ func voteNote(n Node) string {
 	return ""
 }
 
+func drainHint(n Node) string {
+	if n.Disk.isFull() {
+		return "make room on its disk: then it takes part again"
+	}
+	return "nothing, while it's about to stop; else start it again"
+}
+
+func (d Disk) isFull() bool { return d.Size > 0 && d.Free < fullDisk }
+
 func aboutDisk(n Node) []Warning {
 	var all []Warning
-	if d := n.Disk; d.Size > 0 && d.Free < lowDisk {
-		all = append(all, Warning{DiskLow, n.ID, n.Label() + " has " + size(d.Free) + " left on the disk of its registry", "make room: it ends with disk_full when there is none"})
+	if d := n.Disk; d.Size > 0 && d.Free < LowDisk {
+		all = append(all, Warning{DiskLow, n.ID, n.Label() + " has " + size(d.Free) + " left on the disk of its registry", "make room: when there is none, it takes no new sessions, and others get those that it has"})
 	}
-	if d := n.Disk; d.Write > slowDisk {
-		all = append(all, Warning{DiskSlow, n.ID, n.Label() + "'s disk takes " + span(d.Write) + " for a write", "if it leads: `snakepit cluster transfer`; then look at the disk, or what else uses it"})
+	if d := n.Disk; d.Write > slowDisk && !d.isFull() { // writes to a full disk wait for room
+		all = append(all, Warning{DiskSlow, n.ID, n.Label() + "'s disk takes " + span(d.Write) + " for a write", "look at the disk, or what else uses it; another node leads meanwhile, if one has a better disk"})
 	}
 	return all
 }
@@ -107,21 +123,60 @@ func (c *Cluster) aboutVoters(v voting) []Warning {
 
 // aboutVersions lists which nodes run which version, if they differ.
 func (c *Cluster) aboutVersions() []Warning {
+	text := c.differences("run", func(n Node) string { return n.Version })
+	if text == "" {
+		return nil
+	}
+	return []Warning{{VersionMix, "", text, fmt.Sprintf("finish the upgrade: until then the registry stays at version %d of its rules", c.Level)}}
+}
+
+// aboutTimings lists which nodes use which timing, if they differ.
+func (c *Cluster) aboutTimings() []Warning {
+	text := c.differences("use", func(n Node) string { return n.Timing })
+	if text == "" {
+		return nil
+	}
+	return []Warning{{TimingMix, "", "timings differ: " + text, "set the same `timing` on all nodes, and run `snakepit upgrade` on one after the other"}}
+}
+
+// differences says which members have which value; empty: all that are known have the same.
+func (c *Cluster) differences(verb string, value func(Node) string) string {
 	by := map[string][]string{}
 	for _, n := range c.members() {
-		if n.Version != "" {
-			by[n.Version] = append(by[n.Version], n.Label())
+		if v := value(n); v != "" {
+			by[v] = append(by[v], n.Label())
 		}
 	}
 	if len(by) < 2 {
-		return nil
+		return ""
 	}
 	var parts []string
-	for _, version := range slices.Sorted(maps.Keys(by)) {
-		parts = append(parts, list(by[version], "and")+" run"+verbEnding(len(by[version]))+" "+version)
+	for _, v := range slices.Sorted(maps.Keys(by)) {
+		parts = append(parts, list(by[v], "and")+" "+verb+verbEnding(len(by[v]))+" "+v)
 	}
-	return []Warning{{VersionMix, "", strings.Join(parts, ", "), fmt.Sprintf("finish the upgrade: until then the registry stays at version %d of its rules", c.Level)}}
+	return strings.Join(parts, ", ")
 }
+
+// aboutClients warns of clients that could administer the cluster although nobody may have
+// meant them to.
+func (c *Cluster) aboutClients() []Warning {
+	names := slices.Clone(c.ClientsWithoutRole)
+	slices.Sort(names)
+	if names = slices.Compact(names); len(names) == 0 {
+		return nil
+	}
+	more := ""
+	if len(names) > maxClientsNamed {
+		names, more = names[:maxClientsNamed], " and others"
+	}
+	return []Warning{{
+		NoRole, "", "certificates without a role let these clients do everything, also administer the cluster: " + strings.Join(names, ", ") + more,
+		"move clients/NAME away on the machine with the authority's key; make a new one: `snakepit cluster init-tls --client NAME` for calls alone, --operator NAME for everything",
+	}}
+}
+
+// maxClientsNamed is how many clients a warning names.
+const maxClientsNamed = 8
 
 // verbEnding is the ending of a verb whose subject is n things.
 func verbEnding(n int) string {

@@ -14,6 +14,7 @@ func ToWire(c Cluster) *snakepitv1.ClusterStatusResponse {
 		Level: c.Level, Generation: c.Generation, Tokens: count(c.Tokens), State: string(c.State), Summary: c.Summary, Advice: c.Advice,
 		Lease: &snakepitv1.ClusterLease{Held: c.Lease.Held, Endless: c.Lease.Endless, LeftUs: micros(c.Lease.Left)},
 	}
+	w.ClientsWithoutRole = c.ClientsWithoutRole
 	for _, n := range c.Nodes {
 		w.Nodes = append(w.Nodes, nodeToWire(n))
 	}
@@ -30,6 +31,7 @@ func FromWire(w *snakepitv1.ClusterStatusResponse) Cluster {
 		Applied: w.GetApplied(), Level: w.GetLevel(), Generation: w.GetGeneration(), Tokens: int(w.GetTokens()), State: State(w.GetState()), Summary: w.GetSummary(), Advice: w.GetAdvice(),
 		Lease: Lease{Held: w.GetLease().GetHeld(), Endless: w.GetLease().GetEndless(), Left: fromMicros(w.GetLease().GetLeftUs())},
 	}
+	c.ClientsWithoutRole = w.GetClientsWithoutRole()
 	for _, n := range w.GetNodes() {
 		c.Nodes = append(c.Nodes, nodeFromWire(n))
 	}
@@ -44,6 +46,7 @@ func nodeToWire(n Node) *snakepitv1.ClusterNode {
 		Id: n.ID, Name: n.Name, Address: n.Address, ApiAddress: n.API, Status: n.Status, Member: n.Member, Voter: n.Voter,
 		Leader: n.Leader, Incarnation: n.Incarnation, Sessions: n.Sessions, Answers: n.Answers, Applied: n.Applied,
 		Version: n.Version, Rules: n.Rules, Machine: n.Machine, Unverified: count(n.Unverified), LeaseHeld: n.LeaseHeld,
+		Timing: n.Timing, LeaseLengthUs: micros(n.LeaseLength),
 		Disk: &snakepitv1.ClusterDisk{FreeBytes: n.Disk.Free, SizeBytes: n.Disk.Size, WriteUs: micros(n.Disk.Write)},
 	}
 	if n.Renewed != nil {
@@ -58,7 +61,7 @@ func nodeFromWire(w *snakepitv1.ClusterNode) Node {
 		ID: w.GetId(), Name: w.GetName(), Address: w.GetAddress(), API: w.GetApiAddress(), Status: w.GetStatus(), Member: w.GetMember(),
 		Voter: w.GetVoter(), Leader: w.GetLeader(), Incarnation: w.GetIncarnation(), Sessions: w.GetSessions(), Answers: w.GetAnswers(),
 		Applied: w.GetApplied(), Version: w.GetVersion(), Rules: w.GetRules(), Machine: w.GetMachine(),
-		Unverified: int(w.GetUnverified()), LeaseHeld: w.GetLeaseHeld(),
+		Unverified: int(w.GetUnverified()), LeaseHeld: w.GetLeaseHeld(), Timing: w.GetTiming(), LeaseLength: fromMicros(w.GetLeaseLengthUs()),
 		Disk: Disk{Free: w.GetDisk().GetFreeBytes(), Size: w.GetDisk().GetSizeBytes(), Write: fromMicros(w.GetDisk().GetWriteUs())},
 	}
 	if w.RenewedUs != nil {

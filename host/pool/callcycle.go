@@ -33,6 +33,7 @@ func (p *Pool) noteWait(w *waiter) error {
 // forgetWait undoes noteWait and noteArrival for a waiter that has left the queue.
 func (p *Pool) forgetWait(w *waiter) {
 	p.arrivals.Remove(&w.order)
+	p.auto.countWaiter(w.ticket, -1)
 	if w.ticket.line != nil {
 		p.countWait(w, -1)
 	}

@@ -47,7 +47,7 @@ type waiter struct {
 // call's turn has come, and takes the slot that gets free.
 //
 // It fails with queue_full, queue_timeout, no_workers, worker_busy,
-// session_worker_unavailable, session_moved, call_cycle, draining or the error of ctx.
+// session_worker_unavailable, session_moved, fenced, call_cycle, draining or the error of ctx.
 func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, error) {
 	g, w, err := p.takeOrQueue(at, t)
 	if w == nil {
@@ -65,6 +65,9 @@ func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, e
 		case <-t.left:
 			p.giveUp(w)
 			return nil, driver.SessionMoved(t.session)
+		case <-t.leaseOver:
+			p.giveUp(w)
+			return nil, driver.NoLease()
 		case <-t.Expired():
 			if w.home == nil && p.startingFromZero() {
 				t.renew()
@@ -159,7 +162,8 @@ func (p *Pool) pick(at Placement, t *Ticket) *Member {
 			return m
 		}
 	}
-	if t.class == fairqueue.Nested || at.Strict == driver.AffinityStrictFailFast || p.queue.Len() > 0 {
+	p.auto.noteContender(t)
+	if !p.mayPrefetch(t) || t.class == fairqueue.Nested || at.Strict == driver.AffinityStrictFailFast || p.queue.Len() > 0 {
 		return nil
 	}
 	if at.Home != nil && p.canPrefetch(at.Home) {
@@ -189,6 +193,7 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	}
 	q.Push(&w.entry)
 	p.noteArrival(w)
+	p.auto.countWaiter(t, 1)
 	return w, nil
 }
 
@@ -267,5 +272,5 @@ func (p *Pool) rejectAll(q *fairqueue.Queue[*waiter], why func(*waiter) error, o
 func (p *Pool) Overloaded() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.queue.Len() > p.Config().Spill*max(p.readySlots, 1)
+	return p.queue.Len()+p.auto.held > p.Config().Spill*max(p.readySlots, 1)
 }

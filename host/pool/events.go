@@ -2,14 +2,13 @@ package pool
 
 import (
 	"slices"
-	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // EventKind is what happened. There are no others than those below.
@@ -62,7 +61,7 @@ type events struct {
 
 // emit emits an event. It doesn't block. The pool's mutex mustn't be held.
 func (e *events) emit(kind EventKind, worker driver.WorkerID, reason errdefs.Reason, detail string) {
-	ev := Event{Kind: kind, At: time.Now(), Pool: e.pool, Worker: worker, Reason: reason, Detail: oneLine(detail)}
+	ev := Event{Kind: kind, At: time.Now(), Pool: e.pool, Worker: worker, Reason: reason, Detail: names.Line(detail, maxEventDetail)}
 	e.keep(ev)
 	if e.tell != nil {
 		e.tell(ev)
@@ -85,18 +84,6 @@ func (p *Pool) tellBreaker(s breaker.State, why string) {
 	case breaker.Closed:
 	}
 	p.event.emit(kind, "", "", why)
-}
-
-// oneLine makes one short line of UTF-8 without control characters. A worker may have
-// written the text, and others read and send it.
-func oneLine(s string) string {
-	s = strings.ToValidUTF8(s[:min(len(s), maxEventDetail)], "")
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return ' '
-		}
-		return r
-	}, s)
 }
 
 func (e *events) keep(ev Event) {

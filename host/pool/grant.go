@@ -16,12 +16,17 @@ import (
 // cancelled Python loop goes on for a while, and another call would meet it on the same
 // thread.
 type Grant struct {
-	released atomic.Bool
-	member   *Member
-	ticket   *Ticket // of the call; only its constant fields are read
-	worker   driver.Worker
-	epoch    atomic.Uint64 // of the call's session; zero: none
-	local    atomic.Bool   // the session never leaves its node
+	released    atomic.Bool
+	member      *Member
+	ticket      *Ticket // of the call; only its constant fields are read
+	worker      driver.Worker
+	epoch       atomic.Uint64             // of the call's session; zero: none
+	local       atomic.Bool               // the session never leaves its node
+	cancelledAt atomic.Pointer[time.Time] // nil: its call is still wanted
+	outlives    atomic.Bool               // its call can be left to the next host
+	revocable   bool
+	revoked     bool          // its worker has given the call back; set before Release
+	took        time.Duration // for which its run had the slot; set before Release
 
 	// The pool's mutex guards these.
 	unresponsive bool // its call doesn't stop
@@ -81,11 +86,15 @@ func (p *Pool) grant(m *Member, t *Ticket) *Grant {
 	g := &Grant{member: m, worker: m.worker, ticket: t}
 	g.place.Value = g
 	m.enter()
+	if g.revocable = t.revocable && canRevoke(m.worker); g.revocable {
+		m.revocable++
+	}
 	if m.busy <= m.slots {
 		m.running.Push(&g.place)
 	} else {
 		g.gotSlot = make(chan struct{})
 		m.prefetched.Push(&g.place)
+		p.countHeld(g, 1)
 	}
 	p.list(m)
 	return g
@@ -110,12 +119,15 @@ func (p *Pool) endGrant(g *Grant) {
 	m := g.member
 	m.leave(g)
 	p.unstall(g)
+	p.noteEnd(g)
 	if m.prefetched.Remove(&g.place) {
+		p.countHeld(g, -1)
 		return
 	}
 	m.running.Remove(&g.place)
 	if next := m.prefetched.Pop(); next != nil {
 		m.running.Push(next)
+		p.countHeld(next.Value, -1)
 		next.Value.slotSince = time.Now()
 		close(next.Value.gotSlot)
 	}
@@ -191,10 +203,10 @@ func (p *Pool) prefetchWorker() *Member {
 // has the next one at hand when a call ends. No call overtakes a nested one that waits for
 // this worker.
 //
-// If the worker dies, a prefetched call fails as one that may have run: only the worker
-// knew which of its calls had begun.
+// If the worker dies, a prefetched call that isn't revocable fails as one that may have run:
+// only the worker knew which of its calls had begun.
 func (p *Pool) canPrefetch(m *Member) bool {
-	return m.state == WorkerReady && m.busy < m.slots+p.Config().Prefetch && !m.pins.Nested()
+	return m.state == WorkerReady && !m.frozen && m.busy < m.slots+p.prefetchDepth(m) && !m.pins.Nested()
 }
 
 // list puts a worker into the list for its room. A worker without calls goes to the front,
@@ -202,7 +214,7 @@ func (p *Pool) canPrefetch(m *Member) bool {
 func (p *Pool) list(m *Member) {
 	p.unlist(m)
 	switch {
-	case m.state != WorkerReady:
+	case m.state != WorkerReady, m.frozen:
 	case m.busy == 0:
 		p.idle.PushFront(&m.free)
 	case m.busy < m.slots:
@@ -227,6 +239,9 @@ func (g *Grant) CountStart(first bool, waited time.Duration) {
 	}
 }
 
+// CountRestart counts the start of a call that was revoked, which is no retry.
+func (g *Grant) CountRestart() { g.member.runs.Start() }
+
 // CountError counts an error at the grant's worker.
 func (g *Grant) CountError(r errdefs.Reason) { g.member.runs.Fail(r) }
 
@@ -235,6 +250,7 @@ func (g *Grant) CountError(r errdefs.Reason) { g.member.runs.Fail(r) }
 func (g *Grant) CountRun(from, now time.Duration, epoch time.Time) {
 	if d, ok := g.SlotTime(from, now, epoch); ok {
 		g.member.runs.Ran(d)
+		g.took = d
 	}
 }
 

@@ -52,6 +52,7 @@ func (p *Pool) supervise(hostCtx, seatCtx context.Context, s *seat, worker drive
 	case <-worker.Done():
 		p.log.Warn("worker died", "worker", m.id, "error", worker.Err())
 		p.noteFault(s, worker.Err())
+		p.noteLoss(hostCtx, m)
 		p.markLost(m, worker.Err())
 	case <-m.mustStop:
 		if err := p.drainAndStop(hostCtx, m, worker, drainBound); err != nil {
@@ -81,11 +82,11 @@ func (p *Pool) retirement(s *seat) (retired bool, grace time.Duration) {
 }
 
 // leaveRunning leaves a worker to the next host, and reports whether it did. Only a ready
-// worker without calls is left: one that drains or is being killed would be a second
+// worker is left, without calls unless after LeaveCalls: one that drains or is being killed would be a second
 // worker for its seat, and a call that doesn't stop would keep a slot.
 func (p *Pool) leaveRunning(m *Member, worker driver.Worker) bool {
 	leaver, ok := worker.(driver.Leaver)
-	if !ok || !p.withdrawIf(m, WorkerStopping, func() bool { return m.state == WorkerReady && m.busy == 0 }) {
+	if !ok || !p.withdrawIf(m, WorkerStopping, func() bool { return m.state == WorkerReady && (m.busy == 0 || p.leavesCalls.Load()) }) {
 		return false
 	}
 	leaver.Leave()

@@ -60,6 +60,14 @@ func (l *Lineage) Caller() (id driver.SessionID, epoch uint64) {
 	return l.grant.ticket.session, l.grant.epoch.Load()
 }
 
+// Metadata are those of the call that makes this one; nil: it's in no trace, or runs on no worker here.
+func (l *Lineage) Metadata() map[string]string {
+	if l == nil || l.grant == nil || l.grant.ticket.metadata == nil {
+		return nil
+	}
+	return *l.grant.ticket.metadata
+}
+
 // Holds reports whether g is the grant of one of the calls.
 func (l *Lineage) Holds(g *Grant) bool {
 	for ; l != nil; l = l.parent {
@@ -84,6 +92,7 @@ func (p *Pool) Descent(worker driver.WorkerID, call string) *Lineage {
 	if g == nil {
 		return nil
 	}
+	g.outlives.Store(false)
 	return &Lineage{session: g.ticket.session, grant: g, parent: g.ticket.line}
 }
 

@@ -17,6 +17,7 @@ type WorkerState string
 // The states of a worker.
 const (
 	WorkerStarting WorkerState = "starting" // launched; takes no calls yet
+	WorkerSpare    WorkerState = "spare"    // stands by, to take the place of another one
 	WorkerReady    WorkerState = "ready"    // takes calls
 	WorkerDraining WorkerState = "draining" // takes no more; those that it has may end
 	WorkerStopping WorkerState = "stopping" // is being ended; its process still lives
@@ -27,7 +28,9 @@ const (
 func (s WorkerState) next() []WorkerState {
 	switch s {
 	case WorkerStarting:
-		return []WorkerState{WorkerReady, WorkerDead}
+		return []WorkerState{WorkerSpare, WorkerReady, WorkerDead}
+	case WorkerSpare:
+		return []WorkerState{WorkerReady, WorkerStopping, WorkerDead}
 	case WorkerReady:
 		return []WorkerState{WorkerDraining, WorkerStopping, WorkerDead}
 	case WorkerDraining:
@@ -54,15 +57,18 @@ type Member struct {
 	worker     driver.Worker              // nil before it's ready and once it's dead
 	running    fairqueue.Fifo[*Grant]
 	prefetched fairqueue.Fifo[*Grant]  // calls beyond its slots, which wait in the worker
+	revocable  int                     // of busy
+	stalled    bool                    // it has given calls back, and has ended none since
 	stuck      int                     // running calls that have calls of their own in pins
 	free       fairqueue.Link[*Member] // in Pool.idle, partly or full
 	runs       stats.Runs
 
 	id             driver.WorkerID
 	pool           *Pool
-	seat           int
+	seat           int // of a spare worker: set when it gets one
 	launched       time.Time
 	crashCounted   atomic.Bool             // the breaker has been told of its crash
+	served         atomic.Bool             // a call on it has ended well
 	tainted        atomic.Bool             // its seat stays empty for Barrier.Taint
 	evictor        atomic.Pointer[evictor] // nil: every call on it stops
 	mustStop       chan struct{}           // closed when a living worker is tainted: its seat drains and stops it
@@ -71,6 +77,7 @@ type Member struct {
 	strictSessions int           // of those, the ones that can't be served elsewhere
 	leasedSessions int           // of the strict ones, those that need a lease
 	isPinned       bool          // it's pinned because of leasedSessions
+	frozen         bool          // it waits for a lease, and gets no calls
 	hooks          []string      // hooks of sessions that its adapter has
 	reattached     bool          // another host started it
 	adopted        bool          // it was a neighbour's: it's here for its sessions alone
@@ -124,7 +131,7 @@ func (m *Member) transition(to WorkerState) bool {
 // available reports whether a call can be granted a slot. A worker that hands its sessions
 // over has slots for their calls alone: no other call finds it.
 func (m *Member) available() bool {
-	return m.busy < m.slots && (m.state == WorkerReady || m.state == WorkerDraining && m.handsOver)
+	return m.busy < m.slots && !m.frozen && (m.state == WorkerReady || m.state == WorkerDraining && m.handsOver)
 }
 
 // enter counts a call that was granted a slot or a place behind.
@@ -164,4 +171,11 @@ func (m *Member) gone() bool {
 // or once it's ready.
 func (m *Member) servesSessions() bool {
 	return !m.gone() || m.state == WorkerDraining && m.handsOver
+}
+
+// Worker is nil before the worker is ready, and once it's dead.
+func (m *Member) Worker() driver.Worker {
+	m.pool.mu.Lock()
+	defer m.pool.mu.Unlock()
+	return m.worker
 }

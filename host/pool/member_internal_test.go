@@ -7,9 +7,10 @@ import (
 
 func TestStatesOnlyGoForward(t *testing.T) {
 	t.Parallel()
-	states := []WorkerState{WorkerStarting, WorkerReady, WorkerDraining, WorkerStopping, WorkerDead}
+	states := []WorkerState{WorkerStarting, WorkerSpare, WorkerReady, WorkerDraining, WorkerStopping, WorkerDead}
 	legal := map[WorkerState][]WorkerState{
-		WorkerStarting: {WorkerReady, WorkerDead},
+		WorkerStarting: {WorkerSpare, WorkerReady, WorkerDead},
+		WorkerSpare:    {WorkerReady, WorkerStopping, WorkerDead},
 		WorkerReady:    {WorkerDraining, WorkerStopping, WorkerDead},
 		WorkerDraining: {WorkerStopping, WorkerDead},
 		WorkerStopping: {WorkerDead},

@@ -12,11 +12,21 @@ import (
 // AdmitCall lets a call through or fails with circuit_open. A probe other than zero says
 // that the call is to show whether the workers are well again: it must end in CheckOutcome
 // or GiveBackProbe.
-func (p *Pool) AdmitCall() (probe uint64, err error) { return p.breaker.Admit(time.Now()) }
+func (p *Pool) AdmitCall() (probe uint64, err error) {
+	if p.breaker.Quiet() { // saves reading the clock
+		return 0, nil
+	}
+	return p.breaker.Admit(time.Now())
+}
 
 // RefusesCall fails with circuit_open when the breaker has opened after AdmitCall. A probe
 // is never refused.
-func (p *Pool) RefusesCall(probe uint64) error { return p.breaker.Refuses(time.Now(), probe) }
+func (p *Pool) RefusesCall(probe uint64) error {
+	if p.breaker.Quiet() {
+		return nil
+	}
+	return p.breaker.Refuses(time.Now(), probe)
+}
 
 // GiveBackProbe makes room for another probe: this one says nothing about the workers.
 func (p *Pool) GiveBackProbe(probe uint64) { p.breaker.GiveBack(probe) }
@@ -25,11 +35,11 @@ func (p *Pool) GiveBackProbe(probe uint64) { p.breaker.GiveBack(probe) }
 // call. The breaker learns whether the worker answered, and an exception may taint the
 // worker. probe is that of AdmitCall.
 //
-// It reads the outcome only if the breaker has counted a failure or Barrier.ErrorTypes are
-// configured. Otherwise it costs a call two atomic loads.
+// It reads the outcome only if the run is revocable, the breaker has counted a failure,
+// Barrier.ErrorTypes are configured, or no call on the worker has ended well yet.
 func (g *Grant) CheckOutcome(run driver.Running, probe uint64) {
 	p := g.member.pool
-	if probe == 0 && p.breaker.Quiet() && len(p.Config().Barrier.ErrorTypes) == 0 {
+	if probe == 0 && !g.revocable && g.member.served.Load() && p.breaker.Quiet() && len(p.Config().Barrier.ErrorTypes) == 0 {
 		return
 	}
 	ender, ok := run.(driver.Ender)
@@ -38,6 +48,12 @@ func (g *Grant) CheckOutcome(run driver.Running, probe uint64) {
 		return
 	}
 	err := ender.End()
+	if err == nil {
+		g.member.served.Store(true)
+		p.breaker.Succeeded(probe)
+		return
+	}
+	g.revoked = errors.Is(err, driver.ErrRevoked)
 	if answered(err) {
 		p.breaker.Succeeded(probe)
 	} else {
@@ -52,14 +68,11 @@ func (g *Grant) CheckOutcome(run driver.Running, probe uint64) {
 // answered reports whether a run ended by an answer of its worker, and not because of the
 // worker's or the caller's end.
 func answered(err error) bool {
-	if err == nil {
-		return true
-	}
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // what else a worker may say
 	case errdefs.WorkerCrashed, errdefs.WorkerHung, errdefs.Draining, errdefs.Cancelled, errdefs.Deadline, errdefs.Fenced:
 		return false
 	}
-	return true
+	return !errors.Is(err, driver.ErrRevoked)
 }
 
 // CheckException taints the worker of a call that ended with one of Barrier.ErrorTypes.

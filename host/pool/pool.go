@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -22,14 +23,18 @@ import (
 // waits for a certain worker, that worker has no free slot: a release grants the slot at
 // once. And each grant is released exactly once.
 type Pool struct {
-	name     string
-	conf     atomic.Pointer[Config] // a live change replaces the pointer
-	env      Env
-	log      hclog.Logger
-	tools    atomic.Pointer[Toolset] // nil until a worker has been ready
-	calls    *stats.Calls
-	recycled stats.Counters[RecycleCause]
-	event    events
+	leavesCalls atomic.Bool // busy workers are left to the next host too
+
+	name      string
+	conf      atomic.Pointer[Config] // a live change replaces the pointer
+	env       Env
+	log       hclog.Logger
+	tools     atomic.Pointer[Toolset] // nil until a worker has been ready
+	calls     *stats.Calls
+	toolCalls stats.Tools
+	checks    singleflight.Group // of Check
+	recycled  stats.Counters[RecycleCause]
+	event     events
 	sizing
 	breaker       *breaker.Breaker
 	created       time.Time
@@ -38,7 +43,10 @@ type Pool struct {
 	spareWaiters sync.Pool // of waiters
 
 	mu            sync.Mutex // guards all below, for memory only
-	members       []*Member  // by seat; the newest worker of each
+	loss          memoryLoss
+	members       []*Member // by seat; the newest worker of each
+	spares        []*spare  // without a seat; those that start or stop as well
+	spareFaults   int       // spare workers that failed since the reconciler looked
 	serving       map[driver.WorkerID]*Member
 	idle          fairqueue.Fifo[*Member]  // workers that run no call, the latest used first
 	partly        fairqueue.Fifo[*Member]  // workers with a free slot beside running calls
@@ -56,6 +64,7 @@ type Pool struct {
 	want          int  // how many workers the pool should have, replacements that aren't ready not counted
 	notifyWaiting bool // the reconciler is to be woken when a call waits
 	usage         usage
+	auto          autoPrefetch
 	arrivals      fairqueue.Fifo[*waiter] // calls that wait for any worker, in order of arrival
 }
 
@@ -75,6 +84,8 @@ type Env struct {
 	// HandOver takes the sessions whose home is m off it, since m is to be stopped in order.
 	// It blocks until that's done or ctx ends. May be nil.
 	HandOver func(ctx context.Context, m *Member)
+	// Resume takes the calls of a reattached worker, and releases their grants. It doesn't block. May be nil.
+	Resume func(Kept)
 }
 
 // New makes a pool without workers. Run starts them.
@@ -111,6 +122,9 @@ func (p *Pool) Name() string { return p.name }
 
 // Calls counts the pool's calls.
 func (p *Pool) Calls() *stats.Calls { return p.calls }
+
+// ToolCalls counts them by tool.
+func (p *Pool) ToolCalls() *stats.Tools { return &p.toolCalls }
 
 // Close refuses all calls that wait, and all later ones, with draining.
 func (p *Pool) Close() {

@@ -16,6 +16,7 @@ type Config struct {
 	Command      driver.Command
 	Settings     driver.WorkerSettings
 	Size         int             // workers; zero: 2
+	Spares       int             // started workers beside them that stand by; each takes the place of one that dies
 	Scale        Scale           // how the number of workers follows the load; zero: it's Size
 	QueueSize    int             // calls that may wait; zero: 1,000; negative: none
 	QueueTimeout time.Duration   // how long a call may wait for a worker; zero: 5 s
@@ -25,6 +26,7 @@ type Config struct {
 	// another node that has the pool; zero: they all stay.
 	Spill        int
 	Prefetch     int           // calls that a worker is given beyond its slots, so that it needn't wait for the next; zero: none
+	AutoPrefetch bool          // without Prefetch, workers that can take calls back are given as many as their speed allows
 	StartBatch   int           // workers that start at once; zero: LaunchLimit of the host alone bounds it
 	StartDelay   time.Duration // between one batch and the next
 	StartTimeout time.Duration // how long a worker may take to start; zero: 60 s
@@ -120,6 +122,7 @@ func (p Config) Validate(check func(ok bool, format string, args ...any)) {
 	check(names.Valid(p.Name), "pool name %q isn't 1 to 64 bytes of letters, digits, '_', '.' and '-'", name)
 	check(p.Command.Path != "", "pool %q has no command", name)
 	check(p.Size > 0 && p.Size <= maxPoolSize, "pool %q: Size %d isn't 1 to %d", name, p.Size, maxPoolSize)
+	check(p.Spares >= 0 && p.Spares <= maxPoolSize, "pool %q: Spares %d isn't 0 to %d", name, p.Spares, maxPoolSize)
 	p.Scale.validate(name, check)
 	p.Recycle.validate(name, check)
 	check(p.StartBatch >= 0, "pool %q: StartBatch is negative", name)

@@ -52,6 +52,7 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 		return nil
 	}
 	p.log.Info("worker of another host goes on here", "worker", m.id, "pid", worker.Description().Process.PID, "adopted", m.adopted)
+	p.takeKept(m, worker)
 	p.markReady(m, worker)
 	return p.supervise(hostCtx, seatCtx, s, worker, rt)
 }

@@ -34,6 +34,7 @@ func (g *Grant) Reclaim(ctx context.Context, run driver.Running, tool string, lo
 		return
 	}
 	since := time.Now()
+	g.cancelledAt.Store(&since)
 	if !g.isStuck(ctx, run) {
 		return
 	}

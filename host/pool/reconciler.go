@@ -63,6 +63,7 @@ type reconciler struct {
 	reload       *reload // nil: none is under way
 	load         loadHistory
 	recycling    recycleState
+	spares       spareState
 }
 
 // Run keeps the pool as its configuration wants it, until ctx ends. group runs a goroutine
@@ -127,6 +128,8 @@ func (rec *reconciler) reconcile(ctx context.Context, now time.Time) (next alarm
 	rec.resizeToWanted(ctx)
 	rec.recycle(ctx, now, &next)
 	rec.retireUnusedAdopted(now, &next)
+	rec.noteSpareFaults(now)
+	rec.keepSpares(ctx, now, &next)
 	return next
 }
 

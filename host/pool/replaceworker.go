@@ -17,6 +17,11 @@ func (p *Pool) Find(id driver.WorkerID) *Member {
 			return m
 		}
 	}
+	for _, s := range p.spares {
+		if s.member.id == id {
+			return s.member
+		}
+	}
 	return nil
 }
 

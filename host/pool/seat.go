@@ -66,9 +66,7 @@ func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) erro
 		Sleep(seatCtx, p.taintDelay(s.reattached))
 	}
 	for seatCtx.Err() == nil {
-		m := newMember(p, s.number, rt.NewID(p.name))
-		p.occupy(s, m)
-		worker, err := p.launch(seatCtx, m, rt)
+		m, worker, err := p.nextWorker(seatCtx, s, rt)
 		if err != nil {
 			p.startFailed(seatCtx, s, m, err)
 			b.FailedToStart()
@@ -77,11 +75,27 @@ func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) erro
 			if err := p.supervise(hostCtx, seatCtx, s, worker, rt); err != nil {
 				return err
 			}
-			b.Died(time.Since(m.launched))
+			if m.served.Load() {
+				b.Served()
+			} else {
+				b.Died(time.Since(m.launched))
+			}
 		}
 		Sleep(seatCtx, max(b.Delay(), p.taintDelay(m)))
 	}
 	return nil
+}
+
+// nextWorker puts a spare worker into the seat. If there is none it starts one there.
+func (p *Pool) nextWorker(seatCtx context.Context, s *seat, rt *Runtime) (*Member, driver.Worker, error) {
+	if sp := p.takeSpare(s.number); sp != nil {
+		p.occupy(s, sp.member)
+		return sp.member, sp.worker, nil
+	}
+	m := newMember(p, s.number, rt.NewID(p.name))
+	p.occupy(s, m)
+	worker, err := p.launch(seatCtx, m, rt)
+	return m, worker, err
 }
 
 // occupy puts a new worker into the seat.
@@ -131,6 +145,11 @@ func (p *Pool) launch(ctx context.Context, m *Member, rt *Runtime) (driver.Worke
 		return nil, err
 	}
 	defer rt.launches.Leave()
+	return p.start(ctx, m, rt)
+}
+
+// start starts a worker at once.
+func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker, error) {
 	startCtx, cancel := driver.WithStartTimeout(ctx, p.Config().StartTimeout)
 	defer cancel()
 	worker, err := rt.launcher.Launch(startCtx, p.spec(m), rt.serve)

@@ -19,6 +19,7 @@ type Status struct {
 	MaxSize        int
 	Ready          int // workers that can take calls
 	Starting       int // workers that can't yet
+	Spare          int // started workers that stand by
 	Draining       int // workers that take no more calls and haven't ended
 	Busy           int // slots that run a call, those of ended callers included
 	Slots          int // of ready workers, busy ones included
@@ -57,6 +58,7 @@ type WorkerStatus struct {
 	Sessions  int           // whose home it is
 	RSS       uint64        // resident memory in bytes; zero when it isn't known
 	Devices   []string      // that no other worker has
+	Runtime, SDK, Executable string // as in driver.Description
 	StartedAt time.Time
 }
 
@@ -82,6 +84,9 @@ func (p *Pool) Status() Status {
 	for _, m := range p.members {
 		m.addTo(&s)
 	}
+	for _, sp := range p.spares {
+		sp.member.addTo(&s)
+	}
 	return s
 }
 
@@ -92,6 +97,8 @@ func (m *Member) addTo(s *Status) {
 	switch m.state {
 	case WorkerStarting:
 		s.Starting++
+	case WorkerSpare:
+		s.Spare++
 	case WorkerReady:
 		s.Slots += m.slots
 	case WorkerDraining, WorkerStopping:
@@ -100,14 +107,18 @@ func (m *Member) addTo(s *Status) {
 	}
 }
 
-// Workers lists the pool's workers by seat.
+// Workers lists the pool's workers by seat, and then the spare ones.
 func (p *Pool) Workers() []WorkerStatus {
 	p.mu.Lock()
 	var list []WorkerStatus
 	var weighers []driver.Weigher
 	for _, m := range p.members {
 		w, _ := m.worker.(driver.Weigher)
-		list, weighers = append(list, m.status()), append(weighers, w)
+		list, weighers = append(list, m.status(m.worker)), append(weighers, w)
+	}
+	for _, s := range p.spares {
+		w, _ := s.worker.(driver.Weigher)
+		list, weighers = append(list, s.member.status(s.worker)), append(weighers, w)
 	}
 	p.mu.Unlock()
 	for i, w := range weighers {
@@ -118,14 +129,18 @@ func (p *Pool) Workers() []WorkerStatus {
 	return list
 }
 
-func (m *Member) status() WorkerStatus {
+func (m *Member) status(worker driver.Worker) WorkerStatus {
 	failed, last := m.runs.Errors()
 	s := WorkerStatus{
 		ID: m.id, Pool: m.pool.name, Node: m.pool.env.Node, Process: m.process, State: m.state,
 		Slots: m.slots, Busy: min(m.busy, m.slots), Calls: m.runs.Started(), Errors: failed, LastError: last,
 		RunTime: m.runs.Time(), Sessions: m.sessions, StartedAt: m.launched,
 	}
-	if d, ok := m.worker.(driver.DeviceHolder); ok {
+	if worker != nil {
+		d := worker.Description()
+		s.Runtime, s.SDK, s.Executable = d.Runtime, d.SDK, d.Executable
+	}
+	if d, ok := worker.(driver.DeviceHolder); ok {
 		s.Devices = d.Devices()
 	}
 	return s

@@ -1,10 +1,12 @@
 package pool
 
 import (
+	"maps"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
+	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -12,16 +14,18 @@ import (
 // QueueSize bounds the tickets that are held, QueueTimeout the time. A call that gets both
 // at once holds none.
 type Ticket struct {
-	pool  *Pool
-	flow  fairqueue.Flow // the calls that it shares its turn with
-	class fairqueue.Class
-	call  string // the call's id
-	line  *Lineage
+	pool     *Pool
+	flow     fairqueue.Flow // the calls that it shares its turn with
+	class    fairqueue.Class
+	call     string // the call's id
+	line     *Lineage
+	metadata *map[string]string // of a call in a trace; nil: it's in none
 	// session and affinity are what the call asks for; empty: nothing.
 	session  driver.SessionID
 	affinity driver.Affinity
 
-	left <-chan struct{} // closed when another node owns the session; nil: the call has none
+	left      <-chan struct{} // closed when another node owns the session; nil: the call has none
+	leaseOver <-chan struct{} // closed when another node may own it; nil: never
 
 	held bool // it counts in Pool.waiting, whose mutex guards it
 	// served: the call has had its turn, but its worker was dead. It goes to the front of
@@ -29,13 +33,20 @@ type Ticket struct {
 	served bool
 	away   bool // it would wait for its session's home for ever, and takes another worker
 	timer  *time.Timer
+
+	revocable bool // autoPrefetch may give it to a busy worker
+	revoked   bool // such a worker has given it back
 }
 
 // NewTicket is the ticket of a call to p; line: the calls that it's nested in.
 func NewTicket(p *Pool, id string, r driver.Request, line *Lineage) *Ticket {
-	return &Ticket{
+	t := &Ticket{
 		pool: p, flow: fairqueue.FlowOf(r.Caller, string(r.Session)), class: fairqueue.ClassOf(int(r.Priority), line != nil), call: id, line: line, session: r.Session, affinity: r.Affinity,
 	}
+	if tracing.Has(r.Metadata) {
+		t.metadata = new(maps.Clone(r.Metadata)) // a run can outlast its caller, which may then change the map
+	}
+	return t
 }
 
 // Lineage names the calls that this one is nested in; nil: none.
@@ -50,6 +61,9 @@ func (t *Ticket) Affinity() driver.Affinity { return t.affinity }
 // LeaveWhen makes Checkout fail with session_moved when left is closed.
 func (t *Ticket) LeaveWhen(left <-chan struct{}) { t.left = left }
 
+// LeaveAtLeaseEnd makes Checkout fail with fenced when over is closed.
+func (t *Ticket) LeaveAtLeaseEnd(over <-chan struct{}) { t.leaseOver = over }
+
 // GoFirst puts the call before the others of its flow: it has had its turn, but the worker
 // was dead and nothing ran.
 func (t *Ticket) GoFirst() { t.served = true }
@@ -62,8 +76,8 @@ func (t *Ticket) take() error {
 	if t.held {
 		return nil
 	}
-	if t.pool.waiting >= t.pool.Config().QueueSize {
-		return errdefs.New(errdefs.QueueFull, "%d calls wait for pool %s already", t.pool.waiting, t.pool.name)
+	if t.pool.queued() >= t.pool.Config().QueueSize && !t.revoked {
+		return errdefs.New(errdefs.QueueFull, "%d calls wait for pool %s already", t.pool.queued(), t.pool.name)
 	}
 	t.held = true
 	t.pool.waiting++

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"slices"
 	"iter"
 	"maps"
 
@@ -12,11 +13,12 @@ import (
 type Toolset struct {
 	byName   map[string]*driver.Tool
 	affinity driver.Affinity // what the adapter asks for; empty: nothing
+	takesAny bool // the adapter decides about names that it hasn't listed
 }
 
 func newToolset(d driver.Description) *Toolset {
 	tools := d.Tools
-	s := &Toolset{make(map[string]*driver.Tool, len(tools)), driver.AffinityOf(d.Capabilities)}
+	s := &Toolset{make(map[string]*driver.Tool, len(tools)), driver.AffinityOf(d.Capabilities), slices.Contains(d.Capabilities, "any_tool")}
 	for i := range tools {
 		if !driver.IsReserved(tools[i].Name) {
 			s.byName[tools[i].Name] = &tools[i]
@@ -27,6 +29,14 @@ func newToolset(d driver.Description) *Toolset {
 
 // Find gives a tool by its name; nil: there is none.
 func (s *Toolset) Find(name string) *driver.Tool { return s.byName[name] }
+
+// Resolve is Find for a call that is meant for this pool, whose adapter may take any name.
+func (s *Toolset) Resolve(name string) *driver.Tool {
+	if t := s.byName[name]; t != nil || !s.takesAny || driver.IsReserved(name) {
+		return t
+	}
+	return &driver.Tool{Name: name}
+}
 
 // Names gives the names of all tools, in no order.
 func (s *Toolset) Names() iter.Seq[string] { return maps.Keys(s.byName) }

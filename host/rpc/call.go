@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -21,10 +22,11 @@ func (a *api) Call(ctx context.Context, req *snakepitv1.HostCallRequest) (*snake
 	if err != nil {
 		return nil, err
 	}
-	r, err := requestOf(ctx, req.GetInvocation(), req.GetPayload(), codec)
+	r, err := a.requestOf(ctx, req.GetInvocation(), req.GetPayload(), codec)
 	if err != nil {
 		return nil, err
 	}
+	r.Awaited = true
 	ctx, cancel := bounded(ctx, req.GetInvocation())
 	defer cancel()
 	call, err := a.engine.Open(a.nesting.within(ctx, req.GetInvocation().GetParent()), r)
@@ -94,9 +96,13 @@ func (a *api) Stream(ss hostStream) error {
 	if err != nil {
 		return err
 	}
-	r, err := requestOf(ss.Context(), open.GetInvocation(), open.GetPayload(), codec)
+	r, err := a.requestOf(ss.Context(), open.GetInvocation(), open.GetPayload(), codec)
 	if err != nil {
 		return err
+	}
+	if !r.Resumable {
+		a.plainStreams.Add(1)
+		defer a.plainStreams.Add(-1)
 	}
 	r.Stream, r.Input = !open.GetGather(), open.GetInput()
 	ctx, cancel := bounded(ss.Context(), open.GetInvocation())
@@ -189,7 +195,7 @@ func (a *api) CloseSession(ctx context.Context, req *snakepitv1.CloseSessionRequ
 	if req.GetTerminate() {
 		end = a.engine.TerminateSession
 	}
-	if err := end(a.nesting.within(ctx, req.GetParent()), host.SessionID(req.GetSession())); err != nil {
+	if err := end(a.nesting.within(ctx, req.GetParent()), host.SessionID(access.Of(ctx).Own(req.GetSession()))); err != nil {
 		return nil, err
 	}
 	return &snakepitv1.CloseSessionResponse{}, nil

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"io"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
 
@@ -27,6 +28,12 @@ type ClusterView interface {
 	// Dial returns the connection to another node. It stays open, and the caller
 	// doesn't close it.
 	Dial(ctx context.Context, node string) (grpc.ClientConnInterface, error)
+}
+
+// A ClusterHistory is a [ClusterView] that remembers what has happened to the cluster.
+type ClusterHistory interface {
+	// Events lists it, oldest first.
+	Events() []members.Event
 }
 
 // A ClusterAdmin changes the cluster's membership. Each method blocks until the change
@@ -70,8 +77,9 @@ const (
 type clusterServer struct {
 	snakepitv1.UnimplementedClusterServer
 
-	engine  *host.Host
-	cluster Cluster
+	engine    *host.Host
+	cluster   Cluster
+	restoring atomic.Bool
 }
 
 // RegisterClusterView serves a node's view of the cluster to other nodes, over their
@@ -101,6 +109,19 @@ func (m *clusterServer) Status(ctx context.Context, r *snakepitv1.ClusterStatusR
 		return members.ToWire(m.cluster.View.View()), nil
 	}
 	return members.ToWire(survey(ctx, m.cluster.View)), nil
+}
+
+// Events implements snakepitv1.ClusterServer.
+func (m *clusterServer) Events(context.Context, *snakepitv1.ClusterEventsRequest) (*snakepitv1.ClusterEventsResponse, error) {
+	history, ok := m.cluster.View.(ClusterHistory)
+	if !ok {
+		return nil, errNoNode()
+	}
+	r := &snakepitv1.ClusterEventsResponse{}
+	for _, e := range history.Events() {
+		r.Events = append(r.Events, members.EventToWire(e))
+	}
+	return r, nil
 }
 
 // NewToken implements snakepitv1.ClusterServer.

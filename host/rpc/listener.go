@@ -17,6 +17,7 @@ import (
 type drainingListener struct {
 	net.Listener
 
+	clients   *clientLimit
 	draining  chan struct{} // closed by drain: Accept takes no more connections
 	drained   chan struct{} // closed when Accept has seen that
 	closed    chan struct{} // closed by Close
@@ -29,9 +30,9 @@ type drainingListener struct {
 	served  chan struct{}             // capacity 1: pending got smaller
 }
 
-func newDrainingListener(l net.Listener) *drainingListener {
+func newDrainingListener(l net.Listener, clients *clientLimit) *drainingListener {
 	return &drainingListener{
-		Listener: l, draining: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
+		Listener: l, clients: clients, draining: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
 		pending: map[*pendingConn]struct{}{}, served: make(chan struct{}, 1),
 	}
 }
@@ -48,11 +49,15 @@ func (l *drainingListener) Accept() (net.Conn, error) {
 		}
 		conn, err := l.Listener.Accept()
 		if err == nil {
-			return l.track(conn), nil
+			if client := l.clients.admit(conn); client != nil {
+				return l.track(client), nil
+			}
+			continue
 		}
 		select {
 		case <-l.draining: // the deadline has passed
 		default:
+			l.clients.reportRefusal(err)
 			return nil, err
 		}
 	}
@@ -88,12 +93,12 @@ func (l *drainingListener) drain(ctx context.Context) {
 	}
 }
 
-func (l *drainingListener) track(conn net.Conn) net.Conn {
+func (l *drainingListener) track(conn *clientConn) net.Conn {
 	c := &pendingConn{Conn: conn, l: l}
 	l.mu.Lock()
 	l.pending[c] = struct{}{}
 	l.count++
-	c.from = clientAddr{conn.RemoteAddr(), "connection " + strconv.FormatUint(l.count, 10)}
+	c.from = clientAddr{conn.RemoteAddr(), "connection " + strconv.FormatUint(l.count, 10), conn}
 	l.mu.Unlock()
 	return c
 }
@@ -128,7 +133,8 @@ type pendingConn struct {
 type clientAddr struct {
 	net.Addr
 
-	name string
+	name   string
+	client *clientConn
 }
 
 // connectionOf is the name of the connection that a request came over; empty: unknown.
@@ -140,6 +146,9 @@ func connectionOf(ctx context.Context) string {
 	from, _ := p.Addr.(clientAddr)
 	return from.name
 }
+
+// NetConn is the connection inside, as crypto/tls has it too.
+func (c *pendingConn) NetConn() net.Conn { return c.Conn }
 
 // RemoteAddr implements net.Conn.
 func (c *pendingConn) RemoteAddr() net.Addr { return c.from }

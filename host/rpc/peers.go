@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -49,6 +50,12 @@ func (p *peers) conn(ctx context.Context, node string) (grpc.ClientConnInterface
 		return conn, err
 	}
 	return nil, errdefs.Wrap(errdefs.HostUnreachable, err, "node %s", node)
+}
+
+// Reach implements [driver.PeerReacher].
+func (p *peers) Reach(ctx context.Context, node string) error {
+	_, err := p.conn(ctx, node)
+	return err
 }
 
 // ServeTool implements [host.Peers].
@@ -110,6 +117,16 @@ func (p *peers) TerminateSession(ctx context.Context, node string, id host.Sessi
 	}
 	_, err = snakepitv1.NewPeerClient(conn).CloseSession(ctx, &snakepitv1.PeerCloseSessionRequest{Session: string(id), Terminate: true})
 	return peerError(ctx, node, err, true)
+}
+
+// SessionUse implements [driver.SessionObserver].
+func (p *peers) SessionUse(ctx context.Context, node string, id host.SessionID) (driver.SessionUse, error) {
+	conn, err := p.conn(ctx, node)
+	if err != nil {
+		return driver.SessionUse{}, err
+	}
+	r, err := snakepitv1.NewPeerClient(conn).GetSessionUse(ctx, &snakepitv1.PeerGetSessionUseRequest{Session: string(id)})
+	return sessionUseFrom(r.GetUse()), peerError(ctx, node, err, false)
 }
 
 // MoveSession implements [host.Peers].

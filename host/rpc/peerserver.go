@@ -56,7 +56,7 @@ func (s *PeerServer) boundEngine() (*host.Host, error) {
 
 // Open implements [snakepitv1.PeerServer].
 func (s *PeerServer) Open(ss peerStream) (err error) {
-	defer func() { err = outcome(s.log, "Peer.Open", recover(), err) }()
+	defer func() { err = peerOutcome(s.log, "Peer.Open", recover(), err) }()
 	engine, err := s.boundEngine()
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func relayPeerInput(ss peerStream, call *host.Call, failure *inputFailure) {
 
 // ServeTool implements [snakepitv1.PeerServer].
 func (s *PeerServer) ServeTool(ss grpc.BidiStreamingServer[snakepitv1.PeerServeToolRequest, snakepitv1.PeerServeToolResponse]) (err error) {
-	defer func() { err = outcome(s.log, "Peer.ServeTool", recover(), err) }()
+	defer func() { err = peerOutcome(s.log, "Peer.ServeTool", recover(), err) }()
 	engine, err := s.boundEngine()
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func (s *PeerServer) ServeTool(ss grpc.BidiStreamingServer[snakepitv1.PeerServeT
 
 // CloseSession implements [snakepitv1.PeerServer].
 func (s *PeerServer) CloseSession(ctx context.Context, req *snakepitv1.PeerCloseSessionRequest) (_ *snakepitv1.PeerCloseSessionResponse, err error) {
-	defer func() { err = outcome(s.log, "Peer.CloseSession", recover(), err) }()
+	defer func() { err = peerOutcome(s.log, "Peer.CloseSession", recover(), err) }()
 	engine, err := s.boundEngine()
 	if err != nil {
 		return nil, err
@@ -190,9 +190,23 @@ func (s *PeerServer) CloseSession(ctx context.Context, req *snakepitv1.PeerClose
 	return &snakepitv1.PeerCloseSessionResponse{}, nil
 }
 
+// GetSessionUse implements [snakepitv1.PeerServer].
+func (s *PeerServer) GetSessionUse(_ context.Context, req *snakepitv1.PeerGetSessionUseRequest) (_ *snakepitv1.PeerGetSessionUseResponse, err error) {
+	defer func() { err = peerOutcome(s.log, "Peer.GetSessionUse", recover(), err) }()
+	engine, err := s.boundEngine()
+	if err != nil {
+		return nil, err
+	}
+	use, err := engine.SessionUse(host.SessionID(req.GetSession()))
+	if err != nil {
+		return nil, err
+	}
+	return &snakepitv1.PeerGetSessionUseResponse{Use: sessionUseOf(use)}, nil
+}
+
 // HandOver implements [snakepitv1.PeerServer].
 func (s *PeerServer) HandOver(ss grpc.ClientStreamingServer[snakepitv1.PeerHandOverRequest, snakepitv1.PeerHandOverResponse]) (err error) {
-	defer func() { err = outcome(s.log, "Peer.HandOver", recover(), err) }()
+	defer func() { err = peerOutcome(s.log, "Peer.HandOver", recover(), err) }()
 	engine, err := s.boundEngine()
 	if err != nil {
 		return err
@@ -210,7 +224,7 @@ func (s *PeerServer) HandOver(ss grpc.ClientStreamingServer[snakepitv1.PeerHandO
 
 // MoveSession implements [snakepitv1.PeerServer].
 func (s *PeerServer) MoveSession(ctx context.Context, req *snakepitv1.PeerMoveSessionRequest) (_ *snakepitv1.PeerMoveSessionResponse, err error) {
-	defer func() { err = outcome(s.log, "Peer.MoveSession", recover(), err) }()
+	defer func() { err = peerOutcome(s.log, "Peer.MoveSession", recover(), err) }()
 	engine, err := s.boundEngine()
 	if err != nil {
 		return nil, err
@@ -226,10 +240,15 @@ func (s *PeerServer) MoveSession(ctx context.Context, req *snakepitv1.PeerMoveSe
 
 // Room implements [snakepitv1.PeerServer].
 func (s *PeerServer) Room(context.Context, *snakepitv1.PeerRoomRequest) (_ *snakepitv1.PeerRoomResponse, err error) {
-	defer func() { err = outcome(s.log, "Peer.Room", recover(), err) }()
+	defer func() { err = peerOutcome(s.log, "Peer.Room", recover(), err) }()
 	engine, err := s.boundEngine()
 	if err != nil {
 		return nil, err
 	}
 	return &snakepitv1.PeerRoomResponse{Pools: engine.Room()}, nil
+}
+
+// peerOutcome is outcome as a gRPC status. Other nodes take whole errors.
+func peerOutcome(log hclog.Logger, method string, panicked any, err error) error {
+	return errdefs.ToWholeStatus(outcome(log, method, panicked, err))
 }

@@ -14,6 +14,7 @@ func peerCallOf(f driver.Forwarded) *snakepitv1.PeerCall {
 			Tool: f.Tool, Pool: f.Pool, Session: string(f.Session), MustExist: f.MustExist, Idempotent: f.Idempotent,
 			Metadata: f.Metadata, Caller: f.Caller, Priority: int32(f.Priority), Affinity: string(f.Affinity), //nolint:gosec // -1 to 1
 			Concurrent: f.Concurrent, Availability: string(f.Availability), Tables: f.Tables,
+			CallId: f.CallID, Named: f.Named, Resumable: f.Resumable, Skip: f.Skip, ResumedTool: f.ResumedTool,
 		},
 		Stream: f.Stream, Input: f.Input, Id: f.ID, From: f.From, Epoch: f.Epoch,
 		Ancestors: stringIDs(f.Ancestors), Callers: callersToWire(f.Callers),
@@ -22,16 +23,11 @@ func peerCallOf(f driver.Forwarded) *snakepitv1.PeerCall {
 }
 
 func forwardedOf(w *snakepitv1.PeerCall, payload []byte) driver.Forwarded {
-	inv := w.GetInvocation()
+	r := requestFrom(w.GetInvocation(), payload)
+	r.Stream, r.Input = w.GetStream(), w.GetInput()
 	return driver.Forwarded{
-		Request: driver.Request{
-			Tool: inv.GetTool(), Payload: payload, Pool: inv.GetPool(), Session: driver.SessionID(inv.GetSession()),
-			MustExist: inv.GetMustExist(), Idempotent: inv.GetIdempotent(), Stream: w.GetStream(), Input: w.GetInput(),
-			Metadata: inv.GetMetadata(), Caller: inv.GetCaller(), Priority: driver.Priority(inv.GetPriority()),
-			Affinity: driver.Affinity(inv.GetAffinity()), Concurrent: inv.GetConcurrent(), Availability: driver.Availability(inv.GetAvailability()),
-			Tables: inv.GetTables(),
-		},
-		ID: w.GetId(), From: w.GetFrom(), Epoch: w.GetEpoch(), Ancestors: sessionIDs(w.GetAncestors()),
+		Request: r,
+		ID:      w.GetId(), From: w.GetFrom(), Epoch: w.GetEpoch(), Ancestors: sessionIDs(w.GetAncestors()),
 		Callers: callersFrom(w.GetCallers()),
 	}
 }

@@ -6,15 +6,20 @@ import (
 	"net"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -27,6 +32,9 @@ const (
 	// stopTimeout is how long running calls may use the API after Serve's ctx has
 	// ended.
 	stopTimeout = 2 * time.Second
+	// streamWorkers is how many goroutines wait for requests; more are started when all are
+	// busy. A new goroutine grows its stack several times on the way to a worker.
+	streamWorkers = 16
 	// window is the size of gRPC's buffer between a stream and its reader, in bytes.
 	window = 1 << 20
 )
@@ -35,7 +43,9 @@ const (
 type Config struct {
 	Version string
 	DataDir string
-	Logger  hclog.Logger // nil: none
+	// Warnings lists what an operator should see to; nil: nothing is known.
+	Warnings func() []string
+	Logger   hclog.Logger // nil: none
 	// Upgrade starts a new process that takes over the host, and returns its pid once
 	// it's prepared. Nil: the host can't be upgraded in place.
 	Upgrade func(ctx context.Context) (pid int, err error)
@@ -46,11 +56,31 @@ type Config struct {
 	// Owner tells where clients reach the node that owns a session; empty: this node,
 	// or unknown. Nil: the host isn't a node of a cluster.
 	Owner func(session host.SessionID) (address string)
+	// OtherNodes tells where clients reach the other nodes of the cluster. Nil: the host isn't
+	// one.
+	OtherNodes func() []string
 	// StopTimeout returns how long running calls may use the API after Serve's ctx has
 	// ended; nil: 2 s.
 	StopTimeout func() time.Duration
+	// MaxClients returns how many clients may be connected. When there are as many, idle
+	// ones have to connect again with their next request, and then calls over further
+	// connections fail with rate_limited. Nil: there's no limit.
+	MaxClients func() int
 	// Cluster answers for the host's node; the zero value: the host isn't one.
 	Cluster Cluster
+	// Credentials tell who a client is, for MayOperate; nil: none do.
+	Credentials credentials.TransportCredentials
+	// MayOperate reports whether the client of a request may change the host and its
+	// cluster. Other clients may call tools and use sessions. Nil: all may. It mustn't
+	// block.
+	MayOperate func(ctx context.Context) bool
+	// Audit is called after each request by which an operator has changed something, or tried to; may be nil.
+	Audit func(ctx context.Context, action string, t Target, err error)
+	// Events are what has happened in the host; nil: they aren't served.
+	Events *events.History
+	// Health answers gRPC's health checks, with pool_not_found for an unknown service; nil: they
+	// aren't served.
+	Health func(ctx context.Context, service string) error
 }
 
 // Server serves one host.
@@ -65,9 +95,14 @@ type api struct {
 	engine *host.Host
 	cfg    Config
 	calls  requestCount
+	// plainStreams counts the streams that aren't resumable. A slow client reads one after its call has ended.
+	plainStreams atomic.Int64
+	// clients bounds the connections.
+	clients *clientLimit
 	// nesting has the running calls of the tools that clients offer.
-	nesting servedClients
-	ending  chan struct{} // closed when clients that offer tools have to leave
+	nesting  servedClients
+	draining chan struct{} // closed when the server begins to stop
+	ending   chan struct{} // closed when clients that offer tools have to leave
 
 	// readers are the goroutines that read streams beside their handlers. gRPC ends a
 	// stream when its handler has returned. So Serve waits for the readers; a handler
@@ -83,7 +118,7 @@ func NewServer(engine *host.Host, cfg Config) *Server {
 	if cfg.StopTimeout == nil {
 		cfg.StopTimeout = func() time.Duration { return stopTimeout }
 	}
-	return &Server{api: &api{engine: engine, cfg: cfg, ending: make(chan struct{})}}
+	return &Server{api: &api{engine: engine, cfg: cfg, clients: newClientLimit(cfg.MaxClients, cfg.Logger), draining: make(chan struct{}), ending: make(chan struct{})}}
 }
 
 // Serve accepts connections from all listeners until ctx ends or a listener fails. Then
@@ -91,20 +126,20 @@ func NewServer(engine *host.Host, cfg Config) *Server {
 // listeners. Call it once.
 func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	g := grpc.NewServer(
+		grpc.Creds(s.api.cfg.Credentials),
 		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxSendMsgSize(maxMessage),
 		grpc.InitialWindowSize(window), grpc.InitialConnWindowSize(4*window),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 10 * time.Second, PermitWithoutStream: true}),
 		grpc.UnaryInterceptor(s.api.unary), grpc.StreamInterceptor(s.api.stream),
-		grpc.WaitForHandlers(true),
+		grpc.NumStreamWorkers(streamWorkers), grpc.WaitForHandlers(true),
 	)
-	snakepitv1.RegisterHostServer(g, s.api)
-	snakepitv1.RegisterClusterServer(g, &clusterServer{engine: s.api.engine, cluster: s.api.cfg.Cluster})
+	s.api.register(g)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var accepting []*drainingListener
 	for _, l := range listeners {
-		accepting = append(accepting, newDrainingListener(l))
+		accepting = append(accepting, newDrainingListener(l, s.api.clients))
 	}
 	stopped := make(chan struct{})
 	defer context.AfterFunc(ctx, func() {
@@ -128,12 +163,26 @@ func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	return err
 }
 
+func (a *api) register(g grpc.ServiceRegistrar) {
+	snakepitv1.RegisterHostServer(g, a)
+	snakepitv1.RegisterBatchServer(g, batchServer{api: a})
+	snakepitv1.RegisterClusterServer(g, &clusterServer{engine: a.engine, cluster: a.cfg.Cluster})
+	snakepitv1.RegisterDebugServer(g, debugServer{engine: a.engine})
+	if a.cfg.Events != nil {
+		snakepitv1.RegisterEventsServer(g, eventsServer{history: a.cfg.Events, draining: a.draining})
+	}
+	if a.cfg.Health != nil {
+		healthv1.RegisterHealthServer(g, healthServer{check: a.cfg.Health, draining: a.draining})
+	}
+}
+
 // stop ends the server within StopTimeout. New connections stay in the listeners'
 // queues, running calls may finish, and then the clients that offer tools are told to
 // leave.
 func (a *api) stop(ctx context.Context, g *grpc.Server, listeners []*drainingListener) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.cfg.StopTimeout())
 	defer cancel()
+	close(a.draining)
 	var draining sync.WaitGroup
 	for _, l := range listeners {
 		draining.Go(func() { l.drain(ctx) })
@@ -142,6 +191,7 @@ func (a *api) stop(ctx context.Context, g *grpc.Server, listeners []*drainingLis
 	defer context.AfterFunc(ctx, g.Stop)()
 	var polite sync.WaitGroup
 	polite.Go(g.GracefulStop)
+	polite.Go(func() { a.leaveCalls(cancel) })
 	a.calls.wait(ctx)
 	close(a.ending)
 	polite.Wait()
@@ -190,8 +240,17 @@ func (r *requestCount) wait(ctx context.Context) {
 func (a *api) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (resp any, err error) {
 	a.calls.begin()
 	defer a.calls.end()
-	defer func() { err = a.outcome(info.FullMethod, recover(), err) }()
-	return next(ctx, req)
+	defer func() { err = a.outcome(ctx, info.FullMethod, recover(), err) }()
+	end, err := a.admit(ctx, info.FullMethod)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	if err = a.checkScope(ctx, info.FullMethod, req); err == nil {
+		resp, err = next(ctx, req)
+	}
+	a.audit(ctx, info.FullMethod, req, err)
+	return resp, err
 }
 
 func (a *api) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) (err error) {
@@ -199,20 +258,40 @@ func (a *api) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo,
 		a.calls.begin()
 		defer a.calls.end()
 	}
-	defer func() { err = a.outcome(info.FullMethod, recover(), err) }()
-	return next(srv, ss)
+	defer func() { err = a.outcome(ss.Context(), info.FullMethod, recover(), err) }()
+	end, err := a.admit(ss.Context(), info.FullMethod)
+	if err != nil {
+		return err
+	}
+	defer end()
+	if RoleOf(info.FullMethod) != access.Operate && !isAudited(info.FullMethod) {
+		return next(srv, ss)
+	}
+	checked := &checkedStream{ServerStream: ss, api: a, method: info.FullMethod}
+	err = next(srv, checked)
+	a.audit(ss.Context(), info.FullMethod, checked.first, err)
+	return err
 }
 
-func (a *api) outcome(method string, panicked any, err error) error {
-	return outcome(a.cfg.Logger, method, panicked, err)
+// admit refuses a request that its client may not make, or for which there's no room. The
+// request counts until the function that it returns is called.
+func (a *api) admit(ctx context.Context, method string) (end func(), err error) {
+	if err := a.checkPermission(ctx, method); err != nil {
+		return nil, err
+	}
+	return a.clients.begin(ctx, method)
 }
 
-// outcome turns a handler's error or panic into a gRPC status. All of them go through
-// it.
+func (a *api) outcome(ctx context.Context, method string, panicked any, err error) error {
+	return errdefs.ToStatusFor(ctx, access.Of(ctx).Redact(outcome(a.cfg.Logger, method, panicked, err)))
+}
+
+// outcome turns a handler's error or panic into an error for the client. All of them go
+// through it.
 func outcome(log hclog.Logger, method string, panicked any, err error) error {
 	if panicked != nil {
 		log.Error("a request panicked", "method", method, "panic", panicked, "stack", string(debug.Stack()))
 		err = errdefs.New(errdefs.Internal, "internal error")
 	}
-	return errdefs.ToStatus(errdefs.FromStatus(err)) // FromStatus: gRPC makes some itself, as for a message that is too large
+	return errdefs.FromStatus(err) // gRPC makes some itself, as for a message that is too large
 }

@@ -17,7 +17,7 @@ func TestPanicIsLoggedAndBecomesAnErrorWithoutItsText(t *testing.T) {
 	s := NewServer(nil, Config{Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
 	fail := func() error { panic("secret") } //nolint:forbidigo // it is what the test is about
 	_, err := s.api.unary(t.Context(), nil, &grpc.UnaryServerInfo{FullMethod: "/x"}, func(context.Context, any) (any, error) { return nil, fail() })
-	streamErr := s.api.stream(nil, nil, &grpc.StreamServerInfo{FullMethod: "/y"}, func(any, grpc.ServerStream) error { return fail() })
+	streamErr := s.api.stream(nil, streamOf{ctx: t.Context()}, &grpc.StreamServerInfo{FullMethod: "/y"}, func(any, grpc.ServerStream) error { return fail() })
 	for _, err := range []error{err, streamErr} {
 		if status.Code(err) != codes.Internal || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%v", err)
@@ -27,3 +27,12 @@ func TestPanicIsLoggedAndBecomesAnErrorWithoutItsText(t *testing.T) {
 		t.Errorf("log: %s", got)
 	}
 }
+
+// streamOf is a stream that only has a context.
+type streamOf struct {
+	grpc.ServerStream
+
+	ctx context.Context //nolint:containedctx // as gRPC's own streams
+}
+
+func (s streamOf) Context() context.Context { return s.ctx }

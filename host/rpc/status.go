@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"strings"
 	"context"
 	"math"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -18,23 +21,30 @@ func (a *api) Ping(context.Context, *snakepitv1.HostPingRequest) (*snakepitv1.Ho
 }
 
 // Status implements snakepitv1.HostServer.
-func (a *api) Status(context.Context, *snakepitv1.StatusRequest) (*snakepitv1.StatusResponse, error) {
+func (a *api) Status(ctx context.Context, _ *snakepitv1.StatusRequest) (*snakepitv1.StatusResponse, error) {
 	st := a.engine.Status()
 	resp := &snakepitv1.StatusResponse{
 		Node: st.Node, Pid: int32(os.Getpid()), Version: a.cfg.Version, State: string(st.State), //nolint:gosec // a pid is an int32
 		StartedAt: stamp(st.StartedAt), SessionCount: count(st.Sessions), DataDir: a.cfg.DataDir, Refused: counts(st.Refused),
+		CallIds: true, ResumeWaitUs: errdefs.Microseconds(a.engine.ResumeWait()),
+	}
+	if a.cfg.OtherNodes != nil {
+		resp.OtherNodes, resp.IsNode = a.cfg.OtherNodes(), true
+	}
+	if a.cfg.Warnings != nil {
+		resp.Warnings = a.cfg.Warnings()
 	}
 	over := effective(a.overrides())
 	for _, p := range st.Pools {
 		resp.Pools = append(resp.Pools, poolOf(p, over[p.Name]))
 	}
-	return resp, nil
+	return statusFor(access.Of(ctx), resp), nil
 }
 
 func poolOf(p host.PoolStatus, overrides map[string]string) *snakepitv1.PoolStatus {
 	w := &snakepitv1.PoolStatus{
 		Name: p.Name, Adapter: p.Adapter, Size: count(p.Size), MinSize: count(p.MinSize), MaxSize: count(p.MaxSize),
-		Ready: count(p.Ready), Starting: count(p.Starting), Draining: count(p.Draining),
+		Ready: count(p.Ready), Starting: count(p.Starting), Draining: count(p.Draining), Spare: count(p.Spare),
 		Busy: count(p.Busy), Slots: count(p.Slots), Queued: count(p.Queued),
 		Received: p.Received, Open: p.Open, Calls: p.Calls, Ok: p.OK, Errors: counts(p.Errors), Rejected: p.Rejected, Retried: p.Retried,
 		QueueTime: histogramOf(p.QueueTime), RunTime: histogramOf(p.RunTime), BytesIn: p.BytesIn, BytesOut: p.BytesOut,
@@ -74,6 +84,7 @@ func workerOf(w host.WorkerStatus) *snakepitv1.WorkerStatus {
 		Id: string(w.ID), Pool: w.Pool, Node: w.Node, State: string(w.State), Calls: w.Calls, RssBytes: w.RSS,
 		Pid: int32(w.Process.PID), Slots: count(w.Slots), Busy: count(w.Busy), SessionCount: count(w.Sessions), //nolint:gosec // a pid is an int32
 		StartedAt: stamp(w.StartedAt), Errors: w.Errors, LastError: string(w.LastError), RunTimeUs: micros(w.RunTime), Devices: w.Devices,
+		Runtime: w.Runtime, Sdk: w.SDK, Executable: strings.ToValidUTF8(w.Executable, "?"),
 	}
 }
 
@@ -85,10 +96,7 @@ func (a *api) ListSessions(ctx context.Context, req *snakepitv1.ListSessionsRequ
 	}
 	resp := &snakepitv1.ListSessionsResponse{}
 	for _, s := range list {
-		resp.Sessions = append(resp.Sessions, &snakepitv1.SessionStatus{
-			Id: string(s.ID), Pool: s.Pool, Node: s.Node, Worker: string(s.Home), Epoch: s.Epoch,
-			ExpiresAt: stamp(s.ExpiresAt), OpenedAt: stamp(s.OpenedAt), Away: s.Away,
-		})
+		resp.Sessions = append(resp.Sessions, sessionStatusOf(s))
 	}
 	return resp, nil
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -159,7 +160,7 @@ func (c *toolClient) call(ctx context.Context, tool string, args []byte) ([]byte
 		return nil, err
 	}
 	defer c.unregister(id)
-	req := &snakepitv1.ServeCall{Id: id, Tool: tool, Payload: args, Parent: c.nesting.begin(ctx, id)}
+	req := &snakepitv1.ServeCall{Id: id, Tool: tool, Payload: args, Parent: c.nesting.begin(ctx, id), Metadata: tracing.Inject(ctx, nil)}
 	defer c.nesting.end(id)
 	if d, ok := ctx.Deadline(); ok {
 		req.TimeoutUs = uint64(max(time.Until(d).Microseconds(), 1))

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -19,4 +20,31 @@ func (a *api) Upgrade(ctx context.Context, _ *snakepitv1.UpgradeRequest) (*snake
 		return nil, err
 	}
 	return &snakepitv1.UpgradeResponse{Pid: int32(pid)}, nil //nolint:gosec // a pid is small
+}
+
+const (
+	// leavePoll is how long calls have to end under a host that is upgraded, before it looks
+	// whether they can be left to the next one.
+	leavePoll = 200 * time.Millisecond
+	// leaveWait is how long their clients then have to read that.
+	leaveWait = time.Second
+)
+
+// leaveCalls returns when all requests have ended, or after it has called stop.
+func (a *api) leaveCalls(stop func()) {
+	for !a.endsWithin(leavePoll) {
+		if a.plainStreams.Load() == 0 && a.engine.LeaveCalls() && !a.endsWithin(leaveWait) {
+			stop()
+			return
+		}
+	}
+}
+
+func (a *api) endsWithin(d time.Duration) bool {
+	select {
+	case <-a.ending:
+		return true
+	case <-time.After(d):
+		return false
+	}
 }

@@ -4,25 +4,33 @@ import (
 	"context"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-func requestOf(ctx context.Context, inv *snakepitv1.Invocation, payload []byte, codec codec) (driver.Request, error) {
+func (a *api) requestOf(ctx context.Context, inv *snakepitv1.Invocation, payload []byte, codec codec) (driver.Request, error) {
 	args, err := codec.in(payload)
 	if err != nil {
 		return driver.Request{}, err
 	}
-	r := driver.Request{
+	r := requestFrom(inv, args)
+	if r.Caller == "" && r.Session == "" {
+		r.Caller = connectionOf(ctx)
+	}
+	err = access.Of(ctx).Admit(&r, a.engine.Tools)
+	return r, err
+}
+
+func requestFrom(inv *snakepitv1.Invocation, args []byte) driver.Request {
+	return driver.Request{
 		Tool: inv.GetTool(), Payload: args, Pool: inv.GetPool(), Session: driver.SessionID(inv.GetSession()),
 		MustExist: inv.GetMustExist(), Idempotent: inv.GetIdempotent(), Metadata: inv.GetMetadata(),
 		Caller: inv.GetCaller(), Priority: driver.Priority(inv.GetPriority()), Affinity: driver.Affinity(inv.GetAffinity()),
 		Concurrent: inv.GetConcurrent(), Availability: driver.Availability(inv.GetAvailability()), Tables: inv.GetTables(),
+		OtherNodes: inv.GetOtherNodes(),
+		CallID:     inv.GetCallId(), Named: inv.GetNamed(), Resumable: inv.GetResumable(), Skip: inv.GetSkip(), ResumedTool: inv.GetResumedTool(),
 	}
-	if r.Caller == "" && r.Session == "" {
-		r.Caller = connectionOf(ctx)
-	}
-	return r, nil
 }
 
 // responseOf translates a message of a call.
@@ -56,9 +64,12 @@ func protoTool(t driver.Tool) *snakepitv1.Tool {
 }
 
 // ListTools implements snakepitv1.HostServer.
-func (a *api) ListTools(_ context.Context, req *snakepitv1.ListToolsRequest) (*snakepitv1.ListToolsResponse, error) {
+func (a *api) ListTools(ctx context.Context, req *snakepitv1.ListToolsRequest) (*snakepitv1.ListToolsResponse, error) {
 	resp := &snakepitv1.ListToolsResponse{}
 	for _, t := range a.engine.Tools(req.GetPool()) {
+		if !access.Of(ctx).Sees(t) {
+			continue
+		}
 		resp.Tools = append(resp.Tools, &snakepitv1.OfferedTool{Tool: protoTool(t.Tool), Pool: t.Pool, Exposed: t.Exposed, Override: t.Override})
 	}
 	return resp, nil

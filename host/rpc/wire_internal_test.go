@@ -24,7 +24,7 @@ func TestRequestHasAllThatTheInvocationSays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := requestOf(t.Context(), &snakepitv1.Invocation{
+	got, err := new(api).requestOf(t.Context(), &snakepitv1.Invocation{
 		Tool: "t", Pool: "p", Session: "s", MustExist: true, Idempotent: true, Metadata: map[string]string{"a": "b"},
 		Caller: "c", Priority: -1, Affinity: "strict_queue", Concurrent: true, Availability: "local",
 	}, []byte("{}"), codec)

@@ -19,6 +19,7 @@ func (t *Turn) startOnWorker(g *pool.Grant) (atHome bool, err error) {
 	s := t.entry
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	t.leaseOver = t.table.leaseOver(s.record) // before the lease is looked at: its end can't be missed then
 	if err = s.checkCall(); err == nil {
 		err = t.table.Owns(s.record)
 	}

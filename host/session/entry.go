@@ -19,9 +19,9 @@ type Entry struct {
 	mu         sync.Mutex // guards all below; held for memory access only
 	pool       *pool.Pool // the record's pool; until the session is recorded, that of the call with the turn
 	phase      phase
-	holders    int  // number of calls that have the turn; several when it's shared
-	shared     bool // the turn is shared: further calls of a concurrent session may have it too
-	closing    bool // a caller of expire is telling the registry that the session has expired
+	holders    int     // number of calls that have the turn; several when it's shared
+	shared     bool    // the turn is shared: further calls of a concurrent session may have it too
+	expiry     *expiry // the attempt to end the session, which has expired; nil: there's none now
 	queue      fairqueue.Fifo[*turnWaiter]
 	record     driver.Session
 	home       *pool.Member  // nil: no worker of this host
@@ -81,30 +81,6 @@ func (s *Entry) checkPhase() error {
 		return errClosed
 	}
 	return errClosed
-}
-
-// expire marks an unused session whose TTL has passed as expired, if own says that this
-// node owns it. It reports whether the caller has to tell the registry, and to call
-// endExpiry after that.
-func (s *Entry) expire(now time.Time, own func(driver.Session) error) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.phase == phaseOpen && s.holders == 0 && s.pending == nil && s.record.TTL > 0 && now.Sub(s.lastUse) > s.record.TTL && own(s.record) == nil {
-		s.phase = phaseExpired
-	}
-	if s.phase != phaseExpired || s.closing {
-		return false
-	}
-	s.closing = true
-	return true
-}
-
-// endExpiry lets the next caller of expire tell the registry, if the session is still
-// there.
-func (s *Entry) endExpiry() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closing = false
 }
 
 // claim sets the pool of a session that isn't recorded yet to p, the pool of the call with
@@ -259,21 +235,4 @@ func (s *Entry) concurrent() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sharesTurn()
-}
-
-// ExpiresAt is when the session expires unless it's used before. The zero time: never, or
-// the Entry is nil.
-func (s *Entry) ExpiresAt(now time.Time) time.Time {
-	if s == nil {
-		return time.Time{}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case s.record.TTL <= 0:
-		return time.Time{}
-	case s.holders > 0:
-		return now.Add(s.record.TTL)
-	}
-	return s.lastUse.Add(s.record.TTL)
 }

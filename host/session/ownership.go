@@ -72,8 +72,7 @@ func (o Ownership) Refuse(id driver.SessionID, owner driver.Owner) error {
 	case OwnedHere:
 		return nil
 	case LeaseExpired:
-		e = errdefs.New(errdefs.Fenced, "this node has no lease, and so serves no sessions")
-		e.Hint = "it gets one once it reaches a leader"
+		return driver.NoLease()
 	case PreviousStart:
 		e = errdefs.Wrap(errdefs.SessionMoved, driver.ErrOwnedElsewhere, "session %q was left by an earlier start of node %s", names.Cut(string(id)), owner.Node)
 	case OwnedElsewhere:
@@ -115,12 +114,12 @@ func (o *Owners) admits(ctx context.Context, id driver.SessionID, epoch uint64) 
 	}
 	for until := time.Now().Add(catchUpWait); ; {
 		owner, known, err := o.Find(ctx, id)
-		behind := known < epoch
+		behind, free := known < epoch, MayOpen(&driver.Request{}, err)
 		switch {
 		case behind && time.Now().Before(until):
-		case behind && errdefs.ReasonOf(err) == errdefs.SessionNotFound:
+		case behind && free:
 			return errdefs.Wrap(errdefs.SessionMoved, driver.ErrOwnedElsewhere, "this node knows no session %q", names.Cut(string(id)))
-		case errdefs.ReasonOf(err) == errdefs.SessionNotFound:
+		case free:
 			return nil // the session may be opened here
 		case err != nil:
 			return err

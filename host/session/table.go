@@ -19,12 +19,6 @@ import (
 // looks the id up again.
 var errClosed = errors.New("session was closed meanwhile")
 
-const (
-	sweepBatch = 256         // sessions that one sweep ends at most
-	sweepMost  = time.Minute // longest and shortest time between sweeps
-	sweepLeast = time.Second
-)
-
 // Table holds the sessions that this host has in use. A call of a known session reads it
 // without a lock.
 type Table struct {
@@ -41,6 +35,8 @@ type Table struct {
 	keptBytes atomic.Int64 // size of what all entries keep for restore hooks
 
 	lastHomesForgotten atomic.Bool // set by ForgetLastHomes, never reset
+
+	lease atomic.Pointer[leaseTerm]
 }
 
 // Engine is what the table needs of the engine that runs the calls.
@@ -50,12 +46,15 @@ type Engine struct {
 	// Kill ends a worker that runs calls of a session that this node doesn't own any more.
 	// It doesn't block.
 	Kill func(m *pool.Member, why string)
-	// NotifyMoved tells a home in the background that its session has moved or expired. It
-	// does nothing for a nil notice.
+	// NotifyMoved tells a home in the background that its session has moved. It does nothing
+	// for a nil notice.
 	NotifyMoved func(n *CloseNotice)
 	// NotifyClosed tells a home in the background that its session was closed, and then
 	// calls rest. It calls rest for a nil notice too.
 	NotifyClosed func(n *CloseNotice, rest func())
+	// NotifyExpired is NotifyClosed for a session that has expired. It gives the home more
+	// time, unless ctx ends.
+	NotifyExpired func(ctx context.Context, n *CloseNotice, rest func())
 	// Rejoin binds a session that was moved here to its last home, in the background, if it
 	// can. It calls settled once that is done, or known to be impossible.
 	Rejoin func(s *Entry, record driver.Session, left driver.Left, settled func())
@@ -64,7 +63,10 @@ type Engine struct {
 // New returns an empty table for at most limit sessions. For each, another node may leave
 // at most saved bytes here before a move.
 func New(e Engine, r driver.Registry, o *Owners, limit, saved int, log hclog.Logger) *Table {
-	return &Table{engine: e, registry: r, owners: o, saved: newSavedStore(saved, limit), max: int64(limit), log: log}
+	t := &Table{engine: e, registry: r, owners: o, saved: newSavedStore(saved, limit), max: int64(limit), log: log}
+	t.lease.Store(newLeaseTerm())
+	t.LeaseEnded() // a node may begin without one
+	return t
 }
 
 // Len is the number of sessions in use.
@@ -103,7 +105,12 @@ func (t *Table) Enter(ctx context.Context, r *driver.Request, p *pool.Pool, tk *
 		if err != nil {
 			return nil, err
 		}
-		t.expire(ctx, s, time.Now())
+		if x := t.expire(ctx, s, time.Now()); x != nil {
+			if err = x.await(ctx, r, tk); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		if err = s.take(ctx, tk, false); errors.Is(err, errClosed) {
 			t.remove(s)
 			continue
@@ -117,6 +124,7 @@ func (t *Table) Enter(ctx context.Context, r *driver.Request, p *pool.Pool, tk *
 			turn.Pass()
 			return nil, err
 		}
+		tk.LeaveAtLeaseEnd(turn.leaseOver)
 		return turn, nil
 	}
 }
@@ -155,57 +163,4 @@ func (t *Table) remove(s *Entry) {
 // otherPool refuses a call that names another pool than its session's.
 func otherPool(id driver.SessionID, has, asked string) error {
 	return errdefs.New(errdefs.InvalidArguments, "session %q belongs to pool %s, not %s", names.Cut(string(id)), has, asked)
-}
-
-// expire ends s if it has been unused for longer than its time to live. Each use of a
-// session checks that first; Sweep only tidies up. The entry is marked as expired before
-// the registry is told, so that no call uses it meanwhile. When the registry can't be told,
-// the entry stays expired and the next call or sweep tries again.
-func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) (expired bool) {
-	if !s.expire(now, t.mayExpire) {
-		return false
-	}
-	defer s.endExpiry()
-	err := t.tellExpired(ctx, s)
-	switch {
-	case err == nil:
-		n := s.closeNotice(false)
-		s.end()
-		t.remove(s)
-		t.engine.NotifyMoved(n)
-	case errdefs.ReasonOf(err) == errdefs.Conflict:
-		t.Disown(s, true) // another node owns it by now
-	default:
-		t.log.Warn("session could not be closed", "session", s.id, "error", err)
-	}
-	return true
-}
-
-// tellExpired tells the registry that a session has expired. Among several nodes it does so
-// under the epoch that this node knows: a session with a later epoch belongs to another
-// owner, and may be in use there.
-func (t *Table) tellExpired(ctx context.Context, s *Entry) error {
-	if r, ok := t.registry.(driver.ExpiryRegistry); ok && t.owners != nil {
-		return r.ExpireSession(ctx, s.id, s.State().Record.Epoch)
-	}
-	return t.registry.CloseSession(ctx, s.id, true)
-}
-
-// Sweep ends unused sessions whose time to live has passed, until ctx ends. shortest is the
-// shortest time to live of any pool's sessions; zero: they never expire.
-func (t *Table) Sweep(ctx context.Context, shortest time.Duration) {
-	every := sweepMost
-	if shortest > 0 {
-		every = min(max(shortest/4, sweepLeast), sweepMost)
-	}
-	for pool.Sleep(ctx, every) {
-		now, left := time.Now(), sweepBatch
-		t.saved.purge(now)
-		t.byID.Range(func(_, v any) bool {
-			if s, ok := v.(*Entry); ok && t.expire(ctx, s, now) {
-				left--
-			}
-			return left > 0 && ctx.Err() == nil
-		})
-	}
 }

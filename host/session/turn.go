@@ -22,6 +22,7 @@ type Turn struct {
 	epoch      uint64          // the session's epoch under which the call runs
 	local      bool            // the session never leaves its node, so the call may run without a lease
 	dueHook    string          // the hook that must run on the worker before the call; empty: none
+	leaseOver  <-chan struct{} // closed when other nodes may own the session; nil: they never do
 }
 
 // ErrHomeChanged says that a call which takes its session's home alone was granted another
@@ -38,6 +39,7 @@ func (t *Turn) prepare(ctx context.Context, p *pool.Pool) error {
 	if err != nil {
 		return err
 	}
+	t.leaseOver = t.table.leaseOver(s.Record)
 	own := t.req.Affinity
 	switch {
 	case s.phase == phaseOpen:
@@ -65,10 +67,17 @@ func (t *Turn) lookUp(ctx context.Context, p *pool.Pool) error {
 		return cmp.Or(t.table.Owns(record), otherPool(s.id, record.Pool, p.Name()))
 	case err == nil:
 		return t.takeOver(record, p.Member(record.Home), false)
-	case errdefs.ReasonOf(err) == errdefs.SessionNotFound && !t.req.MustExist:
+	case MayOpen(t.req, err):
 		return nil
 	}
 	return err
+}
+
+// MayOpen reports whether a call may open its session, when err says why a registry hasn't
+// found it. An id whose session has expired may be used again.
+func MayOpen(r *driver.Request, err error) bool {
+	reason := errdefs.ReasonOf(err)
+	return !r.MustExist && (reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired)
 }
 
 // takeOver has the entry adopt a record of the registry, unless another node owns the
@@ -137,7 +146,7 @@ func (t *Turn) EnsureHome(ctx context.Context, g *pool.Grant) (atHome bool, err 
 // startOnWorker.
 func (t *Turn) findHome(ctx context.Context, g *pool.Grant) (atHome bool, err error) {
 	m := g.Member()
-	for again := true; again; again = again || t.entry.State().pending != nil {
+	for again := true; again; again = again || t.entry.State().unsettled() {
 		var s State
 		if s, err = t.entry.Await(ctx); err != nil {
 			return false, err
@@ -160,6 +169,10 @@ func (t *Turn) findHome(ctx context.Context, g *pool.Grant) (atHome bool, err er
 	}
 	return t.startOnWorker(g)
 }
+
+// unsettled reports whether a session still needs a home after a call has opened or rebound it: it
+// may go on with its last one, or the registry had a newer record without one, from a backup.
+func (s State) unsettled() bool { return s.pending != nil || s.Open() && s.Record.Home == "" }
 
 // open records a new session whose home is m. If another call or node has recorded it
 // before, that record counts.

@@ -18,6 +18,8 @@ type turnWaiter struct {
 	alone  bool          // asks for a turn that excludes all others, even in a concurrent session
 	shared bool          // set with the turn: other calls have theirs at the same time
 	after  *turnWaiter   // the next waiter for tellTurns
+
+	leaseOver <-chan struct{} // closed when other nodes may own the session; nil: they never do
 }
 
 // take waits for the session's turn, in order of arrival. The turn serialises everything
@@ -28,7 +30,7 @@ type turnWaiter struct {
 // A waiting call holds no slot, but it counts against the pool's queue_size and
 // queue_timeout.
 //
-// Errors: session_expired; session_moved; worker_busy for a call that rather fails than
+// Errors: session_expired; session_moved; fenced when the node's lease has ended; worker_busy for a call that rather fails than
 // waits; queue_full; queue_timeout; those of ctx; errClosed when the session was closed
 // meanwhile and must be looked up again.
 func (s *Entry) take(ctx context.Context, t *pool.Ticket, alone bool) error {
@@ -41,6 +43,8 @@ func (s *Entry) take(ctx context.Context, t *pool.Ticket, alone bool) error {
 		return s.checkTurn(alone)
 	case <-ctx.Done():
 		err = errdefs.Ended(ctx, "while it waited for its session's turn")
+	case <-w.leaseOver:
+		err = driver.NoLease()
 	case <-t.Expired():
 		err = errdefs.New(errdefs.QueueTimeout, "earlier calls of its session took longer than %s", t.Timeout())
 	}
@@ -68,7 +72,7 @@ func (s *Entry) takeOrQueue(t *pool.Ticket, alone bool) (*turnWaiter, error) {
 	if err := t.Wait(); err != nil {
 		return nil, err
 	}
-	w := &turnWaiter{turn: make(chan struct{}), alone: alone}
+	w := &turnWaiter{turn: make(chan struct{}), alone: alone, leaseOver: s.table.leaseOver(s.record)}
 	w.place.Value = w
 	s.queue.Push(&w.place)
 	return w, nil

@@ -15,8 +15,8 @@ const (
 
 // Backoff is how long a seat stays empty after a failure. The first death costs 10 ms; each
 // further one doubles that, up to 10 s. Every 10 s that a worker lived halve the number of
-// failures that count. The first failed start costs a sixth of a second, since each attempt
-// costs a whole start.
+// failures that count, and a call that ended well on it clears them all. The first failed start
+// costs a sixth of a second, since each attempt costs a whole start.
 type Backoff struct {
 	failures int
 }
@@ -26,6 +26,9 @@ func (b *Backoff) Died(lived time.Duration) {
 	b.failures >>= min(lived/backoffDecay, maxFailures)
 	b.add(1)
 }
+
+// Served notes the death of a worker on which a call had ended well: the next one starts at once.
+func (b *Backoff) Served() { b.failures = 0 }
 
 // FailedToStart counts a start that failed.
 func (b *Backoff) FailedToStart() { b.add(startWeight) }

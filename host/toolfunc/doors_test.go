@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -52,6 +53,7 @@ func newWorld(t *testing.T) *world {
 	other := pool
 	other.Name = "gpu"
 	first, second := node(t, cluster, "n1", pool, other), node(t, cluster, "n2")
+	awaitTool(second, "echo")
 	a, b := serve(t, first), serve(t, second)
 	return &world{T: t, pool: first, doors: []door{
 		embedded("embedded", first, here), embedded("other-node", second, there),
@@ -165,10 +167,12 @@ func call(ctx context.Context, engine *host.Host, r host.Request) error {
 func (w *world) offered(d door, name string, f function) {
 	w.Helper()
 	d.offer(w.T, name, f)
-	for known := false; !known; {
-		for _, tool := range w.pool.Tools("") {
-			known = known || tool.Name == name
-		}
+	awaitTool(w.pool, name)
+}
+
+// awaitTool returns once a node knows a tool.
+func awaitTool(engine *host.Host, name string) {
+	for !slices.ContainsFunc(engine.Tools(""), func(t host.OfferedTool) bool { return t.Name == name }) {
 		<-time.After(time.Millisecond)
 	}
 }

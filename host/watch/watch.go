@@ -17,20 +17,25 @@ const (
 	quiet = 300 * time.Millisecond
 	// atMost bounds the wait for that.
 	atMost = 5 * time.Second
-	// maxFolders bounds the folders of one watcher.
+	// maxFolders bounds the source folders of one watcher.
 	maxFolders = 1000
 )
 
 // Watcher watches the source folders of an adapter.
 type Watcher struct {
-	roots   []string
-	notify  *fsnotify.Watcher
-	folders int // watched folders
+	roots  []string
+	notify *fsnotify.Watcher
+
+	// All paths are real ones, without symbolic links before their last part.
+	sources map[string]bool // folders whose Python files count
+	alone   map[string]bool // links, and the files behind them: each counts, but not its neighbours
+	watched map[string]bool // the folders of both
 }
 
 // New watches the Python files and pyproject.toml of each root. For a folder it also
 // watches the packages in it, however deep. For a file it watches the folder with the
-// file. It fails if a root doesn't exist, or the system has no watches left.
+// file. Symbolic links on the way to them are watched as well. It fails if a root doesn't
+// exist, or the system has no watches left.
 func New(roots []string) (*Watcher, error) {
 	notify, err := fsnotify.NewWatcher()
 	if err != nil {
@@ -43,47 +48,73 @@ func New(roots []string) (*Watcher, error) {
 	return w, nil
 }
 
-// scan watches all folders, also those that are new. Watching a folder again has no
-// effect.
+// scan watches all folders, also those that are new, and no others any more: a link may lead
+// elsewhere by now. If it fails, the earlier ones stay watched as well.
 func (w *Watcher) scan() error {
-	w.folders = 0
+	before := w.notify.WatchList()
+	w.sources, w.alone, w.watched = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, root := range w.roots {
-		st, err := os.Stat(root)
-		if err != nil {
+		if err := w.addRoot(root); err != nil {
 			return err
 		}
-		if !st.IsDir() {
-			root = filepath.Dir(root)
+	}
+	for _, folder := range before {
+		if !w.watched[folder] {
+			_ = w.notify.Remove(folder) // it may be gone, and its watch with it
 		}
-		if err := w.add(root); err != nil {
+	}
+	return nil
+}
+
+func (w *Watcher) addRoot(root string) error {
+	st, err := os.Stat(root)
+	if err != nil {
+		return err
+	}
+	if st.IsDir() {
+		return w.add(root)
+	}
+	return w.add(filepath.Dir(root))
+}
+
+// add watches a folder and the packages in it. A package that is removed meanwhile is
+// no error.
+func (w *Watcher) add(folder string) error {
+	folder, err := w.follow(folder)
+	if err != nil || w.sources[folder] {
+		return err
+	}
+	if len(w.sources) >= maxFolders {
+		return errors.New("more folders than can be watched: " + folder)
+	}
+	if err := w.notify.Add(folder); err != nil {
+		return err
+	}
+	w.sources[folder], w.watched[folder] = true, true
+	entries, err := os.ReadDir(folder)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if err := w.addEntry(filepath.Join(folder, e.Name()), e); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
 	return nil
 }
 
-// add watches a folder and the packages in it. A package that is removed meanwhile is
-// no error.
-func (w *Watcher) add(folder string) error {
-	if w.folders >= maxFolders {
-		return errors.New("more folders than can be watched: " + folder)
-	}
-	if err := w.notify.Add(folder); err != nil {
-		return err
-	}
-	w.folders++
-	entries, err := os.ReadDir(folder)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		sub := filepath.Join(folder, e.Name())
-		if !e.IsDir() || !isPackage(sub) {
-			continue
-		}
-		if err := w.add(sub); err != nil && !errors.Is(err, fs.ErrNotExist) {
+// addEntry watches a package, and what a source file is a link to.
+func (w *Watcher) addEntry(path string, e fs.DirEntry) error {
+	isLink := e.Type()&fs.ModeSymlink != 0
+	switch {
+	case (e.IsDir() || isLink) && isPackage(path):
+		return w.add(path)
+	case isLink && isSource(path):
+		file, err := w.follow(path)
+		if err != nil {
 			return err
 		}
+		w.notice(file)
 	}
 	return nil
 }
@@ -111,7 +142,7 @@ func (w *Watcher) await(ctx context.Context) bool {
 	for {
 		select {
 		case e := <-w.notify.Events:
-			if !counts(e) {
+			if !w.counts(e) {
 				continue
 			}
 		case <-w.notify.Errors: // events were lost, and any file may have changed
@@ -130,11 +161,17 @@ func (w *Watcher) await(ctx context.Context) bool {
 }
 
 // counts reports whether an event can change what a worker runs.
-func counts(e fsnotify.Event) bool {
-	if e.Has(fsnotify.Create) && isPackage(e.Name) {
+func (w *Watcher) counts(e fsnotify.Event) bool {
+	if e.Op == fsnotify.Chmod {
+		return false
+	}
+	if w.alone[e.Name] {
 		return true
 	}
-	name := filepath.Base(e.Name)
-	source := strings.HasSuffix(name, ".py") && !strings.HasPrefix(name, ".") || name == "pyproject.toml"
-	return source && e.Op != fsnotify.Chmod
+	return w.sources[filepath.Dir(e.Name)] && (isSource(e.Name) || e.Has(fsnotify.Create) && isPackage(e.Name))
+}
+
+func isSource(path string) bool {
+	name := filepath.Base(path)
+	return strings.HasSuffix(name, ".py") && !strings.HasPrefix(name, ".") || name == "pyproject.toml"
 }

@@ -105,3 +105,47 @@ func TestFolderThatIsMissingCannotBeWatched(t *testing.T) {
 		t.Error("it can")
 	}
 }
+
+func link(t *testing.T, target, path string) {
+	t.Helper()
+	next := path + "_tmp"
+	if err := os.Symlink(target, next); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(next, path); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestFilesOfAConfigMapAreNoticedWhenTheirLinkIsReplaced(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "..2026_1", "tools.py"), "a = 1")
+	link(t, "..2026_1", filepath.Join(dir, "..data"))
+	link(t, "..data/tools.py", filepath.Join(dir, "tools.py"))
+	changes := begin(t, filepath.Join(dir, "tools.py"))
+	for _, next := range []string{"..2026_2", "..2026_3"} {
+		write(t, filepath.Join(dir, next, "tools.py"), "a = 2")
+		link(t, next, filepath.Join(dir, "..data"))
+		mustTell(t, changes, "the change to "+next)
+	}
+}
+
+func TestReleaseIsNoticedWhenTheLinkToItIsReplaced(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, release := range []string{"1", "2"} {
+		write(t, filepath.Join(dir, "releases", release, "app", "tools.py"), "a = "+release)
+		write(t, filepath.Join(dir, "releases", release, "app", "pkg", "__init__.py"), "")
+	}
+	current := filepath.Join(dir, "current")
+	link(t, "releases/1", current)
+	changes := begin(t, filepath.Join(current, "app", "tools.py"))
+
+	link(t, "releases/2", current)
+	mustTell(t, changes, "the next release")
+	write(t, filepath.Join(dir, "releases", "2", "app", "pkg", "part.py"), "b = 1")
+	mustTell(t, changes, "a file of it")
+	link(t, "releases/1", current)
+	mustTell(t, changes, "the way back")
+}

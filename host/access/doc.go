@@ -1,0 +1,12 @@
+// Package access says who may do what on a host's HTTP listener: roles, tokens and the limits of each
+// caller. HTTP, MCP, gRPC and the page all ask a [Principal]. golang.org/x/time/rate counts requests.
+//
+// # Concurrency
+//
+// Everything is safe for concurrent use. Finding a known token takes no lock and reads no file.
+//
+// # Errors
+//
+// unauthenticated, permission_denied and rate_limited refuse requests. Creating a token fails with
+// invalid_arguments or exists.
+package access

@@ -1,0 +1,189 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"path"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Role is what a token allows.
+type Role string
+
+// The roles. Operate includes Read and Call, and Admin all others.
+const (
+	Any     Role = "any" // is asked for by what every role may do
+	Read    Role = "read"
+	Call    Role = "call"
+	Operate Role = "operate"
+	Admin   Role = "admin"
+)
+
+// Roles lists those that a token can have.
+func Roles() []string { return []string{string(Read), string(Call), string(Operate), string(Admin)} }
+
+// The limits of a token that names none.
+const (
+	DefaultMaxBody     = 16 << 20
+	DefaultMaxRequests = 256
+)
+
+// Principal is a caller that has proven who it is. A nil Principal has come by the Unix socket or the
+// cluster's port, which have their own rules: it may do everything.
+type Principal struct {
+	Token
+
+	limiter *rate.Limiter // nil: no limit
+	running atomic.Int64
+	revoked atomic.Bool
+}
+
+// NewPrincipal makes one with the rights of a token.
+func NewPrincipal(t Token) *Principal {
+	t.MaxBody, t.MaxRequests = cmp.Or(t.MaxBody, DefaultMaxBody), cmp.Or(t.MaxRequests, DefaultMaxRequests)
+	p := &Principal{Token: t}
+	if t.Rate > 0 {
+		p.limiter = rate.NewLimiter(rate.Limit(t.Rate), int(math.Ceil(t.Rate)))
+	}
+	return p
+}
+
+type principalKey struct{}
+
+// With is the context of a principal's request.
+func With(ctx context.Context, p *Principal) context.Context {
+	return context.WithValue(ctx, principalKey{}, p)
+}
+
+// Of is the principal of a request.
+func Of(ctx context.Context) *Principal {
+	p, _ := ctx.Value(principalKey{}).(*Principal)
+	return p
+}
+
+// Valid fails once the token has expired or was revoked.
+func (p *Principal) Valid() error {
+	switch {
+	case p.revoked.Load():
+		return Unauthenticated("the token was revoked")
+	case !p.Expires.IsZero() && time.Now().After(p.Expires):
+		return Unauthenticated("the token expired at " + p.Expires.UTC().Format(time.RFC3339))
+	}
+	return nil
+}
+
+// Unauthenticated refuses a request of a stranger.
+func Unauthenticated(why string) error {
+	e := errdefs.New(errdefs.Unauthenticated, "%s", why)
+	e.Hint = "`snakepit token create` makes a token; send it in the header Authorization: Bearer TOKEN"
+	return e
+}
+
+// Enter counts a request until Leave, or fails with rate_limited.
+func (p *Principal) Enter() error {
+	if p.limiter != nil && !p.limiter.Allow() {
+		e := errdefs.New(errdefs.RateLimited, "token %s may make %g requests a second", p.Name, p.Rate)
+		e.RetryAfter = time.Duration(float64(time.Second) / p.Rate)
+		return e
+	}
+	if p.running.Add(1) > p.MaxRequests {
+		p.Leave()
+		return errdefs.New(errdefs.RateLimited, "token %s may have %d requests at once", p.Name, p.MaxRequests)
+	}
+	return nil
+}
+
+// Leave ends a request.
+func (p *Principal) Leave() { p.running.Add(-1) }
+
+// Has reports whether the principal's role includes another one.
+func (p *Principal) Has(role Role) bool {
+	return p == nil || role == Any || p.Role == role || p.Role == Admin || p.Role == Operate && role != Admin
+}
+
+// Require fails with permission_denied unless Has.
+func (p *Principal) Require(role Role) error {
+	if p.Has(role) {
+		return nil
+	}
+	return errdefs.New(errdefs.PermissionDenied, "token %s has the role %s, and this needs %s", p.Name, p.Role, role)
+}
+
+// HasPool reports whether the principal may use a pool. The empty name is that of host tools, and of
+// what concerns all pools.
+func (p *Principal) HasPool(pool string) bool {
+	return p == nil || len(p.Pools) == 0 || slices.Contains(p.Pools, pool)
+}
+
+// Sees reports whether the principal may know of a tool.
+func (p *Principal) Sees(t driver.OfferedTool) bool {
+	return p == nil || p.HasPool(t.Pool) && Matches(p.Tools, t.Name)
+}
+
+// Matches reports whether one of the patterns, in which * is any text, fits a name. None: all names.
+func Matches(patterns []string, name string) bool {
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(pattern string) bool {
+		ok, _ := path.Match(pattern, name) // a wrong pattern fits nothing
+		return ok
+	})
+}
+
+// Own is the host's name for a session or call id of the principal. Only an operator of all pools
+// can name those of others.
+func (p *Principal) Own(id string) string {
+	if id == "" || p.Has(Operate) && p.HasPool("") {
+		return id
+	}
+	return p.Name + "/" + id
+}
+
+// Admit makes a call the principal's own, or refuses it. tools lists those of the host.
+func (p *Principal) Admit(r *driver.Request, tools func(pool string) []driver.OfferedTool) error {
+	if p == nil {
+		return nil
+	}
+	r.Caller, r.Session, r.CallID = p.Name, driver.SessionID(p.Own(string(r.Session))), p.Own(r.CallID)
+	if r.Pool == "" && len(p.Pools) > 0 {
+		r.Pool = p.poolOf(cmp.Or(r.ResumedTool, r.Tool), tools)
+	}
+	if r.Tool != driver.Result && (!p.HasPool(r.Pool) || !Matches(p.Tools, r.Tool)) {
+		return errdefs.New(errdefs.PermissionDenied, "token %s is narrowed to other pools or tools", p.Name)
+	}
+	return p.Require(Call)
+}
+
+// poolOf is the first of the principal's pools that has a tool, else its last.
+func (p *Principal) poolOf(tool string, tools func(pool string) []driver.OfferedTool) string {
+	last := len(p.Pools) - 1
+	for _, pool := range p.Pools[:last] {
+		if slices.ContainsFunc(tools(pool), func(t driver.OfferedTool) bool { return t.Name == tool }) {
+			return pool
+		}
+	}
+	return p.Pools[last]
+}
+
+// Redact removes from an error what only operators may read: code, and a worker's log, which may be
+// about other callers.
+func (p *Principal) Redact(err error) error {
+	if err == nil || p.Has(Operate) {
+		return err
+	}
+	e := *errdefs.Of(err)
+	if e.Diagnosis, e.Exit = nil, nil; e.Exception != nil {
+		x := *e.Exception
+		x.Traceback, x.Causes, e.Exception = "", nil, &x
+	}
+	if e.Reason == errdefs.ToolNotFound && len(p.Pools)+len(p.Tools) > 0 {
+		e.Hint = "" // it names other tools
+	}
+	return &e
+}

@@ -1,0 +1,90 @@
+package backups_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/backups"
+)
+
+// hourly keeps two backups, in a folder that has these files. A bubble begins at midnight of 1 January 2000.
+func hourly(t *testing.T, files ...string) *backups.Schedule {
+	t.Helper()
+	s := &backups.Schedule{Dir: t.TempDir(), Node: "a", Interval: time.Hour, Keep: 2, Log: hclog.NewNullLogger()}
+	s.Write = func(_ context.Context, w io.Writer) error { _, err := io.WriteString(w, "all"); return err }
+	for _, name := range files {
+		if err := os.WriteFile(filepath.Join(s.Dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+// wantAfter runs a schedule for a while, and looks at its folder.
+func wantAfter(t *testing.T, s *backups.Schedule, while time.Duration, want ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), while)
+	defer cancel()
+	s.Run(ctx)
+	entries, err := os.ReadDir(s.Dir)
+	var got []string
+	for _, e := range entries {
+		got = append(got, e.Name())
+	}
+	if slices.Sort(want); err != nil || !slices.Equal(got, want) {
+		t.Errorf("%q, want %q: %v", got, want, err)
+	}
+}
+
+func TestOnlyItsOwnOldestBackupsAreRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		foreign := []string{"notes.txt", "snakepit-a-mine.backup", "snakepit-a-19990101T000000Z.backup.gz", "snakepit-b-19990101T000000Z.backup"}
+		s := hourly(t, append(foreign, "snakepit-a-19991231T235959Z.backup.new-7")...)
+		wantAfter(t, s, 190*time.Minute, append(foreign, "snakepit-a-20000101T020000Z.backup", "snakepit-a-20000101T030000Z.backup")...)
+	})
+}
+
+func TestRestartsDoNotChangeTheSchedule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := hourly(t)
+		s.Dir = filepath.Join(s.Dir, "not", "there")
+		wantAfter(t, s, 25*time.Minute, "snakepit-a-20000101T000000Z.backup")
+		wantAfter(t, s, 25*time.Minute, "snakepit-a-20000101T000000Z.backup")
+		wantAfter(t, s, 25*time.Minute, "snakepit-a-20000101T000000Z.backup", "snakepit-a-20000101T010000Z.backup")
+	})
+}
+
+func TestBackupsFromTheFutureNeitherDelayNorDisplaceTheLatest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := hourly(t, "snakepit-a-20300101T000000Z.backup", "snakepit-a-20310101T000000Z.backup")
+		wantAfter(t, s, time.Minute, "snakepit-a-20000101T000000Z.backup", "snakepit-a-20310101T000000Z.backup")
+	})
+}
+
+func TestFailedBackupKeepsTheOldOnesAndIsTriedAgainSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old := []string{"snakepit-a-19980101T000000Z.backup", "snakepit-a-19990101T000000Z.backup"}
+		s, broken, began := hourly(t, old...), errors.New("no majority"), time.Now()
+		s.Write = func(context.Context, io.Writer) error {
+			if time.Since(began) < 2*time.Minute {
+				return broken
+			}
+			return nil
+		}
+		if wantAfter(t, s, 90*time.Second, old...); !errors.Is(s.Err(), broken) {
+			t.Errorf("while it fails: %v", s.Err())
+		}
+		if wantAfter(t, s, 90*time.Second, old[1], "snakepit-a-20000101T000230Z.backup"); s.Err() != nil {
+			t.Errorf("afterwards: %v", s.Err())
+		}
+	})
+}

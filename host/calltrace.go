@@ -1,0 +1,68 @@
+package host
+
+import (
+	"context"
+	"errors"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// startSpan continues the caller's trace. Only the node where a call enters may begin one, and
+// not for a nested call: sampling is decided once.
+func (c *Call) startSpan(ctx context.Context) {
+	c.req.Metadata = tracing.Inject(ctx, c.req.Metadata)
+	enters := !c.isForwarded && pool.LineageOf(ctx) == nil
+	if c.span = c.host.cfg.Tracer.Start(ctx, c.req.Metadata, c.req.Tool, enters); c.span != nil {
+		c.req.Metadata = c.span.Inject(c.req.Metadata)
+	}
+}
+
+// checkout waits for a worker, under a span of its own.
+func (c *Call) checkout(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*pool.Grant, error) {
+	span := c.span.Child("queue")
+	g, err := c.target.pool.Checkout(ctx, turn.Placement(), t)
+	if span != nil {
+		span.Finish(errdefs.Where{}, err)
+	}
+	return g, err
+}
+
+// startRun hands the call to a worker. The span is nil unless the call is sampled.
+func (c *Call) startRun(ctx context.Context, worker driver.Worker, inv driver.Invocation) (driver.Running, *tracing.Span, error) {
+	span := c.span.Child("run")
+	if span != nil {
+		inv.Metadata = span.InjectForWorker(inv.Metadata)
+	}
+	run, err := worker.Start(ctx, inv)
+	return run, span, err
+}
+
+// finishSpan ends the span of an attempt whose run is done. A run that was revoked has none.
+func (a *attempt) finishSpan() {
+	if a.span == nil {
+		return
+	}
+	var err error
+	if ender, ok := a.run.(driver.Ender); ok {
+		err = ender.End()
+	}
+	if !errors.Is(err, driver.ErrRevoked) {
+		a.span.Finish(errdefs.Where{Worker: string(a.grant.Member().ID())}, err)
+	}
+}
+
+// traceTool is serveTool within the trace of the worker's call.
+func (h *Host) traceTool(ctx context.Context, line *pool.Lineage, inv driver.Invocation) (result []byte, err error) {
+	if !tracing.Has(inv.Metadata) { // the worker has no span of its own
+		inv.Metadata = tracing.Inject(tracing.Extract(ctx, line.Metadata()), inv.Metadata)
+	}
+	if span := h.cfg.Tracer.Start(ctx, inv.Metadata, inv.Tool, false); span != nil {
+		inv.Metadata = span.Inject(inv.Metadata)
+		defer func() { span.Finish(errdefs.Where{Tool: inv.Tool, Session: string(inv.Session), Call: inv.ID}, err) }()
+	}
+	return h.serveTool(tracing.Extract(ctx, inv.Metadata), line, inv)
+}

@@ -1,0 +1,135 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// maxLosses bounds how often a call is resumed, should each connection break.
+const maxLosses = 1000
+
+// callIDs is what a client has learned at Dial about ids of calls, and makes new ones.
+type callIDs struct {
+	known     bool          // the host takes them
+	wait      time.Duration // for the next host; zero: calls end with their host
+	inCluster bool
+	prefix    string
+	last      atomic.Uint64
+}
+
+func (ids *callIDs) learn(st *snakepitv1.StatusResponse) {
+	ids.known, ids.wait, ids.inCluster = st.GetCallIds(), errdefs.Duration(st.GetResumeWaitUs()), st.GetIsNode()
+	ids.prefix = rand.Text()[:16] + "-"
+}
+
+// callRequest is a call across the requests that it takes. After the loss of its host the next one
+// asks for the call by its id, with a tool that older hosts don't have: so it never runs twice.
+type callRequest struct {
+	snakepit.CallOptions
+
+	client    *Client
+	tool      string
+	args      Payload
+	id        string
+	resumable bool
+	chunks    uint64 // that the caller has
+
+	sent      time.Time // of the last request that may have begun the call
+	lost      error     // of that request; nil: the call isn't anywhere
+	awaySince time.Time // zero: no host was lost
+	losses    int
+}
+
+func (c *Client) newRequest(tool string, args Payload, o snakepit.CallOptions) (*callRequest, error) {
+	r := &callRequest{CallOptions: o, client: c, tool: tool, args: args, id: o.CallID}
+	if r.id != "" && !c.ids.known {
+		return nil, errdefs.New(errdefs.Unimplemented, "the host is of a version that knows no ids of calls")
+	}
+	// In a cluster only the homes of sessions are taken over, and idempotent calls run elsewhere at once.
+	r.resumable = c.ids.wait > 0 && o.Input == nil && (!c.ids.inCluster || o.Session != "" && !o.Idempotent)
+	if r.resumable {
+		r.sent = time.Now()
+		if r.id == "" && tool != snakepit.ResultTool {
+			r.id = c.ids.prefix + strconv.FormatUint(c.ids.last.Add(1), 10)
+		}
+	}
+	return r, nil
+}
+
+// invocation describes the next request, which ctx bounds.
+func (r *callRequest) invocation(ctx context.Context) *snakepitv1.Invocation {
+	inv := withTimeout(ctx, invocationOf(ctx, r.tool, r.args.ContentType, r.CallOptions))
+	inv.OtherNodes = r.client.nodes.Load() != nil
+	inv.CallId, inv.Named, inv.Resumable, inv.Skip = r.id, r.CallID != "", r.resumable, r.chunks
+	if r.lost != nil && r.tool != snakepit.ResultTool {
+		inv.Tool, inv.ResumedTool, inv.Named, inv.Idempotent = snakepit.ResultTool, r.tool, false, true
+	}
+	return inv
+}
+
+func (r *callRequest) payload() []byte {
+	if r.lost != nil {
+		return []byte("0") // a value in both encodings, which nothing reads
+	}
+	return r.args.Data
+}
+
+// resume returns nil when it's time for the next request, and else the error of the call. err is
+// that of the last request.
+func (r *callRequest) resume(ctx context.Context, err error) error {
+	e := errdefs.Of(err)
+	switch {
+	case !r.resumable || errors.Is(err, ErrClosed):
+		return withEarlierRuns(err, r.lost != nil)
+	case r.isLoss(e):
+		if r.lost == nil && e.MayHaveRun {
+			r.lost = err
+		}
+		r.losses, r.awaySince = r.losses+1, time.Now()
+	case r.hasNeverRun(e):
+		r.lost, r.sent = nil, time.Now()
+		return nil
+	case e.Reason != errdefs.HostUnreachable || !isLocal(e) || time.Since(r.awaySince) > r.client.ids.wait:
+		return r.failure(err)
+	}
+	if left, ok := timeLeft(ctx); r.losses > maxLosses || ok && left <= 0 {
+		return r.failure(err)
+	}
+	if !pause(ctx, minRetryWait) {
+		return r.failure(errdefs.Ended(ctx, "while its host was away"))
+	}
+	return nil
+}
+
+// isLoss reports whether a host had the request, and has died or left it to its heir.
+func (r *callRequest) isLoss(e *errdefs.Error) bool {
+	if e.RetryAfter > 0 && e.Reason == errdefs.HostUnreachable {
+		return true
+	}
+	// A call can end with these errors itself. Asking for it then gives the same one again.
+	first := r.lost == nil || isLocal(e)
+	return first && e.MayHaveRun && (e.Reason == errdefs.HostUnreachable || e.Reason == errdefs.SessionMoved)
+}
+
+func (r *callRequest) hasNeverRun(e *errdefs.Error) bool {
+	return r.lost != nil && r.chunks == 0 && e.Reason == errdefs.CallNotFound && time.Since(r.sent) < e.Horizon
+}
+
+// failure is the call's own error. If no host has the call, that's the loss of the first one.
+func (r *callRequest) failure(err error) error {
+	switch e := errdefs.Of(err); {
+	case r.lost == nil, e.Where.Tool != "" && e.Where.Tool != snakepit.ResultTool:
+		return err
+	case e.Reason == errdefs.Cancelled:
+		return withEarlierRuns(err, true)
+	}
+	return r.lost
+}

@@ -1,0 +1,84 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/logcategory"
+)
+
+func telemetryKnobs() []Knob {
+	const layer = "telemetry"
+	return []Knob{
+		{
+			Name: "otlp_endpoint", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart, check: checkEndpoint,
+			Text: "URL of an OpenTelemetry collector for traces and metrics, such as `http://localhost:4318`. Empty: nothing is sent, and no span is made.",
+			slot: in(func(s *Settings) *string { return &s.OTLPEndpoint }),
+		},
+		{
+			Name: "otlp_protocol", Kind: Choice, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "http", Choices: []string{"http", "grpc"}, Words: []Word{{"http/protobuf", "http"}},
+			Text: "How they are sent. Collectors take http on port 4318, and grpc on 4317.",
+			slot: in(func(s *Settings) *string { return &s.OTLPProtocol }),
+		},
+		{
+			Name: "otlp_interval", Kind: Duration, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "15s", Min: "100ms", Max: "1h", Words: []Word{{"off", time.Duration(0)}},
+			Text: "How often metrics are sent there. off: only traces are.",
+			slot: in(func(s *Settings) *time.Duration { return &s.OTLPInterval }),
+		},
+		{
+			Name: "trace_ratio", Kind: Number, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "0.01", Min: "0", Max: "1",
+			Text: "Share of calls that begin a trace. A call that comes with a trace context follows its caller's decision.",
+			slot: in(func(s *Settings) *float64 { return &s.TraceRatio }),
+		},
+		{
+			Name: "log_categories", Kind: Texts, Scope: OfHost, Layer: layer, Effect: Live, check: checkCategories,
+			Text: "Categories whose lines below error are written: " + logcategory.Names + ". Empty: all.",
+			slot: in(func(s *Settings) *[]string { return &s.LogCategories }),
+		},
+		{
+			Name: "adapter_telemetry", Kind: Texts, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "*", check: checkPatterns,
+			Text: "Names of the metrics and events that adapters may report; * stands for any text.",
+			slot: in(func(s *Settings) *[]string { return &s.AdapterTelemetry }),
+		},
+		{
+			Name: "adapter_series", Kind: Int, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "200", Min: "1", Max: "2000",
+			Text: "Combinations of label values that one metric of an adapter may have. Further ones count in its overflow series.",
+			slot: in(func(s *Settings) *int { return &s.AdapterSeries }),
+		},
+	}
+}
+
+func checkEndpoint(v any) error {
+	text, _ := v.(string)
+	switch u, err := url.Parse(text); {
+	case text == "":
+	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+		return errors.New("want a URL that begins with http:// or https://, also for grpc")
+	case u.User != nil:
+		return errors.New("credentials don't belong in the URL: put them into the variable OTEL_EXPORTER_OTLP_HEADERS")
+	}
+	return nil
+}
+
+func checkCategories(v any) error {
+	all, _ := v.([]string)
+	for _, name := range all {
+		if logcategory.Of(name) == "" {
+			return fmt.Errorf("%q isn't one of %s", clip(name), logcategory.Names)
+		}
+	}
+	return nil
+}
+
+func checkPatterns(v any) error {
+	all, _ := v.([]string)
+	for _, pattern := range all {
+		if _, err := path.Match(pattern, ""); err != nil {
+			return fmt.Errorf("%q isn't a name in which * stands for any text", clip(pattern))
+		}
+	}
+	return nil
+}

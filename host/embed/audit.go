@@ -1,0 +1,58 @@
+package embed
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// maxAudit is the size at which audit.log becomes audit.log.1.
+const maxAudit = 8 << 20
+
+type auditLine struct {
+	At      time.Time      `json:"at"`
+	Who     string         `json:"who"`
+	Action  string         `json:"action"`
+	Outcome errdefs.Reason `json:"outcome"`
+	rpc.Target
+}
+
+// audit records what an operator has done, in the log and in the data directory.
+func (h *Host) audit(ctx context.Context, action string, t rpc.Target, err error) {
+	line := auditLine{time.Now().UTC(), cmp.Or(link.Caller(ctx).Name, "(local)"), action, "ok", t}
+	if p := access.Of(ctx); p != nil {
+		line.Who = p.Name
+	}
+	if err != nil {
+		line.Outcome = errdefs.Of(err).Reason
+	}
+	h.logger.Info("an operator's request", "who", line.Who, "action", action, "outcome", line.Outcome)
+	if path := h.dirs.inData("audit.log"); path != "" {
+		h.auditing.Lock()
+		defer h.auditing.Unlock()
+		if err := appendAudit(path, line); err != nil {
+			h.logger.Error("the audit log can't be written", "who", line.Who, "action", action, "error", err)
+		}
+	}
+}
+
+func appendAudit(path string, line auditLine) error {
+	if st, err := os.Stat(path); err == nil && st.Size() >= maxAudit {
+		if err := os.Rename(path, path+".1"); err != nil {
+			return err
+		}
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(json.NewEncoder(f).Encode(line), f.Close())
+}

@@ -1,0 +1,56 @@
+package embed
+
+import (
+	"os"
+
+	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// certificateLock shows other hosts of this machine that a folder of certificates is in
+// use. Every node holds a shared one. An exclusive one is needed to replace the
+// certificate of another node: if that node is only stopped, it gets a new one at its next
+// start. A nil lock is that of a folder which can't be locked, as on some networks.
+type certificateLock struct{ file *os.File }
+
+// lockCertificates locks a folder of certificates. Errors: exists when another node uses
+// the folder.
+func lockCertificates(dir string, lock func(*os.File) error) (*certificateLock, error) {
+	f, err := openToLock(dir)
+	if err != nil {
+		return nil, nil //nolint:nilerr,nilnil // whoever needs the folder says what's wrong with it
+	}
+	switch err := lock(f); {
+	case err == nil:
+		return &certificateLock{f}, nil
+	case !isHeld(err):
+		_ = f.Close()   // only read
+		return nil, nil //nolint:nilnil // this file system has no locks
+	}
+	_ = f.Close() // only read
+	e := errdefs.New(errdefs.Exists, "another node that runs on this machine uses the certificates in %s", dir)
+	e.Hint = "give each node a folder of its own: --tls-dir DIR. It gets its certificate for a --join-token"
+	return nil, e
+}
+
+// release may be called more than once, and on nil.
+func (l *certificateLock) release() {
+	if l != nil && l.file != nil {
+		_ = unlock(l.file) // the end of the process unlocks it too
+		l.file = nil
+	}
+}
+
+// replaceForeign runs obtain. If the folder has another node's certificate, which obtain
+// replaces, no other host may use the folder meanwhile.
+func replaceForeign(dir, id string, obtain func() error) error {
+	if !link.NamesAnother(dir, id) {
+		return obtain()
+	}
+	exclusive, err := lockCertificates(dir, lock)
+	if err != nil {
+		return err
+	}
+	defer exclusive.release()
+	return obtain()
+}

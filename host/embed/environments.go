@@ -1,0 +1,103 @@
+package embed
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/adapters/exec"
+	"github.com/snakepit-go/snakepit/adapters/python"
+	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/adapters/python/venv"
+	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// PoolEnvironment is the Python environment of a pool.
+type PoolEnvironment struct {
+	Pool string `json:"pool" doc:"the pool"`
+	environment.Environment
+}
+
+// Setup builds the environments of a configuration's pools, and writes their locks. upgrade takes the
+// newest versions instead of the locked ones. A pool that names no packages gets the SDK alone.
+func Setup(ctx context.Context, cfg Config, upgrade bool) (all []PoolEnvironment, err error) {
+	s, err := loadSettings(cfg, nil)
+	if err != nil {
+		return nil, err
+	}
+	for i, p := range s.loaded.Pools {
+		spec := s.environmentOf(i)
+		if spec.Setup, spec.Upgrade = true, upgrade; spec.Python == "" {
+			continue
+		}
+		env, err := spec.Ensure(ctx, cfg.progress())
+		if err != nil {
+			return all, withPool(err, p, s.loaded.Multi)
+		}
+		all = append(all, PoolEnvironment{p.Name, env})
+	}
+	return all, nil
+}
+
+func (c Config) progress() io.Writer {
+	if c.Progress != nil || c.Logger == nil {
+		return cmp.Or(c.Progress, io.Discard)
+	}
+	return c.Logger.StandardWriter(&hclog.StandardLoggerOptions{ForceLevel: hclog.Info})
+}
+
+// loadWithEnvironments is loadSettings for pools that are about to run.
+func loadWithEnvironments(ctx context.Context, cfg Config, over config.Overrides) (settings, error) {
+	s, err := loadSettings(cfg, over)
+	if err != nil {
+		return s, err
+	}
+	for i, p := range s.loaded.Pools {
+		env, err := s.environmentOf(i).Ensure(ctx, cfg.progress())
+		if err != nil {
+			return s, withPool(err, p, s.loaded.Multi)
+		}
+		runIn(&s.pools[i].Command, env)
+	}
+	return s, nil
+}
+
+func runIn(cmd *driver.Command, env environment.Environment) {
+	if env.Dir != "" {
+		cmd.Path, cmd.Former, cmd.Hints = venv.Interpreter(env.Dir), nil, nil
+	}
+}
+
+// environmentOf is empty for a pool in another language.
+func (s *settings) environmentOf(i int) environment.Spec {
+	p, k, cmd := s.loaded.Pools[i], s.loaded.Pools[i].Settings, s.pools[i].Command
+	if strings.HasPrefix(k.Adapter, exec.Prefix) {
+		return environment.Spec{}
+	}
+	whole := func(knob, path string) string {
+		if path != "" && !filepath.IsAbs(path) && p.Origin(knob).Kind == config.FromFile {
+			path = filepath.Join(s.loaded.Folder(), path)
+		}
+		abs, _ := absolute(path) // without a current folder the file isn't found
+		return cmp.Or(abs, path)
+	}
+	cache, _ := os.UserCacheDir() // a service without a home has them beside its configuration
+	spec := environment.Spec{
+		Python: cmd.Path, Named: k.Python != "", Packages: k.Packages, Dir: whole("", cmp.Or(s.loaded.Folder(), ".")),
+		Requirements: whole("requirements", k.Requirements), Project: strings.TrimSuffix(whole("project", k.Project), "pyproject.toml"),
+	}
+	spec.Cache = cmp.Or(whole("environment_dir", k.EnvironmentDir), filepath.Join(cmp.Or(cache, filepath.Join(spec.Dir, ".cache")), "snakepit", "environments"))
+	spec.Lock = filepath.Join(spec.Dir, "snakepit."+p.Name+".lock")
+	if file := whole("adapter", python.File(k.Adapter)); environment.HasMetadata(file) {
+		if spec.Script = file; k.Requirements+k.Project == "" && len(k.Packages) == 0 {
+			spec.Dir, spec.Lock = filepath.Dir(file), file+".snakepit.lock"
+		}
+	}
+	return spec
+}

@@ -1,0 +1,62 @@
+package embed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+// Health fails unless a part of the host can serve now. It blocks for less than a second.
+//
+//   - "pools/NAME": that pool has a worker that isn't hung. "pools": every pool has.
+//   - "sessions": the host may run calls of sessions, which takes a majority of its cluster.
+//   - "": all of these.
+//   - "live": the engine answers, also while it starts or drains.
+//
+// Errors: no_workers, worker_hung, circuit_open, no_quorum, draining; pool_not_found for an unknown
+// part.
+func (h *Host) Health(ctx context.Context, part string) error {
+	state := h.engine.Status().State // it takes the lock of each pool, so a deadlock shows
+	switch pool, ofPool := strings.CutPrefix(part, "pools/"); {
+	case part == "live":
+		return h.refuseEnded()
+	case state == host.StateDraining || state == host.StateStopped:
+		return errdefs.New(errdefs.Draining, "the host is stopping")
+	case ofPool:
+		return h.checkPools(ctx, []string{pool})[0]
+	case part == "pools":
+		return errors.Join(h.checkPools(ctx, h.poolNames())...)
+	case part == "sessions":
+		return h.checkLease()
+	case part == "" || part == "snakepit.v1.Host":
+		return errors.Join(append(h.checkPools(ctx, h.poolNames()), h.checkLease())...)
+	}
+	return errdefs.New(errdefs.PoolNotFound, "no health check %q: there are live, sessions, pools and pools/NAME", names.Cut(part))
+}
+
+func (h *Host) checkPools(ctx context.Context, pools []string) []error {
+	errs := make([]error, len(pools))
+	var checks sync.WaitGroup
+	for i, name := range pools {
+		checks.Go(func() {
+			if err := h.engine.CheckPool(ctx, name); err != nil {
+				errs[i] = fmt.Errorf("pool %s: %w", names.Cut(name), err)
+			}
+		})
+	}
+	checks.Wait()
+	return errs
+}
+
+func (h *Host) checkLease() error {
+	if h.node == nil || h.Quorum() && h.registry.LeaseLeft() > 0 {
+		return nil
+	}
+	return errdefs.New(errdefs.NoQuorum, "this node has no lease from a majority, and runs no calls of sessions")
+}

@@ -1,0 +1,79 @@
+package embed
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/crashes"
+	"github.com/snakepit-go/snakepit/host/httpapi"
+	"github.com/snakepit-go/snakepit/host/mcpserver"
+	"github.com/snakepit-go/snakepit/host/page"
+	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// URL is that of the listener of the knob http_listen; empty: there is none.
+func (h *Host) URL() string { return h.web.URL() }
+
+// PageURL is a new address of the web page, which signs one browser in as an operator within 15 minutes;
+// empty: there is no listener.
+func (h *Host) PageURL() string { return h.web.PageURL() }
+
+func (s *settings) webConfig() web.Config {
+	cfg := web.Config{Address: s.loaded.HTTPAddress(), OwnAuthority: s.host.HTTPTLSAuto, Hosts: s.host.HTTPHosts}
+	cfg.Cert, cfg.Key, cfg.ClientCA = s.loaded.HTTPFiles()
+	return cfg
+}
+
+func (h *Host) openHTTP(ctx context.Context) (err error) {
+	if h.set.host.HTTPListen == "" {
+		return nil
+	}
+	cfg := h.set.webConfig()
+	cfg.Dir, cfg.Tokens, cfg.MaxConnections = h.dirs.data, h.dirs.inData(access.Folder), h.httpConnections()
+	h.web, err = web.Listen(ctx, cfg, h.logger.Named("http"))
+	return err
+}
+
+// serveHTTP answers until ctx ends.
+func (h *Host) serveHTTP(ctx context.Context) {
+	if h.web == nil {
+		return
+	}
+	var parts sync.WaitGroup
+	defer parts.Wait()
+	routes, background := h.httpRoutes() //nolint:contextcheck // it reads memory
+	for _, run := range background {
+		parts.Go(func() { run(ctx) })
+	}
+	if err := h.web.Serve(ctx, routes); err != nil {
+		h.logger.Error("the listener of http_listen has ended; other calls go on", "error", err)
+	}
+}
+
+// httpRoutes returns all routes, and what has to run beside them.
+func (h *Host) httpRoutes() (routes []web.Route, background []func(context.Context)) {
+	api := httpapi.API{Engine: h.engine, RPC: h.newAPI(), Version: h.record.Version, CrashDir: h.dirs.inData(crashes.Folder)}
+	mcp := &mcpserver.Endpoint{Config: mcpserver.Config{Host: api, Version: h.record.Version, Tools: h.set.host.MCPTools}}
+	routes = append(api.Routes(), web.Route{Pattern: "/mcp", Role: access.Call, Serve: mcp.Serve})
+	grpc, methods := api.RPC.HTTP()
+	for _, method := range methods {
+		routes = append(routes, web.Route{Pattern: "POST " + method, Role: rpc.RoleOf(method), Streams: true, Serve: web.Handle(grpc)})
+	}
+	for i, route := range routes {
+		routes[i].Serve = func(w http.ResponseWriter, r *http.Request) error {
+			select {
+			case <-h.engine.Seated():
+				return route.Serve(w, r)
+			case <-r.Context().Done():
+				return errdefs.Ended(r.Context(), "while the host started")
+			}
+		}
+	}
+	view := &page.Page{Engine: h.engine}
+	return slices.Concat(routes, view.Routes(), web.Monitoring(h.telemetry.Handler(), h.Health)), []func(context.Context){mcp.Run, view.Run}
+}

@@ -1,0 +1,132 @@
+package embed_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/host/embed"
+)
+
+// leastRoles has a row for every route and RPC.
+var leastRoles = map[access.Role][]string{
+	"public": {"GET /{$}", "GET /assets/{name}", "GET /docs", "POST /login"},
+	"any":    {"POST /logout", "GET /v1/whoami", "GET /v1/tools", "GET /openapi.json", "GET /v1/status", "Host/Ping", "Host/Status", "Host/ListTools"},
+	"read": {
+		"GET /metrics", "GET /livez", "GET /readyz", "GET /readyz/{part...}", "GET /v1/charts", "GET /v1/cluster", "GET /v1/workers", "GET /v1/sessions",
+		"Host/ListWorkers", "Host/ListSessions", "Cluster/Status", "Cluster/Events", "Health/Check", "Health/Watch",
+	},
+	"call": {
+		"POST /v1/tools/{tool}", "POST /v1/pools/{pool}/tools/{tool}", "GET /v1/results/{id}", "DELETE /v1/sessions/{session}", "/mcp",
+		"Host/Call", "Host/Stream", "Host/CloseSession",
+	},
+	"operate": {
+		"GET /v1/crashes", "PATCH /v1/pools/{pool}", "POST /v1/pools/{pool}/reload", "GET /v1/workers/{worker}/stacks", "POST /v1/workers/{worker}/drain",
+		"POST /v1/workers/{worker}/kill", "POST /v1/sessions/{session}/move",
+		"Host/Reload", "Host/DrainWorker", "Host/KillWorker", "Host/SetPoolOverrides", "Host/GetSession", "Debug/Stacks", "Events/Read", "Cluster/MoveSession", "Cluster/Rebalance",
+	},
+	"admin": {
+		"Host/Serve", "Host/Upgrade", "Host/ReloadConfig", "Host/UnsetPoolOverrides", "Host/ListPoolOverrides", "Health/List", "Cluster/NewToken", "Cluster/Leave",
+		"Cluster/Remove", "Cluster/Forget", "Cluster/Transfer", "Cluster/Backup", "Cluster/Restore", "Cluster/ListTokens", "Cluster/RevokeToken",
+	},
+}
+
+func listening(t testing.TB, set ...string) (h *embed.Host, tokens map[string]string) {
+	t.Helper()
+	cfg := embed.Config{Adapter: "../../integration/testdata/shapes.py", Workers: 1, DataDir: t.TempDir(), Serve: true, Set: append(set, "http_listen=0", "python=../../.venv/bin/python")}
+	h, err := embed.Start(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = h.Close() })
+	tokens = map[string]string{}
+	for _, role := range access.Roles() {
+		if tokens[role], err = access.Create(cfg.DataDir+"/tokens", access.Token{Name: role, Role: access.Role(role)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return h, tokens
+}
+
+// A listener with TLS has the rules of one beyond loopback.
+func TestEveryRouteAndRPCNeedsItsRole(t *testing.T) {
+	h, tokens := listening(t, "http_tls_auto=true")
+	authority, _ := os.ReadFile(h.Record().DataDir + "/http-ca.crt")
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(authority)
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}
+	defer transport.CloseIdleConnections()
+	allowed := map[string]string{"read": "any read", "call": "any call", "operate": "any read call operate", "admin": "any read call operate admin"}
+	for _, route := range h.Routes() {
+		name := regexp.MustCompile(`^.*\.v1\.`).ReplaceAllString(route.Pattern, "")
+		if !slices.Contains(leastRoles[route.Role], name) {
+			t.Errorf("%s has no row under %q", name, route.Role)
+		}
+		refusal := func(header, value string) string {
+			method, path, _ := strings.Cut(route.Pattern, "/")
+			r, _ := http.NewRequest(strings.TrimSpace(method), h.URL()+"/"+regexp.MustCompile(`{.*?}`).ReplaceAllString(path, "x"), nil)
+			if r.Header.Set(header, value); route.Streams {
+				r.Header.Set("Content-Type", "application/grpc")
+			}
+			got, err := transport.RoundTrip(r)
+			if err != nil {
+				t.Fatal(name, err)
+			}
+			defer got.Body.Close()
+			return map[string]string{"401": "stranger", "20016": "stranger", "403": "denied", "2007": "denied"}[fmt.Sprint(got.StatusCode)+got.Header.Get("Grpc-Status")]
+		}
+		if refusal("Origin", "https://site.example") != "denied" {
+			t.Errorf("%s answers another origin", name)
+		}
+		if route.Role == "public" {
+			continue
+		}
+		if refusal("Accept", "*/*") != "stranger" || refusal("Authorization", "Bearer wrong") != "stranger" {
+			t.Errorf("%s answers a stranger", name)
+		}
+		for role, token := range tokens {
+			if got := refusal("Authorization", "Bearer "+token); got == "stranger" || (got == "") != strings.Contains(allowed[role], string(route.Role)) {
+				t.Errorf("%s for the role %s: %q", name, role, got)
+			}
+		}
+	}
+}
+
+// BenchmarkHTTP makes a small call by HTTP and by the Go client, in turns.
+func BenchmarkHTTP(b *testing.B) {
+	h, tokens := listening(b)
+	c, err := client.Dial(b.Context(), h.Socket())
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer c.Close()
+	defer http.DefaultClient.CloseIdleConnections()
+	var byHTTP, byClient time.Duration
+	for b.Loop() {
+		began := time.Now()
+		r, _ := http.NewRequest(http.MethodPost, h.URL()+"/v1/tools/add", strings.NewReader(`{"a": 1}`))
+		r.Header = http.Header{"Authorization": {"Bearer " + tokens["call"]}, "Content-Type": {"application/json"}}
+		got, err := http.DefaultClient.Do(r)
+		if err != nil || got.StatusCode != http.StatusOK {
+			b.Fatal(got, err)
+		}
+		_, _ = io.Copy(io.Discard, got.Body)
+		_ = got.Body.Close()
+		between := time.Now()
+		if err := c.Call(b.Context(), "add", map[string]int{"a": 1}, new(int)); err != nil {
+			b.Fatal(err)
+		}
+		byHTTP, byClient = byHTTP+between.Sub(began), byClient+time.Since(between)
+	}
+	b.ReportMetric(float64(byHTTP)/float64(byClient), "http/client")
+}

@@ -1,0 +1,49 @@
+package embed
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// checkJoining looks whether a new node can join with its configuration. Joining itself
+// tries again for minutes, since members may still start. It returns an error that only an
+// operator can mend, and logs what may change by itself.
+func (h *Host) checkJoining(ctx context.Context) error {
+	k := h.set.host
+	if err := checkJoinToken(k.JoinToken, k.TLSDir); err != nil {
+		return err
+	}
+	var wrong, silent error
+	for _, address := range k.Join {
+		err := link.Probe(ctx, config.WithPort(address), k.TLSDir != "")
+		switch {
+		case err == nil:
+			return nil
+		case errdefs.ReasonOf(err) == errdefs.HostUnreachable:
+			silent = err
+		default:
+			wrong = err
+		}
+	}
+	if silent != nil && ctx.Err() == nil {
+		h.logger.Error("this node can't join yet, and goes on trying", "error", cmp.Or(wrong, silent))
+		return nil
+	}
+	return wrong
+}
+
+// checkJoinToken refuses a token whose cluster uses TLS where this node doesn't. What else
+// may be wrong with a token is found when it's used.
+func checkJoinToken(token, tlsDir string) error {
+	t, err := link.ParseToken(token)
+	if err != nil || !t.Secure() || tlsDir != "" {
+		return nil //nolint:nilerr // the members decide, and some have a token of another form
+	}
+	e := errdefs.New(errdefs.WrongCluster, "this token's cluster uses TLS, and this node has no folder for certificates")
+	e.Hint = "start it with --tls-dir DIR, an empty folder: it gets its certificate for the token"
+	return e
+}

@@ -1,0 +1,88 @@
+package embed
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/plugin"
+)
+
+// Preflight is what can be known about a host before its start.
+type Preflight struct {
+	Config *config.Config
+	Pools []PoolPreflight
+	OpenFiles error // the limit is too low
+	RunBase string // the parent of the folders with sockets
+	RunError error // why it can't be used
+	DataFolder string // the data directory, or the nearest folder above it that exists
+	Writable bool // that can be written
+	Disk members.Disk
+}
+
+// PoolPreflight is the same for a pool.
+type PoolPreflight struct {
+	config.Pool
+
+	Environment environment.Spec // without Python for a pool in another language
+	spec driver.Spec
+}
+
+// Examine fails as Check does, and changes nothing. cfg.DataDir is that of the instance.
+func Examine(cfg Config) (Preflight, error) {
+	s, err := loadSettings(cfg, nil)
+	if err != nil {
+		return Preflight{}, err
+	}
+	f := Preflight{Config: s.loaded, OpenFiles: s.checkOpenFiles(maxOpenFiles()), RunBase: runBaseOf(cfg.DataDir), DataFolder: nearestExisting(cfg.DataDir)}
+	f.Writable, f.Disk = writable(f.DataFolder), diskOf(f.DataFolder)
+	if err := checkPrivate(f.RunBase); !errors.Is(err, fs.ErrNotExist) {
+		f.RunError = err
+	}
+	for i, p := range s.pools {
+		spec := driver.Spec{Pool: p.Name, Worker: "trial", Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
+		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], s.environmentOf(i), spec})
+	}
+	return f, nil
+}
+
+func nearestExisting(path string) string {
+	if _, err := os.Lstat(path); err == nil || filepath.Dir(path) == path {
+		return path
+	}
+	return nearestExisting(filepath.Dir(path))
+}
+
+// Try starts one worker in an environment, and stops it.
+func (p PoolPreflight) Try(ctx context.Context, env environment.Environment) (driver.Description, error) {
+	d, err := openDirs("", nil)
+	if err != nil {
+		return driver.Description{}, err
+	}
+	defer func() { _ = d.close() }() // the next host sweeps what is left
+	launcher := plugin.NewLauncher(plugin.Config{Dir: d.run, Instance: d.instance})
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	running.Go(func() { _ = launcher.Run(ctx) }) // it ends only with its context
+	runIn(&p.spec.Command, env)
+	w, err := launcher.Launch(ctx, p.spec, noHostTools{})
+	if err != nil {
+		return driver.Description{}, err
+	}
+	return w.Description(), w.Stop(ctx)
+}
+
+type noHostTools struct{}
+
+func (noHostTools) ServeTool(context.Context, driver.WorkerID, driver.Invocation) ([]byte, error) {
+	return nil, driver.Draining()
+}

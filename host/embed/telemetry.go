@@ -1,0 +1,82 @@
+package embed
+
+import (
+	"context"
+	"iter"
+	"os"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/events"
+	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Events yields the events that the host remembers, oldest first, and then new ones as they
+// happen. A slow reader holds nothing up: it gets events.Missed. The sequence ends with an error:
+// that of ctx, or draining after the last event of a host that has ended.
+func (h *Host) Events(ctx context.Context) iter.Seq2[events.Event, error] {
+	return func(yield func(events.Event, error) bool) {
+		for e := range h.telemetry.History().Read(ctx, h.done) {
+			if !yield(e, nil) {
+				return
+			}
+		}
+		err := h.refuseEnded()
+		if err == nil {
+			err = errdefs.Ended(ctx, "while events were read")
+		}
+		yield(events.Event{}, err)
+	}
+}
+
+// Metrics are those of the host and its adapters, for a program's own Prometheus registry.
+func (h *Host) Metrics() prometheus.Collector { return h.telemetry }
+
+// applyLogPolicy hides the secrets of the start as well: workers of then may still run.
+func (h *Host) applyLogPolicy(s settings) {
+	h.logPolicy.Set(s.host.LogCategories, append(s.loaded.Secrets(os.Environ()), h.set.loaded.Secrets(nil)...))
+}
+
+// openTelemetry makes the hub.
+func (h *Host) openTelemetry(ctx context.Context) {
+	k := h.set.host
+	h.telemetry = telemetry.NewHub(telemetry.Config{
+		Version: h.record.Version, Pools: h.poolNames(), Snapshot: func() telemetry.Snapshot { return h.snapshot(context.WithoutCancel(ctx)) },
+		OTLP:    telemetry.OTLP{Endpoint: k.OTLPEndpoint, GRPC: k.OTLPProtocol == "grpc", Interval: k.OTLPInterval, TraceRatio: k.TraceRatio},
+		Allowed: k.AdapterTelemetry, MaxSeries: k.AdapterSeries, Logger: h.logger.Named("telemetry"), Policy: h.logPolicy,
+	})
+}
+
+func (h *Host) poolNames() (all []string) {
+	for _, p := range h.set.pools {
+		all = append(all, p.Name)
+	}
+	return all
+}
+
+func (h *Host) snapshot(ctx context.Context) telemetry.Snapshot {
+	s := telemetry.Snapshot{
+		Status: h.engine.Status(), Workers: h.engine.Workers(""), Tools: h.engine.ToolCalls(),
+		CPUSeconds: map[driver.WorkerID]float64{}, Healthy: map[string]bool{},
+		MaxSessions: h.set.host.MaxSessions, Shims: h.launcher.Shims(), BackupFailed: h.backups.Err() != nil,
+	}
+	for _, w := range s.Workers {
+		s.CPUSeconds[w.ID] = proc.CPUSeconds(proc.ID{PID: w.Process.PID, Start: w.Process.StartTime})
+	}
+	pools := h.poolNames()
+	for i, err := range h.checkPools(ctx, pools) {
+		s.Healthy[pools[i]] = err == nil
+	}
+	if h.registry != nil {
+		o := h.registry.Overview()
+		s.Disk, s.DiskFailing = diskOf(h.dirs.data), h.registry.DiskTrouble() != nil
+		s.Disk.Write = max(o.DiskHangs, o.DiskWrite)
+	}
+	if h.node != nil {
+		s.Cluster = new(nodeView{h}.View()) //nolint:contextcheck // it reads memory
+	}
+	return s
+}

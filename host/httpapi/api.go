@@ -1,0 +1,105 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/crashes"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/jsontool"
+	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/host/web"
+)
+
+// API serves one host.
+type API struct {
+	Engine   *host.Host
+	RPC      *rpc.Server
+	Version  string
+	CrashDir string
+}
+
+// Routes lists what it answers.
+func (a API) Routes() []web.Route {
+	return append(a.methodRoutes(), []web.Route{
+		{Pattern: "POST /v1/tools/{tool}", Role: access.Call, Serve: a.call},
+		{Pattern: "POST /v1/pools/{pool}/tools/{tool}", Role: access.Call, Serve: a.call},
+		{Pattern: "GET /v1/results/{id}", Role: access.Call, Serve: a.call},
+		{Pattern: "GET /v1/tools", Role: access.Any, Serve: a.listTools},
+		{Pattern: "GET /openapi.json", Role: access.Any, Serve: a.openAPI},
+		{Pattern: "GET /v1/crashes", Role: access.Operate, Serve: a.listCrashes},
+	}...)
+}
+
+// Tools lists those that the principal of ctx sees.
+func (a API) Tools(ctx context.Context) ([]driver.OfferedTool, error) {
+	return slices.DeleteFunc(a.Engine.Tools(""), func(t driver.OfferedTool) bool { return !access.Of(ctx).Sees(t) || !jsontool.Callable(t.Tool) }), nil
+}
+
+// Run makes a call for the principal of ctx, and passes each of its messages on.
+func (a API) Run(ctx context.Context, r driver.Request, each func(driver.Message) error) (err error) {
+	p := access.Of(ctx)
+	defer func() { err = p.Redact(err) }()
+	if err := p.Admit(&r, a.Engine.Tools); err != nil {
+		return err
+	}
+	c, err := a.Engine.Open(ctx, r)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for {
+		m, err := c.Recv(ctx)
+		if err == nil {
+			err = each(m)
+		}
+		if err != nil || m.Last {
+			return err
+		}
+	}
+}
+
+// CloseSession ends a session of the principal of ctx.
+func (a API) CloseSession(ctx context.Context, id string) error {
+	return a.Engine.CloseSession(ctx, driver.SessionID(access.Of(ctx).Own(id)))
+}
+
+// pathOf is where a tool is called: with its pool, if another tool has its name.
+func pathOf(all []driver.OfferedTool, i int) string {
+	t := all[i]
+	if shared := i > 0 && all[i-1].Name == t.Name || i+1 < len(all) && all[i+1].Name == t.Name; shared && t.Pool != "" {
+		return "/v1/pools/" + t.Pool + "/tools/" + t.Name
+	}
+	return "/v1/tools/" + t.Name
+}
+
+func (a API) listTools(w http.ResponseWriter, r *http.Request) error {
+	all, err := a.Tools(r.Context())
+	if err != nil {
+		return err
+	}
+	list := []object{}
+	for i, t := range all {
+		var input any = jsontool.Input(t.Tool)
+		if t.Pool != "" && t.InputSchema != "" {
+			input = json.RawMessage(t.InputSchema) // it was checked, and has the parameters in their order
+		}
+		list = append(list, object{
+			"name": t.Name, "pool": t.Pool, "path": pathOf(all, i), "description": t.Description, "stream": t.Stream, "idempotent": t.Idempotent,
+			"input_schema": input, "output_schema": jsontool.Output(t.Tool),
+		})
+	}
+	return web.WriteJSON(w, object{"tools": list})
+}
+
+func (a API) listCrashes(w http.ResponseWriter, r *http.Request) error {
+	all, err := crashes.Read(a.CrashDir)
+	if err != nil {
+		return err
+	}
+	return web.WriteJSON(w, object{"crashes": slices.DeleteFunc(all, func(c crashes.Report) bool { return !access.Of(r.Context()).HasPool(c.Pool) })})
+}

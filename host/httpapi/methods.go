@@ -1,0 +1,62 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/host/web"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+func (a API) methodRoutes() (routes []web.Route) {
+	for pattern, method := range map[string]string{
+		"GET /v1/status":                   snakepitv1.Host_Status_FullMethodName,
+		"GET /v1/cluster":                  snakepitv1.Cluster_Status_FullMethodName,
+		"PATCH /v1/pools/{pool}":           snakepitv1.Host_SetPoolOverrides_FullMethodName,
+		"POST /v1/pools/{pool}/reload":     snakepitv1.Host_Reload_FullMethodName,
+		"GET /v1/workers":                  snakepitv1.Host_ListWorkers_FullMethodName,
+		"GET /v1/workers/{worker}/stacks":  snakepitv1.Debug_Stacks_FullMethodName,
+		"POST /v1/workers/{worker}/drain":  snakepitv1.Host_DrainWorker_FullMethodName,
+		"POST /v1/workers/{worker}/kill":   snakepitv1.Host_KillWorker_FullMethodName,
+		"GET /v1/sessions":                 snakepitv1.Host_ListSessions_FullMethodName,
+		"DELETE /v1/sessions/{session}":    snakepitv1.Host_CloseSession_FullMethodName,
+		"POST /v1/sessions/{session}/move": snakepitv1.Cluster_MoveSession_FullMethodName,
+	} {
+		routes = append(routes, web.Route{Pattern: pattern, Role: rpc.RoleOf(method), Serve: func(w http.ResponseWriter, r *http.Request) error {
+			answer, err := a.RPC.Invoke(r.Context(), method, func(m proto.Message) error { return readMessage(r, m) })
+			if err != nil {
+				return err
+			}
+			text, err := protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal(answer)
+			if err != nil {
+				return err
+			}
+			return web.WriteJSON(w, json.RawMessage(text))
+		}})
+	}
+	return routes
+}
+
+// readMessage fills a request from the body, and then from the path.
+func readMessage(r *http.Request, m proto.Message) error {
+	text, err := jsonBody(r)
+	if err != nil {
+		return err
+	}
+	if err := protojson.Unmarshal(text, m); err != nil {
+		return web.Refusal(http.StatusBadRequest, "the body: %.200v", err)
+	}
+	for _, name := range []string{"pool", "worker", "session"} {
+		if value := r.PathValue(name); value != "" {
+			field := m.ProtoReflect().Descriptor().Fields().ByTextName(name)
+			m.ProtoReflect().Set(field, protoreflect.ValueOfString(strings.ToValidUTF8(value, "?")))
+		}
+	}
+	return nil
+}

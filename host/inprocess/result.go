@@ -1,0 +1,32 @@
+package inprocess
+
+import (
+	"runtime/debug"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// decode decodes a result with as few copies as its memory allows.
+func decode(result host.Message, out any, loan *snakepit.Loan) error {
+	switch {
+	case result.Release != nil:
+		loan.Add(result.Release)
+		return decodeShared(result.Payload, out)
+	case result.Owned:
+		return snakepit.DecodeOwnedResult(result.Payload, out)
+	}
+	return snakepit.DecodeResult(result.Payload, out)
+}
+
+// decodeShared decodes memory that a faulty worker may change meanwhile.
+func decodeShared(result []byte, out any) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if v := recover(); v != nil {
+			err = errdefs.New(errdefs.InvalidResult, "the result can't be read in place: %v", v)
+		}
+	}()
+	return snakepit.DecodeOwnedResult(result, out)
+}

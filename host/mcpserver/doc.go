@@ -1,0 +1,11 @@
+// Package mcpserver offers a host's tools by the Model Context Protocol, on standard input and output
+// or over HTTP. github.com/modelcontextprotocol/go-sdk, the official SDK, speaks the protocol.
+//
+// # Concurrency
+//
+// ServeStdio and Endpoint.Run own the goroutines that follow the tools and close sessions.
+//
+// # Errors
+//
+// The error of a call is a result with isError, so that a model can read it.
+package mcpserver

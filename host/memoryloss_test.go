@@ -1,0 +1,37 @@
+package host_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/hosttest"
+)
+
+func TestSessionsThatLoseTheirWorkersMemoryAreLoggedInOneLine(t *testing.T) {
+	var log bytes.Buffer
+	change := func(c *host.Config, _ *hosttest.Launcher) {
+		c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error})
+		c.Pools[0].Size = 3
+	}
+	inBubble(t, change, func(r *rig) {
+		r.ready()
+		homes := map[host.WorkerID]bool{}
+		for _, id := range []host.SessionID{"a", "b", "c", "d"} {
+			homes[r.opened(host.Request{Session: id})] = true
+		}
+		for _, w := range r.Workers("") { // one may have no session
+			r.launcher.Worker(w.ID).Crash()
+		}
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+		if got := log.String(); strings.Count(got, "lost what they had in memory") != 1 || !strings.Contains(got, "sessions=4") {
+			t.Errorf("%d homes died, and the log says %q", len(homes), got)
+		}
+	})
+}

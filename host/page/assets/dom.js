@@ -1,0 +1,82 @@
+// Elements are made of nodes and text, never of markup, so what users wrote stays text.
+
+const SVG = new Set(["svg", "g", "polyline", "polygon"]);
+const MAX_ROWS = 200;
+
+/** Makes an element. Attributes and children that are false or undefined are left out.
+ * @param {string} tag @param {Record<string, any>} attributes @param {...any} children */
+export function h(tag, attributes = {}, ...children) {
+  const node = SVG.has(tag) ? document.createElementNS("http://www.w3.org/2000/svg", tag) : document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) {
+    if (name.startsWith("on")) node[name] = value;
+    else if (value !== false && value !== undefined) node.setAttribute(name, value);
+  }
+  node.append(...children.flat(2).filter((child) => child !== false && child !== undefined));
+  return node;
+}
+
+/** Gives an element the children of another. What is the same stays, with its focus and selection.
+ * @param {Element} old @param {Element} next */
+export function patch(old, next) {
+  const wanted = [...next.childNodes];
+  wanted.forEach((child, i) => {
+    const had = old.childNodes[i];
+    if (!had) old.append(child);
+    else if (!had.cloneNode().isEqualNode(child.cloneNode())) had.replaceWith(child);
+    else {
+      had.onclick = child.onclick;
+      patch(had, child);
+    }
+  });
+  while (old.childNodes.length > wanted.length) old.lastChild.remove();
+}
+
+/** @param {string} title @param {...any} content */
+export const card = (title, ...content) => h("section", { class: "card" }, h("h2", {}, title), ...content);
+
+/** @param {string} text @param {boolean} good */
+export const badge = (text, good) => h("span", { class: good ? "badge good" : "badge" }, text);
+
+/** @param {string} text */
+export const pre = (text) => h("pre", { tabindex: 0 }, text);
+
+/** @param {any[]} items @param {Record<string, false | ((item: any) => any)>} columns @param {string} empty */
+export function table(items, columns, empty) {
+  if (!items.length) return h("p", { class: "quiet" }, empty);
+  const shown = Object.entries(columns).filter(([, cell]) => cell);
+  const row = (item) => h("tr", {}, shown.map(([, cell], i) => h(i ? "td" : "th", { scope: !i && "row" }, cell(item))));
+  return [
+    h("table", {},
+      h("thead", {}, h("tr", {}, shown.map(([name]) => h("th", { scope: "col" }, name)))),
+      h("tbody", {}, items.slice(0, MAX_ROWS).map(row))),
+    items.length > MAX_ROWS && h("p", { class: "quiet" }, `The first ${MAX_ROWS} of ${items.length}.`),
+  ];
+}
+
+/** Shows a dialog. With a verb it gives the form's values, unless it's cancelled.
+ * @param {string} title @param {any} content @param {string} [verb] @returns {Promise<Record<string, string> | false>} */
+export function ask(title, content, verb) {
+  const form = h("form", { method: "dialog" }, h("h2", {}, title), content,
+    h("div", { class: "row" },
+      verb && h("button", { class: "primary", value: "yes" }, verb),
+      h("button", { formnovalidate: "" }, verb ? "Cancel" : "Close")));
+  const dialog = h("dialog", { "aria-label": title }, form);
+  document.body.append(dialog);
+  dialog.showModal();
+  return new Promise((resolve) => {
+    dialog.onclose = () => {
+      resolve(dialog.returnValue === "yes" && Object.fromEntries(new FormData(form)));
+      dialog.remove();
+    };
+  });
+}
+
+let noticeTimer;
+
+/** Tells what has happened, also to screen readers. @param {string} text */
+export function notify(text) {
+  const notice = document.getElementById("notice");
+  notice.textContent = text;
+  clearTimeout(noticeTimer);
+  noticeTimer = setTimeout(() => notice.replaceChildren(), 3000 + 100 * text.length);
+}

@@ -1,0 +1,70 @@
+package page
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host"
+)
+
+// Ten minutes of points are kept, so the charts are full when the page opens.
+const (
+	sampleInterval = 2 * time.Second
+	maxPoints      = 300
+)
+
+// Page serves one host.
+type Page struct {
+	Engine *host.Host
+
+	points atomic.Pointer[[]point]
+}
+
+// point has rates a second, and the times of the slowest pool in seconds.
+type point struct {
+	At     int64   `json:"at"` // Unix milliseconds
+	Calls  float64 `json:"calls"`
+	Errors float64 `json:"errors"`
+	P50    float64 `json:"p50"`
+	P99    float64 `json:"p99"`
+	Queued int     `json:"queued"`
+	Busy   int     `json:"busy"`
+	Memory uint64  `json:"memory"`
+}
+
+// Run samples until ctx ends.
+func (p *Page) Run(ctx context.Context) {
+	var points []point
+	before, then := p.Engine.Status().Pools, time.Now()
+	for {
+		select {
+		case <-time.After(sampleInterval):
+		case <-ctx.Done():
+			return
+		}
+		pools, now := p.Engine.Status().Pools, time.Now()
+		next := between(before, pools, now.Sub(then).Seconds())
+		for _, w := range p.Engine.Workers("") {
+			next.Memory += w.RSS
+		}
+		next.At, before, then = now.UnixMilli(), pools, now
+		points = slices.Concat(points[max(len(points)-maxPoints+1, 0):], []point{next})
+		p.points.Store(new(points))
+	}
+}
+
+func between(before, pools []host.PoolStatus, seconds float64) (p point) {
+	for i, pool := range pools {
+		run := pool.RunTime.Since(before[i].RunTime)
+		p.P50, p.P99 = max(p.P50, run.Quantile(0.5).Seconds()), max(p.P99, run.Quantile(0.99).Seconds())
+		p.Calls += float64(pool.Received-before[i].Received) / seconds
+		for reason, n := range pool.Errors {
+			p.Errors += float64(n-before[i].Errors[reason]) / seconds
+		}
+		p.Queued += pool.Queued
+		p.Busy += pool.Busy
+	}
+	return p
+}

@@ -1,0 +1,40 @@
+package page
+
+import (
+	"cmp"
+	"embed"
+	"net/http"
+	"path"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/web"
+)
+
+//go:embed assets
+var assets embed.FS
+
+// policy lets no text become code: there are no inline scripts, and no markup is made of strings.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
+	"frame-ancestors 'none'; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
+
+// Routes lists what it answers. The assets are public: they have no data, and show where to sign in.
+func (p *Page) Routes() []web.Route {
+	return []web.Route{
+		{Pattern: "GET /{$}", Role: web.Public, Serve: serveAsset},
+		{Pattern: "GET /assets/{name}", Role: web.Public, Serve: serveAsset},
+		{Pattern: "GET /docs", Role: web.Public, Serve: web.Handle(http.RedirectHandler("/#tools", http.StatusFound))},
+		{Pattern: "GET /v1/charts", Role: access.Read, Serve: func(w http.ResponseWriter, _ *http.Request) error { return web.WriteJSON(w, p.points.Load()) }},
+	}
+}
+
+func serveAsset(w http.ResponseWriter, r *http.Request) error {
+	name := cmp.Or(r.PathValue("name"), "index.html")
+	content, err := assets.ReadFile("assets/" + name)
+	if err != nil {
+		return web.Refusal(http.StatusNotFound, "there is no such asset")
+	}
+	types := map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
+	w.Header().Set("Content-Security-Policy", policy)
+	web.WriteCached(w, r, types[path.Ext(name)]+"; charset=utf-8", content)
+	return nil
+}

@@ -1,0 +1,139 @@
+package pool
+
+import (
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/fairqueue"
+)
+
+const (
+	// prefetchWork is about how long the calls take that wait in one worker.
+	prefetchWork = 6 * time.Millisecond
+	// shortCall is the mean time of calls above which none is prefetched.
+	shortCall = 500 * time.Microsecond
+	// longCall is the time of a single call that ends all prefetching. Shorter delays are usual
+	// on a machine whose cores are all busy.
+	longCall = 20 * time.Millisecond
+	// pauseCalls is how many short calls in a row it takes to begin again.
+	pauseCalls = 32
+	// sharedCalls is how many it takes after another caller or priority had to wait.
+	sharedCalls = 512
+	// callsPerPlace is how many short calls earn one more place. A long call halves the places, so
+	// long calls hold up fewer than two calls in a hundred, however often they come.
+	callsPerPlace = 128
+	// meanWeight is the number of recent calls that the mean stands for.
+	meanWeight = 256
+)
+
+// autoPrefetch decides how many calls a worker is given beyond its slot; the pool's mutex
+// guards it.
+//
+// A caller can't tell such a call from one that waits in the queue. It counts against
+// QueueSize, and its worker gives it back when it's slow or dead (driver.Revoker). A worker
+// runs its calls in order, so there is prefetching only while all that wait are of one caller
+// and one priority.
+type autoPrefetch struct {
+	streak int           // of short calls; long ones halve it
+	pause  int           // short calls that have to come before the next one is prefetched
+	mean   time.Duration // for which calls have had a slot
+	flow   fairqueue.Flow
+	class  fairqueue.Class
+
+	irrevocable int // waiting calls that can't be prefetched, and mustn't be overtaken
+	held        int // calls that wait in workers
+}
+
+func (a *autoPrefetch) depth() int {
+	if a.pause > 0 || a.irrevocable > 0 || a.mean > shortCall {
+		return 0
+	}
+	return min(a.streak/callsPerPlace, int(prefetchWork/max(a.mean, 1)))
+}
+
+// noteContender looks at a call that has found no free slot.
+func (a *autoPrefetch) noteContender(t *Ticket) {
+	if t.flow != a.flow || t.class != a.class {
+		a.flow, a.class, a.pause = t.flow, t.class, sharedCalls
+	}
+}
+
+// countWaiter counts a call that enters a queue (1) or leaves it (-1).
+func (a *autoPrefetch) countWaiter(t *Ticket, n int) {
+	if !t.revocable {
+		a.irrevocable += n
+	}
+}
+
+func (a *autoPrefetch) noteRun(took time.Duration) {
+	if took >= longCall {
+		a.backOff()
+		return
+	}
+	a.pause = max(a.pause-1, 0)
+	a.streak = min(a.streak+1, maxPrefetch*callsPerPlace)
+	a.mean += (took - a.mean) / time.Duration(min(a.streak, meanWeight))
+}
+
+// backOff ends prefetching for now. The calls that one delay has held up count once.
+func (a *autoPrefetch) backOff() {
+	if a.pause == 0 {
+		a.streak /= 2
+	}
+	a.pause = max(a.pause, pauseCalls)
+}
+
+// prefetchDepth is how many calls a worker may have beyond its slots.
+func (p *Pool) prefetchDepth(m *Member) int {
+	if fixed := p.Config().Prefetch; fixed > 0 || m.busy == 0 || m.revocable < m.busy || m.stalled {
+		return fixed
+	}
+	return p.auto.depth()
+}
+
+// mayPrefetch reports whether a call that has found no free slot may wait in a worker.
+func (p *Pool) mayPrefetch(t *Ticket) bool {
+	return p.Config().Prefetch > 0 || t.revocable && p.queued() < p.Config().QueueSize
+}
+
+// queued is how many calls count against QueueSize.
+func (p *Pool) queued() int { return p.waiting + p.auto.held }
+
+// AllowRevoking says that the call is placed again if its run ends with driver.ErrRevoked. With
+// Barrier.ErrorTypes that has no effect: no call may follow the one that taints a worker.
+func (t *Ticket) AllowRevoking() {
+	c := t.pool.Config()
+	t.revocable = c.AutoPrefetch && c.Prefetch == 0 && len(c.Barrier.ErrorTypes) == 0 && t.line == nil && t.session == ""
+}
+
+// WasRevoked gives a call the place in the queue that it had before it was prefetched.
+func (t *Ticket) WasRevoked() { t.served, t.revoked = true, true }
+
+// noteEnd learns from a grant that is released.
+func (p *Pool) noteEnd(g *Grant) {
+	m := g.member
+	if g.revocable {
+		m.revocable--
+	}
+	if m.stalled = g.revoked; g.revoked {
+		p.auto.backOff()
+	} else if g.took > 0 {
+		p.auto.noteRun(g.took)
+	}
+}
+
+// Revocable reports whether the grant's run is to be started as revocable. One with a slot is
+// too, since a prefetched call may reach the worker before it.
+func (g *Grant) Revocable() bool { return g.revocable }
+
+func canRevoke(w driver.Worker) bool {
+	r, ok := w.(driver.Revoker)
+	return ok && r.CanRevoke()
+}
+
+// countHeld counts a grant that begins (1) or ceases (-1) to wait in its worker.
+func (p *Pool) countHeld(g *Grant, n int) {
+	if g.revocable {
+		p.auto.held += n
+	}
+}

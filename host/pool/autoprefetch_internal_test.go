@@ -1,0 +1,125 @@
+package pool
+
+import (
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+type revoking struct{ live }
+
+func (revoking) CanRevoke() bool { return true }
+
+// autoPool has one worker that can take calls back.
+type autoPool struct{ *Pool }
+
+func newAutoPool(queue int, w driver.Worker) autoPool {
+	p := quietPool(1, queue)
+	p.Config().AutoPrefetch = true
+	m := newMember(p, 0, "w")
+	p.sit(m)
+	p.markReady(m, w)
+	a := autoPool{p}
+	a.places() // the pool meets its caller
+	return a
+}
+
+func (p autoPool) ask(r driver.Request) (*Grant, *waiter, error) {
+	t := NewTicket(p.Pool, "c", r, nil)
+	t.AllowRevoking()
+	return p.takeOrQueue(Placement{}, t)
+}
+
+func (p autoPool) run(calls int, each time.Duration) autoPool {
+	for range calls {
+		g, _, _ := p.ask(driver.Request{})
+		g.took = each
+		g.Release()
+	}
+	return p
+}
+
+// places is how many calls the worker gets now, with that in its slot.
+func (p autoPool) places() (n int) {
+	for ; ; n++ {
+		g, w, _ := p.ask(driver.Request{})
+		if w != nil {
+			p.giveUp(w)
+			w.ticket.drop()
+		}
+		if g == nil {
+			return n
+		}
+		defer g.Release()
+	}
+}
+
+const brief = 20 * time.Microsecond
+
+func TestPrefetchFollowsTheTimeOfCalls(t *testing.T) {
+	t.Parallel()
+	p := newAutoPool(1000, revoking{})
+	for i, step := range []struct {
+		calls int
+		each  time.Duration
+		want  int
+	}{
+		{100, brief, 0},
+		{1200, brief, 10},
+		{10_000, brief, 64},
+		{1, time.Second, 0},
+		{3, time.Second, 0},
+		{32, brief, 32},
+		{5000, 390 * time.Microsecond, 15},
+		{100, time.Millisecond, 0},
+	} {
+		if got := p.run(step.calls, step.each).places() - 1; got != step.want {
+			t.Errorf("step %d, after %d calls of %v: %d are prefetched, want %d", i, step.calls, step.each, got, step.want)
+		}
+	}
+	if p.auto.held != 0 || p.auto.irrevocable != 0 || p.members[0].revocable != 0 {
+		t.Errorf("an idle pool counts %+v", p.auto)
+	}
+}
+
+func TestNoCallIsPrefetchedPastAnotherCallerOrPriorityOrSession(t *testing.T) {
+	t.Parallel()
+	for _, other := range []driver.Request{{Caller: "b"}, {Priority: driver.PriorityHigh}, {Session: "s"}} {
+		p := newAutoPool(1000, revoking{}).run(1000, brief)
+		running, _, _ := p.ask(driver.Request{})
+		_, waiting, _ := p.ask(other)
+		if waiting == nil || p.places() != 0 {
+			t.Fatalf("%+v was prefetched, or a call behind it", other)
+		}
+		running.Release()
+		if len(waiting.granted) == 0 {
+			t.Errorf("%+v doesn't get the slot", other)
+		}
+	}
+}
+
+func TestPrefetchedCallsCountAgainstTheQueue(t *testing.T) {
+	t.Parallel()
+	p := newAutoPool(3, revoking{}).run(2000, brief)
+	for range 4 {
+		if g, _, err := p.ask(driver.Request{}); g == nil {
+			t.Fatalf("not given to the worker: %v", err)
+		}
+	}
+	if _, _, err := p.ask(driver.Request{}); errdefs.ReasonOf(err) != errdefs.QueueFull {
+		t.Errorf("the fourth that waits: %v", err)
+	}
+}
+
+func TestNothingIsPrefetchedWhereItCouldNotBeTakenBack(t *testing.T) {
+	t.Parallel()
+	tainting := newAutoPool(1000, revoking{})
+	tainting.Config().Barrier.ErrorTypes = []string{"MemoryError"}
+	for _, p := range []autoPool{newAutoPool(1000, live{}), tainting} {
+		if n := p.run(2000, brief).places(); n != 1 {
+			t.Errorf("the worker gets %d calls", n)
+		}
+	}
+}

@@ -1,0 +1,41 @@
+package pool
+
+import "github.com/snakepit-go/snakepit/host/driver"
+
+// WithdrawFrozen has calls choose other workers than those that the end of the lease has
+// frozen. What those hold in memory stays, and ReturnFrozen puts them back.
+func (p *Pool) WithdrawFrozen() {
+	for m, worker := range p.workersInService() {
+		if f, ok := worker.(driver.Freezer); ok && f.Frozen() {
+			p.setFrozen(m, true)
+		}
+	}
+}
+
+// ReturnFrozen gives the workers that WithdrawFrozen has withdrawn to the calls that wait.
+func (p *Pool) ReturnFrozen() {
+	for m := range p.workersInService() {
+		p.setFrozen(m, false)
+	}
+}
+
+func (p *Pool) workersInService() map[*Member]driver.Worker {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all := make(map[*Member]driver.Worker, len(p.serving))
+	for _, m := range p.serving {
+		all[m] = m.worker
+	}
+	return all
+}
+
+func (p *Pool) setFrozen(m *Member, frozen bool) {
+	var out replies
+	p.mu.Lock()
+	if m.frozen != frozen {
+		m.frozen = frozen
+		p.grantWaiting(m, &out)
+	}
+	p.mu.Unlock()
+	out.send()
+}

@@ -1,0 +1,63 @@
+package pool
+
+import (
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// Kept are the calls that a reattached worker has from earlier hosts.
+type Kept struct {
+	Worker driver.Worker
+	Calls  []driver.KeptCall
+	Grants []*Grant  // of each call that runs; nil for the others
+	Since  time.Time // no call that began later is missing
+}
+
+// takeKept gives the running calls of a reattached worker their slots, before the worker is ready
+// and other calls get them.
+func (p *Pool) takeKept(m *Member, worker driver.Worker) {
+	keeper, ok := worker.(driver.Keeper)
+	if !ok || !keeper.Keeps() || p.env.Resume == nil {
+		return
+	}
+	k, slots := Kept{Worker: worker}, worker.Description().Slots
+	k.Calls, k.Since = keeper.TakeKept()
+	k.Grants = make([]*Grant, len(k.Calls))
+	p.mu.Lock()
+	m.worker, m.slots = worker, min(max(slots, 1), maxSlots)
+	for i, c := range k.Calls {
+		if c.Running {
+			k.Grants[i] = p.grant(m, NewTicket(p, c.ID, driver.Request{Session: c.Session}, nil))
+		}
+	}
+	p.mu.Unlock()
+	p.env.Resume(k)
+}
+
+// MayOutliveHost notes that the grant's call can be left to the next host.
+func (g *Grant) MayOutliveHost() { g.outlives.Store(true) }
+
+// CanLeaveCalls reports whether every call on a worker can be left to the next host. One that has
+// called a host tool can't: it may be doing so again at that moment.
+func (p *Pool) CanLeaveCalls() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, m := range p.serving {
+		if m.busy > 0 && (m.state != WorkerReady || m.adopted) {
+			return false
+		}
+		for l := m.running.Head; l != nil; l = l.Next() {
+			if g := l.Value; !g.outlives.Load() || g.cancelledAt.Load() != nil {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// LeaveCalls is Close for a host that leaves its workers with their calls.
+func (p *Pool) LeaveCalls() {
+	p.leavesCalls.Store(true)
+	p.Close()
+}

@@ -1,0 +1,14 @@
+// Package results has what calls give by their ids: named calls, whose ids are idempotency keys,
+// and the calls that workers have kept from an earlier host. Other calls never come here.
+//
+// An [Entry] has one writer and any number of readers. The slowest reader paces a stream.
+//
+// # Concurrency
+//
+// Each entry has its own mutex, and the table has none. The package starts no goroutine.
+//
+// # Errors
+//
+// rate_limited for too many named calls; outcome_unknown for what isn't kept any more; and the
+// error that a call has ended with.
+package results

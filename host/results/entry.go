@@ -1,0 +1,153 @@
+package results
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// window is the cost of the chunks that an entry holds. A longer stream can't be read again.
+	window    = 1 << 20
+	chunkCost = 64 // beside its bytes
+)
+
+// Entry is what one call has given.
+type Entry struct {
+	Call
+
+	table *Table
+
+	mu        sync.Mutex    // guards the fields below, and those of the readers
+	changed   chan struct{} // nil: nothing waits
+	readers   []*Reader
+	claimed   bool   // it has had a reader
+	first     uint64 // the number of chunks[0]
+	chunks    [][]byte
+	size      int64
+	progress  *driver.Progress
+	ended     bool
+	result    []byte
+	err       error
+	charged   bool // size is taken from the table's room
+	forgotten bool
+	expiry    *time.Timer
+}
+
+// Put adds a chunk or a progress report. It blocks while the window is full of unread chunks.
+func (e *Entry) Put(ctx context.Context, m driver.Message) error {
+	for {
+		changed := e.tryPut(m)
+		if changed == nil {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			err := errdefs.Ended(ctx, "while its chunks weren't read")
+			err.MayHaveRun = true
+			return err
+		}
+	}
+}
+
+func (e *Entry) tryPut(m driver.Message) (changed <-chan struct{}) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if m.Progress != nil {
+		e.progress = m.Progress
+		e.wake()
+		return nil
+	}
+	for e.size >= window {
+		if len(e.readers) == 0 || slices.ContainsFunc(e.readers, func(r *Reader) bool { return r.next <= e.first }) {
+			return e.await()
+		}
+		e.size -= cost(e.chunks[0])
+		e.chunks[0], e.chunks = nil, e.chunks[1:]
+		e.first++
+	}
+	e.chunks = append(e.chunks, m.Payload)
+	e.size += cost(m.Payload)
+	e.wake()
+	return nil
+}
+
+func cost(chunk []byte) int64 { return int64(chunkCost + len(chunk)) }
+
+// End sets the call's result or error. Its writer calls it once.
+func (e *Entry) End(result []byte, err error) {
+	size := int64(len(result) + proto.Size(errdefs.ToProto(err)))
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ended, e.result, e.err = true, result, err
+	e.size += size
+	if e.expiry == nil && !e.forgotten {
+		e.expiry = time.AfterFunc(e.TTL, e.Forget)
+	}
+	e.settle()
+	e.wake()
+}
+
+// settle charges the table for an ended call that has been read, or drops what the call gave.
+func (e *Entry) settle() {
+	if !e.ended || !e.claimed || len(e.readers) > 0 || e.charged || e.forgotten {
+		return
+	}
+	if e.charged = true; e.table.room.Add(-e.size) < 0 {
+		e.table.room.Add(e.size)
+		e.chunks, e.result, e.size, e.err = nil, nil, 0, notKept("its result didn't fit into result_memory")
+	}
+}
+
+func notKept(why string) error {
+	err := errdefs.New(errdefs.OutcomeUnknown, "the call has run, and %s", why)
+	err.MayHaveRun = true
+	return err
+}
+
+// Forget frees the id. Readers go on.
+func (e *Entry) Forget() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.table.entries.CompareAndDelete(e.ID, e) {
+		return
+	}
+	e.forgotten = true
+	if e.expiry != nil {
+		e.expiry.Stop()
+	}
+	if e.Named {
+		e.table.named.Add(-1)
+	}
+	if e.charged {
+		e.table.room.Add(e.size)
+	}
+}
+
+// Claimed reports whether the entry has had a reader.
+func (e *Entry) Claimed() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.claimed
+}
+
+func (e *Entry) await() <-chan struct{} {
+	if e.changed == nil {
+		e.changed = make(chan struct{})
+	}
+	return e.changed
+}
+
+func (e *Entry) wake() {
+	if e.changed != nil {
+		close(e.changed)
+		e.changed = nil
+	}
+}

@@ -1,0 +1,31 @@
+package rpc
+
+import (
+	"slices"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/events"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// eventsServer implements snakepit.v1.Events.
+type eventsServer struct {
+	snakepitv1.UnimplementedEventsServer
+
+	history  *events.History
+	draining <-chan struct{}
+}
+
+// Read implements snakepitv1.EventsServer.
+func (s eventsServer) Read(req *snakepitv1.EventsReadRequest, stream snakepitv1.Events_ReadServer) error {
+	all, end := s.history.Read(stream.Context(), s.draining), error(driver.Draining())
+	if !req.GetFollow() {
+		all, end = slices.Values(s.history.Recent()), nil
+	}
+	for e := range all {
+		if err := stream.Send(events.ToWire(e)); err != nil {
+			return err
+		}
+	}
+	return end
+}

@@ -1,0 +1,67 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// useWait is how long another node may take to say how its session is used.
+const useWait = 2 * time.Second
+
+// SessionDetails is the state of one session, with what it's doing and what it keeps.
+type SessionDetails struct {
+	SessionStatus
+
+	Use   *driver.SessionUse           // nil: the node that owns the session doesn't answer
+	State map[string]driver.StateValue // the small state that the registry keeps; not to be changed
+}
+
+// SessionDetails returns one session. For one that another node owns it asks that node, and
+// blocks for two seconds at most. Errors: session_not_found; session_expired; those of the
+// registry.
+func (h *Host) SessionDetails(ctx context.Context, id driver.SessionID) (SessionDetails, error) {
+	record, err := h.cfg.Registry.Session(ctx, id)
+	if err != nil {
+		return SessionDetails{}, err
+	}
+	d := SessionDetails{SessionStatus: h.sessionStatus(record, time.Now())}
+	if r, ok := h.cfg.Registry.(driver.StateRegistry); ok {
+		if d.State, err = r.State(ctx, id); err != nil {
+			return SessionDetails{}, err
+		}
+	}
+	use, err := h.useOf(ctx, d.SessionStatus)
+	if err != nil {
+		h.log.Debug("how a session is used isn't known", "session", id, "node", d.Node, "error", err)
+		return d, nil
+	}
+	d.Use, d.ExpiresAt = &use, use.ExpiresAt
+	return d, nil
+}
+
+// useOf asks the node that owns a session how it's used.
+func (h *Host) useOf(ctx context.Context, s SessionStatus) (driver.SessionUse, error) {
+	if !s.Away {
+		return h.SessionUse(s.ID)
+	}
+	peers, ok := h.routes.peers.(driver.SessionObserver)
+	if !ok {
+		return driver.SessionUse{}, errdefs.New(errdefs.Unimplemented, "other nodes can't be asked about their sessions")
+	}
+	ctx, cancel := context.WithTimeout(ctx, useWait)
+	defer cancel()
+	return peers.SessionUse(ctx, s.Node, s.ID)
+}
+
+// SessionUse says how a session of this node is used. It doesn't block. Errors:
+// session_not_found.
+func (h *Host) SessionUse(id driver.SessionID) (driver.SessionUse, error) {
+	s := h.sessions.Find(id)
+	if s == nil {
+		return driver.SessionUse{}, driver.SessionNotFound(id)
+	}
+	return s.Use(time.Now()), nil
+}

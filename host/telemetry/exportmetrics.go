@@ -1,0 +1,57 @@
+package telemetry
+
+import (
+	"context"
+	"errors"
+
+	bridge "go.opentelemetry.io/contrib/bridges/prometheus"
+	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetricgrpc"
+	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp"
+	"go.opentelemetry.io/otel/sdk/metric"
+	"go.opentelemetry.io/otel/sdk/metric/metricdata"
+	"go.opentelemetry.io/otel/sdk/resource"
+)
+
+// exportMetrics pushes what /metrics has, under the same names.
+func (h *Hub) exportMetrics(ctx context.Context, stop <-chan struct{}, from *resource.Resource) {
+	exporter, err := h.cfg.OTLP.metricExporter(ctx)
+	if err != nil {
+		h.cfg.Logger.Error("no metrics are sent to the collector", "error", err)
+		return
+	}
+	defer func() { _ = exporter.Shutdown(ctx) }() // it holds nothing back
+	producer, state := bridge.NewMetricProducer(bridge.WithGatherer(h.gatherer())), exportState{hub: h, signal: "metrics"}
+	repeat(h.cfg.OTLP.Interval, nil, stop, func() {
+		state.try(ctx, 1, func(ctx context.Context) error {
+			scopes, err := producer.Produce(ctx)
+			h.setUnits(scopes)
+			return errors.Join(err, exporter.Export(ctx, &metricdata.ResourceMetrics{Resource: from, ScopeMetrics: scopes}))
+		})
+	})
+}
+
+func (o OTLP) metricExporter(ctx context.Context) (metric.Exporter, error) {
+	if o.GRPC {
+		return otlpmetricgrpc.New(ctx, otlpmetricgrpc.WithEndpointURL(o.Endpoint))
+	}
+	return otlpmetrichttp.New(ctx, otlpmetrichttp.WithEndpointURL(o.url("metrics")))
+}
+
+func (h *Hub) setUnits(scopes []metricdata.ScopeMetrics) {
+	units := map[string]string{}
+	for _, g := range Catalogue() {
+		for _, m := range g.Metrics {
+			units[m.Name] = m.Unit
+		}
+	}
+	h.reporting.Lock()
+	for name, m := range h.families {
+		units[name] = m.Unit
+	}
+	h.reporting.Unlock()
+	for _, scope := range scopes {
+		for i, m := range scope.Metrics {
+			scope.Metrics[i].Unit = units[m.Name]
+		}
+	}
+}

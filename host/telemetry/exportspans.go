@@ -1,0 +1,92 @@
+package telemetry
+
+import (
+	"context"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	"go.opentelemetry.io/otel/sdk/resource"
+	commonv1 "go.opentelemetry.io/proto/otlp/common/v1"
+	resourcev1 "go.opentelemetry.io/proto/otlp/resource/v1"
+	tracev1 "go.opentelemetry.io/proto/otlp/trace/v1"
+
+	"github.com/snakepit-go/snakepit/host/tracing"
+)
+
+// spanInterval is how long a span waits for others at most.
+const spanInterval = time.Second
+
+func (h *Hub) exportSpans(ctx context.Context, stop <-chan struct{}, from *resource.Resource) {
+	client := h.cfg.OTLP.traceClient()
+	if err := client.Start(ctx); err != nil {
+		h.cfg.Logger.Error("no traces are sent to the collector", "error", err)
+		return
+	}
+	defer func() { _ = client.Stop(ctx) }() // it holds nothing back
+	state := exportState{hub: h, signal: "traces"}
+	repeat(spanInterval, h.tracer.Batch(), stop, func() {
+		for {
+			spans := h.tracer.Take()
+			upload := func(ctx context.Context) error { return client.UploadTraces(ctx, spansToWire(from, spans)) }
+			if len(spans) == 0 || !state.try(ctx, len(spans), upload) || len(spans) < tracing.BatchSize {
+				return
+			}
+		}
+	})
+}
+
+func (o OTLP) traceClient() otlptrace.Client {
+	if o.GRPC {
+		return otlptracegrpc.NewClient(otlptracegrpc.WithEndpointURL(o.Endpoint))
+	}
+	return otlptracehttp.NewClient(otlptracehttp.WithEndpointURL(o.url("traces")))
+}
+
+func spansToWire(from *resource.Resource, spans []*tracing.Span) []*tracev1.ResourceSpans {
+	scope := &tracev1.ScopeSpans{Scope: &commonv1.InstrumentationScope{Name: "snakepit"}}
+	for _, s := range spans {
+		scope.Spans = append(scope.Spans, spanToWire(s))
+	}
+	return []*tracev1.ResourceSpans{{Resource: &resourcev1.Resource{Attributes: attributesToWire(from.Attributes())}, ScopeSpans: []*tracev1.ScopeSpans{scope}}}
+}
+
+//nolint:gosec // times are after 1970, and kinds have OTLP's numbers
+func spanToWire(s *tracing.Span) *tracev1.Span {
+	traceID, id, attributes := s.Context.TraceID(), s.Context.SpanID(), s.Attributes
+	w := &tracev1.Span{
+		TraceId: traceID[:], SpanId: id[:], TraceState: s.Context.TraceState().String(), Flags: uint32(s.Context.TraceFlags()),
+		Name: s.Name, Kind: tracev1.Span_SpanKind(s.Kind), StartTimeUnixNano: uint64(s.Start.UnixNano()), EndTimeUnixNano: uint64(s.End.UnixNano()),
+	}
+	if s.Parent.IsValid() {
+		w.ParentSpanId = s.Parent[:]
+	}
+	if s.ErrorType != "" {
+		w.Status = &tracev1.Status{Code: tracev1.Status_STATUS_CODE_ERROR}
+		attributes = append(attributes, attribute.String("error.type", s.ErrorType))
+	}
+	w.Attributes = attributesToWire(attributes)
+	return w
+}
+
+func attributesToWire(all []attribute.KeyValue) []*commonv1.KeyValue {
+	list := make([]*commonv1.KeyValue, len(all))
+	for i, a := range all {
+		list[i] = &commonv1.KeyValue{Key: string(a.Key), Value: valueToWire(a.Value)}
+	}
+	return list
+}
+
+func valueToWire(v attribute.Value) *commonv1.AnyValue {
+	switch v.Type() { //nolint:exhaustive // spans have no other types
+	case attribute.BOOL:
+		return &commonv1.AnyValue{Value: &commonv1.AnyValue_BoolValue{BoolValue: v.AsBool()}}
+	case attribute.INT64:
+		return &commonv1.AnyValue{Value: &commonv1.AnyValue_IntValue{IntValue: v.AsInt64()}}
+	case attribute.FLOAT64:
+		return &commonv1.AnyValue{Value: &commonv1.AnyValue_DoubleValue{DoubleValue: v.AsFloat64()}}
+	}
+	return &commonv1.AnyValue{Value: &commonv1.AnyValue_StringValue{StringValue: v.AsString()}}
+}

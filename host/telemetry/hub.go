@@ -1,0 +1,64 @@
+package telemetry
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/events"
+	"github.com/snakepit-go/snakepit/host/logging"
+	"github.com/snakepit-go/snakepit/host/tracing"
+)
+
+// Config configures a Hub. All fields but OTLP must be set.
+type Config struct {
+	Version  string
+	Pools    []string
+	Snapshot func() Snapshot
+	OTLP     OTLP
+	// Allowed are patterns of the names of metrics and events that adapters may report.
+	Allowed []string
+	// MaxSeries is how many combinations of label values such a metric may have in one pool.
+	MaxSeries int
+	Logger    hclog.Logger
+	Policy    *logging.Policy // hides secrets in events, labels and attributes
+}
+
+// Hub collects what a host and its adapters tell. It implements plugin.Observer.
+type Hub struct {
+	cfg         Config
+	started     time.Time
+	tracer      *tracing.Tracer
+	history     events.History
+	eventCounts map[eventKey]*eventCount // never changed
+	dropped     struct{ notAllowed, invalid, limit, overflow, inWorker, export atomic.Uint64 }
+
+	scraping  sync.Mutex // held for a whole scrape, so that snapshots are in order; guards the next two
+	workerCPU map[driver.WorkerID]float64
+	poolCPU   map[string]float64
+
+	reporting sync.Mutex // guards the fields below; one report is decoded at a time
+	families  map[string]Metric
+	adapters  map[string]*adapter // by pool
+}
+
+// NewHub starts nothing.
+func NewHub(cfg Config) *Hub {
+	h := &Hub{
+		cfg: cfg, started: time.Now(), eventCounts: newEventCounts(cfg.Pools),
+		poolCPU: map[string]float64{}, families: map[string]Metric{}, adapters: map[string]*adapter{},
+	}
+	if cfg.OTLP.Endpoint != "" {
+		h.tracer = tracing.NewTracer(cfg.OTLP.TraceRatio)
+	}
+	return h
+}
+
+// Tracer records spans for the export; nil: there is none.
+func (h *Hub) Tracer() *tracing.Tracer { return h.tracer }
+
+// History has the events.
+func (h *Hub) History() *events.History { return &h.history }

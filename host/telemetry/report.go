@@ -1,0 +1,166 @@
+package telemetry
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/events"
+	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// Bounds of what a worker reports. The Python SDK keeps to them; the host doesn't rely on that.
+const (
+	maxReport       = 128 << 10
+	maxLabels       = 8
+	maxLabelValue   = 128
+	maxAttributes   = 32
+	maxText         = 256
+	eventsPerSecond = 100 // of one pool
+)
+
+// report is the arguments of driver.Report. proto/LANE.md describes them.
+type report struct {
+	Points  []point        `json:"points"`
+	Events  []adapterEvent `json:"events"`
+	Spans   []workerSpan   `json:"spans"`
+	Dropped uint32         `json:"dropped"`
+}
+
+type adapterEvent struct {
+	Name   string            `json:"name"`
+	Fields map[string]string `json:"fields"`
+}
+
+type workerSpan struct {
+	Trace      string         `json:"trace"`
+	ID         string         `json:"id"`
+	Parent     string         `json:"parent"`
+	Name       string         `json:"name"`
+	Kind       int            `json:"kind"`
+	Start      int64          `json:"start"`
+	End        int64          `json:"end"`
+	Attributes map[string]any `json:"attributes"`
+	Error      string         `json:"error"`
+}
+
+// WorkerReported implements plugin.Observer. What can't be taken is counted, and the rest is taken.
+func (h *Hub) WorkerReported(pool string, id driver.WorkerID, payload []byte) error {
+	if len(payload) > maxReport {
+		h.dropped.invalid.Add(1)
+		return errdefs.New(errdefs.PayloadTooLarge, "a report of %d bytes; at most %d", len(payload), maxReport)
+	}
+	h.reporting.Lock()
+	defer h.reporting.Unlock()
+	var r report
+	if err := values.Decode(payload, &r); err != nil {
+		h.dropped.invalid.Add(1)
+		return errdefs.Wrap(errdefs.InvalidArguments, err, "a report")
+	}
+	h.dropped.inWorker.Add(uint64(r.Dropped))
+	for _, p := range r.Points {
+		h.takePoint(h.adapterOf(pool), id, p)
+	}
+	for _, e := range r.Events {
+		h.takeEvent(pool, id, e)
+	}
+	for _, s := range r.Spans {
+		h.takeSpan(id, s)
+	}
+	return nil
+}
+
+// admit checks the name and labels of a metric or event, and cleans the values in place. An empty
+// one is removed, as Prometheus does.
+func (h *Hub) admit(name string, labels map[string]string) bool {
+	valid := isName(name) && len(labels) <= maxLabels
+	for key := range labels {
+		valid = valid && isName(key) && !isReservedLabel(key)
+	}
+	if !valid {
+		h.dropped.invalid.Add(1)
+		return false
+	}
+	if !slices.ContainsFunc(h.cfg.Allowed, func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok }) {
+		h.dropped.notAllowed.Add(1)
+		return false
+	}
+	for key, value := range labels {
+		if labels[key] = names.Line(h.cfg.Policy.RedactField(key, value), maxLabelValue); labels[key] == "" {
+			delete(labels, key)
+		}
+	}
+	return true
+}
+
+// isName reports whether s is 1 to 64 bytes of [a-z][a-z0-9_]*.
+func isName(s string) bool {
+	for i, c := range []byte(s) {
+		if (c < 'a' || c > 'z') && (i == 0 || c != '_' && (c < '0' || c > '9')) {
+			return false
+		}
+	}
+	return s != "" && len(s) <= names.MaxName
+}
+
+func isReservedLabel(key string) bool {
+	return slices.Contains([]string{"pool", "overflow", "event", "le", "quantile", "instance", "job"}, key)
+}
+
+func (h *Hub) takeEvent(pool string, id driver.WorkerID, e adapterEvent) {
+	if !h.admit(e.Name, e.Fields) {
+		return
+	}
+	a := h.adapterOf(pool)
+	if time.Since(a.eventsSince) >= time.Second {
+		a.eventsSince, a.events = time.Now(), 0
+	}
+	if a.events++; a.events > eventsPerSecond {
+		h.dropped.limit.Add(1)
+		return
+	}
+	fields := map[string]string{"event": e.Name}
+	maps.Copy(fields, e.Fields)
+	h.Emit(events.Event{Kind: events.Adapter, Pool: pool, Worker: string(id), Fields: fields})
+}
+
+func (h *Hub) takeSpan(id driver.WorkerID, s workerSpan) {
+	traceID, badTrace := trace.TraceIDFromHex(s.Trace)
+	spanID, badID := trace.SpanIDFromHex(s.ID)
+	parent, badParent := trace.SpanIDFromHex(s.Parent)
+	if h.tracer == nil || badTrace != nil || badID != nil || badParent != nil || s.Start < 0 || len(s.Attributes) > maxAttributes {
+		h.dropped.invalid.Add(1)
+		return
+	}
+	span := &tracing.Span{
+		Context: trace.NewSpanContext(trace.SpanContextConfig{TraceID: traceID, SpanID: spanID, TraceFlags: trace.FlagsSampled}),
+		Parent:  parent, Name: names.Line(h.cfg.Policy.Redact(s.Name), maxText), Kind: trace.ValidateSpanKind(trace.SpanKind(s.Kind)),
+		Start: time.Unix(0, s.Start), End: time.Unix(0, max(s.Start, s.End)), ErrorType: names.Line(s.Error, maxText),
+	}
+	for key, value := range s.Attributes {
+		span.Attributes = append(span.Attributes, h.attributeOf(names.Line(key, names.MaxName), value))
+	}
+	span.Attributes = append(span.Attributes, attribute.String("snakepit.worker", string(id)))
+	h.tracer.Add(span)
+}
+
+func (h *Hub) attributeOf(key string, value any) attribute.KeyValue {
+	switch v := value.(type) {
+	case bool:
+		return attribute.Bool(key, v)
+	case int64:
+		return attribute.Int64(key, v)
+	case float64:
+		return attribute.Float64(key, v)
+	}
+	text, _ := value.(string)
+	return attribute.String(key, names.Line(h.cfg.Policy.RedactField(key, text), maxText))
+}

@@ -1,0 +1,37 @@
+package telemetry
+
+import (
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/host/stats"
+)
+
+// Snapshot is the state of a host that metrics are made of.
+type Snapshot struct {
+	host.Status
+
+	Workers      []host.WorkerStatus
+	CPUSeconds   map[driver.WorkerID]float64
+	Tools        map[string]map[string]stats.ToolTotals // by pool and tool
+	Healthy      map[string]bool                        // by pool
+	MaxSessions  int
+	Shims        int
+	Disk         members.Disk // zero: there's no data directory
+	DiskFailing  bool
+	BackupFailed bool
+	Cluster      *members.Cluster // nil: the host is no node
+
+	hub *Hub
+}
+
+// countCPU adds what workers have used since the last snapshot to the sums of their pools, so that
+// those don't fall when a worker ends. Hub.scraping is held.
+func (h *Hub) countCPU(s *Snapshot) {
+	seen := make(map[driver.WorkerID]float64, len(s.Workers))
+	for _, w := range s.Workers {
+		seen[w.ID] = max(s.CPUSeconds[w.ID], h.workerCPU[w.ID])
+		h.poolCPU[w.Pool] += seen[w.ID] - h.workerCPU[w.ID]
+	}
+	h.workerCPU = seen
+}

@@ -1,0 +1,111 @@
+package web
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	authorityLife   = 10 * 365 * 24 * time.Hour
+	certificateLife = 30 * 24 * time.Hour
+)
+
+// authority signs the listener's certificate, which is only in memory. The cluster's authority can't:
+// its key needn't be on this machine.
+type authority struct {
+	pair    tls.Certificate
+	hosts   []string
+	current atomic.Pointer[tls.Certificate]
+}
+
+func openAuthority(cfg Config) (*authority, error) {
+	if cfg.Dir == "" {
+		return nil, errors.New("it needs a data directory")
+	}
+	cert, key := filepath.Join(cfg.Dir, "http-ca.crt"), filepath.Join(cfg.Dir, "http-ca.key")
+	if _, err := os.Stat(cert); errors.Is(err, fs.ErrNotExist) {
+		if err := createAuthority(cert, key); err != nil {
+			return nil, err
+		}
+	}
+	pair, err := tls.LoadX509KeyPair(cert, key)
+	return &authority{pair: pair, hosts: append(machineNames(), append([]string{hostOf(cfg.Address)}, cfg.Hosts...)...)}, err
+}
+
+func createAuthority(certFile, keyFile string) error {
+	pair, err := sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: "Snakepit HTTP " + rand.Text()[:8]}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+	}, authorityLife, nil)
+	if err != nil {
+		return err
+	}
+	key, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), 0o600); err != nil {
+		return err
+	}
+	return os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]}), 0o600)
+}
+
+func machineNames() []string {
+	all := []string{"localhost"}
+	if name, err := os.Hostname(); err == nil {
+		all = append(all, name)
+	}
+	addresses, _ := net.InterfaceAddrs() // http_hosts can name them
+	for _, a := range addresses {
+		if network, ok := a.(*net.IPNet); ok {
+			all = append(all, network.IP.String())
+		}
+	}
+	return all
+}
+
+// certificate makes a new one after half of its life.
+func (a *authority) certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if c := a.current.Load(); c != nil && time.Until(c.Leaf.NotAfter) > certificateLife/2 {
+		return c, nil
+	}
+	leaf := &x509.Certificate{Subject: pkix.Name{CommonName: "Snakepit"}, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
+	for _, host := range a.hosts {
+		if ip := net.ParseIP(host); ip != nil {
+			leaf.IPAddresses = append(leaf.IPAddresses, ip)
+		} else {
+			leaf.DNSNames = append(leaf.DNSNames, host)
+		}
+	}
+	c, err := sign(leaf, certificateLife, &a.pair)
+	a.current.Store(c)
+	return c, err
+}
+
+// sign makes a key and its certificate; by nil: it signs itself.
+func sign(c *x509.Certificate, life time.Duration, by *tls.Certificate) (*tls.Certificate, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	if c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(life); by == nil {
+		by = &tls.Certificate{Leaf: c, PrivateKey: key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, c, by.Leaf, key.Public(), by.PrivateKey)
+	if err != nil {
+		return nil, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
+}

@@ -1,0 +1,76 @@
+package web
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Config says where a server listens, and whom it answers.
+type Config struct {
+	Address        string   // HOST:PORT
+	Cert, Key      string   // PEM files; empty: no TLS, unless OwnAuthority
+	OwnAuthority   bool     // the certificate is signed by an authority in Dir
+	ClientCA       string   // PEM file; empty: no client is asked for a certificate
+	Hosts          []string // its names, beside those of the machine
+	Dir            string   // the data directory
+	Tokens         string   // their folder; empty: there are none
+	MaxConnections int
+}
+
+func (c Config) hasTLS() bool { return c.Cert != "" || c.OwnAuthority }
+
+// Check reads the files, and refuses an address beyond loopback without TLS.
+func (c Config) Check() error {
+	switch {
+	case (c.Cert == "") != (c.Key == ""):
+		return errdefs.New(errdefs.InvalidConfig, "http_tls_cert and http_tls_key belong together, and only one is set")
+	case c.Cert != "" && c.OwnAuthority:
+		return errdefs.New(errdefs.InvalidConfig, "http_tls_auto makes a certificate, and http_tls_cert names one: set one of them")
+	case !c.hasTLS() && (!isLoopback(c.Address) || c.ClientCA != ""):
+		e := errdefs.New(errdefs.InvalidConfig, "http_listen %s needs TLS: it's beyond loopback, or has http_client_ca", c.Address)
+		e.Hint = "set http_tls_auto=true, or http_tls_cert and http_tls_key; a port alone means loopback"
+		return e
+	}
+	_, err := c.tls(nil)
+	return err
+}
+
+func hostOf(address string) string { return strings.ToLower((&url.URL{Host: address}).Hostname()) }
+
+func isLoopback(address string) bool {
+	host := hostOf(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// tls reads the files for one connection. A resumed one wouldn't be checked against them, so there are
+// no session tickets.
+func (c Config) tls(own *authority) (*tls.Config, error) {
+	cfg := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}, SessionTicketsDisabled: true}
+	if own != nil {
+		cfg.GetCertificate = own.certificate
+	}
+	if c.Cert != "" {
+		pair, err := tls.LoadX509KeyPair(c.Cert, c.Key)
+		if err != nil {
+			return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "http_tls_cert and http_tls_key")
+		}
+		cfg.Certificates = []tls.Certificate{pair}
+	}
+	if c.ClientCA == "" {
+		return cfg, nil
+	}
+	text, err := os.ReadFile(c.ClientCA)
+	if err != nil {
+		return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "http_client_ca")
+	}
+	if cfg.ClientAuth, cfg.ClientCAs = tls.VerifyClientCertIfGiven, x509.NewCertPool(); !cfg.ClientCAs.AppendCertsFromPEM(text) {
+		return nil, errdefs.New(errdefs.InvalidConfig, "http_client_ca: %s has no certificate in PEM", c.ClientCA)
+	}
+	return cfg, nil
+}

@@ -1,0 +1,12 @@
+// Package web is a host's HTTP listener. Every request goes through one chain (guard.go): Host and
+// Origin, who it is, its role, its rate, its size and speed. The routes come from others.
+//
+// # Concurrency
+//
+// Serve owns the goroutines of all requests.
+//
+// # Errors
+//
+// Check and Listen fail with invalid_config. Requests are refused with problem details (RFC 9457), or
+// with a status for gRPC.
+package web

@@ -1,0 +1,125 @@
+package web
+
+import (
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// maxPublicBody is the size of a request without a token.
+const maxPublicBody = 4 << 10
+
+// Routes are those that the server has itself.
+func (s *Server) Routes() []Route {
+	return []Route{
+		{Pattern: "POST /login", Role: Public, Serve: s.login},
+		{Pattern: "POST /logout", Role: access.Any, Serve: s.logout},
+		{Pattern: "GET /v1/whoami", Role: access.Any, Serve: func(w http.ResponseWriter, r *http.Request) error {
+			t := access.Of(r.Context()).Token
+			t.Hash = ""
+			return WriteJSON(w, t)
+		}},
+	}
+}
+
+func (s *Server) guard(routes []Route) http.Handler {
+	mux := http.NewServeMux()
+	unknown := Route{Pattern: "/", Role: access.Any, Serve: func(w http.ResponseWriter, r *http.Request) error { return noRoute(mux, w, r) }}
+	for _, route := range slices.Concat(routes, s.Routes(), []Route{unknown}) {
+		mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { refuse(w, r, s.serve(route, w, r)) })
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		paced := &pacedWriter{ResponseWriter: w, control: http.NewResponseController(w)}
+		defer paced.allow(writeTimeout) // for what net/http writes at the end
+		w.Header().Set("Cache-Control", "no-store")
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		if err := s.checkTarget(r); err != nil {
+			refuse(paced, r, err)
+			return
+		}
+		mux.ServeHTTP(paced, r)
+	})
+}
+
+// checkTarget keeps web sites out. Under TLS a browser has checked the name against the certificate.
+func (s *Server) checkTarget(r *http.Request) error {
+	origin := r.Header.Get("Origin")
+	_, from, _ := strings.Cut(origin, "://")
+	switch escaped := r.URL.EscapedPath(); {
+	case !s.cfg.hasTLS() && !isLoopback(r.Host) && !slices.ContainsFunc(s.cfg.Hosts, func(h string) bool { return strings.EqualFold(h, hostOf(r.Host)) }):
+		return errdefs.New(errdefs.PermissionDenied, "the header Host must be localhost, a loopback address, or a name in the knob http_hosts")
+	case origin != "" && !strings.EqualFold(from, r.Host):
+		return errdefs.New(errdefs.PermissionDenied, "pages of other origins can't use this host")
+	case path.Clean(escaped) != escaped:
+		return Refusal(http.StatusBadRequest, "the path has an empty part, . or ..")
+	}
+	return nil
+}
+
+func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) error {
+	if route.Role == Public || route.OpenOnLoopback && !s.cfg.hasTLS() && isLoopback(r.Host) {
+		if err := readBody(w, r, maxPublicBody); err != nil {
+			return err
+		}
+		return route.Serve(w, r)
+	}
+	p, err := s.authenticate(r)
+	if err == nil {
+		err = p.Require(route.Role)
+	}
+	if err == nil {
+		err = p.Enter()
+	}
+	if err != nil {
+		return err
+	}
+	defer p.Leave()
+	if route.Streams {
+		r.Body = http.MaxBytesReader(w, r.Body, p.MaxBody)
+	} else if err := readBody(w, r, p.MaxBody); err != nil {
+		return err
+	}
+	return route.Serve(w, r.WithContext(access.With(r.Context(), p)))
+}
+
+func (s *Server) authenticate(r *http.Request) (*access.Principal, error) {
+	if scheme, secret, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		return s.tokens.BySecret(r.Context(), strings.TrimSpace(secret))
+	}
+	if p := s.logins.find(s.loginOf(r)); p != nil {
+		return p, p.Valid()
+	}
+	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
+		return s.tokens.ByCertificate(r.Context(), r.TLS.PeerCertificates[0].Subject.CommonName)
+	}
+	return nil, access.Unauthenticated("the request has no token")
+}
+
+// refuse answers with an error; nil does nothing. net/http reads the rest of a body first, which
+// mustn't take long.
+func refuse(w http.ResponseWriter, r *http.Request, err error) {
+	if err == nil {
+		return
+	}
+	if _, read := r.Body.(*body); !read && r.ContentLength != 0 {
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second)) // the connection may have ended
+	}
+	writeError(w, r, err)
+}
+
+func noRoute(mux *http.ServeMux, w http.ResponseWriter, r *http.Request) error {
+	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodPatch, http.MethodDelete} {
+		if _, pattern := mux.Handler(&http.Request{Method: method, URL: r.URL}); pattern != "/" {
+			w.Header().Add("Allow", method)
+		}
+	}
+	if allowed := w.Header().Values("Allow"); len(allowed) > 0 {
+		return Refusal(http.StatusMethodNotAllowed, "this path takes %s", strings.Join(allowed, " or "))
+	}
+	return Refusal(http.StatusNotFound, "there is no such path; /openapi.json lists those of the tools")
+}

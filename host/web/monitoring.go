@@ -1,0 +1,33 @@
+package web
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Monitoring are the routes of metrics and health checks. health fails unless a part of the host is
+// well: "live" for /livez, "" for /readyz, else the path below that. An unknown part is pool_not_found.
+func Monitoring(metrics http.Handler, health func(ctx context.Context, part string) error) []Route {
+	routes := []Route{{Pattern: "GET /metrics", Role: access.Read, OpenOnLoopback: true, Serve: Handle(metrics)}}
+	for pattern, part := range map[string]string{"GET /livez": "live", "GET /readyz": "", "GET /readyz/{part...}": ""} {
+		routes = append(routes, Route{Pattern: pattern, Role: access.Read, OpenOnLoopback: true, Serve: func(w http.ResponseWriter, r *http.Request) error {
+			writeHealth(w, health(r.Context(), part+r.PathValue("part")))
+			return nil
+		}})
+	}
+	return routes
+}
+
+func writeHealth(w http.ResponseWriter, err error) {
+	switch {
+	case err == nil:
+		Write(w, "text/plain; charset=utf-8", []byte("ok\n"))
+	case errdefs.ReasonOf(err) == errdefs.PoolNotFound:
+		http.Error(w, err.Error(), http.StatusNotFound)
+	default:
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	}
+}

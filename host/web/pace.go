@@ -1,0 +1,92 @@
+package web
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// A client has readTimeout to send each part of a body, and writeTimeout to take each part of an
+// answer. A deadline for the whole would cut streams.
+const (
+	partSize     = 64 << 10
+	readTimeout  = 10 * time.Second
+	writeTimeout = 30 * time.Second
+)
+
+// body is one that has been read.
+type body struct{ bytes.Buffer }
+
+func (*body) Close() error { return nil }
+
+// Body is that of a request whose route doesn't stream.
+func Body(r *http.Request) []byte {
+	if b, ok := r.Body.(*body); ok {
+		return b.Bytes()
+	}
+	return nil
+}
+
+func readBody(w http.ResponseWriter, r *http.Request, most int64) error {
+	if r.ContentLength == 0 {
+		return nil
+	}
+	b, control := new(body), http.NewResponseController(w)
+	for r.ContentLength <= most && int64(b.Len()) <= most {
+		_ = control.SetReadDeadline(time.Now().Add(readTimeout)) // the read fails too
+		switch n, err := b.ReadFrom(io.LimitReader(r.Body, partSize)); {
+		case errors.Is(err, os.ErrDeadlineExceeded):
+			return Refusal(http.StatusRequestTimeout, "the body came slower than %d KiB in %s", partSize>>10, readTimeout)
+		case err != nil:
+			return Refusal(http.StatusBadRequest, "the body is incomplete or malformed")
+		case n < partSize && int64(b.Len()) <= most:
+			r.Body = b
+			return control.SetReadDeadline(time.Time{})
+		}
+	}
+	e := errdefs.New(errdefs.PayloadTooLarge, "the body has more than %d bytes", most)
+	e.Hint = "`snakepit token create --max-body` sets a token's limit"
+	return e
+}
+
+// pacedWriter has a deadline only while it writes: HTTP/2 ends a silent stream at its deadline too.
+type pacedWriter struct {
+	http.ResponseWriter
+
+	control *http.ResponseController
+}
+
+// allow sets the deadline; zero: none.
+func (w *pacedWriter) allow(d time.Duration) {
+	var at time.Time
+	if d > 0 {
+		at = time.Now().Add(d)
+	}
+	_ = w.control.SetWriteDeadline(at) // the write fails too
+}
+
+func (w *pacedWriter) Write(data []byte) (written int, err error) {
+	defer w.allow(0)
+	for part := range slices.Chunk(data, partSize) {
+		w.allow(writeTimeout)
+		n, err := w.ResponseWriter.Write(part)
+		if written += n; err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+func (w *pacedWriter) Flush() {
+	w.allow(writeTimeout)
+	defer w.allow(0)
+	_ = w.control.Flush() // the next write fails too
+}
+
+func (w *pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -1,0 +1,124 @@
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// Problem is an error as RFC 9457 has it. Its type is the default one, so its title is its status.
+type Problem struct {
+	Title      string                `json:"title"`
+	Status     int                   `json:"status"`
+	Detail     string                `json:"detail"`
+	Reason     errdefs.Reason        `json:"reason"`
+	Class      string                `json:"class"`
+	MayHaveRun bool                  `json:"may_have_run"`
+	Path       string                `json:"path,omitempty"`
+	Hint       string                `json:"hint,omitempty"`
+	Where      *snakepitv1.Where     `json:"where,omitempty"`
+	Exception  *snakepitv1.Exception `json:"exception,omitempty"`
+	Diagnosis  *snakepitv1.Diagnosis `json:"diagnosis,omitempty"`
+}
+
+// statusError is the cause of an error that has a status of its own.
+type statusError int
+
+func (s statusError) Error() string { return http.StatusText(int(s)) }
+
+// Refusal is an error of a request that is wrong as HTTP.
+func Refusal(status int, format string, args ...any) *errdefs.Error {
+	return errdefs.New(errdefs.InvalidArguments, format, args...).Because(statusError(status))
+}
+
+// ProblemOf describes an error.
+func ProblemOf(err error) Problem {
+	e, wire := errdefs.Of(err), errdefs.ToProto(err)
+	code := statusOf(e)
+	return Problem{
+		Title: cmp.Or(http.StatusText(code), "Cancelled"), Status: code, Detail: e.Message, Reason: e.Reason, Class: wire.GetClass(), MayHaveRun: e.MayHaveRun,
+		Path: e.Path, Hint: e.Hint, Where: wire.GetWhere(), Exception: wire.GetException(), Diagnosis: wire.GetDiagnosis(),
+	}
+}
+
+func statusOf(e *errdefs.Error) int {
+	switch own, hasOwn := errors.AsType[statusError](e); {
+	case hasOwn:
+		return int(own)
+	case e.MayHaveRun: // proxies and libraries repeat requests after 502, 503 and 504
+		return http.StatusInternalServerError
+	case e.Reason == errdefs.Unauthenticated:
+		return http.StatusUnauthorized
+	case e.Reason == errdefs.PermissionDenied:
+		return http.StatusForbidden
+	case e.Reason == errdefs.InvalidConfig:
+		return http.StatusUnprocessableEntity
+	}
+	return errdefs.HTTPStatus(e)
+}
+
+func writeError(w http.ResponseWriter, r *http.Request, err error) {
+	if strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
+		writeStatus(w.Header(), status.Convert(errdefs.ToStatus(err)))
+		return
+	}
+	p := ProblemOf(err)
+	switch p.Status {
+	case http.StatusUnauthorized:
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		w.Header().Set("Retry-After", fmt.Sprintf("%.0f", max(math.Ceil(errdefs.Of(err).RetryAfter.Seconds()), 1)))
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(p.Status)
+	_ = json.NewEncoder(w).Encode(p) // the client may have left
+}
+
+// writeStatus makes gRPC's answer that has only trailers.
+func writeStatus(h http.Header, st *status.Status) {
+	details, _ := proto.Marshal(st.Proto()) // without them the client has code and message
+	h.Set("Content-Type", "application/grpc")
+	h.Set("Grpc-Status", strconv.Itoa(int(st.Code())))
+	h.Set("Grpc-Message", url.PathEscape(st.Message()))
+	h.Set("Grpc-Status-Details-Bin", base64.RawStdEncoding.EncodeToString(details))
+}
+
+// WriteJSON answers with a value.
+func WriteJSON(w http.ResponseWriter, v any) error {
+	text, err := json.Marshal(v)
+	if err == nil {
+		Write(w, "application/json", append(text, '\n'))
+	}
+	return err
+}
+
+// Write answers with content.
+func Write(w http.ResponseWriter, contentType string, content []byte) {
+	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Content-Length", strconv.Itoa(len(content)))
+	_, _ = w.Write(content) // the client may have left
+}
+
+// WriteCached is Write with an ETag, by which a client can ask whether the content has changed.
+func WriteCached(w http.ResponseWriter, r *http.Request, contentType string, content []byte) {
+	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Cache-Control", "private, no-cache")
+	w.Header().Set("ETag", fmt.Sprintf(`"%.12x"`, sha256.Sum256(content)))
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
+}

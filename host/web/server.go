@@ -1,0 +1,136 @@
+package web
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	maxHeaders    = 16 << 10
+	headerTimeout = 5 * time.Second
+	idleTimeout   = 2 * time.Minute
+	// stopTimeout is the time for the last answers.
+	stopTimeout = 2 * time.Second
+)
+
+// Public is the role of routes that need no token.
+const Public access.Role = "public"
+
+// Route is one kind of request.
+type Route struct {
+	Pattern        string // as for http.ServeMux
+	Role           access.Role
+	OpenOnLoopback bool // it needs no token on a listener without TLS
+	Streams        bool // it reads its body itself, for as long as it likes
+	// Serve answers. It returns an error only before it has written anything.
+	Serve func(http.ResponseWriter, *http.Request) error
+}
+
+// Handle makes a Route.Serve.
+func Handle(h http.Handler) func(http.ResponseWriter, *http.Request) error {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		h.ServeHTTP(w, r)
+		return nil
+	}
+}
+
+// Server is a bound listener.
+type Server struct {
+	cfg      Config
+	log      hclog.Logger
+	listener net.Listener
+	tokens   *access.Store
+	logins   logins
+}
+
+// Listen checks the configuration, and binds its address.
+func Listen(ctx context.Context, cfg Config, log hclog.Logger) (_ *Server, err error) {
+	if err := cfg.Check(); err != nil {
+		return nil, err
+	}
+	var own *authority
+	if cfg.OwnAuthority {
+		if own, err = openAuthority(cfg); err != nil {
+			return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "http_tls_auto")
+		}
+	}
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", cfg.Address)
+	if err != nil {
+		e := errdefs.Wrap(errdefs.InvalidConfig, err, "http_listen")
+		e.Hint = "name an address of this machine, and a port that nothing else uses"
+		return nil, e
+	}
+	if cfg.hasTLS() {
+		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return cfg.tls(own) }})
+	}
+	tokens := access.NewStore(cfg.Tokens, func(err error) { log.Error("tokens are refused until their files are mended", "error", err) })
+	return &Server{cfg: cfg, log: log, listener: l, tokens: tokens}, nil
+}
+
+// URL is where the server is reached; empty for a nil Server.
+func (s *Server) URL() string {
+	if s == nil {
+		return ""
+	}
+	address := s.listener.Addr().String()
+	if net.ParseIP(hostOf(address)).IsUnspecified() {
+		address = net.JoinHostPort(slices.Concat(s.cfg.Hosts, []string{"localhost"})[0], s.port())
+	}
+	if s.cfg.hasTLS() {
+		return "https://" + address
+	}
+	return "http://" + address
+}
+
+func (s *Server) port() string {
+	_, port, _ := net.SplitHostPort(s.listener.Addr().String()) // it's TCP's
+	return port
+}
+
+// Close frees the port of a server that never serves. A nil Server has none.
+func (s *Server) Close() error {
+	if s == nil {
+		return nil
+	}
+	return s.listener.Close()
+}
+
+// Serve answers requests until ctx ends, which ends theirs too. It returns after the last one.
+func (s *Server) Serve(ctx context.Context, routes []Route) error {
+	conns := connections{most: s.cfg.MaxConnections}
+	var parts sync.WaitGroup
+	defer parts.Wait()
+	defer conns.open.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	server := &http.Server{
+		Handler: s.guard(routes), MaxHeaderBytes: maxHeaders, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout,
+		ErrorLog: s.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}), DisableGeneralOptionsHandler: true,
+		BaseContext: func(net.Listener) context.Context { return ctx }, ConnState: conns.note, Protocols: new(http.Protocols),
+	}
+	server.Protocols.SetHTTP1(true)
+	server.Protocols.SetHTTP2(true)
+	server.Protocols.SetUnencryptedHTTP2(true)
+	parts.Go(func() { s.tokens.Run(ctx) })
+	parts.Go(func() {
+		<-ctx.Done()
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+		defer cancel()
+		_, _ = server.Shutdown(last), server.Close() // Serve returns the listener's error
+	})
+	if err := server.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,121 @@
+package web
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/json"
+	"net/http"
+	"net/http/cookiejar"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/access"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func serving(t *testing.T, cfg Config) *Server {
+	t.Helper()
+	cfg.Address, cfg.MaxConnections = "127.0.0.1:0", 16
+	s, ended := must(Listen(t.Context(), cfg, hclog.NewNullLogger())), make(chan error)
+	go func() {
+		ended <- s.Serve(t.Context(), Monitoring(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), nil))
+	}()
+	t.Cleanup(func() {
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+	return s
+}
+
+// statusAt is zero without an answer.
+func statusAt(c *http.Client, url, header, value string) int {
+	r := must(http.NewRequest(http.MethodGet, url, nil))
+	if r.Header.Set(header, value); header == "Host" {
+		r.Host = value
+	}
+	r.Close = true
+	got, err := c.Do(r)
+	if err != nil {
+		return 0
+	}
+	defer got.Body.Close()
+	return got.StatusCode
+}
+
+func TestOnLoopbackOnlyKnownNamesAreAnswered(t *testing.T) {
+	t.Parallel()
+	s := serving(t, Config{Hosts: []string{"Proxy.example"}})
+	for host, want := range map[string]int{"LocalHost:1": 200, "localhost.example": 403, "proxy.example": 401} {
+		if got := statusAt(http.DefaultClient, s.URL()+"/metrics", "Host", host); got != want {
+			t.Errorf("%s: %d", host, got)
+		}
+	}
+}
+
+func TestALoginNeedsItsCookieAndItsKey(t *testing.T) {
+	t.Parallel()
+	s, browser := serving(t, Config{}), &http.Client{Jar: must(cookiejar.New(nil))}
+	_, code, _ := strings.Cut(s.PageURL(), "=")
+	r, err := browser.Post(s.URL()+"/login", "", strings.NewReader(code))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Body.Close()
+	var login map[string]string
+	_ = json.NewDecoder(r.Body).Decode(&login)
+	who := s.URL() + "/v1/whoami"
+	got := [3]int{statusAt(browser, who, keyHeader, login["key"]), statusAt(browser, who, keyHeader, ""), statusAt(http.DefaultClient, who, keyHeader, login["key"])}
+	if got != [3]int{200, 401, 401} {
+		t.Errorf("with both, the cookie, the key: %v", got)
+	}
+}
+
+func TestClientCertificatesCountByTheirPresentAuthority(t *testing.T) {
+	t.Parallel()
+	dir, first, second := t.TempDir(), t.TempDir(), t.TempDir()
+	ours, other := must(openAuthority(Config{Dir: first})), must(openAuthority(Config{Dir: second}))
+	s, roots := serving(t, Config{OwnAuthority: true, Dir: dir, Tokens: dir, ClientCA: first + "/http-ca.crt"}), x509.NewCertPool()
+	roots.AppendCertsFromPEM(must(os.ReadFile(dir + "/http-ca.crt")))
+	must(access.Create(dir, access.Token{Name: "scraper", Role: access.Read, Certificate: true}))
+	must(access.Create(dir, access.Token{Name: "bearer", Role: access.Read}))
+	as := func(name string, by *authority) int {
+		c := must(sign(&x509.Certificate{Subject: pkix.Name{CommonName: name}}, time.Hour, &by.pair))
+		cfg := &tls.Config{RootCAs: roots, GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return c, nil }}
+		return statusAt(&http.Client{Transport: &http.Transport{TLSClientConfig: cfg}}, s.URL()+"/metrics", "Accept", "*/*")
+	}
+	if got := [3]int{as("scraper", ours), as("bearer", ours), as("scraper", other)}; got != [3]int{200, 401, 0} {
+		t.Errorf("known, not for certificates, of another authority: %v", got)
+	}
+	if err := os.Rename(second+"/http-ca.crt", first+"/http-ca.crt"); err != nil || as("scraper", ours) != 0 || as("scraper", other) != 200 {
+		t.Errorf("the new authority doesn't count; %v", err)
+	}
+}
+
+func TestAWrongConfigurationIsRefused(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	must(openAuthority(Config{Dir: dir}))
+	cert, key := dir+"/http-ca.crt", dir+"/http-ca.key"
+	if err := (Config{Address: "0.0.0.0:1", Cert: cert, Key: key}).Check(); err != nil {
+		t.Error(err)
+	}
+	for want, cfg := range map[string]Config{
+		"needs TLS": {Address: "0.0.0.0:1"}, "belong together": {Cert: cert}, "PEM": {Cert: cert, Key: cert}, "no certificate": {OwnAuthority: true, ClientCA: key},
+	} {
+		if err := cfg.Check(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}

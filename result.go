@@ -1,0 +1,21 @@
+package snakepit
+
+import (
+	"context"
+	"slices"
+)
+
+// ResultTool runs nothing. With [CallID] it gives what the call with that id gives, also as a stream.
+const ResultTool = "snakepit.result"
+
+// CallID names a call, in at most 256 bytes. A call that repeats the id doesn't run: it gets the
+// first one's result or error, while that runs and for the host's result_ttl after it. With another
+// tool, pool, session or arguments it fails with conflict. A call with [Input] can't have an id.
+func CallID(id string) CallOption { return func(o *CallOptions) { o.CallID = id } }
+
+// Result waits for the call that had this [CallID], also under a host that has crashed since, and
+// decodes its result into out. The call goes on when ctx ends. Errors: call_not_found;
+// outcome_unknown when the result was too large to be kept; and the call's own.
+func Result(ctx context.Context, c Caller, id string, out any, opts ...CallOption) error {
+	return c.Call(ctx, ResultTool, nil, out, append(slices.Clip(opts), CallID(id))...)
+}
