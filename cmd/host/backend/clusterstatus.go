@@ -47,6 +47,8 @@ type nodeStatus struct {
 	Applied     uint64     `json:"applied" doc:"index of the last command that it applied; 0: unknown"`
 	Behind      uint64     `json:"behind" doc:"log entries that it has yet to apply"`
 	LeaseAge    *float64   `json:"lease_age" doc:"seconds since its lease was renewed; null: unknown"`
+	LeaseLength float64    `json:"lease_length" doc:"seconds that its leases last; longer after its machine has stalled; 0: unknown"`
+	Timing      string     `json:"timing" doc:"its knob timing; empty: unknown"`
 	Version     string     `json:"version" doc:"version of its program; empty: unknown"`
 	Rules       uint32     `json:"rules" doc:"newest version of the registry's rules that it knows"`
 	Unverified  int        `json:"unverified" doc:"processes of its workers whose end nobody has confirmed"`
@@ -89,6 +91,7 @@ func nodeOf(c members.Cluster, n members.Node) nodeStatus {
 		ID: n.ID, Name: n.Name, Address: n.Address, APIAddress: n.API, Machine: n.Machine, Status: n.Status, Member: n.Member, Voter: n.Voter,
 		Leader: n.Leader, Answers: n.Answers, LeaseHeld: n.LeaseHeld, Incarnation: n.Incarnation, Sessions: n.Sessions,
 		Applied: n.Applied, Behind: c.Lag(n), Version: n.Version, Rules: n.Rules, Unverified: n.Unverified,
+		LeaseLength: Seconds(n.LeaseLength), Timing: n.Timing,
 		Disk: diskStatus{FreeBytes: n.Disk.Free, SizeBytes: n.Disk.Size, WriteTime: Seconds(n.Disk.Write)},
 	}
 	if n.Renewed != nil {

@@ -19,17 +19,23 @@ type embedded struct {
 
 var _ LocalHost = embedded{}
 
-// Launch starts a host in this process.
-func Launch(ctx context.Context, l LaunchOptions) (LocalHost, error) {
+// Config is the configuration of that host.
+func (l LaunchOptions) Config() embed.Config {
 	set := l.Set
 	if l.Private {
 		set = append(slices.Clone(set), "data_dir=", "instance=")
 	}
-	h, err := embed.Start(ctx, embed.Config{
+	return embed.Config{
 		File: l.File, Environ: l.Environ, Adapter: l.Adapter, Workers: l.Workers, DataDir: l.DataDir, Set: set,
 		Logger: l.Logger, Output: l.Output, Version: l.Version, Serve: l.Serve, Successor: l.Successor, Inherit: l.Inherit, Watch: l.Watch,
-		BesideAdapter: l.BesideAdapter,
-	})
+		BesideAdapter: l.BesideAdapter, OnHandOver: l.OnHandOver, OnTakeOver: l.OnTakeOver, Debugger: l.Debugger,
+		Progress: l.Progress, OnCall: l.OnCall, OnReload: l.OnReload,
+	}
+}
+
+// Launch starts a host in this process.
+func Launch(ctx context.Context, l LaunchOptions) (LocalHost, error) {
+	h, err := embed.Start(ctx, l.Config())
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +63,7 @@ func (h embedded) Call(ctx context.Context, inv Invocation) ([]byte, error) {
 	}
 	c, err := h.Invoke(ctx, host.Request{
 		Tool: inv.Tool, Payload: payload, Pool: inv.Pool, Session: host.SessionID(inv.Session), Availability: host.Availability(inv.Availability),
-		Tables: true,
+		Tables: true, Awaited: true, CallID: inv.ID, Named: inv.ID != "", Concurrent: inv.Concurrent, Metadata: inv.Metadata,
 	})
 	if err != nil {
 		return nil, err
@@ -84,7 +90,7 @@ func (h embedded) Status(context.Context) (Status, error) {
 	st, rec := h.Host.Status(), h.Record()
 	out := Status{
 		Node: st.Node, PID: rec.PID, Version: rec.Version, State: string(st.State),
-		StartedAt: st.StartedAt, DataDir: h.dataDir, SessionCount: st.Sessions, Refused: byName(st.Refused),
+		StartedAt: st.StartedAt, DataDir: h.dataDir, SessionCount: st.Sessions, Refused: byName(st.Refused), Warnings: h.Warnings(),
 	}
 	for _, p := range st.Pools {
 		out.Pools = append(out.Pools, poolOf(p))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // Host is a host as the commands see it: another process, reached over its socket, or
@@ -81,6 +82,9 @@ type Invocation struct {
 	Caller, Affinity    string
 	Availability        string // of a session that it opens; empty: strict
 	Priority            int
+	ID                  string // an idempotency key; empty: none
+	Concurrent          bool   // of a session that it opens
+	Metadata            map[string]string
 	// OnProgress gets the tool's reports, from the goroutine that reads the call.
 	OnProgress func(snakepit.Progress)
 }
@@ -88,7 +92,10 @@ type Invocation struct {
 func (inv Invocation) options() []snakepit.CallOption {
 	all := []snakepit.CallOption{
 		snakepit.Pool(inv.Pool), snakepit.Session(inv.Session), snakepit.Timeout(inv.Timeout), snakepit.OnProgress(inv.OnProgress),
-		snakepit.As(inv.Caller), snakepit.Affinity(inv.Affinity), snakepit.Priority(inv.Priority),
+		snakepit.As(inv.Caller), snakepit.Affinity(inv.Affinity), snakepit.Priority(inv.Priority), snakepit.CallID(inv.ID), snakepit.Metadata(inv.Metadata),
+	}
+	if inv.Concurrent {
+		all = append(all, snakepit.Concurrent())
 	}
 	if inv.Availability == string(host.AvailabilityLocal) {
 		all = append(all, snakepit.Local())
@@ -122,8 +129,16 @@ type LaunchOptions struct {
 	BesideAdapter bool
 	// Successor starts the program that takes over; nil: none can.
 	Successor func(files []*os.File) (*os.Process, error)
-	Inherit   []*os.File // what a host handed to this process; nil: nothing
-	Logger    hclog.Logger
-	Output    io.Writer // gets what the tools print; nil: Logger does
-	Version   string
+	// OnHandOver is called with its pid right before it takes over; nil: nothing is.
+	OnHandOver func(pid int)
+	// OnTakeOver is called once the host that Inherit is from has handed over; nil: nothing is.
+	OnTakeOver func()
+	Inherit    []*os.File // what a host handed to this process; nil: nothing
+	Logger     hclog.Logger
+	Output     io.Writer // gets what the tools print; nil: Logger does
+	Version    string
+	Debugger   string // as in embed.Config, like the next three
+	Progress io.Writer
+	OnCall func(errdefs.Where, time.Duration, error)
+	OnReload func(pool string, err error)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/members"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -16,6 +17,33 @@ type ClusterReader interface {
 	NewToken(ctx context.Context, uses uint32, label string) (string, error)
 	// Backup writes the registry down.
 	Backup(ctx context.Context, w io.Writer) error
+}
+
+// RestoreOptions say which sessions are taken from a backup.
+type RestoreOptions = client.RestoreOptions
+
+// SessionRestorer takes sessions from a backup while it runs. A running [Node] is one.
+type SessionRestorer interface {
+	// RestoreSessions returns how far it has come, with an error too.
+	RestoreSessions(ctx context.Context, backup io.Reader, o RestoreOptions) (*snakepitv1.ClusterRestoreResponse, error)
+}
+
+// JoinToken is a token with which nodes may join, without its secret.
+type JoinToken struct {
+	ID     string   `json:"id" doc:"names the token; not secret"`
+	Label  string   `json:"label" doc:"what it's for, from --label"`
+	Uses   uint32   `json:"uses" doc:"how many nodes may join with it"`
+	Joined []string `json:"joined" doc:"ids of the nodes that have joined with it"`
+	Left   uint64   `json:"left" doc:"seconds until it ends"`
+}
+
+// TokenRegistry lists and revokes the tokens with which nodes may join. A running [Node]
+// has it.
+type TokenRegistry interface {
+	// JoinTokens lists them, the oldest first.
+	JoinTokens(ctx context.Context) ([]JoinToken, error)
+	// RevokeToken forgets the one with an id, or with the only id that begins so.
+	RevokeToken(ctx context.Context, id string) (JoinToken, error)
 }
 
 // clusterMembership changes which nodes are members, and which one leads.

@@ -1,11 +1,16 @@
 package backend
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"iter"
+	"net"
+	"net/url"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/client"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -35,6 +40,23 @@ func DialTLS(ctx context.Context, target, dir string) (Host, error) {
 		return nil, err
 	}
 	c, err := client.Dial(ctx, target, client.WithTLS(files))
+	if err != nil {
+		return nil, err
+	}
+	return remote{c}, nil
+}
+
+// DialURL connects to a host's HTTP listener with a token. It trusts the system's authorities.
+func DialURL(ctx context.Context, target, token string) (Host, error) {
+	u, err := url.Parse(target)
+	if err != nil || token == "" {
+		return nil, output.Usagef("a host's URL is http://HOST:PORT or https://HOST:PORT, and needs a token in SNAKEPIT_TOKEN")
+	}
+	opts := []client.Option{client.WithToken(token)}
+	if u.Scheme == "https" {
+		opts = append(opts, client.WithTLS(&tls.Config{MinVersion: tls.VersionTLS12}))
+	}
+	c, err := client.Dial(ctx, net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme)), opts...)
 	if err != nil {
 		return nil, err
 	}

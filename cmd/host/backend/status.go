@@ -19,6 +19,7 @@ type Status struct {
 	DataDir      string            `json:"data_dir" doc:"the data directory; empty: the host has none"`
 	SessionCount int               `json:"session_count" doc:"open sessions that this host owns"`
 	Refused      map[string]uint64 `json:"refused" doc:"failed calls that never reached a pool, and failed calls of host tools, by reason"`
+	Warnings     []string          `json:"warnings,omitempty" doc:"what an operator should see to, one sentence each; absent: nothing"`
 	Cluster      *ClusterSummary   `json:"cluster,omitempty" doc:"absent if the host is the only node"`
 	Pools        []PoolStatus      `json:"pools" doc:"the pools, in the order of the configuration"`
 }
@@ -39,6 +40,7 @@ type PoolStatus struct {
 	MaxSize        int               `json:"max_size" doc:"upper bound of size; equal to min_size: the size is fixed"`
 	Ready          int               `json:"ready" doc:"workers that can take calls"`
 	Starting       int               `json:"starting" doc:"workers that are starting"`
+	Spare          int               `json:"spare" doc:"started workers that stand by, to take the place of those that die"`
 	Draining       int               `json:"draining" doc:"workers that finish their calls and then stop"`
 	Busy           int               `json:"busy" doc:"slots in use"`
 	Slots          int               `json:"slots" doc:"slots of all ready workers"`
@@ -106,8 +108,8 @@ type WorkerStatus struct {
 	ID           string    `json:"id" doc:"the worker's id; ids are never reused"`
 	Pool         string    `json:"pool" doc:"its pool"`
 	Node         string    `json:"node" doc:"name of its host"`
-	PID          int       `json:"pid" doc:"process id"`
-	State        string    `json:"state" doc:"starting, ready, draining, stopping or dead"`
+	PID          int       `json:"pid,omitempty" doc:"process id; absent while the worker starts"`
+	State        string    `json:"state" doc:"starting, spare, ready, draining, stopping or dead"`
 	Slots        int       `json:"slots" doc:"calls that it can run at once"`
 	Busy         int       `json:"busy" doc:"slots in use"`
 	Calls        uint64    `json:"calls" doc:"calls started on this worker; a retried call counts at each worker"`
@@ -117,6 +119,9 @@ type WorkerStatus struct {
 	SessionCount int       `json:"session_count" doc:"sessions that have their home here"`
 	RSSBytes     uint64    `json:"rss_bytes" doc:"resident memory; 0: unknown"`
 	Devices      []string  `json:"devices" doc:"GPUs assigned to this worker alone"`
+	Runtime string `json:"runtime,omitempty" doc:"its language and version"`
+	SDK string `json:"sdk,omitempty" doc:"version of its SDK"`
+	Executable string `json:"executable,omitempty" doc:"the interpreter or program that it was started with"`
 	StartedAt    time.Time `json:"started_at" doc:"when it started"`
 	Age          float64   `json:"age" doc:"seconds since then"`
 }
@@ -129,7 +134,7 @@ type SessionStatus struct {
 	Worker    string    `json:"worker" doc:"the worker that has its memory; empty: none yet"`
 	Epoch     uint64    `json:"epoch" doc:"grows with each change of that worker"`
 	OpenedAt  time.Time `json:"opened_at" doc:"when it was opened"`
-	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"when it expires unless it's used; absent: never, or another node owns it"`
+	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"when it expires unless it's used; absent: never, or only the node that owns it knows"`
 	Away      bool      `json:"away,omitzero" doc:"true: another node owns it"`
 }
 
@@ -141,6 +146,9 @@ func (p PoolStatus) ReadyText() string {
 	}
 	if p.Starting > 0 {
 		text += fmt.Sprintf(", %d starting", p.Starting)
+	}
+	if p.Spare > 0 {
+		text += fmt.Sprintf(", %d spare", p.Spare)
 	}
 	if p.Draining > 0 {
 		text += fmt.Sprintf(", %d draining", p.Draining)
@@ -159,7 +167,7 @@ func (b BreakerStatus) Text(now time.Time) string {
 func poolOf(p host.PoolStatus) PoolStatus {
 	out := PoolStatus{
 		Name: p.Name, Adapter: p.Adapter, Size: p.Size, MinSize: p.MinSize, MaxSize: p.MaxSize,
-		Ready: p.Ready, Starting: p.Starting, Draining: p.Draining, Busy: p.Busy, Slots: p.Slots, Queued: p.Queued,
+		Ready: p.Ready, Starting: p.Starting, Spare: p.Spare, Draining: p.Draining, Busy: p.Busy, Slots: p.Slots, Queued: p.Queued,
 		Received: p.Received, Open: p.Open, Calls: p.Calls, OK: p.OK, Errors: byName(p.Errors), Rejected: p.Rejected, Retried: p.Retried,
 		QueueTime: NewTimes(p.QueueTime), RunTime: NewTimes(p.RunTime), BytesIn: p.BytesIn, BytesOut: p.BytesOut,
 		Replaced: p.Replaced, Recycled: byName(p.Recycled), LastStartError: p.LastStartError,
@@ -177,7 +185,7 @@ func workerOf(w host.WorkerStatus) WorkerStatus {
 	return WorkerStatus{
 		ID: string(w.ID), Pool: w.Pool, Node: w.Node, PID: w.Process.PID, State: string(w.State), Slots: w.Slots, Busy: w.Busy,
 		Calls: w.Calls, Errors: w.Errors, LastError: string(w.LastError), RunTime: Seconds(w.RunTime), SessionCount: w.Sessions,
-		RSSBytes: w.RSS, Devices: output.Filled(w.Devices), StartedAt: w.StartedAt,
+		RSSBytes: w.RSS, Devices: output.Filled(w.Devices), Runtime: w.Runtime, SDK: w.SDK, Executable: w.Executable, StartedAt: w.StartedAt,
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 func statusFromWire(st *snakepitv1.StatusResponse) Status {
 	out := Status{
 		Node: st.GetNode(), PID: int(st.GetPid()), Version: st.GetVersion(), State: st.GetState(),
-		StartedAt: date(st.GetStartedAt()), DataDir: st.GetDataDir(), SessionCount: int(st.GetSessionCount()), Refused: byName(st.GetRefused()),
+		StartedAt: date(st.GetStartedAt()), DataDir: st.GetDataDir(), SessionCount: int(st.GetSessionCount()), Refused: byName(st.GetRefused()), Warnings: st.GetWarnings(),
 	}
 	for _, p := range st.GetPools() {
 		out.Pools = append(out.Pools, poolStatusFromWire(p))
@@ -31,7 +31,7 @@ func poolFromWire(p *snakepitv1.PoolStatus) host.PoolStatus {
 	b := p.GetBreaker()
 	out := host.PoolStatus{
 		Name: p.GetName(), Adapter: p.GetAdapter(), Size: int(p.GetSize()), MinSize: int(p.GetMinSize()), MaxSize: int(p.GetMaxSize()),
-		Ready: int(p.GetReady()), Starting: int(p.GetStarting()), Draining: int(p.GetDraining()),
+		Ready: int(p.GetReady()), Starting: int(p.GetStarting()), Draining: int(p.GetDraining()), Spare: int(p.GetSpare()),
 		Busy: int(p.GetBusy()), Slots: int(p.GetSlots()), Queued: int(p.GetQueued()),
 		Received: p.GetReceived(), Open: p.GetOpen(), Calls: p.GetCalls(), OK: p.GetOk(), Errors: byKey[errdefs.Reason](p.GetErrors()),
 		Rejected: p.GetRejected(), Retried: p.GetRetried(), QueueTime: histogramFromWire(p.GetQueueTime()), RunTime: histogramFromWire(p.GetRunTime()),
@@ -61,7 +61,7 @@ func workerFromWire(w *snakepitv1.WorkerStatus) host.WorkerStatus {
 		ID: host.WorkerID(w.GetId()), Pool: w.GetPool(), Node: w.GetNode(), Process: host.Process{PID: int(w.GetPid())},
 		State: host.WorkerState(w.GetState()), Slots: int(w.GetSlots()), Busy: int(w.GetBusy()), Calls: w.GetCalls(),
 		Errors: w.GetErrors(), LastError: errdefs.Reason(w.GetLastError()), RunTime: micros(w.GetRunTimeUs()),
-		Sessions: int(w.GetSessionCount()), RSS: w.GetRssBytes(), Devices: w.GetDevices(), StartedAt: date(w.GetStartedAt()),
+		Sessions: int(w.GetSessionCount()), RSS: w.GetRssBytes(), Devices: w.GetDevices(), Runtime: w.GetRuntime(), SDK: w.GetSdk(), Executable: w.GetExecutable(), StartedAt: date(w.GetStartedAt()),
 	}
 }
 

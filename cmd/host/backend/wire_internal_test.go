@@ -42,6 +42,8 @@ func one(k protoreflect.Kind) protoreflect.Value {
 		return protoreflect.ValueOfInt32(7)
 	case protoreflect.Int64Kind:
 		return protoreflect.ValueOfInt64(7)
+	case protoreflect.BytesKind:
+		return protoreflect.ValueOfBytes([]byte{7}) // the msgpack of 7
 	case protoreflect.BoolKind:
 		return protoreflect.ValueOfBool(true)
 	}
@@ -59,9 +61,10 @@ func TestNothingOfAStatusIsLostOnItsWay(t *testing.T) {
 	pool := poolStatusFromWire(filledMessage(&snakepitv1.PoolStatus{}))
 	worker := workerOf(workerFromWire(filledMessage(&snakepitv1.WorkerStatus{})))
 	session := sessionOf(sessionFromWire(filledMessage(&snakepitv1.SessionStatus{})))
+	details := sessionDetailsOf(sessionDetailsFromWire(filledMessage(&snakepitv1.GetSessionResponse{})))
 	status := statusFromWire(filledMessage(&snakepitv1.StatusResponse{}))
 	worker.Age, status.Uptime = 1, 1 // told by the program
-	for name, v := range map[string]any{"pool": pool, "worker": worker, "session": session, "status": status} {
+	for name, v := range map[string]any{"pool": pool, "worker": worker, "session": session, "details": details, "status": status} {
 		b, err := json.Marshal(v)
 		if err != nil {
 			t.Fatal(err)
@@ -94,6 +97,15 @@ func nothingIsZero(t *testing.T, path string, v any) {
 	default:
 		if slices.Contains([]any{nil, "", 0.0, false, "0001-01-01T00:00:00Z"}, v) {
 			t.Errorf("%s is %v", path, v)
+		}
+	}
+}
+
+func TestValueThatNoSDKHasWrittenIsShownAsBytes(t *testing.T) {
+	t.Parallel()
+	for data, want := range map[string]string{"\x93\x01\xa1a\xc0": `[1,"a",null]`, "\xc1\xff": `"wf8="`, "": `""`, "\x01\x02": `"AQI="`} {
+		if got := string(valueText([]byte(data))); got != want {
+			t.Errorf("%x is shown as %s, want %s", data, got, want)
 		}
 	}
 }

@@ -21,8 +21,12 @@ import (
 type callFlags struct {
 	json    string
 	stream  bool
+	quiet   bool // what the tool prints isn't shown
 	pool    string
 	session string
+	module string
+	save string
+	id      string
 	timeout time.Duration
 	hostFlags
 
@@ -56,29 +60,27 @@ If the schema allows several types, the first that fits counts: null, boolean, n
 object, text. The tool refuses a value that fits none. Where it wants no text, booleans can also be
 yes, no, on, off, 1 and 0, numbers 1_000, and lists of numbers 1,2. Text files are UTF-8, or UTF-16
 as Windows writes it; a tool that takes bytes gets them as they are.
-
 Text is printed as it is, other results as JSON. Bytes are printed unless stdout is a terminal.
-On a terminal a data frame is a table of up to 60 rows.
-What the tool prints itself goes to stderr, if call has started the host.
-With -o json everything is JSON, errors too. Chunks are printed as one list, or with --stream
-one a line as they arrive. Progress goes to stderr. Ctrl-C cancels the call: exit code 1.
-
-For the running host, --set takes only call_timeout and stream_timeout. docs/json.md#errors
-describes errors in JSON.`,
+On a terminal a data frame is a table of up to 60 rows. Chunks are printed as one list, or with
+--stream one a line as they arrive. With -o json everything is JSON, errors too (docs/json.md#errors).
+Progress goes to stderr, and what the tool prints too, if call has started the host.
+For the running host, --set takes only call_timeout and stream_timeout. Ctrl-C cancels the call.`,
 		Example: `  snakepit call add a=1 b=2
   snakepit call tools.py:Digits predict pixels=@pixels.json --top 3
   snakepit call train epochs=5 --stream --session user-1`,
 		Args:              toolFirst,
 		ValidArgsFunction: p.completeCall,
 	}, func(ctx context.Context, args []string) error {
-		tool, words, err := f.readSource(args)
-		if err != nil {
-			return err
-		}
-		f.own, f.given = flagsOf(cmd), flagsGiven(cmd)
-		return orFile(p.call(ctx, f, tool, words), tool, f)
+		return p.withTool(ctx, cmd, f, args, p.callOn)
 	})
 	p.addCallFlags(cmd, &f)
+	cmd.Flags().BoolVar(&f.stream, "stream", false, "print each chunk as it arrives")
+	cmd.Flags().StringVar(&f.id, "id", "", "idempotency `KEY`: a call that repeats it gets the first one's result")
+	complete(cmd, "id", cobra.NoFileCompletions)
+	addDebugFlag(cmd, &f.debug)
+	cmd.Flags().StringVar(&f.module, "module", "", "the tool is a function of the Python module `NAME`")
+	complete(cmd, "module", cobra.NoFileCompletions)
+	cmd.Flags().Var(&pathFlag{&f.save, p.file}, "save", "write a result that is bytes or files to `PATH`, a file or a folder")
 	return cmd
 }
 
@@ -95,7 +97,6 @@ func toolFirst(cmd *cobra.Command, args []string) error {
 func (p *program) addCallFlags(cmd *cobra.Command, f *callFlags) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.json, "json", "", "arguments as a JSON object: `J`, @file, or - for stdin")
-	flags.BoolVar(&f.stream, "stream", false, "print each chunk as it arrives")
 	flags.StringVar(&f.pool, "pool", "", "pool `P` runs it (default: the pool that has the tool)")
 	flags.StringVar(&f.session, "session", "", "run it in session `S`, which is opened if needed")
 	flags.Var(&seconds{&f.timeout}, "timeout", "deadline: `TIME` as 30s, 2m, or seconds (default: the knob call_timeout)")
@@ -111,7 +112,23 @@ func (p *program) addCallFlags(cmd *cobra.Command, f *callFlags) {
 	}
 }
 
-func (p *program) call(ctx context.Context, f callFlags, tool string, words []string) (err error) {
+// toolRun is what a command does with a tool, once it has a host.
+type toolRun func(ctx context.Context, e backend.Host, f callFlags, tool string, words []string) error
+
+// withTool reads a command line that names a tool, and runs it on its host.
+func (p *program) withTool(ctx context.Context, cmd *cobra.Command, f callFlags, args []string, run toolRun) error {
+	if f.module != "" {
+		args = append([]string{"module:" + f.module}, args...)
+	}
+	tool, words, err := f.readSource(args)
+	if err != nil {
+		return err
+	}
+	f.own, f.given = flagsOf(cmd), flagsGiven(cmd)
+	return orFile(p.call(ctx, f, tool, words, run), tool, f)
+}
+
+func (p *program) call(ctx context.Context, f callFlags, tool string, words []string, run toolRun) (err error) {
 	if !arguments.HasFlags(words) { // those need the tool's schema
 		if _, _, err := f.readWords(words, arguments.Schema{}); err != nil {
 			return err
@@ -141,7 +158,7 @@ func (p *program) call(ctx context.Context, f callFlags, tool string, words []st
 	if err := offerAll(ctx, e, standIns); err != nil {
 		return asCancelled(ctx, unreachable(err, target))
 	}
-	return asCancelled(ctx, unreachable(p.withoutPrinted(p.callOn(ctx, e, f, tool, words)), target))
+	return asCancelled(ctx, unreachable(p.withoutPrinted(run(ctx, e, f, tool, words)), target))
 }
 
 // timeout is what --set and the environment give the call; zero: the host knows.
@@ -181,14 +198,22 @@ func (p *program) connect(ctx context.Context, f callFlags) (backend.Host, strin
 		return nil, "", output.Usagef("--host names a running host, and --adapter and -c start one: give one of them")
 	}
 	p.printed = p.toolOutput(l.Logger, sets(c, "log_level"))
-	l.Output = p.printed
+	if !f.quiet {
+		l.Output = p.printed
+	}
 	if !sets(c, "log_level") {
 		l.Logger = nil // what goes wrong is the call's own error
+	}
+	if c.HTTPListen != "" { // the port is that of the service whose configuration this is
+		l.Set = append(l.Set, "http_listen=")
 	}
 	if l.Workers == 0 && !c.Multi && !sets(c, "pool_size") {
 		l.Workers = 1
 	}
 	if l.DataDir, l.Private, err = p.callDataDir(c); err != nil {
+		return nil, "", err
+	}
+	if err := p.startDebugging(ctx, f.debug, &l, c); err != nil {
 		return nil, "", err
 	}
 	e, err := p.launch(ctx, l)
@@ -199,6 +224,9 @@ func (p *program) connectLive(ctx context.Context, f callFlags) (backend.Host, s
 	if f.workers != 0 {
 		return nil, "", output.Usagef("--workers goes with --adapter and -c")
 	}
+	if f.debug != "" {
+		return nil, "", output.Usagef("--debug needs a host of its own: name the adapter's file, or start the host with `snakepit serve --debug`")
+	}
 	p.calling = true
 	target, err := p.target()
 	if err != nil {
@@ -208,32 +236,39 @@ func (p *program) connectLive(ctx context.Context, f callFlags) (backend.Host, s
 	return e, target, unreachable(err, target)
 }
 
-// callOn runs the call and prints what it gives.
-func (p *program) callOn(ctx context.Context, e backend.Host, f callFlags, name string, words []string) error {
+// invocation reads the tool's arguments by its schema. hidden are those that shadowed finds.
+func (p *program) invocation(ctx context.Context, e backend.Host, f callFlags, name string, words []string) (inv backend.Invocation, hidden []string, err error) {
 	tools, err := e.Tools(ctx)
 	if err != nil {
-		return err
+		return inv, nil, err
 	}
 	tool := chooseTool(tools, name, f.pool)
 	schema := arguments.NewSchema(tool.InputSchema)
 	text, given, err := f.readWords(words, schema)
 	if err != nil {
-		return err
+		return inv, nil, err
 	}
-	args, err := arguments.Build(text, given, schema, arguments.NewInputs(p.stdin, p.file))
+	args, err := read(ctx, func() (map[string]any, error) {
+		return arguments.Build(text, given, schema, arguments.NewInputs(p.stdin, p.file))
+	})
+	return backend.Invocation{
+		Tool: name, Pool: f.pool, Session: f.session, Args: args, Timeout: f.timeout, ID: f.id,
+		Caller: f.caller, Priority: int(f.priority), Affinity: string(f.affinity), Availability: string(f.availability),
+	}, shadowed(f.given, schema.Properties(), args), err
+}
+
+// callOn runs the call and prints what it gives.
+func (p *program) callOn(ctx context.Context, e backend.Host, f callFlags, name string, words []string) error {
+	inv, hidden, err := p.invocation(ctx, e, f, name, words)
 	if err != nil {
 		return err
 	}
-	hidden := shadowed(f.given, schema.Properties(), args)
-	out := &output.Printer{Out: p.stdout, Err: p.stderr, Progress: p.progressView(), JSON: p.json()}
+	out := &output.Printer{Out: p.stdout, Err: p.stderr, Progress: p.progressView(), JSON: p.json(), Save: f.save}
 	if shown, ok := p.printed.(*output.ToolOutput); ok {
 		shown.Beside(out.Progress)
 	}
 	defer out.Progress.End()
-	inv := backend.Invocation{
-		Tool: name, Pool: f.pool, Session: f.session, Args: args, Timeout: f.timeout, OnProgress: out.Progress.Show,
-		Caller: f.caller, Priority: int(f.priority), Affinity: string(f.affinity), Availability: string(f.availability),
-	}
+	inv.OnProgress = out.Progress.Show
 	if f.stream {
 		return explainShadowed(asDeadline(printStream(ctx, e, inv, out), inv), hidden)
 	}

@@ -39,7 +39,7 @@ NODE is a node's name, its id, or the unique beginning of its id.`,
 // clusterSubcommands are all of them.
 func (p *program) clusterSubcommands() []*cobra.Command {
 	return []*cobra.Command{
-		p.findsOnlyHost(p.clusterStatusCommand()), p.clusterTokenCommand(), p.clusterLeaveCommand(), p.clusterRemoveCommand(),
+		p.findsOnlyHost(p.clusterStatusCommand()), p.findsOnlyHost(p.clusterEventsCommand()), p.clusterTokenCommand(), p.clusterLeaveCommand(), p.clusterRemoveCommand(),
 		p.clusterTransferCommand(), p.clusterRebalanceCommand(), p.clusterForgetCommand(), p.clusterBackupCommand(), p.clusterRestoreCommand(), p.clusterRecoverCommand(),
 		p.clusterInitTLSCommand(),
 	}

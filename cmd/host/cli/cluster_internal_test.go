@@ -19,7 +19,9 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func clusterHostFake() *fakeHost { return &fakeHost{fakeCluster: fakeCluster{cluster: fixedCluster()}} }
+func clusterHostFake() *fakeHost {
+	return &fakeHost{fakeCluster: fakeCluster{cluster: fixedCluster(), events: fixedEvents()}}
+}
 
 // noQuorumCluster is one node of three that is left.
 func noQuorumCluster() members.Cluster {
@@ -44,9 +46,15 @@ func TestClusterCommandsPrintAsRecorded(t *testing.T) {
 	say(clusterHostFake(), "cluster", "status")
 	say(&fakeHost{fakeCluster: fakeCluster{cluster: noQuorumCluster()}}, "cluster", "status")
 	say(clusterHostFake(), "cluster", "status", "-o", "json")
+	say(clusterHostFake(), "cluster", "events")
+	say(clusterHostFake(), "cluster", "events", "-o", "json")
+	say(&fakeHost{}, "cluster", "events", "-o", "json")
 	say(clusterHostFake(), "cluster", "token")
 	say(clusterHostFake(), "cluster", "token", "--uses", "2", "-o", "json")
 	say(clusterHostFake(), "cluster", "token", "--uses", "0")
+	say(clusterHostFake(), "cluster", "token", "list")
+	say(clusterHostFake(), "cluster", "token", "list", "-o", "json")
+	say(clusterHostFake(), "cluster", "token", "revoke", "3f9c")
 	say(clusterHostFake(), "cluster", "leave")
 	say(clusterHostFake(), "cluster", "leave", "-o", "json")
 	say(clusterHostFake(), "cluster", "remove", "n2")
@@ -66,7 +74,9 @@ func TestClusterCommandsPrintAsRecorded(t *testing.T) {
 	alone := clusterHostFake()
 	alone.lookErr = errdefs.New(errdefs.Conflict, "this host is no node of a cluster")
 	say(alone, "cluster", "status")
+	say(alone, "cluster", "events")
 	text := regexp.MustCompile(`(?m)^ +\d+\.\d\d s`).ReplaceAllString(b.String(), "  0.00 s")
+	text = regexp.MustCompile(`(?m)^2026-01-0\d \d\d:\d\d:05 `).ReplaceAllString(text, "2026-01-02 00:00:05 ") // the machine's zone
 	golden(t, filepath.Join("testdata", "cluster.txt"), text)
 }
 

@@ -2,16 +2,15 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/backups"
 )
 
 func (p *program) clusterBackupCommand() *cobra.Command {
@@ -23,7 +22,7 @@ and processes, everything acknowledged before. What Python has in memory isn't p
 that isn't in a cluster has a registry too.
 
 The new file replaces an older one only once it's complete and on disk. It contains session state:
-protect it accordingly.`,
+protect it accordingly. With the knob backup_dir a host writes backups on a schedule.`,
 		Example: `  snakepit cluster backup /var/backups/snakepit-$(date +%F)
   snakepit cluster backup - | ssh vault 'cat > snakepit.backup'`,
 		Args: cobra.ExactArgs(1),
@@ -51,7 +50,7 @@ type backupResult struct {
 }
 
 func (p *program) clusterBackup(ctx context.Context, h backend.ClusterReader, path string) error {
-	size, err := writeAtomically(path, func(w io.Writer) error { return h.Backup(ctx, w) })
+	size, err := backups.WriteFile(path, func(w io.Writer) error { return h.Backup(ctx, w) })
 	if err != nil {
 		return err
 	}
@@ -62,47 +61,18 @@ func (p *program) clusterBackup(ctx context.Context, h backend.ClusterReader, pa
 	return err
 }
 
-// writeAtomically writes a file that only its user reads, and that is there whole and on
-// disk, or as it was before.
-func writeAtomically(path string, write func(io.Writer) error) (size int64, err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new-*")
+// openBackup opens the file that a command names; "-" is standard input.
+func (p *program) openBackup(name string) (io.ReadCloser, error) {
+	if name == "-" {
+		return io.NopCloser(p.stdin), nil
+	}
+	path, err := p.file(name)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(f.Name()) // it's of no use, and says so by its name
-		}
-	}()
-	c := &countingWriter{to: f}
-	if err := errors.Join(write(c), f.Sync(), f.Close()); err != nil {
-		return 0, err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return 0, err
-	}
-	return c.n, syncFolder(filepath.Dir(path))
-}
-
-// countingWriter counts what is written.
-type countingWriter struct {
-	to io.Writer
-	n  int64
-}
-
-// Write implements io.Writer.
-func (c *countingWriter) Write(b []byte) (int, error) {
-	n, err := c.to.Write(b)
-	c.n += int64(n)
-	return n, err
-}
-
-// syncFolder makes a new name in a folder last.
-func syncFolder(dir string) error {
-	d, err := os.Open(dir)
+	f, err := os.Open(path)
 	if err != nil {
-		return err
+		return nil, output.AsUsage(err)
 	}
-	_ = d.Sync() // some systems can't; the file itself is on disk
-	return d.Close()
+	return f, nil
 }

@@ -37,6 +37,7 @@ Keep it like a password: a node that joins with it can read and do everything in
 	cmd.Flags().StringVar(&label, "label", "", "`TEXT` that says what the token is for")
 	complete(cmd, "uses", cobra.NoFileCompletions)
 	complete(cmd, "label", cobra.NoFileCompletions)
+	cmd.AddCommand(p.findsOnlyHost(p.tokenListCommand()), p.tokenRevokeCommand())
 	return cmd
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +18,8 @@ func (p *program) clusterRestoreCommand() *cobra.Command {
 		Short: "Create a registry from a backup, for a stopped host",
 		Long: `Create a new cluster of one node in the data directory of a stopped host, with the sessions and
 state of a backup. Other nodes join it with empty data directories. FILE may be "-" for stdin. The
-registry that was there is renamed, not deleted.
+registry that was there is renamed, not deleted. To take sessions from a backup while the cluster
+goes on, use snakepit sessions restore.
 
 Fencing tokens continue above those of the backup. If the cluster was restored or recovered after
 the backup was made, pass the generation that snakepit cluster status showed then as --past, so
@@ -37,19 +37,11 @@ func (p *program) clusterRestore(name string, past uint64) error {
 	if err != nil {
 		return err
 	}
-	in := p.stdin
-	if name != "-" {
-		path, err := p.file(name)
-		if err != nil {
-			return err
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return output.AsUsage(err)
-		}
-		defer func() { _ = f.Close() }() // it was only read
-		in = f
+	in, err := p.openBackup(name)
+	if err != nil {
+		return err
 	}
+	defer func() { _ = in.Close() }() // it was only read
 	r, err := p.offline.Restore(dir, in, past)
 	if err != nil {
 		return err

@@ -86,7 +86,7 @@ func (p *program) addToolFlags(root *cobra.Command, line []string) {
 		return
 	}
 	cmd, words, err := root.Find(line[1:last])
-	if err != nil || cmd.Name() != "call" || cmd.ParseFlags(markUnknown(ownFlags(cmd), words)) != nil || cmd.Flags().NArg() == 0 {
+	if err != nil || !takesTool(cmd) || cmd.ParseFlags(markUnknown(ownFlags(cmd), words)) != nil || cmd.Flags().NArg() == 0 {
 		return
 	}
 	for _, t := range toolsNamed(p.liveTools(cmd), cmd.Flags().Arg(0)) {

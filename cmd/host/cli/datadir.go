@@ -37,6 +37,9 @@ func (p *program) location() (*config.Config, error) {
 
 func (p *program) locate(file string) (*config.Config, error) {
 	src := config.Sources{Environ: p.environ(), Home: userfile.Home(p.getenv), Flags: p.setFlags()}
+	if err := refusePipe(file); err != nil {
+		return nil, err
+	}
 	c, err := discover.Locate(src, file)
 	if err != nil && len(config.FaultsIn(err)) == 0 {
 		return nil, output.AsUsage(errors.New(errdefs.Of(err).Message))

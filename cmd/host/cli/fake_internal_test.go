@@ -29,6 +29,7 @@ type fakeHost struct {
 	statusErr error
 	workers   []backend.WorkerStatus
 	sessions  []backend.SessionStatus
+	details   []backend.SessionDetails
 	progress  []snakepit.Progress
 	give      [][]byte // the chunks, or the result
 	err       error    // how a call ends
@@ -66,6 +67,16 @@ func (h *fakeHost) Workers(context.Context) ([]backend.WorkerStatus, error) { re
 
 func (h *fakeHost) Sessions(context.Context, string) ([]backend.SessionStatus, error) {
 	return h.sessions, nil
+}
+
+func (h *fakeHost) Session(_ context.Context, id string) (backend.SessionDetails, error) {
+	h.asked = append(h.asked, "show "+id)
+	for _, s := range h.details {
+		if s.ID == id {
+			return s, nil
+		}
+	}
+	return backend.SessionDetails{}, errdefs.New(errdefs.SessionNotFound, "no session %q", id)
 }
 
 func (h *fakeHost) CloseSession(_ context.Context, id string) error {

@@ -13,6 +13,7 @@ import (
 // fakeCluster is the part of fakeHost that makes it a node.
 type fakeCluster struct {
 	cluster members.Cluster
+	events  []members.Event
 	lookErr error // of Cluster
 	backup  []byte
 	left    bool // the host ends since it has left
@@ -26,9 +27,25 @@ func (h *fakeHost) Cluster(context.Context) (members.Cluster, error) {
 	return c, h.lookErr
 }
 
+func (h *fakeHost) Events(context.Context) ([]members.Event, error) {
+	return h.events, h.lookErr
+}
+
 func (h *fakeHost) NewToken(_ context.Context, uses uint32, label string) (string, error) {
 	h.asked = append(h.asked, fmt.Sprintf("token %d %q", uses, label))
 	return "s3cret", h.err
+}
+
+func (h *fakeHost) JoinTokens(context.Context) ([]backend.JoinToken, error) {
+	return []backend.JoinToken{
+		{ID: "3f9c01a2b4d5", Label: "for n4", Uses: 2, Joined: []string{"id-b"}, Left: 85_000},
+		{ID: "77aa01a2b4d5", Uses: 1, Joined: []string{}, Left: 42},
+	}, h.err
+}
+
+func (h *fakeHost) RevokeToken(_ context.Context, id string) (backend.JoinToken, error) {
+	h.asked = append(h.asked, "revoke "+id)
+	return backend.JoinToken{ID: "3f9c01a2b4d5", Label: "for n4", Uses: 2, Joined: []string{"id-b"}, Left: 85_000}, h.err
 }
 
 func (h *fakeHost) Backup(_ context.Context, w io.Writer) error {
@@ -83,5 +100,16 @@ func fixedCluster() members.Cluster {
 			{ID: "id-c", Name: "n3", Address: "10.0.0.3:7070", Status: "down", Member: true, Voter: true, Incarnation: 41, Renewed: &older, Rules: 3, Machine: "m3"},
 			{ID: "id-d", Name: "n3", Address: "10.0.0.3:7070", Status: "left", Incarnation: 9, Unverified: 2},
 		},
+	}
+}
+
+// fixedEvents are what such a cluster has seen: n3 stopped in order, came back, and was lost.
+func fixedEvents() []members.Event {
+	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	return []members.Event{
+		{At: at, Kind: members.EventNodeStopped, Node: "n3", NodeID: "id-c"},
+		{At: at.Add(time.Minute), Kind: members.EventNodeStarted, Node: "n3", NodeID: "id-c"},
+		{At: at.Add(time.Hour), Kind: members.EventNodeDown, Node: "n3\x1b[2J", NodeID: "id-c"},
+		{At: at.Add(time.Hour), Kind: members.EventSessionsTakenOver, Node: "n3", NodeID: "id-c", To: "n1", ToID: "id-a", Sessions: 12, Homes: 7},
 	}
 }

@@ -15,9 +15,9 @@ import (
 )
 
 func (p *program) clusterInitTLSCommand() *cobra.Command {
-	var dir, client string
+	var dir, client, operator string
 	cmd := p.command(&cobra.Command{
-		Use:   "init-tls [--dir DIR] [--client NAME]",
+		Use:   "init-tls [--dir DIR] [--client NAME|--operator NAME]",
 		Short: "Create the cluster's certificate authority, or a client's certificate",
 		Long: `Create the authority that signs the certificates of a cluster, once, on one machine. An authority
 that exists is never overwritten. docs/cluster-tls.md is the guide.
@@ -25,22 +25,50 @@ that exists is never overwritten. docs/cluster-tls.md is the guide.
 Nodes get their certificates when they start: from the authority's key if they have it, otherwise
 from another node, for their join token. They renew them before they expire.
 
-With --client it creates a client's certificate in a folder of its own, which is all that the
-client needs. It allows calls, but no membership. The authority is created first if there is none.`,
+With --client or --operator it creates a client's certificate in a folder of its own, which is all
+that the client needs. --client is for programs: it allows calls, sessions and a look at the status.
+--operator is for people who also change hosts and the cluster. The authority is created first if
+there is none.`,
 		Example: `  snakepit cluster init-tls --dir /etc/snakepit/tls
-  snakepit cluster init-tls --dir /etc/snakepit/tls --client reports`,
+  snakepit cluster init-tls --dir /etc/snakepit/tls --client reports
+  snakepit cluster init-tls --dir /etc/snakepit/tls --operator ann`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(context.Context, []string) error {
-		if client != "" && !clientName().MatchString(client) {
-			return output.Usagef("--client %q: want letters, digits, dots, dashes and underscores, 64 at most", output.Clip(client))
+		c, err := newClient(client, operator)
+		if err != nil {
+			return err
 		}
-		return p.initTLS(dir, client)
+		return p.initTLS(dir, c)
 	})
 	p.addFolderFlag(cmd, cmd.Flags(), &dir, "dir", "folder `DIR` of the certificates (default: tls in the data directory)")
-	cmd.Flags().StringVar(&client, "client", "", "create a certificate for client `NAME`")
+	cmd.Flags().StringVar(&client, "client", "", "create a certificate for client `NAME`, for calls and sessions")
+	cmd.Flags().StringVar(&operator, "operator", "", "create a certificate for operator `NAME`, for everything")
 	complete(cmd, "client", cobra.NoFileCompletions)
+	complete(cmd, "operator", cobra.NoFileCompletions)
 	return cmd
+}
+
+// tlsClient is a client that gets a certificate; the zero value: none does.
+type tlsClient struct {
+	name string
+	role link.Role
+}
+
+func newClient(client, operator string) (tlsClient, error) {
+	c, flag := tlsClient{client, link.RoleCaller}, "--client"
+	switch {
+	case client != "" && operator != "":
+		return tlsClient{}, output.Usagef("--client and --operator name one certificate each: run the command once for each")
+	case client == "" && operator == "":
+		return tlsClient{}, nil
+	case operator != "":
+		c, flag = tlsClient{operator, link.RoleOperator}, "--operator"
+	}
+	if !clientName().MatchString(c.name) {
+		return tlsClient{}, output.Usagef("%s %q: want letters, digits, dots, dashes and underscores, 64 at most", flag, output.Clip(c.name))
+	}
+	return c, nil
 }
 
 // clientName is what may name a client: its folder is called so, too.
@@ -52,19 +80,20 @@ type tlsResult struct {
 	Authority bool     `json:"authority" doc:"true: the authority was created"`
 	Files     []string `json:"files" doc:"files that were written"`
 	ClientDir string   `json:"client_dir,omitempty" doc:"folder of the client's certificate"`
+	Role      string   `json:"role,omitempty" doc:"what the client's certificate allows: caller or operator"`
 }
 
-func (p *program) initTLS(dir, client string) error {
+func (p *program) initTLS(dir string, client tlsClient) error {
 	dir, err := p.tlsDir(dir)
 	if err != nil {
 		return err
 	}
 	made := tlsResult{Dir: dir, Files: []string{}}
-	a, err := made.authority(client != "")
+	a, err := made.authority(client.name != "")
 	if err != nil {
 		return err
 	}
-	if client != "" {
+	if client.name != "" {
 		if err := made.client(a, client); err != nil {
 			return err
 		}
@@ -99,6 +128,11 @@ func (m *tlsResult) authority(may bool) (*link.Authority, error) {
 	if errdefs.ReasonOf(err) == errdefs.Exists && may {
 		return link.OpenAuthority(m.Dir)
 	}
+	if errdefs.ReasonOf(err) == errdefs.Exists && !link.HasAuthority(m.Dir) {
+		e := errdefs.New(errdefs.Exists, "%s has the certificate of an authority, and not its key", m.Dir)
+		e.Hint = "copy ca-key.pem there from where the authority was made. If that key is lost, move the folder away to make a new authority: all nodes and clients then need new certificates"
+		return nil, e
+	}
 	if errdefs.ReasonOf(err) == errdefs.Exists {
 		e := errdefs.New(errdefs.Exists, "%s has an authority already", m.Dir)
 		e.Hint = "its cluster trusts that one alone; --client NAME makes a client's certificate, and another --dir another cluster's authority"
@@ -107,15 +141,15 @@ func (m *tlsResult) authority(may bool) (*link.Authority, error) {
 	return nil, err
 }
 
-func (m *tlsResult) client(a *link.Authority, name string) error {
-	m.ClientDir = filepath.Join(m.Dir, "clients", name)
-	files, err := a.IssueClient(m.ClientDir, name)
+func (m *tlsResult) client(a *link.Authority, c tlsClient) error {
+	m.ClientDir, m.Role = filepath.Join(m.Dir, "clients", c.name), c.role.String()
+	files, err := a.IssueClientAs(m.ClientDir, c.name, c.role)
 	m.Files = append(m.Files, files.Authority, files.Certificate, files.Key)
 	return err
 }
 
 // text says what was made, and what is to be done with it.
-func (m *tlsResult) text(client string) string {
+func (m *tlsResult) text(client tlsClient) string {
 	var b strings.Builder
 	if m.Authority {
 		fmt.Fprintf(&b, `Created the authority of a new cluster in %[1]s:
@@ -124,19 +158,20 @@ func (m *tlsResult) text(client string) string {
 
 `, m.Dir)
 	}
-	if client != "" {
-		fmt.Fprintf(&b, `Created the certificate of client %[1]s in %[2]s:
+	if client.name != "" {
+		fmt.Fprintf(&b, `Created the certificate of %[3]s %[1]s in %[2]s:
   ca.pem  client.pem  client-key.pem
 
 Next: copy that folder to the client over a secure channel, and set it there as tls_dir. Only the client may read client-key.pem.
-`, client, m.ClientDir)
+`, client.name, m.ClientDir, client.role)
 		return b.String()
 	}
 	fmt.Fprintf(&b, `Next:
   on this machine        snakepit serve … --cluster-listen THIS-HOST:7070 --tls-dir %[1]s
   for each other node    snakepit cluster token
   on its machine         snakepit serve … --cluster-listen ITS-HOST:7070 --tls-dir DIR --join THIS-HOST:7070 --join-token TOKEN
-  for a client           snakepit cluster init-tls --dir %[1]s --client NAME
+  for a program          snakepit cluster init-tls --dir %[1]s --client NAME
+  for an operator        snakepit cluster init-tls --dir %[1]s --operator NAME
 
 Copy only the token to other machines: each node creates its own key, and gets its certificate for the token.
 `, m.Dir)

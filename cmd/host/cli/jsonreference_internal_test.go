@@ -39,13 +39,16 @@ func TestEachJSONOutputIsACommands(t *testing.T) {
 func TestPrintedJSONIsOfTheDocumentedType(t *testing.T) {
 	t.Parallel()
 	h := &fakeHost{
-		tools: fixedTools(), status: backendtest.Status(), workers: backendtest.Workers(), sessions: backendtest.Sessions(), report: fixedReport(embed.Ended),
+		tools: fixedTools(), status: backendtest.Status(), workers: backendtest.Workers(), sessions: backendtest.Sessions(), details: backendtest.SessionDetails(), report: fixedReport(embed.Ended),
 		fakeOverrides: fakeOverrides{overrides: fixedOverrides()},
 	}
 	for _, command := range []string{
-		"status", "pools", "pools overrides", "workers", "sessions", "tools", "cleanup", "hardware", "version", "config defaults", "config show",
+		"status", "pools", "pools overrides", "workers", "sessions", "sessions show", "tools", "cleanup", "hardware", "version", "config defaults", "config show",
 	} {
 		words := append(strings.Fields(command), "-o", "json")
+		if command == "sessions show" {
+			words = append(words, "a")
+		}
 		if !slices.Contains([]string{"cleanup", "hardware", "version", "config defaults", "config show"}, command) {
 			words = append(words, "--host", "/fake.sock")
 		}
@@ -240,6 +243,8 @@ func jsonType(typ reflect.Type) string {
 	switch typ {
 	case reflect.TypeFor[time.Time]():
 		return "time"
+	case reflect.TypeFor[hardware.UUIDs]():
+		return "list of texts"
 	case reflect.TypeFor[json.RawMessage]():
 		return "object"
 	}
@@ -341,6 +346,7 @@ func foreignFields() map[reflect.Type]map[string]string {
 			"uuid":               "its UUID; empty: unknown",
 			"memory_total_bytes": "its memory",
 			"memory_free_bytes":  "free memory" + unknown,
+			"mig":                "UUIDs of its MIG instances; absent: it has none",
 		},
 	}
 }

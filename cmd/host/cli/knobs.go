@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/cmd/host/backend"
 )
 
 // settings are the knobs without a file: what the environment and --set have.
@@ -26,7 +27,9 @@ type hostFlags struct {
 	adapter string
 	workers int
 	watch   bool // of serve
+	debug   string
 	cluster clusterFlags
+	dev func(*backend.LaunchOptions, *config.Config) // changes the host of serve; may be nil
 }
 
 // configuration is what a file, the environment and the flags say. What is wrong
@@ -66,6 +69,9 @@ func (p *program) setFlags() []config.Flag {
 }
 
 func readConfig(file string) ([]byte, error) {
+	if err := refusePipe(file); err != nil {
+		return nil, err
+	}
 	f, err := os.Open(file)
 	if err != nil {
 		var path *fs.PathError
@@ -75,10 +81,16 @@ func readConfig(file string) ([]byte, error) {
 		return nil, output.Usagef("configuration %s: %w", file, err)
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	if st, err := f.Stat(); err == nil && !st.Mode().IsRegular() {
-		return nil, output.Usagef("configuration %s: want a file, which can be read again", file)
-	}
 	return arguments.ReadBounded(f, file)
+}
+
+// refusePipe refuses what can't be read again. It opens nothing: that would wait for a pipe's
+// writer, and no signal could end it.
+func refusePipe(file string) error {
+	if st, err := os.Stat(file); err == nil && !st.Mode().IsRegular() {
+		return output.Usagef("configuration %s: want a file, which can be read again", file)
+	}
+	return nil
 }
 
 // sets reports whether a knob was set, by hand or by the environment.
@@ -129,6 +141,6 @@ func knobValues(k config.Knob) []string {
 // logger writes to stderr what a level lets through.
 func (p *program) logger(level string) hclog.Logger {
 	return hclog.New(&hclog.LoggerOptions{
-		Name: "snakepit", Output: p.stderr, Level: hclog.LevelFromString(level), JSONFormat: p.json(),
+		Name: "snakepit", Output: output.LogWriter{W: p.stderr}, Level: hclog.LevelFromString(level), JSONFormat: p.json(),
 	})
 }

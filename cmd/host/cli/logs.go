@@ -79,19 +79,19 @@ func (p *program) logs(ctx context.Context, dir string, workers []string, l logR
 	})
 }
 
-// logPrinter prints lines as they are, except on a terminal, which they mustn't drive.
+// logPrinter prints lines as they are into a file. Elsewhere they mustn't drive a terminal.
 func (p *program) logPrinter(prefixed bool) func(worker string, line []byte) error {
-	onTerminal := output.IsTerminal(p.stdout)
+	shown := output.MayReachTerminal(p.stdout)
 	return func(worker string, line []byte) error {
 		text := string(line)
 		if p.json() {
 			return output.JSONLine(p.stdout, logLine{text, worker})
 		}
-		if onTerminal {
-			text = output.Cell(text)
-		}
 		if prefixed {
 			text = worker + " | " + text
+		}
+		if shown {
+			text = output.Clean(strings.TrimSuffix(text, "\r"))
 		}
 		_, err := io.WriteString(p.stdout, text+"\n")
 		return err

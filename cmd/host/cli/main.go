@@ -33,9 +33,14 @@ func start() int {
 	// before the program ends. Nobody reads this channel.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 
+	hup := newHangups(stop)
+	defer hup.terminal.close()
+	p.hangups = hup.notify
+
 	var wg sync.WaitGroup
 	ended := make(chan struct{})
 	wg.Go(func() { relay(stop, ended, cancel, force) })
+	wg.Go(func() { hup.run(ended) })
 	usr2 := make(chan os.Signal, 1)
 	notifyUpgrade(usr2)
 	wg.Go(func() { relayUpgrades(usr2, ended, upgrades) })

@@ -30,7 +30,7 @@ counterpart becomes a comment that says what to use instead.`,
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			return []cobra.Completion{"exs"}, cobra.ShellCompDirectiveFilterFileExt
 		},
-	}, func(_ context.Context, args []string) error { return p.configMigrate(args[0]) })
+	}, func(ctx context.Context, args []string) error { return p.configMigrate(ctx, args[0]) })
 }
 
 // migration is what `config migrate -o json` shows.
@@ -45,9 +45,9 @@ type problemView struct {
 	Message string `json:"message" doc:"why it couldn't be translated"`
 }
 
-func (p *program) configMigrate(file string) error {
+func (p *program) configMigrate(ctx context.Context, file string) error {
 	in := arguments.NewInputs(io.LimitReader(p.stdin, config.MaxScript+1), p.file)
-	script, err := in.ReadText(file)
+	script, err := read(ctx, func() ([]byte, error) { return in.ReadText(file) })
 	if err != nil {
 		return err
 	}

@@ -2,27 +2,118 @@ package cli
 
 import (
 	"fmt"
-	"net"
+	"io"
+	"os"
+	"strconv"
 	"strings"
+	"time"
+
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/config"
 )
 
-// notifySystemd tells a service manager how the host is, as sd_notify(3) does. Where
-// none asks for it (NOTIFY_SOCKET isn't set) it does nothing.
-func (p *program) notifySystemd(state ...string) error {
+// notifier talks to the service manager that started the host and wants to be told how it is, in the
+// way of sd_notify(3). The zero value is none: its methods do nothing. What can't be told is
+// noted on stderr, and the host goes on.
+type notifier struct {
+	send     func(message []byte) error
+	watchdog time.Duration // how long it waits for a sign of life; zero: for ever
+	ownPIDs  bool          // our pids mean nothing to it
+	stderr   io.Writer
+}
+
+func (p *program) serviceManager() notifier {
 	socket := p.getenv("NOTIFY_SOCKET")
 	if socket == "" {
-		return nil
+		return notifier{}
 	}
-	if abstract, ok := strings.CutPrefix(socket, "@"); ok {
-		socket = "\x00" + abstract
+	m := notifier{send: func(message []byte) error { return notifySocket(socket, message) }, stderr: p.stderr, ownPIDs: hasOwnPIDs()}
+	if pid := p.getenv("WATCHDOG_PID"); pid == "" || pid == strconv.Itoa(os.Getpid()) {
+		us, err := strconv.ParseInt(p.getenv("WATCHDOG_USEC"), 10, 64)
+		if err == nil && us > 0 && us < int64(maxWatchdog/time.Microsecond) {
+			m.watchdog = time.Duration(us) * time.Microsecond
+		}
 	}
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"})
+	return m
+}
+
+// maxWatchdog is so long that a watchdog isn't one any more.
+const maxWatchdog = 365 * 24 * time.Hour
+
+// tell sends the fields of one message, such as READY=1.
+func (m notifier) tell(fields ...string) {
+	if m.send == nil || len(fields) == 0 {
+		return
+	}
+	if err := m.send([]byte(strings.Join(fields, "\n"))); err != nil {
+		_, _ = fmt.Fprintf(m.stderr, "snakepit: the service manager wasn't told %s: %s\n", fields[0], output.Clean(err.Error())) // no one reads it any more
+	}
+}
+
+// ready says that the host serves.
+func (m notifier) ready(pid int) { m.tell(m.withPID(pid, "READY=1", "STATUS=")...) }
+
+// handOver says which process is the service's main one from now on.
+func (m notifier) handOver(pid int) { m.tell(m.withPID(pid)...) }
+
+func (m notifier) withPID(pid int, fields ...string) []string {
+	if m.ownPIDs {
+		return fields
+	}
+	return append(fields, "MAINPID="+strconv.Itoa(pid))
+}
+
+// reloading says that the host changes, for as long as that may take. It ends with ready or
+// reloaded, here or in the host's successor.
+func (m notifier) reloading(atMost time.Duration) {
+	m.tell("RELOADING=1", "MONOTONIC_USEC="+monotonic(), extension(atMost))
+}
+
+// reloaded says that the host serves as before; err is why it didn't change, or nil.
+func (m notifier) reloaded(err error) {
+	status := ""
 	if err != nil {
-		return fmt.Errorf("notify the service manager: %w", err)
+		status = output.Cell(err.Error()) // a second line would be a field of its own
 	}
-	defer func() { _ = conn.Close() }() // a datagram is sent or isn't
-	if _, err := conn.Write([]byte(strings.Join(state, "\n"))); err != nil {
-		return fmt.Errorf("notify the service manager: %w", err)
+	if text := []rune(status); len(text) > maxStatus {
+		status = string(text[:maxStatus]) + "…"
 	}
-	return nil
+	m.tell("READY=1", "STATUS="+status)
+}
+
+// maxStatus bounds what `systemctl status` shows. systemd drops messages above 4 KiB.
+const maxStatus = 400
+
+// stopping says that the host ends, and how long its running calls may take.
+func (m notifier) stopping(atMost time.Duration) { m.tell("STOPPING=1", extension(atMost)) }
+
+func extension(d time.Duration) string {
+	return "EXTEND_TIMEOUT_USEC=" + strconv.FormatInt(d.Microseconds(), 10)
+}
+
+// stopMargin is what a host needs beyond its calls to stop its workers.
+const stopMargin = 15 * time.Second
+
+// stopTime is how long a host may take to stop.
+func stopTime(c *config.Config) time.Duration { return c.ShutdownTimeout + cancelGrace(c) + stopMargin }
+
+// startTime is how long a host may take to start: every worker after the other.
+func startTime(c *config.Config) time.Duration {
+	all := stopMargin
+	for _, pool := range c.Pools {
+		all += time.Duration(max(pool.Settings.PoolSize, 1)) * pool.Settings.StartTimeout
+	}
+	return all
+}
+
+// upgradeTime is how long it may take until another process serves.
+func upgradeTime(c *config.Config) time.Duration {
+	return c.UpgradeWait + cancelGrace(c) + startTime(c)
+}
+
+func cancelGrace(c *config.Config) (longest time.Duration) {
+	for _, pool := range c.Pools {
+		longest = max(longest, pool.Settings.CancelGrace)
+	}
+	return longest
 }

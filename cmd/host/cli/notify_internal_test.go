@@ -1,43 +1,183 @@
 package cli
 
 import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/snakepit-go/snakepit/cmd/host/backend"
 )
 
-func TestAServiceManagerIsToldWhoTheHostIs(t *testing.T) {
+func TestAServiceManagerIsToldAtItsPathOrItsAbstractName(t *testing.T) {
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "sp-notify-") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	path := filepath.Join(dir, "notify.sock")
-	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
-	if err != nil {
-		t.Skipf("no datagram sockets here: %v", err)
+	addresses := []string{filepath.Join(dir, "notify # 100%.sock")}
+	if runtime.GOOS == "linux" {
+		addresses = append(addresses, "@"+filepath.Base(dir))
 	}
-	defer manager.Close()
-	p, _ := bareProgram()
-	if err := p.notifySystemd("READY=1"); err != nil {
-		t.Errorf("without a service manager: %v", err)
+	for _, address := range addresses {
+		listener, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: address, Net: "unixgram"})
+		if err != nil {
+			t.Skipf("no datagram sockets here: %v", err)
+		}
+		p, _ := bareProgram()
+		p.getenv = func(name string) string { return map[string]string{"NOTIFY_SOCKET": address}[name] }
+		m := p.serviceManager()
+		m.ownPIDs = false
+		m.ready(4711)
+		got := make([]byte, 100)
+		n, err := listener.Read(got)
+		if err != nil || string(got[:n]) != "READY=1\nSTATUS=\nMAINPID=4711" {
+			t.Errorf("%s got %q, %v", address, got[:n], err)
+		}
+		_ = listener.Close()
 	}
-	p.getenv = func(name string) string { return map[string]string{"NOTIFY_SOCKET": path}[name] }
-	if err := p.notifySystemd("READY=1", "MAINPID=4711"); err != nil {
-		t.Fatal(err)
+}
+
+func TestANotificationThatFailsIsNotedAndNoMore(t *testing.T) {
+	t.Parallel()
+	for _, address := range []string{"/nobody/here.sock", "@nobody-listens", "vsock:1", "vsock-fax:1:2", "vsock:1:99999999999", "elsewhere"} {
+		p, o := bareProgram()
+		p.getenv = func(name string) string { return map[string]string{"NOTIFY_SOCKET": address}[name] }
+		p.serviceManager().ready(1)
+		if text := o.String(); !strings.Contains(text, "the service manager wasn't told READY=1: ") || strings.Count(text, "\n") != 1 {
+			t.Errorf("%s: stderr has %q", address, text)
+		}
 	}
-	got := make([]byte, 100)
-	n, err := manager.Read(got)
-	if err != nil || string(got[:n]) != "READY=1\nMAINPID=4711" {
-		t.Errorf("the service manager got %q, %v", got[:n], err)
+	p, o := bareProgram()
+	p.serviceManager().ready(1)
+	if text := o.String(); text != "" {
+		t.Errorf("without a service manager stderr has %q", text)
 	}
-	if err := manager.Close(); err != nil {
-		t.Fatal(err)
+}
+
+// messages are what a service manager got.
+type messages struct {
+	mu  sync.Mutex
+	got []string
+}
+
+func (m *messages) manager(watchdog time.Duration) notifier {
+	return notifier{watchdog: watchdog, stderr: new(bytes.Buffer), send: func(b []byte) error {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.got = append(m.got, string(b))
+		return nil
+	}}
+}
+
+func (m *messages) take() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	got := m.got
+	m.got = nil
+	return got
+}
+
+func TestWhyAReloadFailedStaysOneBoundedField(t *testing.T) {
+	t.Parallel()
+	var m messages
+	m.manager(0).reloaded(errors.New("first\nMAINPID=1\n" + strings.Repeat("é", 5000)))
+	got := m.take()
+	if len(got) != 1 || strings.Count(got[0], "\n") != 1 || !strings.HasPrefix(got[0], "READY=1\nSTATUS=first") || len(got[0]) > 1024 {
+		t.Errorf("the service manager got %q", got)
 	}
-	_ = os.Remove(path)
-	if err := p.notifySystemd("READY=1"); err == nil {
-		t.Error("a service manager that isn't there was told")
+}
+
+func TestASlowStartIsGivenMoreTimeButNotForEver(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var m messages
+		life := m.manager(0).newLife(time.Minute)
+		life.begin()
+		time.Sleep(time.Hour)
+		synctest.Wait()
+		if got := m.take(); len(got) != 6 || got[0] != "EXTEND_TIMEOUT_USEC=30000000" {
+			t.Errorf("within an hour the service manager got %q", got)
+		}
+		life.stop()
+	})
+}
+
+// mayBeStuck is a host that can cease to answer.
+type mayBeStuck struct {
+	fakeHost
+
+	stuck atomic.Bool
+}
+
+func (h *mayBeStuck) Status(context.Context) (backend.Status, error) {
+	if h.stuck.Load() {
+		return backend.Status{}, errors.New("stuck")
+	}
+	return backend.Status{}, nil
+}
+
+func TestTheWatchdogHearsFromAHostThatStartsAndFromOneThatAnswers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var m messages
+		life := m.manager(4 * time.Second).newLife(0)
+		life.begin()
+		signs := func() int {
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			return len(slices.DeleteFunc(m.take(), func(s string) bool { return s != "WATCHDOG=1" }))
+		}
+		if n := signs(); n < 30 {
+			t.Errorf("%d signs of life in a minute of a start", n)
+		}
+		h := &mayBeStuck{}
+		life.started(h)
+		if n := signs(); n < 30 {
+			t.Errorf("%d signs of life in a minute", n)
+		}
+		h.stuck.Store(true)
+		if n := signs(); n > 0 {
+			t.Errorf("%d signs of life from a host that doesn't answer", n)
+		}
+		life.stop()
+	})
+}
+
+func TestTheWatchdogOfAnotherProcessIsNotServed(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		pid, usec string
+		want      time.Duration
+	}{
+		{"", "3000000", 3 * time.Second},
+		{strconv.Itoa(os.Getpid()), "3000000", 3 * time.Second},
+		{"1", "3000000", 0},
+		{"", "", 0},
+		{"", "-5", 0},
+		{"", "0", 0},
+		{"", fmt.Sprint(uint64(1) << 63), 0},
+		{"", "9223372036854775807", 0},
+	} {
+		p, _ := bareProgram()
+		p.getenv = func(name string) string {
+			return map[string]string{"NOTIFY_SOCKET": "/run/x", "WATCHDOG_PID": c.pid, "WATCHDOG_USEC": c.usec}[name]
+		}
+		if got := p.serviceManager().watchdog; got != c.want {
+			t.Errorf("WATCHDOG_PID=%s WATCHDOG_USEC=%s: %s, want %s", c.pid, c.usec, got, c.want)
+		}
 	}
 }

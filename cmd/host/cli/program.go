@@ -33,12 +33,14 @@ type program struct {
 	detect         func(ctx context.Context) (hardware.Hardware, error)
 	offline        offline // what is done to the data directory of a stopped host
 
-	printed toolOutput // what the tools of call's own host print; nil: there's no such host
-	opts    options
-	started bool           // a command's own code has run, so the command line was right
-	anyHost bool           // the command may talk to a host that nobody has named
-	calling bool           // but only if no other one can be meant: it runs a tool
-	found   *discover.Host // it does; nil: it doesn't
+	printed  toolOutput     // what the tools of call's own host print; nil: there's no such host
+	terminal *debugTerminal // nil: no breakpoint gets one
+	onReady func(backend.LocalHost) // called when serve has said that it's ready; may be nil
+	opts     options
+	started  bool           // a command's own code has run, so the command line was right
+	anyHost  bool           // the command may talk to a host that nobody has named
+	calling  bool           // but only if no other one can be meant: it runs a tool
+	found    *discover.Host // it does; nil: it doesn't
 }
 
 // options are the flags of every command.
@@ -52,7 +54,7 @@ type options struct {
 }
 
 func newProgram(stdin io.Reader, stdout, stderr io.Writer) *program {
-	return &program{stdin: stdin, stdout: stdout, stderr: stderr, getenv: os.Getenv, environ: os.Environ, hangups: notifyHangup, dial: backend.Dial, launch: backend.Launch, runCleanup: embed.Cleanup, detect: hardware.New().Detect, offline: offlineHosts{}}
+	return &program{stdin: stdin, stdout: stdout, stderr: stderr, getenv: os.Getenv, environ: os.Environ, hangups: func(chan<- os.Signal) {}, dial: backend.Dial, launch: backend.Launch, runCleanup: embed.Cleanup, detect: hardware.New().Detect, offline: offlineHosts{}}
 }
 
 // run runs one command line and returns the exit code. When ctx is done a call is
@@ -62,6 +64,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	p.addToolFlags(root, args)                                     //nolint:contextcheck // completion has no context of its own
 	root.SetArgs(append([]string{}, markToolFlags(root, args)...)) // never nil: cobra would take the process's own
 	cmd, err := root.ExecuteContextC(ctx)
+	p.terminal.close()
 	if err != nil && !p.started {
 		err = p.usage(cmd, err)
 	}
@@ -133,10 +136,11 @@ failed, and 2 if the command line is wrong.`,
 	root.SetFlagErrorFunc(explainFlag)
 	p.addGlobalFlags(root)
 	p.runAlone(root)
-	root.AddCommand(p.findsOnlyHost(p.callCommand()), p.serveCommand(), p.stopCommand(), p.findsOnlyHost(p.statusCommand()), p.findsOnlyHost(p.poolsCommand()),
-		p.findsOnlyHost(p.workersCommand()), p.findsOnlyHost(p.sessionsCommand()), p.findsOnlyHost(p.topCommand()), p.logsCommand(), p.findsOnlyHost(p.toolsCommand()),
+	root.AddCommand(p.findsOnlyHost(p.callCommand()), p.findsOnlyHost(p.resultCommand()), p.findsOnlyHost(p.benchCommand()), p.serveCommand(), p.stopCommand(), p.findsOnlyHost(p.statusCommand()), p.findsOnlyHost(p.poolsCommand()),
+		p.findsOnlyHost(p.workersCommand()), p.findsOnlyHost(p.sessionsCommand()), p.findsOnlyHost(p.topCommand()), p.logsCommand(), p.findsOnlyHost(p.eventsCommand()), p.findsOnlyHost(p.toolsCommand()),
+		p.findsOnlyHost(p.stackCommand()), p.findsOnlyHost(p.profileCommand()), p.crashesCommand(), p.findsOnlyHost(p.mcpCommand()), p.accessTokenCommand(),
 		p.reloadCommand(), p.drainCommand(), p.killCommand(), p.upgradeCommand(), p.clusterCommand(), p.configCommand(), p.cleanupCommand(), p.hardwareCommand(),
-		p.installSDKCommand(), p.versionCommand(), p.completionCommand(), help)
+		p.setupCommand(), p.doctorCommand(), p.genCommand(), p.devCommand(), p.installSDKCommand(), p.versionCommand(), p.completionCommand(), help)
 	return root
 }
 
@@ -146,7 +150,7 @@ func (p *program) addGlobalFlags(root *cobra.Command) {
 	p.addFolderFlag(root, flags, &p.opts.dataDir, "data-dir", "`DIR` has the host's state (default ~/.local/state/snakepit)")
 	flags.Var(&instanceName{&p.opts.instance}, "instance", "host `NAME` of several on one data directory")
 	flags.VarP(&pathFlag{&p.opts.config, p.file}, "config", "c", "the host is the one with the configuration `FILE` (default: $SNAKEPIT_CONFIG)")
-	flags.Var(&pathFlag{&p.opts.host, p.file}, "host", "talk to the host at `ADDR[,ADDR]`: a socket's path or HOST:PORT")
+	flags.Var(&pathFlag{&p.opts.host, p.file}, "host", "talk to the host at `ADDR[,ADDR]`: a socket's path, HOST:PORT or a URL")
 	flags.StringArrayVar(&p.opts.set, "set", nil, "set a knob, as `KNOB=VALUE`; can be repeated")
 	p.opts.output = outputText
 	flags.VarP(&choice{&p.opts.output, []string{outputText, outputJSON}}, "output", "o", "output format (default text)")

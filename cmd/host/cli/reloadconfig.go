@@ -73,7 +73,7 @@ func printReload(w io.Writer, r backend.ConfigReload) error {
 }
 
 // awaitHangup gives the signals by which a host is told to read its configuration
-// again. Without a file there's none to read, and the signal ends the program as ever.
+// again. Without a file there's none to read, and the signal ends the host in order.
 func (p *program) awaitHangup(file string) <-chan os.Signal {
 	if file == "" {
 		return nil
@@ -84,7 +84,7 @@ func (p *program) awaitHangup(file string) <-chan os.Signal {
 }
 
 // reloadAfterHangup has the host read its configuration again, and tells on stderr what came of it.
-func (p *program) reloadAfterHangup(ctx context.Context, h backend.LocalHost) {
+func (p *program) reloadAfterHangup(ctx context.Context, h backend.LocalHost) error {
 	r, err := h.ReloadConfig(ctx)
 	switch {
 	case err != nil:
@@ -94,4 +94,5 @@ func (p *program) reloadAfterHangup(ctx context.Context, h backend.LocalHost) {
 	default:
 		_ = printReload(p.stderr, r) // as above
 	}
+	return err
 }

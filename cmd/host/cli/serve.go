@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -30,15 +29,18 @@ every worker can take calls:
   ready node=local pid=4711 socket=/run/snakepit/1f2e3d4c/api.sock workers=2
 
 A node of a cluster adds node_id and cluster_address, and quorum=no if it found no majority of
-the nodes: until there is one it serves only calls without a session.
+the nodes: until there is one it serves only calls without a session. With the knob http_listen
+the line ends with its url, and with page, an address that signs one browser in.
 
   SIGTERM, Ctrl-C   finish the running calls, stop the workers; exit code 0
   a second one      stop the workers at once; exit code 1
-  SIGHUP            with -c: read the configuration again, as snakepit reload --config does
+  SIGHUP            with -c: read the configuration again, as snakepit reload --config does;
+                    without, or when the terminal was closed: as SIGTERM
   SIGUSR2           let a new process take over, as snakepit upgrade does; exit code 0
 
 After a crash the workers wait for orphan_grace. A host that starts on the same data directory
-within that time takes them over, with their memory. The log goes to stderr (--set log_level=info).`,
+within that time takes them over, with their memory and their running calls.
+The log goes to stderr (--set log_level=info).`,
 		Example: `  snakepit serve tools.py
   snakepit serve snakepit.yaml
   snakepit serve tools.py:Digits --workers 4 --data-dir /var/lib/snakepit
@@ -56,6 +58,7 @@ within that time takes them over, with their memory. The log goes to stderr (--s
 	p.addConfigFlag(cmd, &f.config)
 	p.addAdapterFlags(cmd, &f.adapter, &f.workers)
 	cmd.Flags().BoolVar(&f.watch, "watch", false, "replace the workers when the adapter's Python files change")
+	addDebugFlag(cmd, &f.debug)
 	f.cluster.add(cmd)
 	return cmd
 }
@@ -100,6 +103,23 @@ func (p *program) serve(ctx context.Context, f hostFlags) error {
 	if l.Inherit, err = inheritedFiles(); err != nil {
 		return err
 	}
+	if err := p.startDebugging(ctx, f.debug, &l, c); err != nil {
+		return err
+	}
+	if f.dev != nil {
+		f.dev(&l, c)
+	}
+	return p.runHost(ctx, l, c, reread)
+}
+
+// runHost starts the host, and returns when it has ended.
+func (p *program) runHost(ctx context.Context, l backend.LaunchOptions, c *config.Config, reread <-chan os.Signal) error {
+	m := p.serviceManager()
+	life := m.newLife(startTime(c))
+	defer life.stop()
+	if l.OnHandOver, l.OnTakeOver = m.handOver, life.begin; l.Inherit == nil {
+		life.begin()
+	}
 	h, err := p.launch(ctx, l)
 	if err != nil && ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		_, _ = fmt.Fprintln(p.stderr, "snakepit: stopped before it was ready")
@@ -108,7 +128,8 @@ func (p *program) serve(ctx context.Context, f hostFlags) error {
 	if err != nil {
 		return err
 	}
-	err = p.serveUntilDone(ctx, h, reread)
+	life.started(h)
+	err = serving{p, h, m, c}.untilDone(ctx, reread)
 	if cerr := h.Close(); err == nil {
 		err = cerr // the same, where it ended by itself
 	}
@@ -128,8 +149,16 @@ func (p *program) newLaunch(f hostFlags) (backend.LaunchOptions, *config.Config,
 	return backend.LaunchOptions{
 		File: f.config, Environ: p.environ(), Adapter: f.adapter, Workers: f.workers,
 		Set:    slices.Concat(p.opts.set, f.cluster.pairs()),
-		Logger: p.logger(c.LogLevel), Version: version(),
+		Logger: p.logger(c.LogLevel), Version: version(), Progress: p.progressLines(),
 	}, c, nil
+}
+
+// progressLines is stderr, unless a script reads JSON there.
+func (p *program) progressLines() io.Writer {
+	if p.json() {
+		return io.Discard
+	}
+	return output.LogWriter{W: p.stderr}
 }
 
 // warn tells what is odd about a configuration, where the log doesn't.
@@ -142,37 +171,45 @@ func (p *program) warn(c *config.Config) {
 	}
 }
 
-// serveUntilDone says that the host is ready and drains it once ctx is done. The
-// error is the host's, where it ended by itself.
-func (p *program) serveUntilDone(ctx context.Context, h backend.LocalHost, reread <-chan os.Signal) error {
-	st, err := h.Status(ctx)
+// serving is a host that is ready.
+type serving struct {
+	*program
+
+	host    backend.LocalHost
+	manager notifier
+	config  *config.Config // that of the start
+}
+
+// untilDone says that the host is ready and drains it once ctx is done. The error is the
+// host's, where it ended by itself.
+func (s serving) untilDone(ctx context.Context, reread <-chan os.Signal) error {
+	st, err := s.host.Status(ctx)
 	if err == nil {
-		err = printReady(p.stdout, h, st, p.json())
-	}
-	if err == nil {
-		err = p.notifySystemd("READY=1", fmt.Sprintf("MAINPID=%d", st.PID))
+		err = printReady(s.stdout, s.host, st, s.json())
 	}
 	if err != nil && ctx.Err() == nil {
 		return err
 	}
-	err = p.await(ctx, h, reread)
+	s.manager.ready(st.PID)
+	if s.onReady != nil {
+		s.onReady(s.host)
+	}
+	err = s.await(ctx, reread)
 	switch {
 	case ctx.Err() != nil:
-		return p.drain(ctx, h)
-	case err == nil && h.Left():
-		_, _ = fmt.Fprintln(p.stderr, "snakepit: this node has left its cluster")
+		return s.drain(ctx)
+	case err == nil && s.host.Left():
+		_, _ = fmt.Fprintln(s.stderr, "snakepit: this node has left its cluster")
 		return nil
-	case err == nil && h.Heir() == 0:
+	case err == nil && s.host.Heir() == 0:
 		return errdefs.New(errdefs.Internal, "the host ended by itself")
-	case err == nil:
-		return p.notifySystemd(fmt.Sprintf("MAINPID=%d", h.Heir()))
 	}
 	return err
 }
 
 // await waits until the host has ended or ctx is done, and meanwhile upgrades it, or
 // has it read its configuration again, when asked to.
-func (p *program) await(ctx context.Context, h backend.LocalHost, reread <-chan os.Signal) error {
+func (s serving) await(ctx context.Context, reread <-chan os.Signal) error {
 	waiting, done := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -180,34 +217,47 @@ func (p *program) await(ctx context.Context, h backend.LocalHost, reread <-chan 
 	wg.Go(func() {
 		for {
 			select {
-			case <-p.upgrades:
-				if _, err := h.Upgrade(waiting); err != nil {
-					output.PrintError(p.stderr, err, false)
-				}
+			case <-s.upgrades:
+				s.upgradeAfterSignal(waiting)
 			case <-reread:
-				p.reloadAfterHangup(waiting, h)
+				s.manager.reloading(startTime(s.config))
+				s.manager.reloaded(s.reloadAfterHangup(waiting, s.host))
 			case <-waiting.Done():
 				return
 			}
 		}
 	})
-	return h.Wait(ctx)
+	return s.host.Wait(ctx)
 }
 
-// drain lets the running calls end; the second signal cuts them off.
-func (p *program) drain(ctx context.Context, h backend.LocalHost) error {
+// upgradeAfterSignal lets another process take over. That one says when it's ready.
+func (s serving) upgradeAfterSignal(ctx context.Context) {
+	s.manager.reloading(upgradeTime(s.config))
+	if _, err := s.host.Upgrade(ctx); err != nil {
+		output.PrintError(s.stderr, err, false)
+		s.manager.reloaded(err)
+	}
+}
+
+// drain lets the running calls end; the second signal cuts them off. A process that takes over
+// ends too.
+func (s serving) drain(ctx context.Context) error {
+	s.manager.stopping(stopTime(s.config))
+	if h, ok := s.host.(interface{ StopHeir() }); ok {
+		h.StopHeir()
+	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
 	wg.Go(func() {
 		select {
-		case <-p.force:
+		case <-s.force:
 			cancel()
 		case <-ctx.Done():
 		}
 	})
-	err := h.Shutdown(ctx)
+	err := s.host.Shutdown(ctx)
 	if ctx.Err() != nil {
 		return errdefs.New(errdefs.Cancelled, "a second signal stopped the workers at once")
 	}
@@ -224,6 +274,8 @@ type readyLine struct {
 	PID            int     `json:"pid" doc:"process id of the host"`
 	Quorum         *bool   `json:"quorum,omitempty" doc:"false: a majority of the nodes is missing, and only calls without a session run; only of a cluster's node"`
 	Socket         string  `json:"socket" doc:"path of the socket for clients on this machine"`
+	URL            string  `json:"url,omitempty" doc:"of the HTTP listener; only with the knob http_listen"`
+	Page           string  `json:"page,omitempty" doc:"signs one browser in to the web page, within 15 minutes"`
 	Workers        int     `json:"workers" doc:"workers that can take calls"`
 }
 
@@ -233,23 +285,37 @@ func printReady(w io.Writer, h backend.LocalHost, st backend.Status, asJSON bool
 		workers += pool.Ready
 	}
 	id, address := h.Membership()
+	url, page := urlsOf(h)
 	if asJSON {
-		line := readyLine{DataDir: st.DataDir, Event: "ready", Node: st.Node, PID: st.PID, Socket: h.Socket(), Workers: workers}
+		line := readyLine{DataDir: st.DataDir, Event: "ready", Node: st.Node, PID: st.PID, Socket: h.Socket(), URL: url, Page: page, Workers: workers}
 		if id != "" {
 			quorum := h.Quorum()
 			line.NodeID, line.ClusterAddress, line.Quorum = id, &address, &quorum
 		}
-		return json.NewEncoder(w).Encode(line)
+		return output.JSONLine(w, line)
 	}
-	_, err := fmt.Fprintf(w, "ready node=%s pid=%d socket=%s workers=%d", st.Node, st.PID, h.Socket(), workers)
+	_, err := fmt.Fprintf(w, "ready node=%s pid=%d socket=%s workers=%d", output.Cell(st.Node), st.PID, output.Clean(h.Socket()), workers)
 	if err == nil && id != "" {
 		_, err = fmt.Fprintf(w, " node_id=%s cluster_address=%s", id, address)
 	}
 	if err == nil && !h.Quorum() {
 		_, err = fmt.Fprint(w, " quorum=no")
 	}
+	if err == nil && url != "" {
+		_, err = fmt.Fprint(w, " url=", url, " page=", page)
+	}
 	if err == nil {
 		_, err = fmt.Fprintln(w)
 	}
 	return err
+}
+
+func urlsOf(h backend.LocalHost) (url, page string) {
+	if listening, ok := h.(interface {
+		URL() string
+		PageURL() string
+	}); ok {
+		return listening.URL(), listening.PageURL()
+	}
+	return "", ""
 }

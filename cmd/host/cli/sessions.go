@@ -20,13 +20,13 @@ func (p *program) sessionsCommand() *cobra.Command {
 		Short: "List the open sessions",
 		Long: `List the open sessions: the node and the worker that have each one, and when it expires if it
 isn't used. In a cluster the list has the sessions of all nodes. Only its own node knows when a
-session expires: ask that one with --host where EXPIRES is "-".`,
+session expires: where EXPIRES is "-", "sessions show" asks it.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, _ []string) error {
 		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.sessions(ctx, e, pool) })
 	})
-	cmd.AddCommand(p.sessionsCloseCommand(), p.sessionsMoveCommand())
+	cmd.AddCommand(p.sessionsShowCommand(), p.sessionsCloseCommand(), p.sessionsMoveCommand(), p.sessionsRestoreCommand())
 	cmd.Flags().StringVar(&pool, "pool", "", "only the sessions of pool `P`")
 	complete(cmd, "pool", p.completePool)
 	return cmd

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/members"
 )
 
@@ -23,6 +24,9 @@ func (p *program) statusCommand() *cobra.Command {
 		Use:   "status [--wait TIME]",
 		Short: "Show the state of the host and its pools",
 		Long: `Show the running host: its process, its pools, and how busy they are.
+
+A host is ready once each pool has had a worker. While workers are missing, the state says how many
+are ready.
 
 CALLS counts calls that were started on a worker, each once, however often it was retried.
 ERRORS counts all failed calls by reason, including calls that never reached a worker.`,
@@ -105,7 +109,7 @@ func (p *program) json() bool { return p.opts.output == outputJSON }
 func printStatus(w io.Writer, st backend.Status, now time.Time) error {
 	rows := [][]string{
 		{"node", st.Node},
-		{"state", st.State},
+		{"state", stateText(st)},
 		{"pid", strconv.Itoa(st.PID)},
 		{"version", st.Version},
 		{"started", startedText(st.StartedAt, now)},
@@ -114,6 +118,9 @@ func printStatus(w io.Writer, st backend.Status, now time.Time) error {
 	}
 	if st.Cluster != nil {
 		rows = append(rows, []string{"cluster", st.Cluster.Summary})
+	}
+	for _, warning := range st.Warnings {
+		rows = append(rows, []string{"warning", output.Clean(warning)})
 	}
 	if len(st.Refused) > 0 {
 		rows = append(rows, []string{"refused", errorCounts(st.Refused)})
@@ -137,6 +144,20 @@ func printStatus(w io.Writer, st backend.Status, now time.Time) error {
 		return err
 	}
 	return printStartErrors(w, st.Pools)
+}
+
+// stateText is the host's state, and how many workers are ready as long as some aren't. The
+// word alone comes first: scripts read it.
+func stateText(st backend.Status) string {
+	ready, size := 0, 0
+	for _, pool := range st.Pools {
+		ready += min(pool.Ready, pool.Size)
+		size += pool.Size
+	}
+	if ready == size || st.State != string(host.StateStarting) && st.State != string(host.StateReady) {
+		return st.State
+	}
+	return fmt.Sprintf("%s (%d of %s ready)", st.State, ready, output.Count(size, "worker", "s"))
 }
 
 func printStartErrors(w io.Writer, pools []backend.PoolStatus) error {

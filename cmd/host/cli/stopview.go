@@ -5,6 +5,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/embed"
 )
 
@@ -22,7 +23,7 @@ func (s *stopping) watchCalls(ctx context.Context, r embed.Record) *callView {
 	}
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	e, err := s.dialTarget(ctx, "unix:"+r.Socket)
+	e, err := s.dialTarget(ctx, discover.SocketTarget(r.Socket))
 	if err != nil {
 		return &callView{}
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,7 +23,10 @@ func successor(files []*os.File) (*os.Process, error) {
 	}
 	cmd := exec.Command(path) //nolint:noctx,gosec // it outlives us on purpose; it's this very program
 	cmd.Args = os.Args
-	cmd.Env = append(os.Environ(), inheritedVariable+"="+strconv.Itoa(len(files)))
+	own := "WATCHDOG_PID=" + strconv.Itoa(os.Getpid()) // the watchdog will be the new process's
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(kv string) bool { return kv == own })
+	cmd.Env = append(cmd.Env, inheritedVariable+"="+strconv.Itoa(len(files)))
+	cmd.SysProcAttr = siblingOf(os.Getenv("NOTIFY_SOCKET"))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.ExtraFiles = files
 	if err := cmd.Start(); err != nil {

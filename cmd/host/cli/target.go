@@ -49,7 +49,7 @@ func (p *program) target() (string, error) {
 	case found.Elsewhere:
 		p.found = &found.Host
 	}
-	return "unix:" + found.Host.Socket, nil
+	return discover.SocketTarget(found.Host.Socket), nil
 }
 
 // namesAddress is the flag or the variable that names the host by an address; empty: none does.

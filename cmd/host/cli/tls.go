@@ -14,6 +14,9 @@ func (p *program) dialTarget(ctx context.Context, target string) (backend.Host, 
 	if err != nil {
 		return nil, err
 	}
+	if strings.HasPrefix(target, "http://") || strings.HasPrefix(target, "https://") {
+		return backend.DialURL(ctx, target, strings.TrimSpace(p.getenv("SNAKEPIT_TOKEN")))
+	}
 	if dir := c.TLSDir; dir != "" && !ofSocket(target) {
 		return backend.DialTLS(ctx, target, dir)
 	}

@@ -27,11 +27,14 @@ func markToolFlags(root *cobra.Command, line []string) []string {
 		return slices.Concat(line[:1], markToolFlags(root, line[1:max(1, last)]), line[max(1, last):])
 	}
 	cmd, words, err := root.Find(line)
-	if err != nil || cmd.Parent() != root || cmd.Name() != "call" {
+	if err != nil || cmd.Parent() != root || !takesTool(cmd) {
 		return line
 	}
-	return append([]string{"call"}, markUnknown(ownFlags(cmd), words)...)
+	return append([]string{cmd.Name()}, markUnknown(ownFlags(cmd), words)...)
 }
+
+// takesTool reports whether a tool and its arguments follow a command.
+func takesTool(cmd *cobra.Command) bool { return cmd.Name() == "call" || cmd.Name() == "bench" }
 
 // ownFlags are all flags that a command itself takes.
 func ownFlags(cmd *cobra.Command) *pflag.FlagSet {

@@ -20,6 +20,7 @@ the curves are those of all pools together.
 
   q, Ctrl-C   quit
   p, w        show pools, or workers
+  c           show charts of calls, errors, times, queue and memory
 
 If stdin or stdout isn't a terminal, or TERM is dumb, it prints a table each interval, until
 Ctrl-C or --count times.`,
@@ -33,6 +34,7 @@ Ctrl-C or --count times.`,
 	cmd.Flags().IntVar(&o.Count, "count", 0, "end after `N` looks (default: go on)")
 	cmd.Flags().StringVar(&o.Pool, "pool", "", "only pool `P`")
 	cmd.Flags().BoolVar(&o.Workers, "workers", false, "begin with the workers")
+	cmd.Flags().BoolVar(&o.Charts, "charts", false, "begin with the charts, in a terminal")
 	complete(cmd, "pool", p.completePool)
 	return cmd
 }

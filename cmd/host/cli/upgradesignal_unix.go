@@ -10,7 +10,3 @@ import (
 
 // notifyUpgrade asks for the signal that means an upgrade.
 func notifyUpgrade(c chan<- os.Signal) { signal.Notify(c, syscall.SIGUSR2) }
-
-// notifyHangup asks for the signal that means that the configuration is to be read
-// again.
-func notifyHangup(c chan<- os.Signal) { signal.Notify(c, syscall.SIGHUP) }

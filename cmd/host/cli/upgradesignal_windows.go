@@ -4,6 +4,3 @@ import "os"
 
 // notifyUpgrade does nothing: there is no such signal here.
 func notifyUpgrade(chan<- os.Signal) {}
-
-// notifyHangup does nothing: there is no such signal.
-func notifyHangup(chan<- os.Signal) {}

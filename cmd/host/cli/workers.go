@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"strings"
+	"path"
 	"context"
 	"io"
 	"slices"
@@ -55,13 +57,29 @@ func (p *program) workers(ctx context.Context, e backend.Host, pool string) erro
 	return printWorkers(p.stdout, list, now)
 }
 
+// pidText is empty while a worker has no process yet.
+func pidText(pid int) string {
+	if pid == 0 {
+		return ""
+	}
+	return strconv.Itoa(pid)
+}
+
+// runtimeText has the name of a Python's environment.
+func runtimeText(w backend.WorkerStatus) string {
+	if prefix, _, ok := strings.Cut(w.Executable, "/bin/python"); ok {
+		return w.Runtime + " in " + path.Base(prefix)
+	}
+	return w.Runtime
+}
+
 func printWorkers(w io.Writer, list []backend.WorkerStatus, now time.Time) error {
-	rows := [][]string{{"ID", "POOL", "NODE", "PID", "STATE", "BUSY", "CALLS", "ERRORS", "LAST", "SESSIONS", "MEMORY", "AGE"}}
+	rows := [][]string{{"ID", "POOL", "NODE", "PID", "STATE", "BUSY", "CALLS", "ERRORS", "LAST", "SESSIONS", "MEMORY", "AGE", "RUNTIME"}}
 	for _, x := range list {
 		rows = append(rows, []string{
-			x.ID, x.Pool, x.Node, strconv.Itoa(x.PID), x.State,
+			x.ID, x.Pool, x.Node, pidText(x.PID), x.State,
 			strconv.Itoa(x.Busy) + "/" + strconv.Itoa(x.Slots), strconv.FormatUint(x.Calls, 10),
-			strconv.FormatUint(x.Errors, 10), x.LastError, strconv.Itoa(x.SessionCount), output.Bytes(x.RSSBytes), output.Age(x.StartedAt, now),
+			strconv.FormatUint(x.Errors, 10), x.LastError, strconv.Itoa(x.SessionCount), output.Bytes(x.RSSBytes), output.Age(x.StartedAt, now), runtimeText(x),
 		})
 	}
 	return output.Table(w, rows)

@@ -1,6 +1,7 @@
 package output
 
 import (
+	"regexp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +53,14 @@ type Failure struct {
 	Where      map[string]string `json:"where,omitempty" doc:"node, pool, worker, session, tool and call, as far as known"`
 	Exception  *exception        `json:"exception,omitempty" doc:"the Python exception"`
 	Exit       *exit             `json:"exit,omitempty" doc:"how the worker's process ended"`
+	Diagnosis  *diagnosis        `json:"diagnosis,omitempty" doc:"what the tool was doing at a deadline, a hang or a crash"`
+}
+
+type diagnosis struct {
+	Stack   []errdefs.Frame `json:"stack" doc:"from the tool's function to the most recent one"`
+	Log     []string        `json:"log" doc:"last lines of the worker"`
+	Memory  uint64          `json:"rss_bytes" doc:"last sample of the worker's resident memory"`
+	Seconds float64         `json:"seconds" doc:"for how long the worker had the call"`
 }
 
 type exception struct {
@@ -60,6 +69,28 @@ type exception struct {
 	Message   string   `json:"message" doc:"its text"`
 	Traceback string   `json:"traceback" doc:"the Python traceback"`
 	Notes     []string `json:"notes" doc:"notes added to it"`
+	Details map[string]string `json:"details,omitempty" doc:"kind (shape, device or out_of_memory), with shapes, devices or bytes"`
+	Causes []string `json:"causes,omitempty" doc:"class and text of what it was raised from or during, nearest first"`
+	Members []string `json:"members,omitempty" doc:"the same of the exceptions in a group"`
+}
+
+func briefly(related []*errdefs.Exception) (all []string) {
+	for _, x := range related {
+		all = append(all, x.Type+": "+x.Message)
+	}
+	return all
+}
+
+// libraryFrames are three or more frames in a row of Python or installed packages.
+var libraryFrames = regexp.MustCompile(`(?m)(?:^  File "[^"]*(?:/lib/python|-packages/).*\n(?:    .*\n)*){3,}`)
+
+// ownFrames keeps the first and the last of each such row.
+func ownFrames(traceback string) string {
+	return libraryFrames.ReplaceAllStringFunc(traceback, func(row string) string {
+		const start = "\n  File "
+		frames := strings.Split(row, start)
+		return fmt.Sprintf("%s\n  … %d more in libraries, which -o json shows%s%s", frames[0], len(frames)-2, start, frames[len(frames)-1])
+	})
 }
 
 type exit struct {
@@ -81,10 +112,13 @@ func NewFailure(err error) Failure {
 		MayHaveRun: e.MayHaveRun, RetryAfter: e.RetryAfter.Seconds(), Where: whereMap(e.Where),
 	}
 	if x := e.Exception; x != nil {
-		f.Exception = &exception{x.Type, Filled(x.Bases), x.Message, x.Traceback, Filled(x.Notes)}
+		f.Exception = &exception{x.Type, Filled(x.Bases), x.Message, x.Traceback, Filled(x.Notes), x.Details, briefly(x.Causes), briefly(x.Members)}
 	}
 	if x := e.Exit; x != nil {
 		f.Exit = &exit{x.Code, x.Signal, Filled(x.Stderr)}
+	}
+	if d := e.Diagnosis; d != nil {
+		f.Diagnosis = &diagnosis{Filled(d.Stack), Filled(d.Log), d.Memory, d.RunTime.Seconds()}
 	}
 	return f
 }
@@ -145,11 +179,16 @@ func describe(e *errdefs.Error, p textStyle) string {
 	}
 	b.WriteString("\n")
 	if x := e.Exception; x != nil {
-		b.WriteString(indent(p, x.Traceback))
+		b.WriteString(indent(p, ownFrames(x.Traceback)))
 	}
 	if x := e.Exit; x != nil {
 		b.WriteString("  process ended with " + x.String() + "\n")
+	}
+	if x := e.Exit; x != nil && e.Diagnosis == nil {
 		b.WriteString(indent(p, strings.Join(x.Stderr, "\n")))
+	}
+	if d := e.Diagnosis; d != nil {
+		b.WriteString(indent(p, d.Text(d.OwnFrames())))
 	}
 	if w := e.Where.String(); w != "" {
 		b.WriteString("  where: " + Clean(w) + "\n")

@@ -19,7 +19,7 @@ func writeIndented(w io.Writer, payload []byte) error {
 		return err
 	}
 	b.WriteByte('\n')
-	_, err = w.Write(b.Bytes())
+	_, err = w.Write(escapeJSON(b.Bytes()))
 	return err
 }
 
@@ -29,7 +29,7 @@ func writeLine(w io.Writer, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = w.Write(append(text, '\n'))
+	_, err = w.Write(escapeJSON(append(text, '\n')))
 	return err
 }
 
@@ -50,16 +50,19 @@ func FilledMap[V any](m map[string]V) map[string]V {
 }
 
 // JSON writes one document, indented.
-func JSON(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
-	return enc.Encode(v)
-}
+func JSON(w io.Writer, v any) error { return encode(w, v, "  ") }
 
 // JSONLine writes one document in one line.
-func JSONLine(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
+func JSONLine(w io.Writer, v any) error { return encode(w, v, "") }
+
+func encode(w io.Writer, v any, indent string) error {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
+	enc.SetIndent("", indent)
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	_, err := w.Write(escapeJSON(b.Bytes()))
+	return err
 }

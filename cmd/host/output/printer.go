@@ -35,6 +35,7 @@ type Printer struct {
 	Out, Err io.Writer
 	Progress *ProgressBar
 	JSON     bool // -o json
+	Save string // --save
 }
 
 // Chunk prints one chunk of a stream, as it comes.
@@ -44,12 +45,18 @@ func (p *Printer) Chunk(payload []byte) error {
 }
 
 // Result prints what a tool returned: text and bytes as they are, a data frame on a terminal as a table, anything
-// else as JSON.
+// else as JSON. Text can't drive a terminal. A pipe gets it unchanged, since a result is data for the next program.
 func (p *Printer) Result(payload []byte) error {
 	p.Progress.End()
+	if files := filesOf(payload); p.Save != "" || len(files) > 0 && !p.JSON {
+		return p.save(files, payload)
+	}
 	if !p.JSON {
 		switch v := plain(payload).(type) {
 		case string:
+			if IsTerminal(p.Out) {
+				v = Clean(v)
+			}
 			_, err := io.WriteString(p.Out, v+"\n")
 			return err
 		case []byte:

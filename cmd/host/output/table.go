@@ -7,11 +7,15 @@ import (
 	"strings"
 	"text/tabwriter"
 	"unicode/utf8"
+
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // Clip shortens text for a message.
-func Clip(text string) string {
-	const most = 60
+func Clip(text string) string { return ClipTo(text, 60) }
+
+// ClipTo shortens text to at most that many characters.
+func ClipTo(text string, most int) string {
 	if utf8.RuneCountInString(text) <= most {
 		return text
 	}
@@ -26,16 +30,9 @@ func Count(n int, noun, plural string) string {
 	return strconv.Itoa(n) + " " + noun
 }
 
-// Clean replaces control characters, so that text from a tool can't drive the
-// reader's terminal. Newlines and tabs stay.
-func Clean(text string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\n' || r == '\t' || r >= ' ' && r != 0x7f && (r < 0x80 || r > 0x9f) {
-			return r
-		}
-		return '\uFFFD'
-	}, text)
-}
+// Clean replaces control characters, and those that change the order of the text around them, so
+// that text from a tool can't drive the reader's terminal. Newlines and tabs stay.
+func Clean(text string) string { return names.Shown(text) }
 
 // Table writes rows in aligned columns; the first one is the heading.
 func Table(w io.Writer, rows [][]string) error {

@@ -2,7 +2,6 @@ package sdk
 
 import (
 	"context"
-	_ "embed"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,9 +12,6 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/python"
 )
-
-//go:embed wheel.py
-var builder string
 
 // Result is what an installation has done.
 type Result struct {
@@ -121,7 +117,7 @@ func (t tools) wheel(ctx context.Context, path string, withProgram bool) (string
 	if err := python.Write(source); err != nil {
 		return "", errdefs.Wrap(errdefs.StartFailed, err, "unpack the SDK")
 	}
-	args := []string{"-c", builder, source, t.dir}
+	args := []string{filepath.Join(source, "build_wheel.py"), source, t.dir}
 	if withProgram {
 		own, err := os.Executable()
 		if err != nil {

@@ -26,6 +26,7 @@ type Options struct {
 	Count    int           // looks until the end; zero: no end
 	Pool     string        // empty: all
 	Workers  bool          // begin with the workers
+	Charts   bool          // begin with the charts
 
 	JSON   bool
 	In     io.Reader // keys, where it's a terminal
@@ -49,6 +50,7 @@ func Run(ctx context.Context, h backend.Host, o Options) error {
 	defer cancel()
 	looking.Go(func() { look(ctx, h, o, samples) })
 	v := newView(o.Workers, asciiOnly(o.Getenv))
+	v.charts = o.Charts
 	if t := openTerminal(o); t != nil && !o.JSON {
 		return onScreen(ctx, t, v, o, samples)
 	}

@@ -36,11 +36,14 @@ const curveLength = 40
 // view is what `top` shows: the newest sample, and what changed since the one before.
 type view struct {
 	workers bool
+	charts  bool // they stand in the place of the table
 	ascii   bool
 
 	before, now *sample
 	silent      error // why the newest look showed nothing
 	rate, p99   []float64
+
+	errors, queued, memory []float64
 }
 
 func newView(workers, ascii bool) *view { return &view{workers: workers, ascii: ascii} }
@@ -58,16 +61,25 @@ func (v *view) add(s sample) {
 	}
 	var all poolRates
 	var run host.Histogram
+	var queued, memory float64
 	for _, p := range s.status.Pools {
 		r := v.rates(p)
 		all.calls += r.calls
+		all.errors += r.errors
+		queued += float64(p.Queued)
 		run = merge(run, r.run)
 	}
-	v.rate = tail(append(v.rate, all.calls))
-	v.p99 = tail(append(v.p99, run.Quantile(0.99).Seconds()))
+	for _, w := range s.workers {
+		memory += float64(w.RSSBytes)
+	}
+	for list, value := range map[*[]float64]float64{
+		&v.rate: all.calls, &v.errors: all.errors, &v.p99: run.Quantile(0.99).Seconds(), &v.queued: queued, &v.memory: memory,
+	} {
+		*list = tail(append(*list, value), chartLength)
+	}
 }
 
-func tail(list []float64) []float64 { return list[max(len(list)-curveLength, 0):] }
+func tail(list []float64, n int) []float64 { return list[max(len(list)-n, 0):] }
 
 // merge puts two histograms together.
 func merge(a, b host.Histogram) host.Histogram {
@@ -83,9 +95,11 @@ func (v *view) press(key byte) bool {
 	case 'q', 'Q', ctrlC, ctrlD:
 		return false
 	case 'p', 'P':
-		v.workers = false
+		v.workers, v.charts = false, false
 	case 'w', 'W':
-		v.workers = true
+		v.workers, v.charts = true, false
+	case 'c', 'C':
+		v.charts = true
 	}
 	return true
 }
@@ -148,7 +162,10 @@ func total(counts map[string]uint64) (n uint64) {
 // screen is the view, cut to the size of a terminal.
 func (v *view) screen(width, height int) []string {
 	lines := append(v.head(), v.table()...)
-	keys := "q quit   p pools   w workers"
+	if head := v.head(); v.charts {
+		lines = slices.Concat(head, v.chartLines(width, height-len(head)-1))
+	}
+	keys := "q quit   p pools   w workers   c charts"
 	if room := height - 1; len(lines) > room {
 		left := len(lines) - max(room-1, 0)
 		lines = append(lines[:max(room-1, 0)], fmt.Sprintf("… and %d more", left))
@@ -248,6 +265,7 @@ func curve(values []float64, ascii bool) string {
 	if ascii {
 		steps = []rune("_.-:=+*#")
 	}
+	values = tail(values, curveLength)
 	top := slices.Max(values)
 	var b strings.Builder
 	for _, x := range values {

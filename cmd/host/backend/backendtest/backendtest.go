@@ -63,3 +63,19 @@ func Sessions() []backend.SessionStatus {
 		{ID: "c", Pool: "ml", Node: "other", Worker: "ml-7", Epoch: 5, OpenedAt: opened, Away: true},
 	}
 }
+
+// SessionDetails are those of the first and the last of Sessions, whose node doesn't answer.
+func SessionDetails() []backend.SessionDetails {
+	all, opened := Sessions(), time.Date(2026, 1, 2, 4, 4, 5, 0, time.UTC)
+	return []backend.SessionDetails{
+		{
+			SessionStatus: all[0], Affinity: "hint", Availability: "strict", TTL: 7200, StateBytes: 35,
+			Use: &backend.SessionUse{UsedAt: opened, Running: 1, Waiting: 2},
+			State: []backend.SessionValue{
+				{Key: "cart", Version: 7, Bytes: 17, Value: []any{"apples", "bread"}},
+				{Key: "step", Version: 3, Bytes: 1, Value: 3},
+			},
+		},
+		{SessionStatus: all[2], Affinity: "home", Availability: "local", Concurrent: true, TTL: 60, State: []backend.SessionValue{}},
+	}
+}

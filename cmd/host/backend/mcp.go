@@ -1,0 +1,38 @@
+package backend
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// ForMCP is a host as host/mcpserver needs it.
+type ForMCP struct{ Host }
+
+// Tools implements mcpserver.Host.
+func (h ForMCP) Tools(ctx context.Context) (all []driver.OfferedTool, err error) {
+	tools, err := h.Host.Tools(ctx)
+	for _, t := range tools {
+		all = append(all, driver.OfferedTool{Pool: t.Pool, Tool: driver.Tool{
+			Name: t.Name, Description: t.Description, InputSchema: t.InputSchema, OutputSchema: t.OutputSchema, Stream: t.Stream, InputStream: t.InputStream, Idempotent: t.Idempotent,
+		}})
+	}
+	return all, err
+}
+
+// Run implements mcpserver.Host.
+func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Message) error) error {
+	inv := Invocation{Tool: r.Tool, Pool: r.Pool, Session: string(r.Session), Concurrent: r.Concurrent, Metadata: r.Metadata, OnProgress: func(p snakepit.Progress) {
+		_ = each(driver.Message{Progress: new(driver.Progress(p))}) // it may be dropped
+	}}
+	if err := values.Decode(r.Payload, &inv.Args); err != nil {
+		return err
+	}
+	result, err := h.Call(ctx, inv)
+	if err != nil {
+		return err
+	}
+	return each(driver.Message{Payload: result, Last: true})
+}

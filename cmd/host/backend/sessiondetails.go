@@ -1,0 +1,116 @@
+package backend
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// SessionReader is a host that can show one session.
+type SessionReader interface {
+	// Session gives a session, with what it's doing and its state. Errors:
+	// session_not_found; session_expired.
+	Session(ctx context.Context, id string) (SessionDetails, error)
+}
+
+var (
+	_ SessionReader = remote{}
+	_ SessionReader = embedded{}
+)
+
+// SessionDetails is one session, as `sessions show` shows it.
+type SessionDetails struct {
+	SessionStatus
+
+	Affinity     string         `json:"affinity" doc:"what happens to its calls when its worker is busy or gone: hint, home, strict_queue or strict_fail_fast"`
+	Availability string         `json:"availability" doc:"strict: another node takes it over when its own is lost; local: it stays on its node"`
+	Concurrent   bool           `json:"concurrent" doc:"true: its calls run at the same time"`
+	TTL          float64        `json:"ttl" doc:"seconds that it lasts without a use; 0: it never expires"`
+	Use          *SessionUse    `json:"use,omitempty" doc:"how it's used; absent: the node that owns it doesn't answer"`
+	StateBytes   int            `json:"state_bytes" doc:"size of its state, keys included"`
+	State        []SessionValue `json:"state" doc:"its state, ctx.session.state in Python, sorted by key"`
+}
+
+// SessionUse is how a session is used.
+type SessionUse struct {
+	UsedAt  time.Time `json:"used_at" doc:"when its last call ended, or its node started or took it over; now, while a call runs"`
+	Running int       `json:"running" doc:"its calls that are on a worker"`
+	Waiting int       `json:"waiting" doc:"its calls that wait for their turn or for a worker"`
+}
+
+// SessionValue is a key of a session's state with its value.
+type SessionValue struct {
+	Key     string `json:"key" doc:"the key"`
+	Version uint64 `json:"version" doc:"grows with each change of the value"`
+	Bytes   int    `json:"bytes" doc:"size of the value, as the host keeps it"`
+	Value   any    `json:"value" doc:"the value, as \"snakepit call\" prints one"`
+}
+
+func sessionDetailsOf(d host.SessionDetails) SessionDetails {
+	out := SessionDetails{
+		SessionStatus: sessionOf(d.SessionStatus), Affinity: string(d.Affinity), Availability: string(d.Availability), Concurrent: d.Concurrent,
+		TTL: max(d.TTL, 0).Seconds(), State: []SessionValue{},
+	}
+	if out.Affinity == "" {
+		out.Affinity = string(host.AffinityHint)
+	}
+	if out.Availability == "" {
+		out.Availability = string(host.AvailabilityStrict)
+	}
+	if u := d.Use; u != nil {
+		out.Use = &SessionUse{UsedAt: u.UsedAt, Running: u.Running, Waiting: u.Waiting}
+	}
+	for _, key := range slices.Sorted(maps.Keys(d.State)) {
+		v := d.State[key]
+		out.StateBytes += len(key) + len(v.Bytes)
+		out.State = append(out.State, SessionValue{Key: key, Version: v.Version, Bytes: len(v.Bytes), Value: valueText(v.Bytes)})
+	}
+	return out
+}
+
+// valueText is a value as JSON. Bytes that no tool of the SDK has written may be no value:
+// they are shown as bytes.
+func valueText(data []byte) json.RawMessage {
+	if text, err := values.ToJSON(data); err == nil {
+		return text
+	}
+	text, _ := json.Marshal(data) // base64, as bytes in a value
+	return text
+}
+
+// Session implements SessionReader.
+func (h remote) Session(ctx context.Context, id string) (SessionDetails, error) {
+	d, err := h.SessionDetails(ctx, id)
+	if err != nil {
+		return SessionDetails{}, err
+	}
+	return sessionDetailsOf(sessionDetailsFromWire(d)), nil
+}
+
+// Session implements SessionReader.
+func (h embedded) Session(ctx context.Context, id string) (SessionDetails, error) {
+	d, err := h.SessionDetails(ctx, id)
+	if err != nil {
+		return SessionDetails{}, err
+	}
+	return sessionDetailsOf(d), nil
+}
+
+func sessionDetailsFromWire(w *snakepitv1.GetSessionResponse) host.SessionDetails {
+	d := host.SessionDetails{SessionStatus: sessionFromWire(w.GetStatus()), State: map[string]host.StateValue{}}
+	d.TTL, d.Affinity = micros(w.GetTtlUs()), host.Affinity(w.GetAffinity())
+	d.Concurrent, d.Availability = w.GetConcurrent(), host.Availability(w.GetAvailability())
+	if u := w.GetUse(); u != nil {
+		d.Use = &host.SessionUse{UsedAt: date(u.GetUsedAt()), ExpiresAt: date(u.GetExpiresAt()), Running: int(u.GetRunning()), Waiting: int(u.GetWaiting())}
+	}
+	for _, v := range w.GetState() {
+		d.State[v.GetKey()] = host.StateValue{Bytes: v.GetValue(), Version: v.GetVersion()}
+	}
+	return d
+}

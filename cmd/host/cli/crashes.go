@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/crashes"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func (p *program) crashesCommand() *cobra.Command {
+	return p.command(&cobra.Command{
+		Use:   "crashes [WORKER]",
+		Short: "Show the workers that crashed or were killed",
+		Long: `List the last 100 workers that crashed or were killed, the newest first. With a worker, show its
+calls, stacks, memory and last lines. The reports are in the data directory, so no host has to run.`,
+		Example: `  snakepit crashes
+  snakepit crashes default-1f2e3d4c-2`,
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}, func(_ context.Context, args []string) error {
+		all, err := p.readCrashes(args)
+		switch {
+		case err != nil:
+			return err
+		case p.json():
+			return output.JSON(p.stdout, all)
+		case len(args) > 0:
+			return printLines(p.stdout, crashText(all[0]))
+		}
+		return output.Table(p.stdout, crashRows(all))
+	})
+}
+
+// readCrashes reads the reports of these workers, or all without any.
+func (p *program) readCrashes(workers []string) ([]crashes.Report, error) {
+	if p.opts.host != "" {
+		return nil, output.Usagef("crashes reads a data directory: name that with --data-dir, not the host with --host")
+	}
+	logs, err := p.logDir()
+	if err != nil {
+		return nil, err
+	}
+	all, err := crashes.Read(filepath.Join(filepath.Dir(logs), crashes.Folder))
+	if err != nil || len(workers) == 0 {
+		return all, err
+	}
+	if all = slices.DeleteFunc(all, func(r crashes.Report) bool { return !slices.Contains(workers, r.Worker) }); len(all) == 0 {
+		return nil, withHintOf(errdefs.New(errdefs.WorkerNotFound, "no report of worker %q", workers[0]), "`snakepit crashes` lists them")
+	}
+	return all, nil
+}
+
+func crashRows(all []crashes.Report) [][]string {
+	rows := [][]string{{"TIME", "WORKER", "REASON", "EXIT", "MEMORY", "TOOL", "AT"}}
+	for _, r := range all {
+		var tool, at string
+		if len(r.Calls) > 0 {
+			tool = r.Calls[0].Tool
+		}
+		if len(r.Stacks) > 0 {
+			for _, f := range (&errdefs.Diagnosis{Stack: r.Stacks[0].Frames}).OwnFrames() {
+				f.File = filepath.Base(f.File)
+				at = f.String()
+			}
+		}
+		rows = append(rows, []string{r.At.Local().Format(time.DateTime), r.Worker, r.Reason, r.Exit, output.Bytes(r.Memory), tool, at})
+	}
+	return rows
+}
+
+func crashText(r crashes.Report) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s  %s: %s\nworker %s of pool %s, pid %d, last used %s\n", r.At.Local().Format(time.DateTime), r.Reason, r.Message, r.Worker, r.Pool, r.PID, output.Bytes(r.Memory))
+	for _, c := range r.Calls {
+		fmt.Fprintf(&b, "%s: %d bytes of arguments, %s\n", errdefs.Where{Tool: c.Tool, Session: c.Session, Call: c.ID}, c.ArgumentBytes, output.Span(c.Seconds))
+	}
+	for _, s := range r.Stacks {
+		b.WriteString("\n" + stackText(s))
+	}
+	if len(r.Log) > 0 {
+		b.WriteString("\nLast lines:\n  " + strings.Join(r.Log, "\n  ") + "\n")
+	}
+	return b.String()
+}

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/snakepit-go/snakepit/cmd/host/backend"
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/config"
+)
+
+// debugPdb is the value of --debug without a port.
+const debugPdb = "pdb"
+
+func addDebugFlag(cmd *cobra.Command, debug *string) {
+	cmd.Flags().StringVar(debug, "debug", "", "at breakpoint(): pdb on this terminal, or debugpy with --debug=`PORT`")
+	cmd.Flags().Lookup("debug").NoOptDefVal = debugPdb
+	complete(cmd, "debug", cobra.NoFileCompletions)
+}
+
+// startDebugging gives the workers of a new host their debugger, and its calls the time for it.
+func (p *program) startDebugging(ctx context.Context, debug string, l *backend.LaunchOptions, c *config.Config) (err error) {
+	if debug == "" {
+		return nil
+	}
+	for _, knob := range []string{"call_timeout", "stream_timeout"} {
+		if !sets(c, knob) {
+			l.Set = append(l.Set, knob+"=24h")
+		}
+	}
+	if debug == debugPdb {
+		p.terminal, l.Debugger, err = p.openDebugTerminal(ctx)
+		return err
+	}
+	if port, err := strconv.ParseUint(debug, 10, 16); err != nil || port == 0 {
+		return output.Usagef("--debug=%s: want a port, as in --debug=5678, or --debug alone", debug)
+	}
+	if l.Debugger = debug; l.Workers == 0 && !c.Multi {
+		l.Workers = 1 // only one can have the port
+	}
+	_, err = fmt.Fprintf(p.stderr, "snakepit: at a breakpoint(), debugpy waits for an editor at 127.0.0.1:%s\n", debug)
+	return err
+}
+
+// debugTerminal connects pdb in the workers to this terminal, one at a time.
+type debugTerminal struct {
+	dir     string
+	stop    context.CancelFunc
+	serving sync.WaitGroup
+}
+
+func (p *program) openDebugTerminal(ctx context.Context) (t *debugTerminal, socket string, err error) {
+	t = &debugTerminal{}
+	if t.dir, err = os.MkdirTemp("", "pdb"); err != nil {
+		return nil, "", err
+	}
+	socket = filepath.Join(t.dir, "s")
+	l, err := new(net.ListenConfig).Listen(ctx, "unix", socket)
+	if err != nil {
+		return nil, "", errors.Join(fmt.Errorf("--debug: %w", err), os.Remove(t.dir))
+	}
+	ctx, t.stop = context.WithCancel(ctx)
+	context.AfterFunc(ctx, func() { _ = l.Close() }) // ends the loop
+	t.serving.Go(func() {
+		typed := bufio.NewReader(p.stdin)
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			relayPdb(ctx, conn, typed, p.stderr)
+		}
+	})
+	return t, socket, nil
+}
+
+// relayPdb shows what pdb writes, and answers each NUL with a typed line. When the input ends, pdb
+// quits.
+func relayPdb(ctx context.Context, conn net.Conn, typed *bufio.Reader, out io.Writer) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	context.AfterFunc(ctx, func() { _ = conn.Close() }) // pdb learns of it by EOF
+	said := bufio.NewReader(conn)
+	for {
+		text, err := said.ReadString(0)
+		if printLines(out, strings.TrimSuffix(text, "\x00")) != nil || err != nil {
+			return
+		}
+		line, err := read(ctx, func() (string, error) { return typed.ReadString('\n') })
+		if err != nil {
+			line = "quit\n"
+		}
+		_, _ = io.WriteString(conn, line) // the next read fails too
+	}
+}
+
+// close does nothing for a nil terminal.
+func (t *debugTerminal) close() {
+	if t != nil {
+		t.stop()
+		t.serving.Wait()
+		_ = os.RemoveAll(t.dir) // a temporary folder
+	}
+}

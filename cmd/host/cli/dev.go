@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"path/filepath"
+	"os"
+	"html"
+	"context"
+	"fmt"
+	"os/exec"
+	"runtime"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/snakepit-go/snakepit/cmd/host/backend"
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func (p *program) devCommand() *cobra.Command {
+	var debug string
+	var noOpen bool
+	cmd := p.command(&cobra.Command{
+		Use: "dev [FILE.py[:CLASS]|FILE.yaml]",
+		Short: "Serve an adapter while you write it",
+		Long: `Run a host as serve does, with one worker, and replace that when you save a Python file. If the new
+code can't start, the old goes on. Each call, its traceback and what tools print go to stderr.
+On a desktop the web page opens, where you try the tools. Without a file it takes snakepit.yaml.`,
+		Example: `  snakepit dev tools.py`,
+		Args: oneSource,
+		ValidArgsFunction: completeSource,
+	}, func(ctx context.Context, args []string) error {
+		f, err := p.sourceOrUsual(args)
+		if err != nil {
+			return err
+		}
+		if f.watch, f.debug, f.dev = true, debug, p.develop; !noOpen {
+			p.onReady = p.openPage
+		}
+		defer p.endPrinted()
+		return p.serve(ctx, f)
+	})
+	addDebugFlag(cmd, &debug)
+	cmd.Flags().BoolVar(&noOpen, "no-open", false, "don't open a browser")
+	return cmd
+}
+
+func (p *program) develop(l *backend.LaunchOptions, c *config.Config) {
+	if !sets(c, "http_listen") {
+		l.Set = append(l.Set, "http_listen=0")
+	}
+	if !c.Multi && !sets(c, "pool_size") {
+		l.Workers = 1
+	}
+	p.printed = p.toolOutput(l.Logger, sets(c, "log_level"))
+	if l.Output = p.printed; !sets(c, "log_level") {
+		l.Logger = nil // it would repeat the errors below
+	}
+	l.OnReload = func(pool string, err error) { p.printOutcome("reload of pool "+pool, err) }
+	l.OnCall = func(at errdefs.Where, took time.Duration, err error) {
+		p.printOutcome(fmt.Sprintf("%s (%s)", errdefs.Where{Session: at.Session, Tool: at.Tool}, output.Span(took.Seconds())), err)
+	}
+}
+
+func (p *program) printOutcome(what string, err error) {
+	mark, more := "✓", ""
+	if err != nil {
+		mark, more = "✗", output.ErrorText(p.stderr, err)
+	}
+	_, _ = fmt.Fprintf(p.stderr, "%s %s %s\n%s", time.Now().Format(time.TimeOnly), mark, output.Cell(what), more) // no one reads it any more
+}
+
+// openPage leaves the browser running: it's the user's. The address has a code, which other users could
+// read in a command line, so the browser gets a file in the data directory that leads there.
+func (p *program) openPage(h backend.LocalHost) {
+	opener := p.getenv("BROWSER")
+	switch {
+	case opener != "" || !output.IsTerminal(p.stdout):
+	case runtime.GOOS == "darwin":
+		opener = "open"
+	case p.getenv("DISPLAY")+p.getenv("WAYLAND_DISPLAY") != "":
+		opener = "xdg-open"
+	}
+	_, page := urlsOf(h)
+	st, err := h.Status(context.Background())
+	file := filepath.Join(st.DataDir, "open.html")
+	if opener == "" || page == "" || err != nil || os.WriteFile(file, []byte(`<meta http-equiv="refresh" content="0;url=`+html.EscapeString(page)+`=tools">`), 0o600) != nil {
+		return
+	}
+	_ = exec.Command(opener, file).Start() //nolint:gosec,noctx // the user's own; without it the ready line has the address
+}

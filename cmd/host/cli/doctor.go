@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/snakepit-go/snakepit/cmd/host/doctor"
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func (p *program) doctorCommand() *cobra.Command {
+	var fix bool
+	cmd := p.command(&cobra.Command{
+		Use: "doctor [FILE.py[:CLASS]|MODULE[:CLASS]|FILE.yaml] [--fix]",
+		Short: "Check whether a host can run here",
+		Long: `Check the configuration, each pool and this machine. A line begins with ✓, with ! for what works
+less well, or with ✗ for what doesn't; the exit code is then 1. Below it stands what to do.
+One worker of each pool is started and stopped, so the adapter's setup runs. Without a file it
+takes snakepit.yaml, if that is there.`,
+		Example: `  snakepit doctor
+  snakepit doctor tools.py --fix`,
+		Args: oneSource,
+		ValidArgsFunction: completeSource,
+	}, func(ctx context.Context, args []string) error { return p.doctor(ctx, args, fix) })
+	cmd.Flags().BoolVar(&fix, "fix", false, "build missing environments, and make the folder of sockets private")
+	return cmd
+}
+
+func (p *program) doctor(ctx context.Context, args []string, fix bool) error {
+	var all []doctor.Finding
+	var failed []string
+	d := doctor.Doctor{Fix: fix, Now: time.Now(), Hardware: p.detect, Progress: p.progressLines(), Report: func(f doctor.Finding) {
+		if all = append(all, f); f.Status == doctor.Failed {
+			failed = append(failed, f.Check)
+		}
+		if !p.json() {
+			_ = printLines(p.stdout, f.String()) // the exit code still tells
+		}
+	}}
+	cfg, err := p.project(args)
+	if d.DataDir, d.NoAdapter = cfg.DataDir, cfg.Adapter == noAdapter; err == nil {
+		d.Preflight, err = embed.Examine(cfg)
+	}
+	if d.Run(ctx, err); p.json() {
+		if err := output.JSON(p.stdout, all); err != nil {
+			return err
+		}
+	}
+	if len(failed) > 0 {
+		return errdefs.New(errdefs.InvalidConfig, "see to: %s", strings.Join(failed, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+//go:embed all:template
+var template embed.FS
+
+var projectName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9]*([_-][A-Za-z0-9]+)*$`)
+
+type generated struct {
+	Files []string `json:"files" doc:"paths of the new files"`
+}
+
+func (p *program) genCommand() *cobra.Command {
+	cmd := p.command(&cobra.Command{
+		Use: "gen COMMAND", Short: "Write a new adapter with its tests", Long: "Write the files of something new.", Example: "  snakepit gen adapter words", Args: cobra.NoArgs,
+	}, func(context.Context, []string) error { return output.Usagef("say what to write: snakepit gen adapter NAME") })
+	cmd.AddCommand(p.command(&cobra.Command{
+		Use: "adapter NAME",
+		Short: "Write a folder with an adapter, its tests and its configuration",
+		Long: `Make the folder NAME, with a typed adapter, its tests, pyproject.toml and snakepit.yaml.`,
+		Example: `  snakepit gen adapter words && cd words && snakepit setup && .venv/bin/pytest`,
+		Args: cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}, func(_ context.Context, args []string) error {
+		files, err := generate(args[0])
+		if err != nil {
+			return err
+		}
+		if p.json() {
+			return output.JSON(p.stdout, generated{files})
+		}
+		return printLines(p.stdout, strings.Join(files, "\n")+"\n\nNext, in that folder:\n  snakepit setup\n  .venv/bin/pytest\n  snakepit dev\n")
+	}))
+	return cmd
+}
+
+// generate gives the module a suffix, so that a name like json or class hides nothing of Python's.
+func generate(dir string) (files []string, err error) {
+	name := filepath.Base(dir)
+	if !projectName.MatchString(name) {
+		return nil, output.Usagef("%q can't be a project's name: take letters, digits, - and _, a letter first", output.Clip(name))
+	}
+	if err := os.Mkdir(dir, 0o777); errors.Is(err, fs.ErrExist) { //nolint:gosec // the umask decides
+		return nil, errdefs.New(errdefs.Exists, "%s is there already: choose another name", dir)
+	}
+	fill := strings.NewReplacer("example_tools", strings.ToLower(strings.ReplaceAll(name, "-", "_"))+"_tools", "example-project", name, ".template", "")
+	entries, err := template.ReadDir("template")
+	for _, e := range entries {
+		text, _ := template.ReadFile("template/" + e.Name()) // it's embedded
+		path := filepath.Join(dir, fill.Replace(e.Name()))
+		if err := os.WriteFile(path, []byte(fill.Replace(string(text))), 0o666); err != nil { //nolint:gosec // as above
+			return files, err
+		}
+		files = append(files, path)
+	}
+	return files, err
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/cmd/host/backend"
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+func (p *program) sessionsRestoreCommand() *cobra.Command {
+	var replace bool
+	cmd := p.command(&cobra.Command{
+		Use:   "restore FILE [SESSION…] [--replace]",
+		Short: "Take sessions from a backup, while the host goes on",
+		Long: `Take sessions with their state from a backup into the running host or its cluster: those that are
+named, or all. FILE may be "-" for stdin. Nodes and other sessions stay as they are. Nothing
+changes unless the backup is whole. After any other error the command can be repeated.
+
+A session that is open is kept, unless --replace is given. Then it gets the backup's state and a
+new fencing token, and loses what it has in a worker's memory. A worker that runs one of its
+calls at that moment is killed.`,
+		Example: `  snakepit sessions restore /var/backups/snakepit
+  snakepit sessions restore /var/backups/snakepit user-1 --replace`,
+		Args: cobra.MinimumNArgs(1),
+	}, func(ctx context.Context, args []string) error {
+		backup, err := p.openBackup(args[0])
+		if err != nil {
+			return err
+		}
+		defer func() { _ = backup.Close() }() // it was only read
+		return withHostAs(ctx, p, "this host takes no sessions from a backup", func(ctx context.Context, h backend.SessionRestorer) error {
+			return p.restoreSessions(ctx, h, backup, backend.RestoreOptions{Sessions: args[1:], Replace: replace})
+		})
+	})
+	cmd.Flags().BoolVar(&replace, "replace", false, "give open sessions the backup's state too")
+	return cmd
+}
+
+// restoredSessions is what `sessions restore` has done.
+type restoredSessions struct {
+	Restored uint64 `json:"restored" doc:"sessions that have the backup's state now"`
+	Kept     uint64 `json:"kept" doc:"sessions that were open, and stay as they are"`
+}
+
+func (p *program) restoreSessions(ctx context.Context, h backend.SessionRestorer, backup io.Reader, o backend.RestoreOptions) error {
+	bar := output.NewProgressBar(p.stderr)
+	o.OnProgress = func(c *snakepitv1.ClusterRestoreResponse) {
+		if done := c.GetRestored() + c.GetKept(); done < c.GetTotal() {
+			bar.Show(snakepit.Progress{Done: float64(done), Total: float64(c.GetTotal()), Message: "sessions"})
+		}
+	}
+	counts, err := h.RestoreSessions(ctx, backup, o)
+	bar.End()
+	if err != nil {
+		if counts.GetRestored() > 0 {
+			_, _ = fmt.Fprintf(p.stderr, "snakepit: at least %d of %d sessions were restored before this:\n", counts.GetRestored(), counts.GetTotal())
+		}
+		return err
+	}
+	if p.json() {
+		return output.JSON(p.stdout, restoredSessions{counts.GetRestored(), counts.GetKept()})
+	}
+	if counts.GetKept() > 0 {
+		_, _ = fmt.Fprintln(p.stderr, "snakepit: sessions that are open were kept; --replace gives them the backup's state")
+	}
+	_, err = fmt.Fprintf(p.stdout, "restored sessions=%d kept=%d\n", counts.GetRestored(), counts.GetKept())
+	return err
+}

@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"fmt"
+	"strings"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/embed"
+)
+
+// noAdapter stands in where only the interpreter and the SDK matter.
+const noAdapter = "module:keyword"
+
+func (p *program) setupCommand() *cobra.Command {
+	var upgrade bool
+	cmd := p.command(&cobra.Command{
+		Use: "setup [FILE.py|FILE.yaml] [--upgrade]",
+		Short: "Build and lock the Python environments",
+		Long: `Build the environment of each pool, with the SDK and what the knobs requirements, packages and
+project or the adapter's "# /// script" ask for. Their versions are written to a lock file, which
+you commit. uv installs them if it's on the PATH, else pip. What is built already is left as it is.
+
+Without a file it takes snakepit.yaml, else pyproject.toml and requirements.txt of this folder.
+If there's one environment, .venv becomes a link to it, unless you have your own.`,
+		Example: `  snakepit setup
+  snakepit setup tools.py --set python=python3.13`,
+		Args: oneSource,
+		ValidArgsFunction: completeSource,
+	}, func(ctx context.Context, args []string) error {
+		cfg, err := p.project(args)
+		if err != nil {
+			return err
+		}
+		all, err := embed.Setup(ctx, cfg, upgrade)
+		if err != nil {
+			return err
+		}
+		return p.printEnvironments(all, linkEnvironment(all))
+	})
+	cmd.Flags().BoolVar(&upgrade, "upgrade", false, "take the newest versions, not the locked ones")
+	return cmd
+}
+
+func fileExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// sourceOrUsual is what the command line names, else the configuration of this folder.
+func (p *program) sourceOrUsual(args []string) (f hostFlags, err error) {
+	if f.config = p.opts.config; len(args) > 0 {
+		if err := f.setSource(args[0]); err != nil {
+			return f, err
+		}
+	}
+	if f.config, err = p.configFile(f.config); f.config+f.adapter == "" && fileExists(usualFile) {
+		f.config = usualFile
+	}
+	return f, err
+}
+
+// project is the host that setup and doctor are about.
+func (p *program) project(args []string) (embed.Config, error) {
+	f, err := p.sourceOrUsual(args)
+	if err != nil {
+		return embed.Config{}, err
+	}
+	l, c, err := p.newLaunch(f)
+	if err != nil {
+		return embed.Config{}, err
+	}
+	if l.BesideAdapter = true; len(c.Pools) == 0 {
+		l.Adapter = noAdapter
+		for knob, file := range map[string]string{"project": "pyproject.toml", "requirements": "requirements.txt"} {
+			if fileExists(file) && !sets(c, knob) {
+				l.Set = append(l.Set, knob+"="+file)
+			}
+		}
+	}
+	l.DataDir, err = p.dataDirOf(c)
+	return l.Config(), err
+}
+
+// linkEnvironment reports whether it has made .venv a link to the only environment. It replaces only
+// such a link.
+func linkEnvironment(all []embed.PoolEnvironment) bool {
+	if len(all) == 0 || slices.ContainsFunc(all, func(e embed.PoolEnvironment) bool { return e.Dir != all[0].Dir }) {
+		return false
+	}
+	if to, err := os.Readlink(".venv"); err == nil && filepath.Dir(to) == filepath.Dir(all[0].Dir) {
+		_ = os.Remove(".venv") // else the next line fails
+	}
+	return os.Symlink(all[0].Dir, ".venv") == nil
+}
+
+func (p *program) printEnvironments(all []embed.PoolEnvironment, linked bool) error {
+	if p.json() {
+		return output.JSON(p.stdout, output.Filled(all))
+	}
+	var b strings.Builder
+	for _, e := range all {
+		fmt.Fprintf(&b, "pool %s: %s %s, with %d packages\n", e.Pool, map[bool]string{true: "built", false: "found"}[e.Built], e.Dir, len(e.Packages))
+		if e.Lock != "" {
+			b.WriteString("  locked by " + e.Lock + "\n")
+		}
+	}
+	if linked {
+		b.WriteString(".venv links to it\n")
+	}
+	return printLines(p.stdout, b.String())
+}

@@ -1,0 +1,3 @@
+# `snakepit config defaults` lists all knobs.
+adapter: example_tools.py
+project: .

@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/config"
+)
+
+type createdToken struct {
+	Name   string `json:"name" doc:"its name"`
+	Secret string `json:"token,omitempty" doc:"the secret, which is shown only now; absent with --certificate"`
+}
+
+type revokedToken struct {
+	Name string `json:"name" doc:"its name"`
+}
+
+func (p *program) accessTokenCommand() *cobra.Command {
+	cmd := p.listTokensCommand("token", "Manage the tokens for HTTP, MCP and the web page")
+	cmd.AddCommand(p.createTokenCommand(), p.listTokensCommand("list", "List the tokens"), p.command(&cobra.Command{
+		Use:               "revoke NAME",
+		Short:             "Remove a token",
+		Long:              `Remove a token. Within a second the host refuses it. Calls that run already go on.`,
+		Example:           `  snakepit token revoke shop`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}, p.withTokens(func(dir string, args []string) error {
+		if err := access.Revoke(dir, args[0]); err != nil {
+			return err
+		}
+		if p.json() {
+			return output.JSON(p.stdout, revokedToken{args[0]})
+		}
+		return printLines(p.stdout, "revoked "+args[0]+"\n")
+	})))
+	return cmd
+}
+
+// withTokens gives a command the folder of tokens.
+func (p *program) withTokens(run func(dir string, args []string) error) func(context.Context, []string) error {
+	return func(_ context.Context, args []string) error {
+		if p.opts.host != "" {
+			return output.Usagef("tokens are in a data directory: name that with --data-dir or -c, not the host with --host")
+		}
+		dir, err := p.dataDir()
+		if err != nil {
+			return err
+		}
+		return run(filepath.Join(dir, access.Folder), args)
+	}
+}
+
+func (p *program) listTokensCommand(use, short string) *cobra.Command {
+	return p.command(&cobra.Command{
+		Use:   use,
+		Short: short,
+		Long: `List the tokens that the listener of http_listen accepts. They are in the data directory, without
+their secrets, so no host has to run. docs/security.md has the roles.`,
+		Example:           `  snakepit token list`,
+		Args:              cobra.NoArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}, p.withTokens(func(dir string, _ []string) error {
+		all, err := access.List(dir)
+		if p.json() {
+			return cmp.Or(output.JSON(p.stdout, output.Filled(all)), err)
+		}
+		rows := [][]string{{"NAME", "ROLE", "POOLS", "TOOLS", "EXPIRES"}}
+		for _, t := range all {
+			expires := "never"
+			if !t.Expires.IsZero() {
+				expires = t.Expires.Local().Format(time.DateTime)
+			}
+			rows = append(rows, []string{t.Name, string(t.Role), cmp.Or(strings.Join(t.Pools, ","), "all"), cmp.Or(strings.Join(t.Tools, ","), "all"), expires})
+		}
+		return cmp.Or(output.Table(p.stdout, rows), err)
+	}))
+}
+
+type tokenFlags struct {
+	access.Token
+
+	life    time.Duration
+	maxBody string
+}
+
+func (p *program) createTokenCommand() *cobra.Command {
+	f := tokenFlags{Token: access.Token{Role: access.Call}}
+	var cmd *cobra.Command
+	cmd = p.command(&cobra.Command{
+		Use:   "create [NAME] [--role ROLE] [--pool P[,P]] [--tool T[,T]] [--expires TIME]",
+		Short: "Make a token, and print it once",
+		Long: `Make a token and print it. Only its hash is stored, and it works at once. Run this as the host's
+user. The name stands in the audit log, and before the names of the token's sessions.
+
+  read      status, lists, metrics and health checks
+  call      call tools, in sessions of its own
+  operate   both, and drain, kill, reload, resize, move, stacks and crashes
+  admin     everything`,
+		Example:           `  snakepit token create shop --role call --pool ml --expires 30d`,
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}, p.withTokens(func(dir string, args []string) error {
+		if cmd.Flags().Changed("pool") && len(f.Pools) == 0 || cmd.Flags().Changed("tool") && len(f.Tools) == 0 {
+			return output.Usagef("--pool or --tool is empty, so the token would allow all")
+		}
+		f.Name = append(args, string(f.Role)+"-"+strings.ToLower(rand.Text()[:6]))[0]
+		return p.createAccessToken(dir, f)
+	}))
+	f.add(cmd)
+	return cmd
+}
+
+func (f *tokenFlags) add(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.Var(&choice{(*string)(&f.Role), access.Roles()}, "role", "its `ROLE` (default call)")
+	flags.StringSliceVar(&f.Pools, "pool", nil, "only the pools `P[,P]`")
+	flags.StringSliceVar(&f.Tools, "tool", nil, "only the tools `T[,T]`; * is any text")
+	flags.Var(&seconds{&f.life}, "expires", "it ends after `TIME`, such as 12h or 30d (default: never)")
+	flags.Float64Var(&f.Rate, "rate", 0, "at most `N` requests a second (default: any number)")
+	flags.Int64Var(&f.MaxRequests, "max-requests", 0, "at most `N` requests at once (default 256)")
+	flags.StringVar(&f.maxBody, "max-body", "", "at most `SIZE` in a request (default 16MiB)")
+	flags.BoolVar(&f.Certificate, "certificate", false, "no secret: it's for the client certificate whose common name is NAME")
+	complete(cmd, "role", cobra.FixedCompletions(access.Roles(), cobra.ShellCompDirectiveNoFileComp))
+	for _, name := range []string{"pool", "tool", "expires", "rate", "max-requests", "max-body"} {
+		complete(cmd, name, cobra.NoFileCompletions)
+	}
+}
+
+func (p *program) createAccessToken(dir string, f tokenFlags) (err error) {
+	if f.MaxBody, err = config.ParseBytes(cmp.Or(f.maxBody, "0")); err != nil {
+		return output.Usagef("--max-body: %w", err)
+	}
+	if f.life > 0 {
+		f.Expires = time.Now().Add(f.life).UTC()
+	}
+	for _, list := range [][]string{f.Pools, f.Tools} {
+		for i := range list {
+			list[i] = strings.TrimSpace(list[i])
+		}
+	}
+	secret, err := access.Create(dir, f.Token)
+	if err != nil {
+		return err
+	}
+	if p.json() {
+		return output.JSON(p.stdout, createdToken{f.Name, secret})
+	}
+	_, _ = fmt.Fprintf(p.stderr, "created %s in %s\n", f.Name, output.Clean(dir)) // the secret matters
+	_, err = fmt.Fprintln(p.stdout, secret)
+	return err
+}

@@ -1,0 +1,95 @@
+package doctor
+
+import (
+	"errors"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/plugin/hardware"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Status is the outcome of a check.
+type Status string
+
+// The outcomes.
+const (
+	OK Status = "ok"
+	Warning Status = "warning"
+	Failed Status = "failed"
+)
+
+// Finding is one line of the report.
+type Finding struct {
+	Check string `json:"check" doc:"what was checked"`
+	Pool string `json:"pool,omitempty" doc:"of which pool, if there are several"`
+	Status Status `json:"status" doc:"ok, warning or failed"`
+	Found string `json:"found" doc:"what was found"`
+	Hint string `json:"hint,omitempty" doc:"what to do"`
+}
+
+// String has the hint in a second line.
+func (f Finding) String() string {
+	text := strings.TrimSpace(strings.TrimPrefix(f.Pool+": "+f.Found, ": ") + "\n" + f.Hint)
+	mark := map[Status]string{OK: "✓", Warning: "!", Failed: "✗"}[f.Status]
+	return fmt.Sprintf("%s %-15s %s\n", mark, f.Check, strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", 18)))
+}
+
+// Doctor checks one host.
+type Doctor struct {
+	embed.Preflight
+
+	DataDir string
+	NoAdapter bool // the pool only stands in
+	Fix bool
+	Now time.Time
+	Hardware func(context.Context) (hardware.Hardware, error)
+	Progress io.Writer
+	Report func(Finding)
+
+	pool string // that is being checked
+}
+
+// Run reports each finding as it's made. wrong is the error of a configuration that has no Preflight.
+func (d Doctor) Run(ctx context.Context, wrong error) {
+	if wrong != nil {
+		d.failed("configuration", wrong, "`snakepit config check` says more")
+		return
+	}
+	d.sockets()
+	running := d.dataDirectory()
+	d.disk()
+	d.limits()
+	d.sharedMemory()
+	d.clock()
+	d.gpus(ctx)
+	d.ports(ctx, running)
+	d.certificates()
+	d.peers(ctx)
+	for _, p := range d.Pools {
+		if d.Config.Multi {
+			d.pool = p.Name
+		}
+		d.checkPool(ctx, p)
+	}
+}
+
+func (d Doctor) okf(check, format string, args ...any) {
+	d.report(OK, check, fmt.Sprintf(format, args...), "")
+}
+
+func (d Doctor) report(status Status, check, found, hint string) {
+	d.Report(Finding{Check: check, Pool: d.pool, Status: status, Found: found, Hint: hint})
+}
+
+// failed takes the hint unless the error has its own.
+func (d Doctor) failed(check string, err error, hint string) {
+	e := &errdefs.Error{Message: err.Error()}
+	errors.As(err, &e)
+	d.report(Failed, check, e.Message, cmp.Or(e.Hint, hint))
+}

@@ -1,0 +1,94 @@
+package doctor
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"time"
+
+	"github.com/snakepit-go/snakepit/cluster/link"
+)
+
+const (
+	dialTimeout = 3 * time.Second
+	renewBefore = 30 * 24 * time.Hour
+)
+
+// ports skips those of a running host, which has them itself.
+func (d Doctor) ports(ctx context.Context, running bool) {
+	for _, address := range []string{d.Config.HTTPAddress(), d.Config.ClusterListen} {
+		if address == "" || running {
+			continue
+		}
+		l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+		if err != nil {
+			d.failed("ports", err, "end the program that has it, or choose another")
+			continue
+		}
+		_ = l.Close() // it has had no client
+		d.okf("ports", "%s is free", address)
+	}
+}
+
+func (d Doctor) certificates() {
+	cert, _, clients := d.Config.HTTPFiles()
+	files := []string{cert, clients}
+	if dir := d.Config.TLSDirectory(); dir != "" {
+		files = append(files, link.NodeFiles(dir).Certificate, link.NodeFiles(dir).Authority)
+	}
+	for _, file := range files {
+		if file != "" {
+			d.certificate(file)
+		}
+	}
+}
+
+func (d Doctor) certificate(file string) {
+	const hint = "renew it; docs/cluster-tls.md says how for a cluster"
+	c, err := readCertificate(file)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && len(d.Config.Join) > 0:
+		d.report(Warning, "certificates", file+" isn't there", "a node gets it when it joins with a token")
+	case err != nil:
+		d.report(Failed, "certificates", fmt.Sprintf("%s: %v", file, err), "`snakepit cluster init-tls` makes those of a cluster")
+	case d.Now.After(c.NotAfter) || d.Now.Before(c.NotBefore):
+		d.report(Failed, "certificates", fmt.Sprintf("%s is valid only from %s to %s", file, c.NotBefore.Format(time.DateTime), c.NotAfter.Format(time.DateTime)), hint)
+	case c.NotAfter.Sub(d.Now) < renewBefore:
+		d.report(Warning, "certificates", file+" expires on "+c.NotAfter.Format(time.DateOnly), hint)
+	default:
+		d.okf("certificates", "%s is valid until %s", file, c.NotAfter.Format(time.DateOnly))
+	}
+}
+
+func readCertificate(file string) (*x509.Certificate, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			return x509.ParseCertificate(block.Bytes)
+		}
+	}
+	return nil, errors.New("it has no certificate in PEM")
+}
+
+func (d Doctor) peers(ctx context.Context) {
+	for _, address := range d.Config.Join {
+		if address == d.Config.ClusterListen {
+			continue
+		}
+		c, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
+		if err != nil {
+			d.failed("peers", err, "start that node, or check its address and the firewall")
+			continue
+		}
+		_ = c.Close() // nothing was sent
+		d.okf("peers", "%s takes connections", address)
+	}
+}

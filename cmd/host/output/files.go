@@ -1,0 +1,77 @@
+package output
+
+import (
+	"cmp"
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// filesOf finds a result that is a file, or a list of files.
+func filesOf(payload []byte) (all []values.File) {
+	if f, ok := values.FileOf(payload); ok {
+		return []values.File{f}
+	}
+	const head = 12 // of a list and its first key
+	if !bytes.Contains(payload[:min(len(payload), head)], []byte("$file")) || values.DecodeStrict(payload, &all) != nil {
+		return nil
+	}
+	return all
+}
+
+// save writes files, and prints their paths. Only a path that the user has named replaces a file.
+func (p *Printer) save(files []values.File, payload []byte) error {
+	if content, ok := plain(payload).([]byte); ok {
+		files = []values.File{{Name: "result", Content: content}}
+	}
+	if len(files) == 0 {
+		return errors.Join(writeIndented(p.Out, payload), Usagef("--save: the result is neither bytes nor files"))
+	}
+	st, err := os.Stat(p.Save)
+	if isFolder := p.Save == "" || len(files) > 1 || strings.HasSuffix(p.Save, "/") || err == nil && st.IsDir(); !isFolder {
+		return p.printPath(p.Save, os.WriteFile(p.Save, files[0].Content, 0o666)) //nolint:gosec // the umask decides
+	}
+	for _, f := range files {
+		if err := p.printPath(create(filepath.Clean(p.Save), f)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *Printer) printPath(path string, err error) error {
+	if err != nil {
+		return err
+	}
+	if p.JSON {
+		return JSONLine(p.Out, path)
+	}
+	_, err = fmt.Fprintln(p.Out, path)
+	return err
+}
+
+// create writes a new file into a folder. The tool's name for it can't leave that, or hide the file.
+func create(dir string, f values.File) (string, error) {
+	if err := os.MkdirAll(dir, 0o777); err != nil { //nolint:gosec // the umask decides
+		return "", err
+	}
+	name := cmp.Or(strings.TrimLeft(Cell(filepath.Base(f.Name)), `.-/\`), "result")
+	path := filepath.Join(dir, name)
+	for n := 2; ; n++ {
+		out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666) //nolint:gosec // as above
+		if err == nil {
+			_, err = out.Write(f.Content)
+			return path, errors.Join(err, out.Close())
+		}
+		if !errors.Is(err, fs.ErrExist) {
+			return "", err
+		}
+		path = filepath.Join(dir, fmt.Sprint(strings.TrimSuffix(name, filepath.Ext(name)), "-", n, filepath.Ext(name)))
+	}
+}

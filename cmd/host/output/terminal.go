@@ -1,0 +1,60 @@
+package output
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"unicode/utf8"
+
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+// MayReachTerminal reports whether people may read what is written there. A pipe often ends in a
+// terminal, as with `| tail`, and nothing behind it makes text safe. So messages and logs are made
+// safe for a pipe too, as journalctl does; a file gets every byte.
+func MayReachTerminal(stream any) bool {
+	if f, ok := stream.(interface{ Stat() (os.FileInfo, error) }); ok {
+		st, err := f.Stat()
+		return err != nil || !st.Mode().IsRegular()
+	}
+	return false
+}
+
+// LogWriter writes entries of a log to w, each in one call, so that none drives a terminal.
+type LogWriter struct{ W io.Writer }
+
+// Write implements io.Writer.
+func (l LogWriter) Write(entry []byte) (int, error) {
+	safe := entry
+	switch {
+	case !bytes.ContainsFunc(entry, names.DrivesTerminal) && utf8.Valid(entry):
+	case entry[0] == '{':
+		safe = escapeJSON(entry)
+	default:
+		safe = []byte(Clean(string(entry)))
+	}
+	if _, err := l.W.Write(safe); err != nil {
+		return 0, err
+	}
+	return len(entry), nil
+}
+
+// escapeJSON is the same document, without characters that drive a terminal. They can only be
+// in its strings.
+func escapeJSON(text []byte) []byte {
+	if !bytes.ContainsFunc(text, names.DrivesTerminal) {
+		return text
+	}
+	safe := make([]byte, 0, len(text)+len(text)/8)
+	for len(text) > 0 {
+		r, size := utf8.DecodeRune(text)
+		if names.DrivesTerminal(r) {
+			safe = fmt.Appendf(safe, "\\u%04x", r)
+		} else {
+			safe = append(safe, text[:size]...)
+		}
+		text = text[size:]
+	}
+	return safe
+}
