@@ -19,6 +19,8 @@ FAULTS ?= 1000
 SEED ?= 0
 # How long each fuzz target runs under `make fuzz`.
 FUZZTIME ?= 60s
+# Not empty: `make bench` installs and measures Ray.
+RAY ?=
 # The last number of "[1/4]": how many steps the goal has.
 STEPS := 3
 
@@ -78,7 +80,7 @@ test: need-go ## Everything that CI runs, with its own set-up
 
 .PHONY: prepare
 prepare: ## Build the tools and make the environments that the tests need
-	@$(MAKE) -j2 tools dev
+	@$(MAKE) -j2 tools dev prometheus clients
 
 .PHONY: test-fast
 test-fast: need-go dev
@@ -103,7 +105,7 @@ test-python-%: $(abspath .)/.venv-%/.dev
 
 # The tests build the program themselves. The rules about the code's shape are among the fast tests.
 .PHONY: integration
-integration: need-go need-cc dev tools-proto ## Black-box tests: real Python workers, the built program
+integration: need-go need-cc dev tools-proto prometheus clients ## Black-box tests: real Python workers, the built program
 	go test -race -count=1 -tags integration -timeout 20m $$(go list -tags integration ./integration/... | grep -v /arch$$)
 
 .PHONY: chaos
@@ -112,6 +114,28 @@ chaos: need-go setup ## Kill at random: FAULTS faults from SEED, 50 restarts in 
 	SNAKEPIT_TEST_SEEDS=1000 go test -count=1 -timeout 60m -run '^TestClusterKeepsItsPromisesUnderFaults$$' ./cluster
 	SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m ./integration/failover
 	go test -v -count=1 -tags integration -timeout 0 ./integration/chaos -seed $(SEED) -faults $(FAULTS) -for 0
+
+# The benchmark has an environment of its own, with what draws its chart.
+BENCH_VENV := .venv-bench
+
+.PHONY: bench
+bench: build $(BENCH_VENV)/.ready $(if $(RAY),$(BENCH_VENV)/.ray) ## Measure calls beside gRPC and others, with RAY=1 beside Ray too; draws out/bench.png
+	@mkdir -p out
+	go run ./integration/bench --python $(BENCH_VENV)/bin/python --out out/bench.json $(if $(RAY),--ray)
+	$(BENCH_VENV)/bin/python integration/bench/chart.py out/bench.json out/bench.png
+
+.PHONY: bench-check
+bench-check: setup ## Fail when calls are slower than docs/performance.md allows
+	go run ./integration/bench --check
+
+$(BENCH_VENV)/.ready: python/pyproject.toml
+	@.ci/step "making $(BENCH_VENV)" .ci/python venv $(BENCH_VENV)
+	@.ci/step "installing what the benchmark needs" .ci/python install $(BENCH_VENV) -e ./python numpy matplotlib
+	@touch $@
+
+$(BENCH_VENV)/.ray: $(BENCH_VENV)/.ready
+	@.ci/step "installing Ray" .ci/python install $(BENCH_VENV) ray
+	@touch $@
 
 .PHONY: need-cc
 need-cc:
@@ -198,6 +222,17 @@ $(VENV)/.dev: $(VENV)/.ready python/requirements-dev.txt
 $(abspath .)/.venv-%/.dev: python/pyproject.toml python/requirements-dev.txt
 	@.ci/step "making .venv-$*" .ci/python venv .venv-$* $*
 	@.ci/step "installing what Python's tests need into .venv-$*" .ci/python install .venv-$* -e ./python -r python/requirements-dev.txt
+	@touch $@
+
+.PHONY: prometheus
+prometheus:
+	@.ci/prometheus $(BIN)
+
+.PHONY: clients
+clients: $(BIN)/clients/.ready
+
+$(BIN)/clients/.ready: integration/clients/requirements.txt integration/clients/package-lock.json
+	@.ci/clients $(@D)
 	@touch $@
 
 .PHONY: tools

@@ -21,13 +21,14 @@ type clusterStatus struct {
 	Node    string `json:"node"`
 	Leader  string `json:"leader"`
 	Nodes   []struct {
-		ID         string `json:"id"`
-		Name       string `json:"name"`
-		Status     string `json:"status"`
-		Member     bool   `json:"member"`
-		Voter      bool   `json:"voter"`
-		Sessions   int    `json:"sessions"`
-		Unverified int    `json:"unverified"`
+		ID          string  `json:"id"`
+		Name        string  `json:"name"`
+		Status      string  `json:"status"`
+		Member      bool    `json:"member"`
+		Voter       bool    `json:"voter"`
+		Sessions    int     `json:"sessions"`
+		Unverified  int     `json:"unverified"`
+		LeaseLength float64 `json:"lease_length"`
 	} `json:"nodes"`
 }
 
@@ -84,6 +85,9 @@ func TestClusterCommandsLookAfterThreeNodes(t *testing.T) {
 	if text := p.must(t, "sessions", on("n1")); !strings.Contains(text, "n2") {
 		t.Errorf("n2 doesn't own it:\n%s", text)
 	}
+	if text := p.must(t, "sessions", "show", "s", on("n1")); !strings.Contains(text, `["apples"]`) || !strings.Contains(text, "0 running, 0 waiting") {
+		t.Errorf("n1 shows of n2's session:\n%s", text)
+	}
 	if text := p.must(t, "cluster", "transfer", "n3", on("n2")); !strings.HasPrefix(text, "leads node=n3 ") {
 		t.Errorf("transfer: %s", text)
 	}
@@ -108,6 +112,14 @@ func TestClusterCommandsLookAfterThreeNodes(t *testing.T) {
 		if n.Name == "n2" && (n.Status != "left" || n.Member || n.Unverified != 0) {
 			t.Errorf("after leaving it's %+v", n)
 		}
+	}
+	var events string
+	eventually(t, "n1 tells of n2's end", func() bool {
+		events = p.must(t, "cluster", "events", on("n1"))
+		return strings.Contains(events, "node n2 has left")
+	})
+	if !strings.Contains(events, "1 session moved from node n2 to node ") || strings.Contains(events, "n2 is down") {
+		t.Errorf("events:\n%s", events)
 	}
 	p.must(t, "cluster", "forget", "n2", on("n1"))
 

@@ -102,6 +102,7 @@ func (p *place) call(t *testing.T, adapter string, args ...string) outcome {
 // server is a running `snakepit serve`.
 type server struct {
 	cmd    *exec.Cmd
+	kill   func() // ends it at once
 	ready  string // the line that it printed
 	lines  *bufio.Reader
 	stderr *bytes.Buffer
@@ -111,11 +112,13 @@ type server struct {
 // serve starts a host and returns once it's ready. It's stopped with the test.
 func (p *place) serve(t *testing.T, adapter string, args ...string) *server {
 	t.Helper()
-	// The host outlives t.Context, which ends before the clean-up that stops it.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), commandTimeout)
+	// The host outlives t.Context, which ends before the clean-up that stops it. Only its start
+	// and its end are limited: parallel subtests may wait long for their turn.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	t.Cleanup(cancel)
+	defer time.AfterFunc(commandTimeout, cancel).Stop()
 	cmd := p.command(ctx, append([]string{"serve", "--adapter", adapter, "--set", "python=" + program.Python(t)}, args...)...)
-	s := &server{cmd: cmd, stderr: new(bytes.Buffer)}
+	s := &server{cmd: cmd, kill: cancel, stderr: new(bytes.Buffer)}
 	cmd.Stderr = s.stderr
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
@@ -139,6 +142,7 @@ func (s *server) stop(t *testing.T, sig syscall.Signal) int {
 	t.Helper()
 	if !s.ended {
 		s.ended = true
+		defer time.AfterFunc(commandTimeout, s.kill).Stop()
 		_ = s.cmd.Process.Signal(sig) // it may have ended by itself
 		_ = s.cmd.Wait()              // the exit code says it
 	}

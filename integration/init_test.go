@@ -38,7 +38,7 @@ func TestAHostThatIsTheFirstProcessReapsStrangersAndIsUpgraded(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	s := &server{cmd: cmd, stderr: stderr, lines: bufio.NewReader(out)}
+	s := &server{cmd: cmd, kill: cancel, stderr: stderr, lines: bufio.NewReader(out)}
 	t.Cleanup(func() { s.stop(t, syscall.SIGKILL) })
 	first := s.nextReady(t)
 

@@ -226,8 +226,11 @@ func TestNodeThatStoodStillServesAgainWithoutItsFormerSessions(t *testing.T) {
 	if got := p.on(t, first.Address, "s", "note", "word=c"); got.PID != moved.PID || len(got.State) != 3 {
 		t.Errorf("through the node that went on: %+v, want process %d", got, moved.PID)
 	}
+	tries := 0 // each has a new session: one that has got another owner meanwhile stays there
 	eventuallyWithin(t, 20*time.Second, "the node that went on serves sessions of its own", func() bool {
-		got := p.run(t, "call", "--host", first.Address, "--session", "fresh", "--timeout", "5s", "-o", "json", "note", "word=x")
+		tries++
+		got := p.run(t, "call", "--host", first.Address, "--session", fmt.Sprint("fresh-", tries), "--timeout", "5s", "-o", "json", "note", "word=x")
+		t.Logf("%d: %s%s", got.code, got.stdout, got.stderr)
 		return got.code == 0 && p.owns(t, "n1") > 0
 	})
 	now, err := os.ReadFile(path)

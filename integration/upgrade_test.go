@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -222,4 +223,53 @@ func TestSIGUSR2Upgrades(t *testing.T) {
 		t.Errorf("the lock names %q, want %d", lock, next.PID)
 	}
 	p.stopHost(t, next.PID)
+}
+
+// TestAStopDuringAnUpgradeLeavesNoHost stops a host as systemd does, by a signal to the process
+// that it knows, while another process waits for the running call to end.
+func TestAStopDuringAnUpgradeLeavesNoHost(t *testing.T) {
+	p := newPlace(t)
+	data := filepath.Join(p.dir, "data")
+	s := p.serve(t, p.adapter(t, "upgrade.py")+":Counters", "--data-dir", data, "-o", "json")
+	c, err := client.Dial(t.Context(), decode[readyLine](t, s.ready).Socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	gate := filepath.Join(p.dir, "gate")
+	var calling sync.WaitGroup
+	calling.Go(func() {
+		if got, err := snakepit.Call[string](t.Context(), c, "wait_for", map[string]any{"path": gate}); got != "there" {
+			t.Errorf("the running call gave %q, %v", got, err)
+		}
+	})
+	eventually(t, "the call doesn't run", func() bool { return os.Remove(gate+".waiting") == nil })
+
+	upgrade := p.command(t.Context(), "upgrade", "--data-dir", data)
+	said, err := upgrade.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := upgrade.Start(); err != nil {
+		t.Fatal(err)
+	}
+	if line, err := bufio.NewReader(said).ReadString('\n'); !strings.Contains(line, "takes over") {
+		t.Fatalf("upgrade said %q, %v", line, err)
+	}
+	s.ended = true
+	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(gate, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	calling.Wait()
+	if err := s.cmd.Wait(); err != nil {
+		t.Errorf("the host: %v\n%s", err, s.stderr)
+	}
+	if err := upgrade.Wait(); err == nil {
+		t.Error("the upgrade of a host that was stopped succeeded")
+	}
+	// If the call ended first, the new process has taken over, and stops by itself.
+	eventually(t, "processes are left", func() bool { return len(p.processes(t)) == 0 })
 }

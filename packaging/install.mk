@@ -11,6 +11,11 @@ SYSCONFDIR ?= $(if $(filter /usr,$(PREFIX:/=)),/etc,$(PREFIX)/etc)
 UNITDIR ?= $(PREFIX)/lib/systemd/system
 SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
 
+# The version of systemd that the service is for. Before 253, systemd knows no notify-reload.
+SYSTEMD ?= $(or $(shell systemctl --version 2>/dev/null | sed -n '1s/^systemd \([0-9]*\).*/\1/p'),253)
+OLD_SERVICE = $(if $(shell test $(SYSTEMD) -ge 253 || echo old),-e 's|^Type=.*|Type=notify|' \
+  -e 's|^ReloadSignal=.*|ExecReload=$(BINDIR)/snakepit upgrade --data-dir /var/lib/snakepit|')
+
 SERVICE_CONFIG = $(SYSCONFDIR)/snakepit/snakepit.yaml
 # Everything but the configuration, which is the administrator's once it's there.
 INSTALLED = $(BINDIR)/snakepit $(DATADIR)/doc/snakepit/LICENSE $(DATADIR)/doc/snakepit/NOTICE \
@@ -27,7 +32,7 @@ install: ## Install bin/snakepit, completions and a systemd unit below PREFIX (/
 	@put() { install -d "$$(dirname "$(DESTDIR)$$3")"; install -m "$$1" "$$2" "$(DESTDIR)$$3"; echo "$(DESTDIR)$$3"; }; \
 	work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
 	for shell in bash zsh fish; do "$(PROGRAM)" completion $$shell >"$$work/$$shell"; done; \
-	sed -e 's|@BINDIR@|$(BINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' packaging/snakepit.service >"$$work/unit"; \
+	sed -e 's|@BINDIR@|$(BINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' $(OLD_SERVICE) packaging/snakepit.service >"$$work/unit"; \
 	put 755 "$(PROGRAM)" "$(BINDIR)/snakepit"; \
 	put 644 LICENSE "$(DATADIR)/doc/snakepit/LICENSE"; \
 	put 644 cmd/host/cli/NOTICE "$(DATADIR)/doc/snakepit/NOTICE"; \

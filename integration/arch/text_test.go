@@ -52,8 +52,9 @@ func textFaults(path string, content []byte) []string {
 		return nil
 	}
 	var faults []string
+	rules := textRules()
 	for i, line := range strings.Split(string(content), "\n") {
-		for _, rule := range textRules() {
+		for _, rule := range rules {
 			if hit := rule.pattern.FindString(line); hit != "" {
 				faults = append(faults, fmt.Sprintf("%s:%d: %q is %s", path, i+1, strings.TrimSpace(hit), rule.means))
 			}

@@ -3,6 +3,7 @@
 package chaos_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -134,18 +135,25 @@ func someStrangers(t *testing.T) (all []stranger) {
 // wantNoGrowth kills workers over and over, and counts the descriptors of those who stay.
 func (w *world) wantNoGrowth() {
 	w.t.Helper()
-	const warmUp, more = 2, 3 // the last fault's victim may still be on its way
-	var before []string
-	for i := range warmUp + more {
-		w.killWorker(dice(-i), unix.SIGKILL)
-		w.heal()
-		if i == warmUp {
-			before = w.descriptors()
-		}
+	// All are replaced first: a worker of an earlier host may lack the cgroup, and so the descriptor,
+	// that this host's workers have. Once more, since the last fault's victim may still be on its way.
+	for range workers + 1 {
+		w.replaceOldestWorker()
+	}
+	before := w.descriptors()
+	for range 3 {
+		w.replaceOldestWorker()
 	}
 	w.eventually(fmt.Sprintf("host, shim and guard had %d descriptors, %q, and have %d, %q", len(before), before, len(w.descriptors()), w.descriptors()), func() bool {
 		return len(w.descriptors()) <= len(before)
 	})
+}
+
+func (w *world) replaceOldestWorker() {
+	w.t.Helper()
+	w.heal()
+	w.endWorker(slices.MinFunc(w.workers(), func(a, b census.Entry) int { return cmp.Compare(a.Start, b.Start) }), unix.SIGKILL)
+	w.heal()
 }
 
 // descriptors are those that host, shim and guard have open.

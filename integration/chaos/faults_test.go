@@ -192,7 +192,12 @@ func (w *world) workerOf(r *rand.Rand) census.Entry {
 
 func (w *world) killWorker(r *rand.Rand, sig unix.Signal) {
 	w.t.Helper()
-	victim := w.workerOf(r)
+	w.endWorker(w.workerOf(r), sig)
+}
+
+// endWorker signals a worker, and waits until it's gone with all that it started.
+func (w *world) endWorker(victim census.Entry, sig unix.Signal) {
+	w.t.Helper()
 	own := slices.DeleteFunc(w.census(), func(e census.Entry) bool { return e.Token != victim.Token })
 	watched := w.hold(own)
 	since := time.Now()

@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -64,9 +65,27 @@ type host struct {
 	id     proc.ID
 	grace  time.Duration
 	ready  chan string // its line, then closed
-	stderr *bytes.Buffer
+	stderr *lockedBuffer
 	run    string // its folder; empty until it's ready
 	pair   census.Pair
+}
+
+// lockedBuffer can be read while a process writes to it.
+type lockedBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
 }
 
 func newWorld(t *testing.T) *world {
@@ -100,7 +119,7 @@ func (w *world) begin(grace time.Duration, cgroups string) *host {
 	cmd := exec.Command(binary, "serve", "--adapter", w.adapter, "--workers", fmt.Sprint(workers), "--set", "python="+program.Python(w.t),
 		"--set", "orphan_grace="+grace.String(), "--set", "cgroups="+cgroups, "--set", "probe_timeout=300ms", "--set", "call_timeout=30s")
 	cmd.Env, cmd.Dir, cmd.WaitDelay = w.env, w.dir, time.Second
-	h := &host{cmd: cmd, grace: grace, ready: make(chan string, 1), stderr: new(bytes.Buffer)}
+	h := &host{cmd: cmd, grace: grace, ready: make(chan string, 1), stderr: new(lockedBuffer)}
 	cmd.Stderr = h.stderr
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {

@@ -20,6 +20,9 @@ const (
 	leaderBound   = 3500 * time.Millisecond
 )
 
+// sessionsUnderLoad are called without a break while a fault is made.
+const sessionsUnderLoad = 24
+
 // trial is a cluster under load, of which one fault is made.
 type trial struct {
 	*site
@@ -41,7 +44,7 @@ func underLoadOf(t *testing.T, prepare func(*site)) *trial {
 		prepare(s)
 	}
 	s.start()
-	o := order{Hosts: s.hosts(), TLS: s.clientTLS(), Sessions: 24, Prefix: "s", Pause: 50 * time.Millisecond, Timeout: 20 * time.Second}
+	o := order{Hosts: s.hosts(), TLS: s.clientTLS(), Sessions: sessionsUnderLoad, Prefix: "s", Pause: 50 * time.Millisecond, Timeout: 20 * time.Second}
 	w := startLoad(t, s.lan, o)
 	tr := &trial{site: s, load: w}
 	tr.eventually("an answer for every session", func() bool { return tr.answered(0) >= o.Sessions })
@@ -217,7 +220,7 @@ func TestAHostThatIsStoppedForMoreThanItsLeaseLosesItsSessionsAndNeverServesThem
 	tr.settle()
 	victim.signal(unix.SIGCONT)
 	before := bootTime()
-	tr.eventually("every session's answer after the host goes on", func() bool { return tr.answered(before) == 24 })
+	tr.eventually("every session's answer after the host goes on", func() bool { return tr.answered(before) == sessionsUnderLoad })
 	within(t, tr.judge(victim.name), followerBound)
 }
 
@@ -313,11 +316,11 @@ func TestLatencyAndBrokenConnectionsLoseNothing(t *testing.T) {
 	tr.judge("")
 }
 
-func TestAFullDiskEndsItsNodeAndNothingElse(t *testing.T) {
+func TestANodeWithAFullDiskLetsOthersServeUntilThereIsRoom(t *testing.T) {
 	var victim *node
-	tr := underLoadOf(t, func(s *site) { victim = s.nodes[0]; victim.smallDisk("6") })
+	tr := underLoadOf(t, func(s *site) { victim = s.nodes[0]; victim.smallDisk("64") })
+	fill := filepath.Join(victim.data, "registry", "filler")
 	tr.strike(func() {
-		fill := filepath.Join(victim.data, "registry", "filler")
 		for size := 8 << 20; size >= 4<<10; size /= 2 {
 			for {
 				f, err := os.OpenFile(fill, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
@@ -333,10 +336,10 @@ func TestAFullDiskEndsItsNodeAndNothingElse(t *testing.T) {
 		}
 	})
 	tr.settle()
-	if err := victim.cmd.Wait(); err == nil {
-		t.Error("the node whose disk is full ended as if nothing were wrong")
+	if err := os.Remove(fill); err != nil {
+		t.Fatal(err)
 	}
-	victim.cmd = nil
+	tr.comesBack(victim)
 	tr.judge("")
 }
 
@@ -381,8 +384,8 @@ func TestAllAddressesMayChangeAtOnce(t *testing.T) {
 	}
 	tr.fault = bootTime()
 	tr.load = startLoad(t, tr.lan, order{
-		Hosts: tr.hosts(), TLS: tr.clientTLS(), Sessions: 24, Prefix: "s", Pause: 50 * time.Millisecond, Timeout: 20 * time.Second,
+		Hosts: tr.hosts(), TLS: tr.clientTLS(), Sessions: sessionsUnderLoad, Prefix: "s", Pause: 50 * time.Millisecond, Timeout: 20 * time.Second,
 	})
-	tr.eventually("an answer for every session", func() bool { return tr.answered(0) >= 24 })
+	tr.eventually("an answer for every session", func() bool { return tr.answered(0) >= sessionsUnderLoad })
 	tr.judge("")
 }

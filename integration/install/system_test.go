@@ -19,8 +19,13 @@ func TestMakeInstallPutsAServiceThatFits(t *testing.T) {
 	install := func(target string, settings ...string) {
 		runIn(t, root, os.Environ(), "make", append([]string{target, "PROGRAM=" + binary}, settings...)...)
 	}
-	install("install", "DESTDIR="+dest)
-	unit := content(t, filepath.Join(dest, "usr/local/lib/systemd/system/snakepit.service"))
+	service := filepath.Join(dest, "usr/local/lib/systemd/system/snakepit.service")
+	install("install", "DESTDIR="+dest, "SYSTEMD=252")
+	if old := content(t, service); !strings.Contains(old, "\nType=notify\nExecReload=/usr/local/bin/snakepit upgrade --data-dir /var/lib/snakepit\n") {
+		t.Errorf("the service for an old systemd can't be reloaded:\n%s", old)
+	}
+	install("install", "DESTDIR="+dest, "SYSTEMD=253")
+	unit := content(t, service)
 	if page := content(t, filepath.Join(root, "docs", "operations.md")); !strings.Contains(page, "```ini\n"+unit+"```") {
 		t.Errorf("docs/operations.md shows another unit than is installed:\n%s", unit)
 	}

@@ -1,0 +1,27 @@
+"""The adapter that the benchmark calls."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from snakepit import tool
+
+
+@tool
+def echo(data: bytes) -> bytes:
+    return data
+
+
+@tool
+def echo_array(data: Any) -> Any:
+    return data
+
+
+@tool
+def size(data: Any) -> int:
+    return data.nbytes
+
+
+@tool
+def repeat(data: bytes, times: int) -> Iterator[bytes]:
+    for _ in range(times):
+        yield data

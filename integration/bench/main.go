@@ -1,0 +1,113 @@
+// Bench measures Snakepit beside other ways to call Python, for `make bench`. All have two Python
+// processes that echo. They take turns in short measurements, and a figure is the median of
+// its rounds, so that a disturbance meets all of them alike. docs/performance.md has the method.
+//
+// It runs on Linux, from the project's root.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"runtime/pprof"
+	"syscall"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+)
+
+const (
+	workers = 2
+	folder  = "integration/bench/"
+)
+
+type options struct {
+	python, program, out, only, profile string
+	set                                 []string
+	rounds                              int
+	each                                time.Duration
+	check, ray                          bool
+}
+
+func main() {
+	var o options
+	pflag.StringVar(&o.python, "python", ".venv/bin/python", "the interpreter, with the SDK and numpy")
+	pflag.StringVar(&o.program, "program", "bin/snakepit", "the host for the client")
+	pflag.StringVar(&o.out, "out", "", "write the figures to this `FILE` as JSON")
+	pflag.StringVar(&o.only, "only", "", "measure only what matches this `REGEXP`, as in '64 callers/embedded', or telemetry")
+	pflag.StringVar(&o.profile, "cpuprofile", "", "write a profile of this process to `FILE`")
+	pflag.StringArrayVar(&o.set, "set", nil, "a `KNOB=VALUE` of the embedded host")
+	pflag.IntVar(&o.rounds, "rounds", 9, "measurements for each figure")
+	pflag.DurationVar(&o.each, "each", 400*time.Millisecond, "the length of one measurement")
+	pflag.BoolVar(&o.check, "check", false, "measure only what has a target, and fail if one is missed")
+	pflag.BoolVar(&o.ray, "ray", false, "measure Ray too")
+	pflag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := run(ctx, o)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, o options) error {
+	r, err := newReport(o)
+	if err != nil {
+		return err
+	}
+	if o.profile != "" {
+		stop, err := profile(o.profile)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+	if err := measureCalls(ctx, o, r.Rows); err != nil {
+		return err
+	}
+	if !o.check && o.only == "" {
+		if r.Starts, err = measureStarts(ctx, o); err != nil {
+			return err
+		}
+	}
+	if o.only == "" || o.only == "telemetry" {
+		if r.Telemetry, err = measureTelemetry(ctx, o); err != nil {
+			return err
+		}
+	}
+	return r.write(o)
+}
+
+func profile(path string) (stop func(), err error) {
+	file, err := os.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	return func() { pprof.StopCPUProfile(); _ = file.Close() }, pprof.StartCPUProfile(file)
+}
+
+func measureCalls(ctx context.Context, o options, rows []*row) error {
+	all, err := newSystems(o)
+	if err != nil {
+		return err
+	}
+	defer all.close()
+	bar := output.NewProgressBar(os.Stderr)
+	defer bar.End()
+	for round := range o.rounds {
+		for i, r := range rows {
+			if i == 0 || output.IsTerminal(os.Stderr) {
+				bar.Show(snakepit.Progress{Done: float64(round*len(rows) + i), Total: float64(o.rounds * len(rows))})
+			}
+			if err := r.measure(ctx, all, o.each); err != nil {
+				return fmt.Errorf("%s, %s: %w", r.Name, r.System, err)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+)
+
+type report struct {
+	Rows      []*row         `json:"rows"`
+	Starts    []start        `json:"starts"`
+	Telemetry *telemetryCost `json:"telemetry"`
+}
+
+// figures are those of one measurement, or the medians of several. Times are in seconds.
+type figures struct {
+	P50  float64 `json:"p50"`
+	P99  float64 `json:"p99"`
+	Rate float64 `json:"rate"`
+	CPU  float64 `json:"cpu"` // of the whole machine, for each call
+}
+
+// row is one workload on one system.
+type row struct {
+	workload
+	figures
+	System string `json:"system"`
+	rounds []figures
+}
+
+func newReport(o options) (*report, error) {
+	only, err := regexp.Compile(o.only)
+	if err != nil {
+		return nil, err
+	}
+	r := &report{}
+	for _, w := range workloads() {
+		for _, s := range w.systems {
+			checked := slices.ContainsFunc(targets(), func(t target) bool {
+				return t.must > 0 && t.workload == w.Name && (s == t.system || s == t.beside)
+			})
+			if only.MatchString(w.Name+"/"+s) && (checked || !o.check) && (o.ray || s != ray) {
+				r.Rows = append(r.Rows, &row{workload: w, System: s})
+			}
+		}
+	}
+	return r, nil
+}
+
+// measure adds a round, after a warm-up of half its length.
+func (r *row) measure(ctx context.Context, all *systems, d time.Duration) error {
+	s, err := all.started(ctx, r.System)
+	if err != nil {
+		return err
+	}
+	if _, err := s(ctx, r.workload, d/2); err != nil {
+		return err
+	}
+	before, began := busySeconds(), time.Now()
+	f, err := s(ctx, r.workload, d)
+	f.CPU = (busySeconds() - before) / time.Since(began).Seconds() / f.Rate
+	r.rounds = append(r.rounds, f)
+	r.figures = figures{
+		median(r.rounds, func(f figures) float64 { return f.P50 }), median(r.rounds, func(f figures) float64 { return f.P99 }),
+		median(r.rounds, func(f figures) float64 { return f.Rate }), median(r.rounds, func(f figures) float64 { return f.CPU }),
+	}
+	return errors.Join(err, ctx.Err())
+}
+
+func median[T any](all []T, of func(T) float64) float64 {
+	numbers := make([]float64, len(all))
+	for i, one := range all {
+		numbers[i] = of(one)
+	}
+	slices.Sort(numbers)
+	return numbers[len(numbers)/2]
+}
+
+// busySeconds is the CPU time that the machine has used.
+func busySeconds() float64 {
+	stat, _ := os.ReadFile("/proc/stat") // without it the column is zero
+	var user, nice, system, idle, wait, irq, softIRQ float64
+	_, _ = fmt.Sscanf(string(stat), "cpu %f %f %f %f %f %f %f", &user, &nice, &system, &idle, &wait, &irq, &softIRQ)
+	return (user + nice + system + irq + softIRQ) / 100
+}
+
+func (r *report) write(o options) error {
+	calls := [][]string{{"WORKLOAD", "SYSTEM", "P50", "P99", "CALLS/S", "CPU A CALL"}}
+	for _, r := range r.Rows {
+		calls = append(calls, []string{r.Name, r.System, output.Span(r.P50), output.Span(r.P99), fmt.Sprintf("%.0f", r.Rate), output.Span(r.CPU)})
+	}
+	starts := [][]string{{"START", "ONE MORE WORKER", "ITS MEMORY (PSS)"}}
+	for _, s := range r.Starts {
+		starts = append(starts, []string{s.Method, output.Span(s.Seconds), output.Bytes(s.Memory)})
+	}
+	ratios, missed := r.ratios()
+	costs, tooHigh := r.Telemetry.table()
+	missed = errors.Join(missed, tooHigh)
+	for _, table := range [][][]string{calls, starts, ratios, costs} {
+		if len(table) > 1 {
+			_, _ = fmt.Fprintln(os.Stdout) // the table meets the same error
+			if err := output.Table(os.Stdout, table); err != nil {
+				return err
+			}
+		}
+	}
+	if o.check && missed != nil {
+		return missed
+	}
+	return r.save(o.out)
+}
+
+func (r *report) save(path string) error {
+	if path == "" {
+		return nil
+	}
+	text, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, text, 0o600)
+}
+
+// ratios is the table of the targets that were measured. missed names the musts that aren't met.
+func (r *report) ratios() (table [][]string, missed error) {
+	table = [][]string{{"WORKLOAD", "RATIO OF", "IS", "MUST", "GOAL"}}
+	for _, t := range targets() {
+		ours, theirs := r.find(t.workload, t.system), r.find(t.workload, t.beside)
+		if ours == nil || theirs == nil {
+			continue
+		}
+		what, ratio := "p50", ours.P50/theirs.P50
+		if t.rate {
+			what, ratio = "calls/s", ours.Rate/theirs.Rate
+		}
+		what = fmt.Sprintf("%s, %s to %s", what, t.system, t.beside)
+		table = append(table, []string{t.workload, what, fmt.Sprintf("%.3f", ratio), t.verdict(ratio, t.must), t.verdict(ratio, t.goal)})
+		if t.must > 0 && !t.meets(ratio, t.must) {
+			missed = errors.Join(missed, fmt.Errorf("%s: %s is %.3f, and the limit is %g", t.workload, what, ratio, t.must))
+		}
+	}
+	return table, missed
+}
+
+func (t target) verdict(ratio, limit float64) string {
+	switch {
+	case limit == 0:
+		return ""
+	case t.meets(ratio, limit):
+		return fmt.Sprintf("%g: met", limit)
+	}
+	return fmt.Sprintf("%g: missed", limit)
+}
+
+func (r *report) find(workload, system string) *row {
+	for _, row := range r.Rows {
+		if row.Name == workload && row.System == system {
+			return row
+		}
+	}
+	return nil
+}

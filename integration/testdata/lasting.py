@@ -1,0 +1,43 @@
+"""Tools that take long, and count their own runs."""
+
+import os
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from snakepit import Context, tool
+
+
+def begin(runs, name):
+    with Path(runs).open("a") as f:
+        f.write(name + "\n")
+
+
+@tool
+def work(runs: str, name: str, seconds: float = 0.0) -> dict[str, object]:
+    begin(runs, name)
+    time.sleep(seconds)
+    return {"name": name, "ended": time.time()}
+
+
+@tool
+def count(runs: str, name: str, seconds: float, n: int) -> Iterator[dict[str, object]]:
+    begin(runs, name)
+    for i in range(n):
+        time.sleep(seconds / n)
+        yield {"name": name, "i": i, "ended": time.time()}
+
+
+@tool
+def gated(ctx: Context, runs: str, name: str, size: int = 0) -> str:
+    """Waits for a file, and then uses its session's state."""
+    begin(runs, name)
+    try:
+        while not Path(runs + ".open").exists():
+            ctx.progress(time.time(), 0, "waiting")
+            time.sleep(0.01)
+        if ctx.session:
+            ctx.session.state["name"] = name
+    finally:
+        begin(runs, name + "-ended")
+    return f"{name} {os.getpid()}" + "." * size

@@ -1,0 +1,131 @@
+# Alert rules for Prometheus. The scrape job is expected to be named snakepit.
+groups:
+  - name: snakepit
+    rules:
+      - alert: SnakepitHostDown
+        expr: up{job="snakepit"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The host doesn't answer scrapes.
+          description: >-
+            Look at its service and its log. Its workers wait for orphan_grace, so a quick start keeps their memory. In
+            a cluster the other nodes have taken its sessions over.
+
+      - alert: SnakepitPoolNotReady
+        expr: snakepit_pool_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A pool has no worker that serves.
+          description: >-
+            /readyz says whether they are missing or hung. `snakepit pools` has the last error of a start, and `snakepit
+            kill WORKER` replaces one that hangs.
+
+      - alert: SnakepitWorkersDying
+        expr: sum without (kind) (increase(snakepit_events_total{kind=~"worker_died|worker_killed"}[10m])) > 2.5
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: Several workers of a pool have died or were killed within ten minutes.
+          description: >-
+            `snakepit events --kind worker_died,worker_killed` has each exit, and `snakepit logs WORKER` its last
+            output. A SIGKILL that the host didn't send mostly means that memory ran out; max_memory replaces workers
+            before that.
+
+      - alert: SnakepitBreakerOpened
+        expr: increase(snakepit_events_total{kind="breaker_opened"}[5m]) > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: A pool refuses calls because its workers keep crashing.
+          description: >-
+            The breaker closes by itself when a trial call succeeds. `snakepit events` shows the crashes before it. If
+            they came with new code, put the old code back and run `snakepit reload`.
+
+      - alert: SnakepitQueueFull
+        expr: increase(snakepit_events_total{kind="queue_full"}[5m]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: Calls are refused because a pool's queue is full.
+          description: >-
+            `snakepit top` shows whether calls have become more or slower. Raise pool_size or max_size if the machine
+            has room. A larger queue_size helps only with bursts.
+
+      - alert: SnakepitCallsFailing
+        expr: sum without (tool, reason) (rate(snakepit_calls_total{reason!~"ok|cancelled|invalid_arguments"}[5m])) / sum without (tool, reason) (rate(snakepit_calls_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 5 % of a pool's calls fail.
+          description: >-
+            The labels tool and reason of snakepit_calls_total say which and how. docs/errors.md has what to do for each
+            reason.
+
+      - alert: SnakepitNoMajority
+        expr: snakepit_lease_held == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: A node reaches no majority, and runs no calls of sessions.
+          description: >-
+            `snakepit cluster status` names the nodes that don't answer. Start them, or mend the network. If they are
+            gone for good, docs/cluster.md says how to recover.
+
+      - alert: SnakepitNodeDown
+        expr: snakepit_nodes{status="down"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A node of the cluster is down.
+          description: >-
+            The others serve its sessions, but one more loss may cost the majority. Start it again, or take it out with
+            `snakepit cluster remove` and add another.
+
+      - alert: SnakepitDiskFull
+        expr: snakepit_disk_free_bytes < 16 * 1024 * 1024 or snakepit_disk_failing == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of the data directory is full, or refuses to write.
+          description: >-
+            Calls go on, but new sessions and changes of state are refused, or soon will be. Make room without deleting
+            the registry. The host recovers by itself; don't restart it while the disk is full.
+
+      - alert: SnakepitDiskLow
+        expr: snakepit_disk_free_bytes < 256 * 1024 * 1024
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of the data directory has less than 256 MiB left.
+          description: >-
+            Make room. Workers' logs in the data directory and old backups can go.
+
+      - alert: SnakepitSessionsNearLimit
+        expr: snakepit_sessions / snakepit_sessions_limit > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The host has nearly max_sessions sessions.
+          description: >-
+            `snakepit sessions` shows whether callers leave theirs open. Shorten session_ttl, or raise max_sessions.
+
+      - alert: SnakepitBackupFailing
+        expr: snakepit_backup_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The scheduled backup isn't written.
+          description: >-
+            `snakepit status` has the error. Check that backup_dir has room, and that the host's user may write there.
+
+      - alert: SnakepitTelemetryDropped
+        expr: rate(snakepit_telemetry_dropped_total{cause!="not_allowed"}[5m]) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: Measurements, events or spans are dropped.
+          description: >-
+            With the cause export or span_queue, check the collector or lower trace_ratio. With any other, an adapter is
+            beyond a limit, mostly by a label with ever new values.
