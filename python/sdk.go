@@ -3,9 +3,9 @@
 package python
 
 import (
-	"encoding/hex"
 	"crypto/sha256"
 	"embed"
+	"encoding/hex"
 	"io/fs"
 	"os"
 	"regexp"

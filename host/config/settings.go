@@ -72,10 +72,10 @@ type Settings struct {
 	// Of a pool: what its workers are.
 	Adapter               string
 	Python                string
-	Requirements string
-	Packages []string
-	Project string
-	EnvironmentDir string
+	Requirements          string
+	Packages              []string
+	Project               string
+	EnvironmentDir        string
 	Directory             string // empty: see the knob
 	Env                   map[string]string
 	InheritEnv            []string          // patterns of names

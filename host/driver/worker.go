@@ -201,7 +201,7 @@ type Description struct {
 	Tools        []Tool // sorted by name
 	SDK          string // the version of its SDK
 	Runtime      string // "cpython 3.11.7"
-	Executable string // that it was started with
+	Executable   string // that it was started with
 	Slots        int    // calls that it runs at once; at least 1
 	Capabilities []string
 	Process      Process

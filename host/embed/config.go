@@ -1,10 +1,10 @@
 package embed
 
 import (
-	"time"
 	"io"
 	"log/slog"
 	"os"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 

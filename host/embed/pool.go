@@ -131,7 +131,7 @@ func commandOf(p config.Pool, folder string, besideAdapter bool) (host.Command, 
 		former := cmd
 		cmd.Former = &former
 	}
-	cmd.Env, cmd.Former.Env = environment(cmd.Env, p.Settings.Env), environment(cmd.Former.Env, p.Settings.Env)
+	cmd.Env, cmd.Former.Env = withVariables(cmd.Env, p.Settings.Env), withVariables(cmd.Former.Env, p.Settings.Env)
 	if !slices.Equal(p.Settings.InheritEnv, config.Defaults().InheritEnv) {
 		cmd.Inherit = p.Settings.InheritEnv
 	}
@@ -171,9 +171,9 @@ func interpreter(p config.Pool, folder, dir string) string {
 	return path
 }
 
-// environment adds variables to those of the adapter. PYTHONPATH is appended to the
+// withVariables adds variables to those of the adapter. PYTHONPATH is appended to the
 // adapter's own.
-func environment(ours []string, added map[string]string) []string {
+func withVariables(ours []string, added map[string]string) []string {
 	all, at := slices.Clone(ours), make(map[string]int, len(ours))
 	for i, kv := range ours {
 		name, _, _ := strings.Cut(kv, "=")

@@ -17,14 +17,14 @@ import (
 
 // Preflight is what can be known about a host before its start.
 type Preflight struct {
-	Config *config.Config
-	Pools []PoolPreflight
-	OpenFiles error // the limit is too low
-	RunBase string // the parent of the folders with sockets
-	RunError error // why it can't be used
+	Config     *config.Config
+	Pools      []PoolPreflight
+	OpenFiles  error  // the limit is too low
+	RunBase    string // the parent of the folders with sockets
+	RunError   error  // why it can't be used
 	DataFolder string // the data directory, or the nearest folder above it that exists
-	Writable bool // that can be written
-	Disk members.Disk
+	Writable   bool   // that can be written
+	Disk       members.Disk
 }
 
 // PoolPreflight is the same for a pool.
@@ -32,7 +32,7 @@ type PoolPreflight struct {
 	config.Pool
 
 	Environment environment.Spec // without Python for a pool in another language
-	spec driver.Spec
+	spec        driver.Spec
 }
 
 // Examine fails as Check does, and changes nothing. cfg.DataDir is that of the instance.

@@ -44,22 +44,22 @@ type Status struct {
 
 // WorkerStatus is the state of a worker.
 type WorkerStatus struct {
-	ID        driver.WorkerID
-	Pool      string
-	Node      string
-	Process   driver.Process
-	State     WorkerState
-	Slots     int
-	Busy      int
-	Calls     uint64 // started on it; a call that was tried again elsewhere counts there too
-	Errors    uint64 // of Calls, those that ended with an error
-	LastError errdefs.Reason
-	RunTime   time.Duration // in which its slots were taken; running calls aren't included
-	Sessions  int           // whose home it is
-	RSS       uint64        // resident memory in bytes; zero when it isn't known
-	Devices   []string      // that no other worker has
-	Runtime, SDK, Executable string // as in driver.Description
-	StartedAt time.Time
+	ID                       driver.WorkerID
+	Pool                     string
+	Node                     string
+	Process                  driver.Process
+	State                    WorkerState
+	Slots                    int
+	Busy                     int
+	Calls                    uint64 // started on it; a call that was tried again elsewhere counts there too
+	Errors                   uint64 // of Calls, those that ended with an error
+	LastError                errdefs.Reason
+	RunTime                  time.Duration // in which its slots were taken; running calls aren't included
+	Sessions                 int           // whose home it is
+	RSS                      uint64        // resident memory in bytes; zero when it isn't known
+	Devices                  []string      // that no other worker has
+	Runtime, SDK, Executable string        // as in driver.Description
+	StartedAt                time.Time
 }
 
 // Status is the present state of the pool.

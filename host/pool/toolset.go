@@ -1,9 +1,9 @@
 package pool
 
 import (
-	"slices"
 	"iter"
 	"maps"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 )
@@ -13,7 +13,7 @@ import (
 type Toolset struct {
 	byName   map[string]*driver.Tool
 	affinity driver.Affinity // what the adapter asks for; empty: nothing
-	takesAny bool // the adapter decides about names that it hasn't listed
+	takesAny bool            // the adapter decides about names that it hasn't listed
 }
 
 func newToolset(d driver.Description) *Toolset {

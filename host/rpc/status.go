@@ -1,10 +1,10 @@
 package rpc
 
 import (
-	"strings"
 	"context"
 	"math"
 	"os"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"

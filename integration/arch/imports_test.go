@@ -89,20 +89,24 @@ func mayImport() map[string][]string {
 		"adapters/exec":        {"adapters/program", "host/driver", "proto/errdefs"},
 		"adapters/python":      {"adapters/program", "adapters/python/venv", "host/driver", "proto/errdefs"},
 		"adapters/python/venv": {"adapters/program"},
-		"python":               {},
-		"host/embed":           {"", "adapters/exec", "adapters/python", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+
+		"adapters/python/environment": {"proto/errdefs", "python"},
+
+		"python":     {},
+		"host/embed": {"", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 
 		"cmd/host/output":              {"", "proto/errdefs", "proto/names", "proto/values"},
 		"cmd/host/arguments":           {"cmd/host/output", "host/config", "host/nearest", "host/userfile", "proto/values"},
 		"cmd/host/backend":             {"", "cluster/link", "cmd/host/output", "host", "host/client", "host/config", "host/driver", "host/embed", "host/events", "host/members", "host/stacks", "proto/errdefs", "proto/snakepit/v1", "proto/values"},
 		"cmd/host/backend/backendtest": {"cmd/host/backend", "host"},
+		"cmd/host/doctor":              {"adapters/python/environment", "cluster/link", "cmd/host/output", "host/discover", "host/driver", "host/embed", "host/jsontool", "plugin/arena", "plugin/hardware", "plugin/shim", "proto/errdefs"},
 		"cmd/host/flamegraph":          {"proto/errdefs"},
 		"cmd/host/loadgen":             {},
 		"cmd/host/sdk":                 {"adapters/program", "adapters/python/venv", "proto/errdefs", "python"},
 		"cmd/host/top":                 {"cmd/host/backend", "cmd/host/output", "host"},
 		"cmd/host":                     {"cmd/host/cli"},
 		"cmd/snakepit":                 {"cmd/host/cli"},
-		"cmd/host/cli":                 {"", "cluster/link", "cmd/host/arguments", "cmd/host/backend", "cmd/host/flamegraph", "cmd/host/loadgen", "cmd/host/output", "cmd/host/sdk", "cmd/host/top", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/embed", "host/events", "host/mcpserver", "host/members", "host/nearest", "host/stacks", "host/userfile", "plugin/hardware", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"cmd/host/cli":                 {"", "cluster/link", "cmd/host/arguments", "cmd/host/backend", "cmd/host/doctor", "cmd/host/flamegraph", "cmd/host/loadgen", "cmd/host/output", "cmd/host/sdk", "cmd/host/top", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/embed", "host/events", "host/mcpserver", "host/members", "host/nearest", "host/stacks", "host/userfile", "plugin/hardware", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 
 		"examples/cluster":     {"", "host/client"},
 		"examples/digits":      {"", "host/embed"},

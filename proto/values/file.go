@@ -4,7 +4,7 @@ import "bytes"
 
 // File is what Python's snakepit.File is as a result.
 type File struct {
-	Name string `json:"$file"` // the tool's own text, which needn't be a safe path
+	Name    string `json:"$file"` // the tool's own text, which needn't be a safe path
 	Content []byte `json:"content"`
 }
 

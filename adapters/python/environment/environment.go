@@ -21,26 +21,26 @@ const stopTime = 10 * time.Second
 
 // Spec says what an environment has. All paths are absolute.
 type Spec struct {
-	Python string `json:"-"` // the interpreter that it's made of
-	Dir string `json:"-"` // the folder of relative paths in requirements
-	Named bool `json:"named"` // the user has named Python
-	Cache string `json:"cache"` // the folder of all environments
-	Lock string `json:"lock"` // the file with its versions, which may not exist
-	Requirements string `json:"requirements"`
-	Packages []string `json:"packages"`
-	Project string `json:"project"`
-	Script string `json:"script"` // a file with the metadata of PEP 723
-	Setup bool `json:"setup"` // there is one even for the SDK alone, and Lock is written
-	Upgrade bool `json:"upgrade"` // it's built anew, whatever Lock says
+	Python       string   `json:"-"`     // the interpreter that it's made of
+	Dir          string   `json:"-"`     // the folder of relative paths in requirements
+	Named        bool     `json:"named"` // the user has named Python
+	Cache        string   `json:"cache"` // the folder of all environments
+	Lock         string   `json:"lock"`  // the file with its versions, which may not exist
+	Requirements string   `json:"requirements"`
+	Packages     []string `json:"packages"`
+	Project      string   `json:"project"`
+	Script       string   `json:"script"`  // a file with the metadata of PEP 723
+	Setup        bool     `json:"setup"`   // there is one even for the SDK alone, and Lock is written
+	Upgrade      bool     `json:"upgrade"` // it's built anew, whatever Lock says
 }
 
 // Environment is the answer for a Spec.
 type Environment struct {
-	Dir string `json:"dir" doc:"its folder"`
-	Lock string `json:"lock" doc:"the file that has its versions; empty: none"`
+	Dir      string   `json:"dir" doc:"its folder"`
+	Lock     string   `json:"lock" doc:"the file that has its versions; empty: none"`
 	Packages []string `json:"packages" doc:"what it has, as name==version"`
-	Built bool `json:"built" doc:"false: it was there already"`
-	Missing bool `json:"missing,omitempty" doc:"it has yet to be built"`
+	Built    bool     `json:"built" doc:"false: it was there already"`
+	Missing  bool     `json:"missing,omitempty" doc:"it has yet to be built"`
 }
 
 // HasMetadata reports whether a file has a block of PEP 723.
@@ -93,7 +93,7 @@ func (s Spec) run(ctx context.Context, source string, progress io.Writer) (Envir
 func (s Spec) ask(ctx context.Context, source string, progress io.Writer) ([]byte, error) {
 	request, err := json.Marshal(struct {
 		Spec
-		SDK string `json:"sdk"`
+		SDK    string `json:"sdk"`
 		Source string `json:"source"`
 	}{s, python.Digest(), source})
 	if err != nil {

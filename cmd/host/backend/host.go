@@ -138,7 +138,7 @@ type LaunchOptions struct {
 	Output     io.Writer // gets what the tools print; nil: Logger does
 	Version    string
 	Debugger   string // as in embed.Config, like the next three
-	Progress io.Writer
-	OnCall func(errdefs.Where, time.Duration, error)
-	OnReload func(pool string, err error)
+	Progress   io.Writer
+	OnCall     func(errdefs.Where, time.Duration, error)
+	OnReload   func(pool string, err error)
 }

@@ -119,9 +119,9 @@ type WorkerStatus struct {
 	SessionCount int       `json:"session_count" doc:"sessions that have their home here"`
 	RSSBytes     uint64    `json:"rss_bytes" doc:"resident memory; 0: unknown"`
 	Devices      []string  `json:"devices" doc:"GPUs assigned to this worker alone"`
-	Runtime string `json:"runtime,omitempty" doc:"its language and version"`
-	SDK string `json:"sdk,omitempty" doc:"version of its SDK"`
-	Executable string `json:"executable,omitempty" doc:"the interpreter or program that it was started with"`
+	Runtime      string    `json:"runtime,omitempty" doc:"its language and version"`
+	SDK          string    `json:"sdk,omitempty" doc:"version of its SDK"`
+	Executable   string    `json:"executable,omitempty" doc:"the interpreter or program that it was started with"`
 	StartedAt    time.Time `json:"started_at" doc:"when it started"`
 	Age          float64   `json:"age" doc:"seconds since then"`
 }

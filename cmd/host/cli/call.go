@@ -24,8 +24,8 @@ type callFlags struct {
 	quiet   bool // what the tool prints isn't shown
 	pool    string
 	session string
-	module string
-	save string
+	module  string
+	save    string
 	id      string
 	timeout time.Duration
 	hostFlags

@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"path/filepath"
-	"os"
-	"html"
 	"context"
 	"fmt"
+	"html"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"time"
 
@@ -22,13 +22,13 @@ func (p *program) devCommand() *cobra.Command {
 	var debug string
 	var noOpen bool
 	cmd := p.command(&cobra.Command{
-		Use: "dev [FILE.py[:CLASS]|FILE.yaml]",
+		Use:   "dev [FILE.py[:CLASS]|FILE.yaml]",
 		Short: "Serve an adapter while you write it",
 		Long: `Run a host as serve does, with one worker, and replace that when you save a Python file. If the new
 code can't start, the old goes on. Each call, its traceback and what tools print go to stderr.
 On a desktop the web page opens, where you try the tools. Without a file it takes snakepit.yaml.`,
-		Example: `  snakepit dev tools.py`,
-		Args: oneSource,
+		Example:           `  snakepit dev tools.py`,
+		Args:              oneSource,
 		ValidArgsFunction: completeSource,
 	}, func(ctx context.Context, args []string) error {
 		f, err := p.sourceOrUsual(args)

@@ -16,7 +16,7 @@ import (
 func (p *program) doctorCommand() *cobra.Command {
 	var fix bool
 	cmd := p.command(&cobra.Command{
-		Use: "doctor [FILE.py[:CLASS]|MODULE[:CLASS]|FILE.yaml] [--fix]",
+		Use:   "doctor [FILE.py[:CLASS]|MODULE[:CLASS]|FILE.yaml] [--fix]",
 		Short: "Check whether a host can run here",
 		Long: `Check the configuration, each pool and this machine. A line begins with ✓, with ! for what works
 less well, or with ✗ for what doesn't; the exit code is then 1. Below it stands what to do.
@@ -24,7 +24,7 @@ One worker of each pool is started and stopped, so the adapter's setup runs. Wit
 takes snakepit.yaml, if that is there.`,
 		Example: `  snakepit doctor
   snakepit doctor tools.py --fix`,
-		Args: oneSource,
+		Args:              oneSource,
 		ValidArgsFunction: completeSource,
 	}, func(ctx context.Context, args []string) error { return p.doctor(ctx, args, fix) })
 	cmd.Flags().BoolVar(&fix, "fix", false, "build missing environments, and make the folder of sockets private")

@@ -28,13 +28,15 @@ type generated struct {
 func (p *program) genCommand() *cobra.Command {
 	cmd := p.command(&cobra.Command{
 		Use: "gen COMMAND", Short: "Write a new adapter with its tests", Long: "Write the files of something new.", Example: "  snakepit gen adapter words", Args: cobra.NoArgs,
-	}, func(context.Context, []string) error { return output.Usagef("say what to write: snakepit gen adapter NAME") })
+	}, func(context.Context, []string) error {
+		return output.Usagef("say what to write: snakepit gen adapter NAME")
+	})
 	cmd.AddCommand(p.command(&cobra.Command{
-		Use: "adapter NAME",
-		Short: "Write a folder with an adapter, its tests and its configuration",
-		Long: `Make the folder NAME, with a typed adapter, its tests, pyproject.toml and snakepit.yaml.`,
-		Example: `  snakepit gen adapter words && cd words && snakepit setup && .venv/bin/pytest`,
-		Args: cobra.ExactArgs(1),
+		Use:               "adapter NAME",
+		Short:             "Write a folder with an adapter, its tests and its configuration",
+		Long:              `Make the folder NAME, with a typed adapter, its tests, pyproject.toml and snakepit.yaml.`,
+		Example:           `  snakepit gen adapter words && cd words && snakepit setup && .venv/bin/pytest`,
+		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(_ context.Context, args []string) error {
 		files, err := generate(args[0])

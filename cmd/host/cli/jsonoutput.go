@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
+	"github.com/snakepit-go/snakepit/cmd/host/doctor"
 	"github.com/snakepit-go/snakepit/cmd/host/sdk"
 	"github.com/snakepit-go/snakepit/cmd/host/top"
 	"github.com/snakepit-go/snakepit/host/access"
@@ -13,7 +14,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/events"
-	"github.com/snakepit-go/snakepit/cmd/host/doctor"
 )
 
 // jsonOutput is a JSON document that a command prints with -o json. docs/json.md is
@@ -55,9 +55,9 @@ func jsonOutputs() map[string][]jsonOutput {
 		"token create":     one(createdToken{}),
 		"token list":       one([]access.Token{}),
 		"token revoke":     one(revokedToken{}),
-		"setup": one([]embed.PoolEnvironment{}),
-		"doctor": one([]doctor.Finding{}),
-		"gen adapter": one(generated{}),
+		"setup":            one([]embed.PoolEnvironment{}),
+		"doctor":           one([]doctor.Finding{}),
+		"gen adapter":      one(generated{}),
 		"tools":            one([]toolView{}),
 		"reload":           {{when: "Without --config", value: []backend.ReloadStep{}}, {when: "With --config", value: backend.ConfigReload{}}},
 		"drain":            one(workerResult{}),

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/arguments"
+	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/userfile"
-	"github.com/snakepit-go/snakepit/cmd/host/backend"
 )
 
 // settings are the knobs without a file: what the environment and --set have.
@@ -29,7 +29,7 @@ type hostFlags struct {
 	watch   bool // of serve
 	debug   string
 	cluster clusterFlags
-	dev func(*backend.LaunchOptions, *config.Config) // changes the host of serve; may be nil
+	dev     func(*backend.LaunchOptions, *config.Config) // changes the host of serve; may be nil
 }
 
 // configuration is what a file, the environment and the flags say. What is wrong

@@ -33,9 +33,9 @@ type program struct {
 	detect         func(ctx context.Context) (hardware.Hardware, error)
 	offline        offline // what is done to the data directory of a stopped host
 
-	printed  toolOutput     // what the tools of call's own host print; nil: there's no such host
-	terminal *debugTerminal // nil: no breakpoint gets one
-	onReady func(backend.LocalHost) // called when serve has said that it's ready; may be nil
+	printed  toolOutput              // what the tools of call's own host print; nil: there's no such host
+	terminal *debugTerminal          // nil: no breakpoint gets one
+	onReady  func(backend.LocalHost) // called when serve has said that it's ready; may be nil
 	opts     options
 	started  bool           // a command's own code has run, so the command line was right
 	anyHost  bool           // the command may talk to a host that nobody has named

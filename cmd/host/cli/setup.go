@@ -2,11 +2,11 @@ package cli
 
 import (
 	"context"
-	"slices"
 	"fmt"
-	"strings"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +20,7 @@ const noAdapter = "module:keyword"
 func (p *program) setupCommand() *cobra.Command {
 	var upgrade bool
 	cmd := p.command(&cobra.Command{
-		Use: "setup [FILE.py|FILE.yaml] [--upgrade]",
+		Use:   "setup [FILE.py|FILE.yaml] [--upgrade]",
 		Short: "Build and lock the Python environments",
 		Long: `Build the environment of each pool, with the SDK and what the knobs requirements, packages and
 project or the adapter's "# /// script" ask for. Their versions are written to a lock file, which
@@ -30,7 +30,7 @@ Without a file it takes snakepit.yaml, else pyproject.toml and requirements.txt 
 If there's one environment, .venv becomes a link to it, unless you have your own.`,
 		Example: `  snakepit setup
   snakepit setup tools.py --set python=python3.13`,
-		Args: oneSource,
+		Args:              oneSource,
 		ValidArgsFunction: completeSource,
 	}, func(ctx context.Context, args []string) error {
 		cfg, err := p.project(args)

@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"strings"
-	"path"
 	"context"
 	"io"
+	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"

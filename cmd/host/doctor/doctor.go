@@ -1,9 +1,9 @@
 package doctor
 
 import (
-	"errors"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -19,18 +19,18 @@ type Status string
 
 // The outcomes.
 const (
-	OK Status = "ok"
+	OK      Status = "ok"
 	Warning Status = "warning"
-	Failed Status = "failed"
+	Failed  Status = "failed"
 )
 
 // Finding is one line of the report.
 type Finding struct {
-	Check string `json:"check" doc:"what was checked"`
-	Pool string `json:"pool,omitempty" doc:"of which pool, if there are several"`
+	Check  string `json:"check" doc:"what was checked"`
+	Pool   string `json:"pool,omitempty" doc:"of which pool, if there are several"`
 	Status Status `json:"status" doc:"ok, warning or failed"`
-	Found string `json:"found" doc:"what was found"`
-	Hint string `json:"hint,omitempty" doc:"what to do"`
+	Found  string `json:"found" doc:"what was found"`
+	Hint   string `json:"hint,omitempty" doc:"what to do"`
 }
 
 // String has the hint in a second line.
@@ -44,13 +44,13 @@ func (f Finding) String() string {
 type Doctor struct {
 	embed.Preflight
 
-	DataDir string
+	DataDir   string
 	NoAdapter bool // the pool only stands in
-	Fix bool
-	Now time.Time
-	Hardware func(context.Context) (hardware.Hardware, error)
-	Progress io.Writer
-	Report func(Finding)
+	Fix       bool
+	Now       time.Time
+	Hardware  func(context.Context) (hardware.Hardware, error)
+	Progress  io.Writer
+	Report    func(Finding)
 
 	pool string // that is being checked
 }

@@ -17,11 +17,11 @@ import (
 
 const (
 	// maxSocket is the length of a socket's path on every system; belowRunBase is what a worker's adds.
-	maxSocket = 103
+	maxSocket    = 103
 	belowRunBase = 60
-	minDisk = 16 << 20
-	lowDisk = 1 << 30
-	clockSlack = time.Hour
+	minDisk      = 16 << 20
+	lowDisk      = 1 << 30
+	clockSlack   = time.Hour
 )
 
 func (d Doctor) sockets() {

@@ -38,7 +38,7 @@ func (d Doctor) ports(ctx context.Context, running bool) {
 func (d Doctor) certificates() {
 	cert, _, clients := d.Config.HTTPFiles()
 	files := []string{cert, clients}
-	if dir := d.Config.TLSDirectory(); dir != "" {
+	if dir := d.Config.TLSDir; dir != "" {
 		files = append(files, link.NodeFiles(dir).Certificate, link.NodeFiles(dir).Authority)
 	}
 	for _, file := range files {

@@ -1,12 +1,12 @@
 package output
 
 import (
-	"regexp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"syscall"
 
@@ -64,14 +64,14 @@ type diagnosis struct {
 }
 
 type exception struct {
-	Type      string   `json:"type" doc:"its class"`
-	Bases     []string `json:"bases" doc:"classes that it derives from"`
-	Message   string   `json:"message" doc:"its text"`
-	Traceback string   `json:"traceback" doc:"the Python traceback"`
-	Notes     []string `json:"notes" doc:"notes added to it"`
-	Details map[string]string `json:"details,omitempty" doc:"kind (shape, device or out_of_memory), with shapes, devices or bytes"`
-	Causes []string `json:"causes,omitempty" doc:"class and text of what it was raised from or during, nearest first"`
-	Members []string `json:"members,omitempty" doc:"the same of the exceptions in a group"`
+	Type      string            `json:"type" doc:"its class"`
+	Bases     []string          `json:"bases" doc:"classes that it derives from"`
+	Message   string            `json:"message" doc:"its text"`
+	Traceback string            `json:"traceback" doc:"the Python traceback"`
+	Notes     []string          `json:"notes" doc:"notes added to it"`
+	Details   map[string]string `json:"details,omitempty" doc:"kind (shape, device or out_of_memory), with shapes, devices or bytes"`
+	Causes    []string          `json:"causes,omitempty" doc:"class and text of what it was raised from or during, nearest first"`
+	Members   []string          `json:"members,omitempty" doc:"the same of the exceptions in a group"`
 }
 
 func briefly(related []*errdefs.Exception) (all []string) {

@@ -34,8 +34,8 @@ func container(b byte) bool { return b >= 0x80 && b <= 0x9f || b >= 0xdc && b <=
 type Printer struct {
 	Out, Err io.Writer
 	Progress *ProgressBar
-	JSON     bool // -o json
-	Save string // --save
+	JSON     bool   // -o json
+	Save     string // --save
 }
 
 // Chunk prints one chunk of a stream, as it comes.
