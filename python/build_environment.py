@@ -1,6 +1,6 @@
 """Finds or builds a pool's environment. adapters/python/environment runs it with the base Python.
 
-The argument is a Request as JSON. Standard output gets one object: the answer, or {"error": text}.
+The argument is a Request as JSON. Standard output gets one object: the answer, or error and hint.
 Standard error gets progress.
 
 An environment is a folder with a random name. A symbolic link, named by the digest of all that
@@ -52,6 +52,12 @@ class Request:
     sdk: str
     source: str
     """The SDK's project; empty: nothing is built."""
+
+
+class InstallError(ValueError):
+    """An installer has failed."""
+
+    hint = "check the requirements and the package index; `snakepit setup --upgrade` ignores a lock"
 
 
 @dataclass
@@ -181,7 +187,7 @@ def run(*command: object) -> None:
             if re.match(r"(Downloading|Building|Install\w+) (?!.*\.metadata)", line):
                 say(f"  {line[:100]}")
     if process.returncode:
-        raise ValueError("the installation has failed:\n" + "\n".join(last))
+        raise InstallError("the installation has failed:\n" + "\n".join(last))
 
 
 def install(r: Request, wanted: Wanted, pins: list[str], folder: Path) -> None:
@@ -192,9 +198,11 @@ def install(r: Request, wanted: Wanted, pins: list[str], folder: Path) -> None:
     )
     python, site = Path(paths["scripts"], "python"), Path(paths["purelib"])
     run(sys.executable, source / "build_wheel.py", source, source)
-    (source / PINS).write_text("\n".join(pins or wanted.constraints))
     files = ["-r", r.requirements] if r.requirements else []
-    what = [*files, "-c", source / PINS, "--", *source.glob("*.whl"), *wanted.packages]
+    if versions := pins or wanted.constraints:
+        (source / PINS).write_text("\n".join(versions))
+        files += ["-c", str(source / PINS)]
+    what = [*files, "--", *source.glob("*.whl"), *wanted.packages]
     uv = shutil.which("uv") or shutil.which("uv", path=Path(sys.executable).parent)
     say(f"building an environment with {'uv' if uv else 'pip'} and {sys.executable}")
     run(sys.executable, "-m", "venv", *(["--without-pip"] if uv else []), folder)
@@ -281,4 +289,5 @@ if __name__ == "__main__":
     try:
         json.dump(answer(Request(**json.loads(sys.argv[1]))), sys.stdout)
     except (ValueError, OSError, KeyboardInterrupt) as failure:
-        json.dump({"error": str(failure) or "it was interrupted"}, sys.stdout)
+        hint = failure.hint if isinstance(failure, InstallError) else ""
+        json.dump({"error": str(failure) or "it was interrupted", "hint": hint}, sys.stdout)

@@ -1,4 +1,4 @@
-"""Every Python block of the SDK's page runs, and DESIGN.md names what exists."""
+"""Every Python block of the SDK's pages runs, and DESIGN.md names what exists."""
 
 import re
 import runpy
@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-PAGE = Path(__file__).parents[2] / "docs" / "python-sdk.md"
+PAGES = [Path(__file__).parents[2] / "docs" / name for name in ("python-sdk.md", "adapters.md")]
 PYTHON = Path(__file__).parents[1]
 DESIGN = (PYTHON / "DESIGN.md").read_text(encoding="utf-8")
 BLOCK = re.compile(r"^```python\n(.*?)^```$", re.DOTALL | re.MULTILINE)
-BLOCKS = BLOCK.findall(PAGE.read_text(encoding="utf-8"))
+BLOCKS = [block for page in PAGES for block in BLOCK.findall(page.read_text(encoding="utf-8"))]
 
 
 def title(block: str) -> str:

@@ -241,6 +241,17 @@ def test_conflict_shows_what_the_other_one_wrote() -> None:
     assert (state["n"], state.version("n"), len(port.answers)) == (6, 5, 0)
 
 
+def test_modify_runs_again_on_what_the_other_one_wrote() -> None:
+    port = Asked({"n": [b"\x01", 1]}, errors.ConflictError("no"), {"n": [b"\x05", 4]}, 5)
+    assert State(port).modify("n", lambda n: n + 1) == 6
+    assert not port.answers
+
+
+def test_modify_begins_with_the_default() -> None:
+    got = within(lambda state: state.amodify("n", lambda n: [*n, 1], []), later=True)
+    assert got == ([1], {"n": [1]})
+
+
 def test_state_has_forms_for_async_def() -> None:
     async def do(state: State) -> Any:
         with pytest.raises(RuntimeError, match=r"await state\.aget"):

@@ -77,6 +77,7 @@ func (s Spec) run(ctx context.Context, source string, progress io.Writer) (Envir
 	var answer struct {
 		Environment
 		Error string `json:"error"`
+		Hint  string `json:"hint"`
 	}
 	text, err := s.ask(ctx, source, progress)
 	switch err = cmp.Or(err, json.Unmarshal(text, &answer)); {
@@ -85,7 +86,7 @@ func (s Spec) run(ctx context.Context, source string, progress io.Writer) (Envir
 	case err != nil:
 		return Environment{}, errdefs.Wrap(errdefs.InvalidConfig, err, "%s can't build an environment, which takes Python 3.11 or newer and lists of requirements", s.Python)
 	case answer.Error != "":
-		return Environment{}, errdefs.New(errdefs.InvalidConfig, "the environment: %s", answer.Error)
+		return Environment{}, &errdefs.Error{Reason: errdefs.InvalidConfig, Message: "the environment: " + answer.Error, Hint: answer.Hint}
 	}
 	return answer.Environment, nil
 }

@@ -10,8 +10,10 @@ import threading
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, Literal, get_args, overload
 
+from typing_extensions import override
+
 from snakepit import _signature, errors
-from snakepit._context import current
+from snakepit._context import current, running
 from snakepit._session import Session
 from snakepit._tool import DefinitionError, F
 
@@ -80,6 +82,22 @@ class _Scope:
 
 
 _preloaded: Final = _Scope()
+
+
+class _LastingSession(Session):
+    """A session that a resource may keep: its state is that of the call that is running."""
+
+    __slots__ = ()
+
+    @classmethod
+    def of_call(cls) -> Session:
+        first = at_home()
+        return cls(current()._port, first.id, epoch=first.epoch)  # noqa: SLF001  the SDK's own
+
+    @override
+    def __getattribute__(self, name: str) -> Any:
+        now = current().session if name == "state" and running.get() is not None else None
+        return now.state if now is not None and now == self else super().__getattribute__(name)
 
 
 class Resources:
@@ -177,7 +195,7 @@ class Resources:
         return call_async if is_async else call
 
     def _get_all(self, needs: Mapping[str, _Provider | None]) -> dict[str, Any]:
-        return {name: at_home() if p is None else self._get(p) for name, p in needs.items()}
+        return {n: self._get(p) if p else _LastingSession.of_call() for n, p in needs.items()}
 
     def _get(self, p: _Provider) -> Any:
         scope = self._scope_of(p)

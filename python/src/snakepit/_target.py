@@ -58,10 +58,16 @@ def assemble(found: object, arguments: Mapping[str, object] | None = None) -> To
         DefinitionError: as for collect.
     """
     _childmain.share()
-    if isinstance(found, _Library):
-        make = importlib.import_module("snakepit._library").toolbox_of
-        return _with_host_slots(make(found.module, arguments or {}))
-    return _with_host_slots(collect(found, arguments))
+    return _with_host_slots(toolbox_of(found, arguments))
+
+
+def toolbox_of(found: object, arguments: Mapping[str, object] | None = None) -> Toolbox:
+    """Does what collect does, also for what module:NAME names."""
+    if not isinstance(found, _Library):
+        return collect(found, arguments)
+    library = importlib.import_module("snakepit._library")  # other workers start without it
+    toolbox: Toolbox = library.toolbox_of(found.module, arguments or {})
+    return toolbox
 
 
 def find(target: str) -> object:
@@ -131,7 +137,7 @@ def _import_module(name: str) -> ModuleType:
         if e.name is None or not (name == e.name or name.startswith(f"{e.name}.")):
             raise  # the module exists, and an import in it failed
         msg = f"there is no module {name!r}; for a file, write {name}.py"
-        raise DefinitionError(msg) from e
+        raise DefinitionError(msg) from None
 
 
 def _import_file(path: Path) -> ModuleType:

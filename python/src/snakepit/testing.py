@@ -33,7 +33,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from typing_extensions import override
 
-from snakepit import _adapter, _hooks, _values, _wire, errors
+from snakepit import _hooks, _target, _values, _wire, errors
 from snakepit._call import Call, HostCall, Link
 from snakepit._dispatch import Dispatcher
 from snakepit._memorystate import SessionRecord
@@ -80,7 +80,8 @@ class Harness:
         """Makes the adapter and sets it up.
 
         Args:
-            adapter: its class, an instance of it, a module with tools, or one tool.
+            adapter: its class, an instance of it, a module with tools, or one tool; or a text
+                as the knob adapter has it, such as ``module:statistics``.
             adapter_args: arguments for the class, as the host's knob of this name has them: texts
                 are converted by the type hints of ``__init__``.
             session: the session of the calls.
@@ -91,7 +92,8 @@ class Harness:
             DefinitionError: it has no tools, or a function that can't be a tool, or arguments that
                 don't fit.
         """
-        self._toolbox = _adapter.collect(adapter, adapter_args)
+        found = _target.find(adapter) if isinstance(adapter, str) else adapter
+        self._toolbox = _target.toolbox_of(found, adapter_args)
         pool = ThreadRunner(self._toolbox.slots)
         self._loop = ToolLoop()
         self._dispatcher = pool.dispatcher = Dispatcher(

@@ -20,7 +20,8 @@ REPR_KEY: Final = "__repr__"
 
 _MAX_DEPTH: Final = 100
 _SECRET: Final = re.compile(
-    r"""(bearer\s+|\bsk-|(?:key|token|secret|password)["']?\s*[=:]\s*)("[^"]*|'[^']*|[^\s"',)]+)""",
+    r"""(bearer\s+|\bsk-|(?:key|token|secret|password)["']?\s*[=:]\s*)"""
+    r"""("[^"]*"?|'[^']*'?|[^\s"',)]+)""",
     re.IGNORECASE,
 )
 

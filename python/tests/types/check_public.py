@@ -14,15 +14,19 @@ from snakepit import (
     Adapter,
     Cancelled,
     Context,
+    File,
     Host,
     HostTool,
     Input,
     Session,
     State,
     errors,
+    preload,
+    resource,
     subprocess,
     tool,
 )
+from snakepit.pytest_plugin import RealHost, Serve
 from snakepit.testing import Harness, Progress, RunningCall
 
 
@@ -208,3 +212,29 @@ def errors_are_typed() -> None:
             assert_type((e.key, e.version), tuple[str, int])
     except Cancelled as e:
         assert_type(e.reason, str)
+
+
+class Model: ...
+
+
+@preload
+def model() -> Model:
+    return Model()
+
+
+@resource(scope="session")
+def picture(session: Session) -> Iterator[File]:
+    assert_type(session.state.modify("n", int, 0), int)
+    yield File("empty.png", b"")
+
+
+@tool(batch=32, wait="5ms")
+def lengths(text: list[str]) -> list[int]:
+    return [len(t) for t in text]
+
+
+def decorators_keep_the_functions(snakepit_serve: Serve, session: Session) -> None:
+    assert_type(model(), Model)
+    assert_type(picture(session), Iterator[File])
+    assert_type(lengths(["a"]), list[int])
+    assert_type(snakepit_serve("tools.py", pool_size=2).using(session="ann"), RealHost)

@@ -1,0 +1,161 @@
+"""One run of a tool serves several calls."""
+
+import asyncio
+import json
+import threading
+from collections.abc import Iterator
+
+import pytest
+
+from snakepit import Context, DefinitionError, errors, tool
+from snakepit._adapter import collect
+from snakepit.testing import Harness
+
+
+def results(tools, name, numbers):
+    calls = [tools.start(name, n=n) for n in numbers]
+    return [call.result() for call in calls]
+
+
+def test_full_batch_runs_once_without_waiting():
+    sizes = []
+
+    @tool(batch=4, wait="1h")
+    def double(n: list[int]) -> list[int]:
+        sizes.append(len(n))
+        return [2 * i for i in n]
+
+    with Harness(double) as tools:
+        assert results(tools, "double", range(8)) == [0, 2, 4, 6, 8, 10, 12, 14]
+    assert sizes == [4, 4]
+
+
+def test_single_call_runs_after_the_wait():
+    @tool(batch=32, wait="1ms")
+    def add(a: list[int], b: list[int]) -> list[int]:
+        return [x + y for x, y in zip(a, b, strict=True)]
+
+    with Harness(add) as tools:
+        assert tools.call("add", a=1, b=2) == 3
+
+
+def test_async_tool_gets_a_batch():
+    @tool(batch=3, wait="1h")
+    async def size(n: list[int]) -> list[int]:
+        await asyncio.sleep(0)
+        return [len(n)] * len(n)
+
+    with Harness(size) as tools:
+        assert results(tools, "size", range(3)) == [3, 3, 3]
+
+
+def test_calls_that_leave_out_a_default_get_it():
+    @tool(batch=2, wait="1h")
+    def scale(n: list[int], by: list[int] = 10) -> list[int]:
+        return [a * b for a, b in zip(n, by, strict=True)]
+
+    with Harness(scale) as tools:
+        first, second = tools.start("scale", n=1), tools.start("scale", n=2, by=3)
+        assert (first.result(), second.result()) == (10, 6)
+
+
+def test_schema_is_that_of_one_call():
+    @tool(batch=2)
+    def length(text: list[str]) -> list[int | ValueError]:
+        return [len(t) for t in text]
+
+    signature = collect(length).tools["length"].signature
+    assert json.loads(signature.input_schema)["properties"] == {"text": {"type": "string"}}
+    assert json.loads(signature.output_schema) == {"type": "integer"}
+
+
+def test_wrong_arguments_and_an_item_that_is_an_exception_fail_one_call():
+    @tool(batch=3, wait="1h")
+    def invert(n: list[int]) -> list[float | ValueError]:
+        return [1 / i if i else ValueError("zero") for i in n]
+
+    with Harness(invert) as tools:
+        wrong, zero, good = (tools.start("invert", n=n) for n in ("x", 0, 4))
+        with pytest.raises(errors.InvalidArgumentsError):
+            wrong.result()
+        with pytest.raises(errors.ToolFailedError, match="zero"):
+            zero.result()
+        assert good.result() == 0.25
+
+
+@pytest.mark.parametrize(
+    ("run", "error"),
+    [(lambda: 1 / 0, errors.ToolFailedError), (lambda: [1], errors.InvalidResultError)],
+)
+def test_failed_run_fails_each_call(run, error):
+    @tool(batch=2, wait="1h")
+    def broken(n: list[int]) -> list[int]:  # noqa: ARG001
+        return run()
+
+    with Harness(broken) as tools:
+        for call in [tools.start("broken", n=n) for n in range(2)]:
+            with pytest.raises(error):
+                call.result()
+
+
+def test_cancel_ends_one_call_and_the_run_goes_on():
+    began, go_on = threading.Event(), threading.Event()
+
+    @tool(batch=2, wait="1h")
+    def slow(n: list[int]) -> list[int]:
+        began.set()
+        go_on.wait()
+        return n
+
+    with Harness(slow) as tools:
+        first, second = tools.start("slow", n=1), tools.start("slow", n=2)
+        began.wait()
+        first.cancel()
+        with pytest.raises(errors.CallCancelledError):
+            first.result()
+        go_on.set()
+        assert second.result() == 2
+
+
+def test_run_is_interrupted_when_its_last_call_is_cancelled():
+    began, ended = threading.Event(), threading.Event()
+
+    @tool(batch=2, wait="1h")
+    def endless(n: list[int]) -> list[int]:
+        try:
+            began.set()
+            while not ended.wait(0.01):
+                pass
+        finally:
+            ended.set()
+        return n
+
+    with Harness(endless) as tools:
+        calls = [tools.start("endless", n=n) for n in range(2)]
+        began.wait()
+        for call in calls:
+            call.cancel()
+            with pytest.raises(errors.CallCancelledError):
+                call.result()
+        assert ended.is_set()
+
+
+def scalar(n: int) -> list[int]: ...
+def with_context(ctx: Context, n: list[int]) -> list[int]: ...
+def streams(n: list[int]) -> Iterator[int]:
+    yield from n
+
+
+@pytest.mark.parametrize(
+    ("function", "options", "message"),
+    [
+        (scalar, {"batch": 2}, "'n' is a list"),
+        (with_context, {"batch": 2}, "'ctx' is a list"),
+        (streams, {"batch": 2}, "chunks"),
+        (streams, {"batch": 513}, "up to 512"),
+        (streams, {"batch": 2, "wait": "soon"}, "5ms"),
+    ],
+)
+def test_what_cannot_be_batched_is_refused_at_the_start(function, options, message):
+    with pytest.raises(DefinitionError, match=message):
+        collect(tool(**options)(function))

@@ -1,0 +1,92 @@
+"""The adapter module:NAME."""
+
+import json
+
+import pytest
+
+from snakepit import DefinitionError, _references, _target, errors
+from snakepit.testing import Harness
+
+
+def library(name, allow=None, **options):
+    arguments = {} if allow is None else {"allow": allow}
+    return Harness(f"module:{name}", adapter_args=arguments, **options)
+
+
+def test_functions_take_their_arguments_by_name():
+    with library("math") as tools:
+        assert tools.call("sqrt", x=9) == 3  # positional only
+        assert tools.call("gcd", integers=[12, 18]) == 6  # *integers
+        assert tools.call("isclose", a=1, b=1.1, rel_tol=0.5) is True
+        with pytest.raises(errors.InvalidArgumentsError) as wrong:
+            tools.call("sqrt", y=9)
+    assert wrong.value.hint == "it takes x"
+
+
+def test_only_allowed_and_public_names_of_the_module_itself_are_tools():
+    with library("textwrap", "wrap, sh*") as tools:
+        assert tools.tools == ["ref.call", "ref.free", "ref.get", "shorten", "wrap"]
+    with library("json.tool") as tools:
+        assert "Path" not in tools.tools
+    with pytest.raises(DefinitionError, match="no public function"):
+        library("textwrap", "_*")
+
+
+def test_schema_comes_from_a_stub(tmp_path, monkeypatch):
+    (tmp_path / "stubbed.py").write_text("def pad(text, width=8): return text.ljust(width)")
+    (tmp_path / "stubbed.pyi").write_text("def pad(text: str, width: int | None = ...) -> str: ...")
+    monkeypatch.syspath_prepend(tmp_path)
+    toolbox = _target.assemble(_target.find("module:stubbed"))
+    schema = json.loads(toolbox.tools["pad"].signature.input_schema)
+    assert schema["required"] == ["text"]
+    assert schema["properties"]["text"] == {"type": "string"}
+    assert schema["properties"]["width"] == {
+        "anyOf": [{"type": "integer"}, {"type": "null"}],
+        "default": 8,
+    }
+
+
+def test_object_stays_for_its_session():
+    with library("fractions", session="ann") as tools:
+        third = tools.call("Fraction", numerator=1, denominator=3)
+        assert (third["type"], third["text"]) == ("fractions.Fraction", "1/3")
+        sixth = tools.call("Fraction", numerator=third, denominator=2)
+        assert tools.call("ref.get", ref=sixth, name="denominator") == 6
+        assert tools.call("ref.call", ref=sixth, method="as_integer_ratio") == [1, 6]
+        tools.call("ref.free", ref=sixth)
+        for session, gone in ("ann", sixth), ("bob", third):
+            tools.session = session
+            with pytest.raises(errors.InvalidArgumentsError, match="no such reference"):
+                tools.call("ref.get", ref=gone)
+
+
+def test_references_end_with_their_session():
+    with library("fractions", session="ann") as tools:
+        half = tools.call("Fraction", numerator="1/2")
+        tools.close_session()
+        with pytest.raises(errors.InvalidArgumentsError, match="no such reference"):
+            tools.call("ref.get", ref=half)
+
+
+def test_without_a_session_an_object_is_only_described():
+    with library("fractions") as tools:
+        assert tools.call("Fraction", numerator=2) == {"type": "fractions.Fraction", "text": "2"}
+
+
+@pytest.mark.parametrize("name", ["__class__", "_numerator", "denominator"])
+def test_attributes_need_the_allow_list_too(name):
+    with library("fractions", "Fraction .numerator ._*", session="ann") as tools:
+        half = tools.call("Fraction", numerator="1/2")
+        assert tools.call("ref.get", ref=half, name="numerator") == 1
+        with pytest.raises(errors.Error, match="isn't allowed"):
+            tools.call("ref.get", ref=half, name=name)
+
+
+def test_session_has_a_limit_of_references(monkeypatch):
+    monkeypatch.setattr(_references, "MAX_REFERENCES", 2)
+    with library("fractions", session="ann") as tools:
+        first, _ = tools.call("Fraction"), tools.call("Fraction")
+        with pytest.raises(errors.Error, match="2 references"):
+            tools.call("Fraction")
+        tools.call("ref.free", ref=first)
+        assert "$ref" in tools.call("Fraction")

@@ -1,0 +1,146 @@
+"""Objects that tools get by their types."""
+
+import json
+import sys
+import textwrap
+from types import ModuleType
+
+import pytest
+
+from snakepit import DefinitionError, errors
+from snakepit._adapter import collect
+from snakepit.testing import Harness
+
+HEAD = """
+from collections.abc import AsyncIterator, Iterator
+from snakepit import Session, preload, resource, tool
+
+log = []
+class Model: ...
+class Pool: ...
+class Cart(list): ...
+"""
+
+SHOP = """
+@resource(scope="session")
+def cart(session: Session, pool: Pool) -> Iterator[Cart]:
+    log.append(f"open {session.id}")
+    yield Cart()
+    log.append(f"close {session.id}")
+
+@resource
+async def pool(model: Model) -> AsyncIterator[Pool]:
+    log.append("open pool")
+    yield Pool()
+    log.append("close pool")
+
+@preload
+def model() -> Model:
+    log.append("load")
+    return Model()
+
+@tool
+def add(cart: Cart, item: str) -> int:
+    cart.append(item)
+    return len(cart)
+
+@tool
+async def size(cart: Cart) -> int:
+    return len(cart)
+
+@tool
+async def items(cart: Cart) -> AsyncIterator[str]:
+    for item in cart:
+        yield item
+"""
+
+
+@pytest.fixture
+def load(monkeypatch):
+    def module_of(text):
+        module = ModuleType("shop")
+        monkeypatch.setitem(sys.modules, "shop", module)
+        exec(HEAD + textwrap.dedent(text), vars(module))  # noqa: S102
+        return module
+
+    return module_of
+
+
+def test_resources_open_as_they_need_each_other_and_close_in_reverse(load):
+    shop = load(SHOP)
+    with Harness(shop, session="ann") as tools:
+        assert shop.log == ["load", "open pool"]
+        tools.call("add", item="tea")
+    assert shop.log == ["load", "open pool", "open ann", "close ann", "close pool"]
+
+
+def test_each_session_has_its_object_until_it_ends(load):
+    shop = load(SHOP)
+    with Harness(shop, session="ann") as tools:
+        assert [tools.call("add", item=item) for item in ("tea", "cake")] == [1, 2]
+        assert tools.call("items") == ["tea", "cake"]
+        tools.session = "bob"
+        assert tools.call("size") == 0
+        tools.close_session("ann")
+        assert shop.log[2:] == ["open ann", "open bob", "close ann"]
+
+
+def test_resource_uses_the_state_in_later_calls(load):
+    shop = load("""
+        @resource(scope="session")
+        def cart(session: Session) -> Cart:
+            return Cart([session])
+
+        @tool
+        def count(cart: Cart) -> int:
+            return cart[0].state.modify("n", lambda n: n + 1, 0)
+    """)
+    with Harness(shop, session="ann") as tools:
+        assert [tools.call("count"), tools.call("count")] == [1, 2]
+
+
+def test_resource_is_no_argument(load):
+    schema = json.loads(collect(load(SHOP)).tools["add"].signature.input_schema)
+    assert list(schema["properties"]) == ["item"]
+    with Harness(load(SHOP), session="ann") as tools, pytest.raises(errors.InvalidArgumentsError):
+        tools.call("add", item="tea", cart=[])
+
+
+def test_object_of_a_session_needs_the_session_and_its_home(load):
+    with Harness(load(SHOP)) as tools:
+        with pytest.raises(errors.InvalidArgumentsError, match="needs a session"):
+            tools.call("size")
+        tools.session, tools.home = "ann", False
+        with pytest.raises(errors.ConflictError, match="another worker"):
+            tools.call("size")
+
+
+def test_failed_start_closes_what_is_open(load):
+    shop = load(f"{SHOP}\n@resource\ndef last(pool: Pool) -> None:\n    raise OSError('no')")
+    with pytest.raises(OSError, match="no"):
+        Harness(shop)
+    assert shop.log == ["load", "open pool", "close pool"]
+
+
+def test_failed_close_keeps_no_other_one_open(load):
+    last = "@resource\ndef last(pool: Pool) -> Iterator[None]:\n    yield\n    raise OSError('no')"
+    tools = Harness(shop := load(f"{SHOP}\n{last}"))
+    with pytest.raises(OSError, match="no"):
+        tools.close()
+    assert shop.log[-1] == "close pool"
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("@resource\ndef a() -> int: ...", "NewType"),
+        ("@resource\ndef a() -> Pool: ...\n@resource\ndef b() -> Pool: ...", "its type alone"),
+        ("@resource\ndef a(b: Cart) -> Pool: ...\n@resource\ndef b(a: Pool) -> Cart: ...", "each"),
+        ("@resource\ndef a(session: Session) -> Pool: ...", "lives as long"),
+        ("@preload\ndef a() -> Iterator[Pool]: yield", "plain def"),
+        ("@resource(scope='call')\ndef a() -> Pool: ...", "'worker' or 'session'"),
+    ],
+)
+def test_wrong_resource_is_refused_at_the_start(load, text, message):
+    with pytest.raises(DefinitionError, match=message):
+        collect(load(f"{text}\n@tool\ndef f() -> None: ..."))
