@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // minSecret is how long the secret must be for variables to be searched for it. A shorter one is
@@ -43,7 +45,7 @@ func isHostsOwn(key string) bool {
 			return false
 		}
 	}
-	return strings.HasPrefix(key, "SNAKEPIT_") || strings.HasPrefix(key, "PLUGIN_")
+	return strings.HasPrefix(key, "SNAKEPIT_") && !names.IsBridgeVariable(key) || strings.HasPrefix(key, "PLUGIN_")
 }
 
 // wherever makes the path by which a tool finds its host independent of the working directory.

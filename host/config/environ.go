@@ -3,6 +3,8 @@ package config
 import (
 	"slices"
 	"strings"
+
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 const envPrefix = "SNAKEPIT_"
@@ -50,7 +52,7 @@ func upper(text string) string {
 }
 
 // isForeign reports whether a variable with our prefix is no knob: the host's own
-// talk with its workers and its successor, the tests', and those that Kubernetes
+// talk with its workers and its successor, the tests', snakepit_bridge's, and those that Kubernetes
 // sets for a service called snakepit.
 func isForeign(name string) bool {
 	switch name {
@@ -62,5 +64,5 @@ func isForeign(name string) bool {
 			return true
 		}
 	}
-	return IsReserved(name)
+	return IsReserved(name) || names.IsBridgeVariable(name)
 }

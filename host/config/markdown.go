@@ -81,7 +81,7 @@ func intro() string {
 		"\n" +
 		"Errors are reported together before anything starts: unknown names, values out of range, and values that contradict each other. These variables are\n" +
 		"ignored: `SNAKEPIT_WORKER_…`, `SNAKEPIT_PLUGIN…` and `SNAKEPIT_PYTHON_RUNTIME_…`, which hosts set for workers, and `SNAKEPIT_SERVICE_…` and\n" +
-		"`SNAKEPIT_PORT…`, which Kubernetes sets for a service called snakepit.\n" +
+		"`SNAKEPIT_PORT…`, which Kubernetes sets for a service called snakepit. Those of [snakepit_bridge](migrating.md#results) go to the workers.\n" +
 		"\n" +
 		"## Values\n" +
 		"\n" +
