@@ -163,7 +163,7 @@ func TestServeTakesItsConfigurationFromFileEnvironmentAndFlags(t *testing.T) {
 			t.Errorf("%v: %+v", c.args, got)
 		}
 		got.Logger, got.Version, got.Environ, got.Successor, got.Serve, got.BesideAdapter = nil, "", nil, nil, false, false
-		got.OnHandOver, got.OnTakeOver = nil, nil
+		got.OnHandOver, got.OnTakeOver, got.Progress = nil, nil, nil
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%v (-want +got):\n%s", c.args, diff)
 		}

@@ -90,7 +90,7 @@ func TestAdapterStartsAHostOfItsOwnAndEndsIt(t *testing.T) {
 		if got.Output == nil {
 			t.Errorf("%v: what the tool prints is lost", c.args)
 		}
-		got.Logger, got.Output, got.Version = nil, nil, ""
+		got.Logger, got.Output, got.Progress, got.Version = nil, nil, nil, ""
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%v (-want +got):\n%s", c.args, diff)
 		}

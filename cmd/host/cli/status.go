@@ -40,7 +40,7 @@ ERRORS counts all failed calls by reason, including calls that never reached a w
 		}
 		return p.withHost(ctx, p.status)
 	})
-	cmd.Flags().Var(&seconds{&wait}, "wait", "wait up to `TIME` until the host is ready, for scripts that start one")
+	cmd.Flags().Var(&seconds{&wait}, "wait", "wait up to `TIME` until the host and all its workers are ready, for scripts")
 	complete(cmd, "wait", cobra.NoFileCompletions)
 	return cmd
 }

@@ -39,11 +39,11 @@ func (p *program) waitReady(ctx context.Context, limit time.Duration) error {
 	}
 }
 
-// wantReady is host_unreachable for a host that isn't ready yet.
+// wantReady is host_unreachable for a host that isn't ready yet, or lacks workers.
 func wantReady(ctx context.Context, h backend.Host) error {
 	st, err := h.Status(ctx)
-	if err == nil && st.State == string(host.StateStarting) {
-		err = errdefs.New(errdefs.HostUnreachable, "the host is starting")
+	if text := stateText(st); err == nil && (st.State == string(host.StateStarting) || text != st.State) {
+		err = errdefs.New(errdefs.HostUnreachable, "the host is %s", text)
 	}
 	return err
 }

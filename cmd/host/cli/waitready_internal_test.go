@@ -20,6 +20,7 @@ func TestStatusWaitsForAHostThatStarts(t *testing.T) {
 		"ready":          {&fakeHost{status: backend.Status{State: "ready"}}, "--host /fake.sock", 0, ""},
 		"draining":       {&fakeHost{status: backend.Status{State: "draining"}}, "--host /fake.sock", 0, ""},
 		"never ready":    {&fakeHost{status: backend.Status{State: "starting"}}, "--host /fake.sock", 1, "no host is ready after 1m0s: no host answers at /fake.sock: the host is starting"},
+		"a worker lacks": {&fakeHost{status: backend.Status{State: "ready", Pools: []backend.PoolStatus{{Ready: 1, Size: 2}}}}, "--host /fake.sock", 1, "(1 of 2 workers ready)"},
 		"never started":  {&fakeHost{}, "", 1, "no host is ready after 1m0s: no host is running here"},
 		"another reason": {&fakeHost{statusErr: errdefs.New(errdefs.PermissionDenied, "not yours")}, "--host /fake.sock", 1, "snakepit: permission_denied: not yours"},
 	} {

@@ -2,7 +2,6 @@
 
 import pytest
 from example_tools import Tools
-
 from snakepit import errors
 from snakepit.pytest_plugin import Serve
 from snakepit.testing import Harness
