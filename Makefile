@@ -106,7 +106,7 @@ test-python-%: $(abspath .)/.venv-%/.dev
 # The tests build the program themselves. The rules about the code's shape are among the fast tests.
 .PHONY: integration
 integration: need-go need-cc dev tools-proto prometheus clients ## Black-box tests: real Python workers, the built program
-	go test -race -count=1 -tags integration -timeout 20m $$(go list -tags integration ./integration/... | grep -v /arch$$)
+	go test -race -count=1 -tags integration -timeout 45m $$(go list -tags integration ./integration/... | grep -v /arch$$)
 
 .PHONY: chaos
 chaos: need-go setup ## Kill at random: FAULTS faults from SEED, 50 restarts in a row, 1,000 clusters, three hosts under every fault

@@ -10,7 +10,7 @@ from snakepit import tool
 
 
 def here(how):
-    print("going to", how, flush=True)  # noqa: T201
+    print("going to", how, flush=True)
     if how == "sleep":
         time.sleep(600)
     while how == "loop":
@@ -39,7 +39,7 @@ def hang(how: str) -> None:
 @tool
 async def hang_async(how: str) -> None:
     async def here():
-        print("going to", how, flush=True)  # noqa: T201
+        print("going to", how, flush=True)
         await asyncio.sleep(600)
 
     await here()
@@ -52,6 +52,6 @@ def pid() -> int:
 
 @tool
 def stop(x: int) -> int:
-    breakpoint()  # noqa: T100
+    breakpoint()
     y = x + 1
     return y * 2

@@ -1,0 +1,111 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit/integration/program"
+)
+
+// guideTimeout is the time in which a new user is promised a tested adapter.
+const guideTimeout = 10 * time.Minute
+
+// TestGuidesWorkAsWritten begins each page in an empty folder, with empty caches.
+func TestGuidesWorkAsWritten(t *testing.T) { //nolint:tparallel // the installers would slow the timed tests down
+	for name, prepare := range map[string]func(*place, *testing.T){
+		"adapters.md":        (*place).usePlainPython,
+		"environments.md":    (*place).useUV,
+		"modules.md":         (*place).useOurEnvironment,
+		"testing.md":         (*place).useOurEnvironment,
+		"migrating.md":       (*place).useOurEnvironment,
+		"troubleshooting.md": (*place).useOurEnvironment,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p, text := newPlace(t), page(t, "docs/"+name)
+			prepare(p, t)
+			got, want := p.shell(t, guideScript(text)), transcript(text)
+			if want == "" || !withGaps(want).MatchString(got) {
+				t.Errorf("the page has\n%s\nand the commands print\n%s", want, got)
+			}
+		})
+	}
+}
+
+// guideScript writes each block that begins with a file's name, and runs the console blocks.
+func guideScript(page string) string {
+	var b strings.Builder
+	file := regexp.MustCompile(`^# (\S+\.\w+)\n`)
+	for _, block := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(page, -1) {
+		if name := file.FindStringSubmatch(block[2]); name != nil {
+			b.WriteString("printf %s " + quote(block[2]) + " > " + name[1] + "\n")
+		} else if block[1] == "console" {
+			b.WriteString(script(block[2]))
+		}
+	}
+	return b.String() + "wait\n"
+}
+
+// withGaps matches a text in which … stands for a part of a line, or alone for any lines.
+func withGaps(text string) *regexp.Regexp {
+	gaps := strings.NewReplacer("\n…\n", "\n(?:.*\n)*", "…", ".*")
+	return regexp.MustCompile(`\A` + gaps.Replace(regexp.QuoteMeta(text)) + `\z`)
+}
+
+// shell runs a script in this place, and returns all that it prints.
+func (p *place) shell(t *testing.T, script string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), guideTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "bash", "-c", script)
+	cmd.Dir, cmd.Env, cmd.WaitDelay, cmd.SysProcAttr = p.dir, p.env, time.Second, &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+	out, _ := cmd.CombinedOutput() // the caller compares it
+	return string(out)
+}
+
+// usePlainPython leaves the place with the program, and a Python that has neither the SDK nor uv.
+func (p *place) usePlainPython(t *testing.T) {
+	t.Helper()
+	python, err := filepath.EvalSymlinks(program.Python(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.link(t, "snakepit", binary)
+	p.link(t, "python3", python)
+	p.env = append(p.env, "PATH="+p.dir+"/bin:/usr/bin:/bin", "VIRTUAL_ENV=", "CONDA_PREFIX=", "XDG_CACHE_HOME="+p.dir+"/cache", "TMPDIR="+p.dir, "BROWSER=")
+}
+
+func (p *place) useUV(t *testing.T) {
+	t.Helper()
+	p.usePlainPython(t)
+	p.link(t, "uv", filepath.Join(program.Root(t), ".bin", "clients", "venv", "bin", "uv"))
+}
+
+// useOurEnvironment activates the environment of `make dev`.
+func (p *place) useOurEnvironment(t *testing.T) {
+	t.Helper()
+	bin := filepath.Dir(program.Python(t))
+	p.env = append(p.env, "VIRTUAL_ENV="+filepath.Dir(bin), "PATH="+filepath.Dir(binary)+":"+bin+":"+os.Getenv("PATH"), "TMPDIR="+p.dir)
+}
+
+// link puts a program on the PATH of usePlainPython.
+func (p *place) link(t *testing.T, name, target string) {
+	t.Helper()
+	if _, err := os.Stat(target); err != nil {
+		t.Fatalf("%v: run `make prepare`", err)
+	}
+	_ = os.Mkdir(p.dir+"/bin", 0o700) // the link fails without it
+	if err := os.Symlink(target, filepath.Join(p.dir, "bin", name)); err != nil {
+		t.Fatal(err)
+	}
+}
