@@ -62,7 +62,7 @@ func TestOfficialMCPClientsOverHTTP(t *testing.T) {
 	f := d.foreign(t, "TOKEN="+token)
 	nothing := func(context.Context, []byte) ([]byte, error) { return []byte{0xc0}, nil }
 	err := snakepit.Handle(t.Context(), d.Client, "offer", func(context.Context, struct{}) (bool, error) {
-		return true, d.Offer(t.Context(), snakepit.HostTool{Name: "new.tool", InputSchema: "no JSON", Func: nothing})
+		return true, d.Offer(t.Context(), snakepit.HostTool{Name: "new.tool", InputSchema: "no JSON", Func: nothing}) //nolint:contextcheck // the offer outlasts this call
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -163,7 +163,8 @@ func (d doors) raw(t *testing.T, text string) *net.TCPConn {
 	t.Cleanup(func() { _ = c.Close() })
 	_ = c.SetDeadline(time.Now().Add(2 * time.Minute))
 	_, _ = io.WriteString(c, text)
-	return c.(*net.TCPConn)
+	tcp, _ := c.(*net.TCPConn)
+	return tcp
 }
 
 func rawCall(token, tool, body string) string {

@@ -89,7 +89,7 @@ func scaled(n float64, unit time.Duration, text string) (time.Duration, error) {
 	return 0, fmt.Errorf("%q is no length of time", clip(text))
 }
 
-// parseBytes reads 1048576, 64KiB, 256 MiB, 1.5GiB, 512M or 512MB.
+// ParseBytes reads 1048576, 64KiB, 256 MiB, 1.5GiB, 512M or 512MB.
 // ParseBytes reads a size as a knob takes it: 16MiB, or a number of bytes.
 func ParseBytes(text string) (int64, error) { return parseBytes(text) }
 

@@ -41,18 +41,18 @@ var leastRoles = map[access.Role][]string{
 	},
 }
 
-func listening(t testing.TB, set ...string) (h *embed.Host, tokens map[string]string) {
-	t.Helper()
-	cfg := embed.Config{Adapter: "../../integration/testdata/shapes.py", Workers: 1, DataDir: t.TempDir(), Serve: true, Set: append(set, "http_listen=0", "python=../../.venv/bin/python")}
-	h, err := embed.Start(t.Context(), cfg)
+func listening(tb testing.TB, set ...string) (h *embed.Host, tokens map[string]string) {
+	tb.Helper()
+	cfg := embed.Config{Adapter: "../../integration/testdata/shapes.py", Workers: 1, DataDir: tb.TempDir(), Serve: true, Set: append(set, "http_listen=0", "python=../../.venv/bin/python")}
+	h, err := embed.Start(tb.Context(), cfg)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() { _ = h.Close() })
+	tb.Cleanup(func() { _ = h.Close() })
 	tokens = map[string]string{}
 	for _, role := range access.Roles() {
 		if tokens[role], err = access.Create(cfg.DataDir+"/tokens", access.Token{Name: role, Role: access.Role(role)}); err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 	}
 	return h, tokens

@@ -20,7 +20,8 @@ func FuzzAnyTextAsSchemaArgumentsOrHeader(f *testing.F) {
 		}
 		tool := driver.Tool{Name: "t", Description: text, InputSchema: text, OutputSchema: text, Stream: len(text)%2 == 0}
 		doc := document([]driver.OfferedTool{{Tool: tool}, {Tool: tool, Pool: "p"}}, "1")
-		if _, err := json.Marshal(doc); err != nil || len(doc["paths"].(object)) != 2 {
+		paths, _ := doc["paths"].(object)
+		if _, err := json.Marshal(doc); err != nil || len(paths) != 2 {
 			t.Errorf("%v: %v", err, doc["paths"])
 		}
 	})

@@ -90,7 +90,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) (err error) {
 	}
 	cookie, key := rand.Text(), rand.Text()
 	s.logins.add("login "+cookie+key, p, loginLife)
-	http.SetCookie(w, &http.Cookie{Name: s.cookieName(), Value: cookie, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: s.cfg.hasTLS()})
+	http.SetCookie(w, &http.Cookie{Name: s.cookieName(), Value: cookie, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: s.cfg.hasTLS()}) //nolint:gosec // without TLS the listener is on loopback
 	return WriteJSON(w, map[string]string{"key": key})
 }
 
