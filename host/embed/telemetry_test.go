@@ -66,7 +66,7 @@ def ask(ctx: Context) -> list[str]:
 func TestWrongKnobsOfTelemetryAreRefusedBeforeAStart(t *testing.T) {
 	t.Parallel()
 	for knob, want := range map[string]string{
-		"http_listen=0.0.0.0:9568": "needs TLS and a token", "http_listen=localhost": "isn't PORT or HOST:PORT",
+		"http_listen=0.0.0.0:9568": "needs TLS: it's beyond loopback", "http_listen=localhost": "isn't PORT or HOST:PORT",
 		"otlp_endpoint=localhost:4317": "begins with http://", "log_categories=pool,rafts": "isn't one of",
 	} {
 		if err := embed.Check(config(t, knob)); err == nil || !strings.Contains(err.Error(), want) {

@@ -70,13 +70,15 @@ func TestWorkerStatusKeepsEveryField(t *testing.T) {
 	got := workerOf(host.WorkerStatus{
 		ID: "w", Pool: "p", Node: "n", Process: host.Process{PID: 7}, State: "ready", Slots: 2, Busy: 1, Calls: 9, Sessions: 3, RSS: 4, StartedAt: started,
 		Errors: 5, LastError: errdefs.Deadline, RunTime: 6 * time.Microsecond, Devices: []string{"0"},
+		Runtime: "cpython", SDK: "1", Executable: "python",
 	})
 	everyFieldIsSet(t, got.ProtoReflect())
 	if got.GetId() != "w" || got.GetPool() != "p" || got.GetNode() != "n" || got.GetPid() != 7 || got.GetState() != "ready" || got.GetSlots() != 2 ||
 		got.GetBusy() != 1 || got.GetCalls() != 9 || got.GetSessionCount() != 3 || got.GetRssBytes() != 4 || !got.GetStartedAt().AsTime().Equal(started) {
 		t.Errorf("%v", got)
 	}
-	if got.GetErrors() != 5 || got.GetLastError() != "deadline" || got.GetRunTimeUs() != 6 {
+	if got.GetErrors() != 5 || got.GetLastError() != "deadline" || got.GetRunTimeUs() != 6 ||
+		got.GetRuntime() != "cpython" || got.GetSdk() != "1" || got.GetExecutable() != "python" {
 		t.Errorf("%v", got)
 	}
 	if count(-1) != 0 || count(1<<40) != 1<<32-1 || stamp(time.Time{}) != nil || micros(-1) != 0 {
