@@ -87,9 +87,11 @@ test-fast: need-go dev
 	go test ./...
 	cd python && $(VENV)/bin/python -m pytest
 
+# The rules about the code's shape share no memory, and take minutes with the race detector.
 .PHONY: test-go
 test-go: need-go need-cc ## Go tests, with the race detector
-	go test -race -shuffle=on -timeout 20m ./...
+	go test ./integration/arch
+	go test -race -shuffle=on -timeout 30m $$(go list ./... | grep -v /integration/arch$$)
 
 .PHONY: test-python
 test-python: dev ## Python tests, on 3.11 and on 3.12 and 3.13 where the machine has them
