@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import inspect
 import sys
@@ -16,6 +15,7 @@ from snakepit import _signature, errors
 from snakepit._context import current, running
 from snakepit._session import Session
 from snakepit._tool import DefinitionError, F
+from snakepit._tothread import to_thread
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
@@ -188,7 +188,7 @@ class Resources:
 
         async def call_async(*positional: Any, **named: Any) -> Any:
             if not all(p.function in self._scope_of(p).objects for p in needs.values()):
-                await asyncio.to_thread(self._get_all, needs)  # opening one may need this loop
+                await to_thread(lambda: self._get_all(needs))  # opening one may need this loop
             value = call(*positional, **named)
             return await value if inspect.isawaitable(value) else value
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import inspect
 import json
@@ -15,6 +14,7 @@ from snakepit import _hooks, _signature
 from snakepit._cache import Cache
 from snakepit._resources import Resources
 from snakepit._tool import NAME, RESERVED, Cancel, Definition, DefinitionError
+from snakepit._tothread import to_thread
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -159,7 +159,7 @@ def _ending(hook: _hooks.Hook, own: Tool | None, end: Callable[[str], object]) -
         return None if own is None else own.function(ctx=ctx, **given)
 
     async def run_async(ctx: Context, **given: Any) -> Any:
-        return await (await asyncio.to_thread(run, ctx, **given))
+        return await (await to_thread(lambda: run(ctx, **given)))
 
     is_async = own is not None and own.signature.is_async
     return hook_tool(hook, run_async if is_async else run, is_async=is_async)
