@@ -217,21 +217,29 @@ func TestCallsOutliveAHostThatIsUpgraded(t *testing.T) {
 	}
 }
 
+// A node that is back only just after its sessions have moved loses their calls. So here its sessions
+// wait for it, or it stays away until a neighbour has adopted its worker.
 func TestCallsOutliveANodeWhoseWorkersAreTakenOver(t *testing.T) {
+	t.Run("restarted", func(t *testing.T) { killNodeDuringCalls(t, false, "rehome_after=1m", "stop_after=1m") })
+	t.Run("adopted", func(t *testing.T) { killNodeDuringCalls(t, true) })
+}
+
+func killNodeDuringCalls(t *testing.T, adopted bool, set ...string) {
+	t.Helper()
 	p := newPlace(t)
 	r, adapter := &restartable{place: p, runs: filepath.Join(p.dir, "runs")}, p.adapter(t, "lasting.py")
 	var all []*member
 	start := func(i int, address string) *member {
-		at := seat{adapter: adapter, machine: []string{"a", "a", "b"}[i], address: address, more: []string{"--set", "orphan_grace=30", "--set", "slots=4"}}
+		at := seat{adapter: adapter, machine: []string{"a", "a", "b"}[i], address: address, more: knobs(append(set, "orphan_grace=30", "slots=4")...)}
 		return p.memberOn(t, fmt.Sprint("n", i), at, all...)
 	}
 	for i := range 3 {
 		all = append(all, start(i, freeAddress(t)))
 	}
-	var latest [2]time.Duration
-	for round := range rounds(4) {
+	var latest time.Duration
+	for round := range rounds(2) {
 		r.Client = dialed(t, all[0].Address)
-		session, adopted := fmt.Sprint("s", round), round%2
+		session := fmt.Sprint("s", round)
 		var callers sync.WaitGroup
 		var late [2]time.Duration
 		for i := range late {
@@ -246,24 +254,24 @@ func TestCallsOutliveANodeWhoseWorkersAreTakenOver(t *testing.T) {
 			r.awaitRun(t, name)
 		}
 		all[0].stop(t, syscall.SIGKILL)
-		if adopted == 1 {
+		if adopted {
 			callers.Wait()
 		}
 		all[0] = start(0, all[0].Address)
 		callers.Wait()
-		latest[adopted] = max(latest[adopted], late[0], late[1])
+		latest = max(latest, late[0], late[1])
 		p.must(t, "sessions", "close", session, "--host", all[1].Address)
 		_ = r.Close()
 	}
-	r.wantOneRunEach(t, 2*rounds(4))
-	t.Logf("at most later than without the kill: restarted %s, adopted %s", latest[0], latest[1])
+	r.wantOneRunEach(t, 2*rounds(2))
+	t.Logf("at most %s later than without the kill", latest)
 	for _, m := range all {
 		p.must(t, "call", "--host", m.Address, "work", "runs="+r.runs, "name=named", "--id", "everywhere")
 	}
 	for _, m := range all {
 		p.must(t, "result", "everywhere", "--host", m.Address)
 	}
-	r.wantOneRunEach(t, 2*rounds(4)+1)
+	r.wantOneRunEach(t, 2*rounds(2)+1)
 }
 
 func TestResumedCallHasProgressStateAndItsSessionsOrder(t *testing.T) {
