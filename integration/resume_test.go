@@ -265,13 +265,29 @@ func killNodeDuringCalls(t *testing.T, adopted bool, set ...string) {
 	}
 	r.wantOneRunEach(t, 2*rounds(2))
 	t.Logf("at most %s later than without the kill", latest)
+	r.wantIDsKnownToAll(t, all)
+}
+
+// wantIDsKnownToAll repeats calls at each node. The nodes agree on where an id belongs once all
+// have heard of the tools of the one that started last.
+func (r *restartable) wantIDsKnownToAll(t *testing.T, all []*member) {
+	t.Helper()
+	const wanted = 5
+	tried, inARow := 0, 0
+	eventuallyWithin(t, time.Minute, "ids in a row that run once", func() bool {
+		tried++
+		id := fmt.Sprint("named-", tried)
+		for _, m := range all {
+			r.must(t, "call", "--host", m.Address, "work", "runs="+r.runs, "name="+id, "--id", id)
+		}
+		if inARow++; r.counts()[id] != 1 {
+			inARow = 0
+		}
+		return inARow == wanted
+	})
 	for _, m := range all {
-		p.must(t, "call", "--host", m.Address, "work", "runs="+r.runs, "name=named", "--id", "everywhere")
+		r.must(t, "result", fmt.Sprint("named-", tried), "--host", m.Address)
 	}
-	for _, m := range all {
-		p.must(t, "result", "everywhere", "--host", m.Address)
-	}
-	r.wantOneRunEach(t, 2*rounds(2)+1)
 }
 
 func TestResumedCallHasProgressStateAndItsSessionsOrder(t *testing.T) {

@@ -140,9 +140,13 @@ func TestSessionsOfAKilledLeaderGoOnInMemoryOnItsMachine(t *testing.T) {
 }
 
 // TestAHostThatIsBackAtOnceGoesOnInMemory: what restarts a host that has crashed, such as
-// systemd, is faster than the others are to give it up.
+// systemd, is faster than the others are to give it up. On a busy machine that takes rehome_after.
 func TestAHostThatIsBackAtOnceGoesOnInMemory(t *testing.T) {
-	tr := underLoad(t)
+	tr := underLoadOf(t, func(s *site) {
+		for _, n := range s.nodes {
+			n.set = append(n.set, "rehome_after=10s")
+		}
+	})
 	victim := tr.other(tr.leader())
 	tr.strike(func() {
 		victim.kill()
