@@ -86,7 +86,9 @@ func (s Spec) run(ctx context.Context, source string, progress io.Writer) (Envir
 	case err != nil:
 		return Environment{}, errdefs.Wrap(errdefs.InvalidConfig, err, "%s can't build an environment, which takes Python 3.11 or newer and lists of requirements", s.Python)
 	case answer.Error != "":
-		return Environment{}, &errdefs.Error{Reason: errdefs.InvalidConfig, Message: "the environment: " + answer.Error, Hint: answer.Hint}
+		e := errdefs.New(errdefs.InvalidConfig, "the environment: %s", answer.Error)
+		e.Hint = answer.Hint
+		return Environment{}, e
 	}
 	return answer.Environment, nil
 }
