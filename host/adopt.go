@@ -13,13 +13,15 @@ import (
 )
 
 const (
-	// adoptWait is how long a session's calls wait for its last home to answer.
-	adoptWait = time.Second
+	// adoptWait is how long a session's calls wait for its last home to answer. That takes 50 ms,
+	// but seconds on an overloaded machine, and the worker's calls are lost with it.
+	adoptWait = 5 * time.Second
 	// rejoinWait bounds the registry write that binds a session to its last home.
 	rejoinWait = 3 * time.Second
 	// adoptBound bounds the seating of a dead owner's workers, and the taking over before
-	// it. Ending the workers that aren't taken over isn't included.
-	adoptBound = time.Second
+	// it, or the wait for the owner's next start. Ending the workers that aren't taken over
+	// isn't included.
+	adoptBound = 5 * time.Second
 	// maxAdoptions is the number of owners for which the host remembers that their workers
 	// were taken over.
 	maxAdoptions = 64

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -126,17 +127,33 @@ func TestSessionIsRestoredWhenItsWorkerIsNotAdopted(t *testing.T) {
 	})
 }
 
-func TestSessionWaitsOnlyASecondForAnAdoption(t *testing.T) {
-	bubbleOfHeirs(t, 3*time.Second, func(h *heirs) {
+// adoptionBound is how long each step of an adoption may take.
+const adoptionBound = 5 * time.Second
+
+func TestSessionWaitsForAnAdoptionWithinABound(t *testing.T) {
+	bubbleOfHeirs(t, time.Minute, func(h *heirs) {
 		h.opened("a", "n1")
 		was := h.home()
 		h.die()
 		h.rehome("a", "n2")
-		if took := timed(func() { h.rigs["n2"].inSession("a") }); took != time.Second {
+		if took := timed(func() { h.rigs["n2"].inSession("a") }); took != adoptionBound {
 			h.Errorf("it took %s", took)
 		}
 		if h.home() == was {
 			h.Errorf("its home is %s still", was)
+		}
+	})
+}
+
+func TestRequestForAResultFollowsASessionThatIsTakenBack(t *testing.T) {
+	bubbleOfHeirs(t, time.Minute, func(h *heirs) {
+		call := host.Request{Tool: "echo", Session: "a", CallID: "first", Named: true}
+		h.rigs["n1"].must(call)
+		h.rehome("a", "n2")
+		after(h.T, time.Second, func() { h.move("a", "n1") })
+		call.Tool = driver.Result
+		if took := timed(func() { h.rigs["n2"].must(call) }); took > 2*time.Second {
+			h.Errorf("it took %s", took)
 		}
 	})
 }
@@ -157,7 +174,7 @@ func TestWorkerThatDoesNotAnswerInTimeIsGoneBeforeItsSessionsAreRestored(t *test
 			return ctx.Err()
 		}
 		h.rehome("a", "n2")
-		if took := timed(func() { heir.inSession("a") }); took != time.Second+dies {
+		if took := timed(func() { heir.inSession("a") }); took != adoptionBound+dies {
 			h.Errorf("it took %s", took)
 		}
 		time.Sleep(time.Minute) // nobody asks for the others

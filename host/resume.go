@@ -72,8 +72,11 @@ func (h *Host) isReattaching() bool {
 // findCall returns the entry of a request's id, once all workers that may have it have told their
 // calls; nil: there is none.
 func (h *Host) findCall(ctx context.Context, r driver.Request) (*results.Entry, error) {
-	if h.routes != nil && r.Session != "" && h.recorded(ctx, r.Session) != nil {
-		h.awaitSession(ctx, r.Session) // its last home may be adopted
+	if h.routes != nil && r.Session != "" && h.recorded(ctx, r.Session) != nil && h.hostTool(ctx, r) == nil { // that runs on any node
+		moved := func() bool { return h.routes.isElsewhere(ctx, r.Session) }
+		if h.awaitSession(ctx, r.Session, moved) == nil && moved() { // its last home may be adopted, or its node may be back
+			return nil, driver.SessionMoved(r.Session)
+		}
 	}
 	for {
 		settled := pool.IsDone(h.seated) && h.horizon.missing.Load() <= 0 || !h.isReattaching()
@@ -87,17 +90,15 @@ func (h *Host) findCall(ctx context.Context, r driver.Request) (*results.Entry, 
 }
 
 // awaitSession returns a session once this node may run its calls and its home is settled; nil:
-// that takes longer than rejoinWait.
-func (h *Host) awaitSession(ctx context.Context, id driver.SessionID) *session.Entry {
-	ctx, cancel := context.WithTimeout(ctx, rejoinWait)
-	defer cancel()
-	for {
+// the node doesn't get it within adoptWait, or giveUp has returned true.
+func (h *Host) awaitSession(ctx context.Context, id driver.SessionID, giveUp func() bool) *session.Entry {
+	for end := h.clock() + adoptWait; ; {
 		if s := h.sessions.Find(id); s != nil {
 			if state, err := s.Await(ctx); err == nil && state.Open() && h.sessions.Owns(state.Record) == nil {
 				return s
 			}
 		}
-		if !pool.Sleep(ctx, resumePoll) || pool.IsDone(h.stopping) {
+		if giveUp() || h.clock() > end || !pool.Sleep(ctx, resumePoll) || pool.IsDone(h.stopping) {
 			return nil
 		}
 	}
@@ -189,7 +190,7 @@ func (a *attempt) startResumed(ctx context.Context) error {
 	g.Pool().AwaitStart(ctx, g.Member())
 	inv := driver.Invocation{ID: c.id, Tool: c.req.Tool, Session: c.req.Session, Stream: c.req.Stream, Resume: true}
 	if inv.Session != "" {
-		s := c.host.awaitSession(ctx, inv.Session)
+		s := c.host.awaitSession(ctx, inv.Session, func() bool { return false })
 		if s == nil || s.AddHook(g) != nil {
 			return driver.SessionMoved(inv.Session)
 		}

@@ -45,6 +45,13 @@ func (r *routes) serves(node string) bool {
 	return slices.ContainsFunc(r.list(), func(t driver.NodeTool) bool { return t.Node == node })
 }
 
+// isElsewhere reports whether the registry has another node as a session's owner.
+func (r *routes) isElsewhere(ctx context.Context, id driver.SessionID) bool {
+	owner, _, err := r.owners.Owner(ctx, id)
+	self, _ := r.owners.Self()
+	return err == nil && owner.Node != self.Node
+}
+
 // forwarded is the number of calls that other nodes have started.
 func (r *routes) forwarded() uint64 {
 	if r == nil {

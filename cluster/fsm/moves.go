@@ -50,8 +50,9 @@ func (s *state) rehomeSession(c *snakepitv1.MoveSession, at position) {
 	}
 }
 
-// moveSession is a move that the session's owner asks for. That owner tells the session's
-// worker to forget it.
+// moveSession is a move that a node asks for. The session's owner tells its worker to forget
+// it. A session that goes back to the node that lost it, without a home in between, keeps its
+// last home.
 func (s *state) moveSession(c *snakepitv1.MoveSession, at position) Outcome {
 	was := s.sessions[driver.SessionID(c.GetId())]
 	o := s.giveTo(c, at)
@@ -59,7 +60,7 @@ func (s *state) moveSession(c *snakepitv1.MoveSession, at position) Outcome {
 		s.noteMove(SessionsMoved, was, o.Session.Owner)
 	}
 	if l, known := s.lastHomes[driver.SessionID(c.GetId())]; known && o.Err == nil {
-		l.kept = false
+		l.kept = l.kept && was.Home == "" && c.GetNode() == l.Owner.Node
 		s.lastHomes[driver.SessionID(c.GetId())] = l
 	}
 	return o

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
@@ -28,6 +29,7 @@ type adoptionRegistry interface {
 	Self() (self driver.Owner, holds bool)
 	Members() []cluster.Member
 	Unverified(on driver.MachineID) []driver.ProcessRecord
+	Processes(ctx context.Context) ([]driver.ProcessRecord, error)
 	Moved(from driver.Owner) []cluster.MovedSession
 }
 
@@ -36,9 +38,15 @@ type workerAdopter interface {
 	Adopt(ctx context.Context, e plugin.Estate, keep func(driver.WorkerID) bool) ([]driver.Survivor, error)
 }
 
-// errOtherMachine says that a lost node ran on another machine: its workers can't be
-// reached.
-var errOtherMachine = errors.New("it was on another machine")
+var (
+	// errOtherMachine says that a lost node ran on another machine: its workers can't be
+	// reached.
+	errOtherMachine = errors.New("it was on another machine")
+	errStartedAgain = errors.New("it has been started again")
+	// errNotKept says that no run folder waits for a host: the shim is gone, or the node's next
+	// start has the folder.
+	errNotKept = errors.New("nobody keeps its workers any more")
+)
 
 // adopt takes over the workers of a lost node on this machine whose sessions have all
 // moved to this one. It's host.Config.Adopt.
@@ -48,6 +56,10 @@ func (n *reaper) adopt(ctx context.Context, from driver.Owner) []driver.Survivor
 	switch {
 	case errors.Is(err, errOtherMachine):
 		log.Debug("no worker of a lost node is taken over", "why", err)
+		return nil
+	case errors.Is(err, errStartedAgain), errors.Is(err, errNotKept):
+		log.Info("no worker of a lost node is taken over", "why", err)
+		n.awaitTakeBack(ctx, from)
 		return nil
 	case err != nil:
 		log.Info("no worker of a lost node is taken over", "why", err)
@@ -62,6 +74,9 @@ func (n *reaper) adopt(ctx context.Context, from driver.Owner) []driver.Survivor
 	all, err := n.launcher.Adopt(ctx, left, func(w driver.WorkerID) bool { return ours[w] })
 	if err != nil {
 		log.Warn("the workers of a dead node can't be taken over", "error", err)
+		if errdefs.ReasonOf(err) == errdefs.Exists { // its next start was first
+			n.awaitTakeBack(ctx, from)
+		}
 		return nil
 	}
 	if len(all) == 0 {
@@ -88,7 +103,7 @@ func (n *reaper) keptFolder(from driver.Owner) (plugin.Estate, error) {
 			}
 		}
 	}
-	return plugin.Estate{}, errors.New("nobody keeps its workers any more")
+	return plugin.Estate{}, errNotKept
 }
 
 // deadMember finds the member that an owner was, if it ran on this machine and its
@@ -99,10 +114,12 @@ func (n *reaper) deadMember(from driver.Owner) (cluster.Member, error) {
 			continue
 		}
 		switch {
-		case m.ID == n.registry.ID() || m.Incarnation != from.Incarnation:
-			return m, errors.New("it has been started again")
+		case m.ID == n.registry.ID():
+			return m, errors.New("it was this node's last start")
 		case !m.Machine.Same(n.machine):
 			return m, errOtherMachine
+		case m.Incarnation != from.Incarnation:
+			return m, errStartedAgain
 		case m.Status != cluster.StatusDown && m.Status != cluster.StatusLeft:
 			return m, fmt.Errorf("it is %s", m.Status)
 		case !proc.Gone(identityOf(m.Process)):
@@ -169,6 +186,40 @@ func (n *reaper) fullyMovedWorkers(from driver.Owner) map[driver.WorkerID]bool {
 	}
 	maps.DeleteFunc(all, func(w driver.WorkerID, _ bool) bool { return lost[w] })
 	return all
+}
+
+// awaitTakeBack holds the sessions of a lost owner while its next start may take them back
+// (takeback.go): until none that this node has got has a last home that lives, or ctx ends.
+func (n *reaper) awaitTakeBack(ctx context.Context, from driver.Owner) {
+	records, _ := n.registry.Processes(ctx) // without them nothing is known to live
+	processes := map[driver.WorkerID]proc.ID{}
+	for _, p := range records {
+		if p.Machine.Same(n.machine) {
+			processes[p.Worker] = identityOf(p.Process)
+		}
+	}
+	look := time.NewTicker(movesPoll)
+	defer look.Stop()
+	for n.hasSessionOnLiveWorker(from, processes) {
+		select {
+		case <-look.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// hasSessionOnLiveWorker removes the processes that are gone from its argument.
+func (n *reaper) hasSessionOnLiveWorker(from driver.Owner, processes map[driver.WorkerID]proc.ID) bool {
+	for _, s := range n.registry.Moved(from) {
+		if id, known := processes[s.Home]; known && s.Owner.Node == n.registry.ID() {
+			if !proc.Gone(id) {
+				return true
+			}
+			delete(processes, s.Home)
+		}
+	}
+	return false
 }
 
 func identityOf(p driver.Process) proc.ID { return proc.ID{PID: p.PID, Start: p.StartTime} }

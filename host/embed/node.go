@@ -39,7 +39,9 @@ type node struct {
 
 	certificates *certificateLock // until stop
 
-	frozen []driver.WorkerID // survivors that were frozen when they were found; only the start and serveNode use it
+	// Only the start writes these, and serveNode reads them.
+	survivors map[driver.WorkerID]bool // workers of the last start that were kept
+	frozen    []driver.WorkerID        // those of them that were frozen when they were found
 }
 
 // openNode opens the cluster's port and the node's registry. It blocks until the
@@ -52,6 +54,7 @@ func (h *Host) openNode(ctx context.Context) (err error) {
 		return e
 	}
 	n := &node{peers: rpc.NewPeerServer(h.logger.Named("peers")), linkLost: make(chan error, 1), left: make(chan error, 1)}
+	n.survivors = map[driver.WorkerID]bool{}
 	n.leaseFeed = newLeaseFeed(h.launcher, h.logger.Named("lease"), cluster.NewClock(), cluster.LeaseGrace(h.set.host.Timing))
 	n.events = &eventHistory{log: h.logger.Named("cluster"), emit: h.telemetry.ClusterEvent}
 	cfg := link.Config{
@@ -261,6 +264,9 @@ func (h *Host) serveNode(ctx context.Context) {
 			return
 		}
 	}
+	var takingBack sync.WaitGroup
+	defer takingBack.Wait()
+	takingBack.Go(func() { h.takeBackSessions(ctx) })
 	h.endDisownedSurvivors(ctx)
 	h.node.leaseFeed.run(ctx)
 }

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
@@ -52,6 +53,12 @@ func (r *fakeRegistry) Unverified(on host.MachineID) (all []host.ProcessRecord) 
 		}
 	}
 	return all
+}
+
+func (r *fakeRegistry) Processes(context.Context) ([]host.ProcessRecord, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.unverified), nil
 }
 
 func (r *fakeRegistry) Moved(host.Owner) []cluster.MovedSession {
@@ -344,7 +351,7 @@ func TestEstateIsThatOfTheDeadOwnerAlone(t *testing.T) {
 	}{
 		"it is there":             {func(*testing.T, *machineFixture) {}, deadOwner(), ""},
 		"an earlier registration": {func(*testing.T, *machineFixture) {}, host.Owner{Node: "dead", Incarnation: 3}, "it has been started again"},
-		"this node's last start":  {func(*testing.T, *machineFixture) {}, host.Owner{Node: "me", Incarnation: 9}, "it has been started again"},
+		"this node's last start":  {func(*testing.T, *machineFixture) {}, host.Owner{Node: "me", Incarnation: 9}, "it was this node's last start"},
 		"nobody":                  {func(*testing.T, *machineFixture) {}, host.Owner{Node: "who", Incarnation: 1}, "the registry doesn't know it"},
 		"another machine": {func(_ *testing.T, s *machineFixture) {
 			s.change(func(m *cluster.Member) { m.Machine.Machine = "there" })
@@ -435,6 +442,34 @@ func TestOnlyWorkersAllOfWhoseSessionsAreOursAreTakenOver(t *testing.T) {
 	s.change(func(m *cluster.Member) { m.Machine.Machine = "there" })
 	if a.from = (plugin.Estate{}); s.adopt(t.Context(), deadOwner()) != nil || a.from.Dir != "" {
 		t.Error("it adopts from another machine")
+	}
+}
+
+func TestNeighbourHoldsSessionsWhileTheNextStartHasTheirLiveWorker(t *testing.T) {
+	t.Parallel()
+	me := host.Owner{Node: "me", Incarnation: 9}
+	for name, c := range map[string]struct {
+		worker func(*testing.T) host.Process
+		owner  host.Owner
+		holds  bool
+	}{
+		"it lives":     {func(t *testing.T) host.Process { t.Helper(); return sleeper(t, "") }, me, true},
+		"it was ended": {goneProcess, me, false},
+		"it went back": {func(t *testing.T) host.Process { t.Helper(); return sleeper(t, "") }, host.Owner{Node: "dead", Incarnation: 10}, false},
+	} {
+		s := newMachineFixture(t)
+		holdLock(t, filepath.Join(s.run, lockFile))
+		s.record("w", c.worker(t))
+		s.registry.moved = []cluster.MovedSession{{ID: "1", Home: "w", Owner: c.owner}}
+		bound := time.Minute
+		if c.holds {
+			bound = 3 * movesPoll
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), bound)
+		if got := s.adopt(ctx, deadOwner()); got != nil || (ctx.Err() != nil) != c.holds {
+			t.Errorf("%s: %+v, %v", name, got, ctx.Err())
+		}
+		cancel()
 	}
 }
 

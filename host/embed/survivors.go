@@ -10,7 +10,7 @@ import (
 
 const (
 	// ownershipWait bounds the wait until this start owns the sessions of the last one.
-	ownershipWait = time.Second
+	ownershipWait = 3 * time.Second
 	// ownershipPoll is the time between two looks at them.
 	ownershipPoll = 10 * time.Millisecond
 )
@@ -20,7 +20,7 @@ type ownership int
 
 const (
 	notOwned  ownership = iota // another node owns one of them, or there are none
-	undecided                  // one of them has no owner at the moment: this start may get it, and so may another node
+	undecided                  // one of them has no owner at the moment, or may be taken back: this start may get it
 	owned                      // this start owns all of them
 )
 
@@ -47,7 +47,7 @@ func (h *Host) endDisownedSurvivors(ctx context.Context) {
 // those that are undecided. The last time it ends these too.
 func (h *Host) endDisowned(ctx context.Context, frozen []driver.WorkerID, last bool) (rest []driver.WorkerID) {
 	self, holds := h.registry.Self()
-	sessions, err := h.registry.Sessions(ctx)
+	sessions, err := h.sessionsToJudge(ctx)
 	for _, w := range frozen {
 		v := undecided
 		if holds && err == nil {
@@ -95,7 +95,7 @@ func (h *Host) endHomelessSurvivors(ctx context.Context) error {
 		h.endFrozenSurvivors()
 		return nil
 	}
-	sessions, err := h.registry.Sessions(ctx)
+	sessions, err := h.sessionsToJudge(ctx)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,9 @@ func (h *Host) endHomelessSurvivors(ctx context.Context) error {
 		if !ours[s.Worker] {
 			h.logger.Info("a worker of the last host is ended: no session of this node lives there", "worker", s.Worker)
 			h.launcher.Forsake(s.Worker)
-		} else if s.Frozen {
+			continue
+		}
+		if h.node.survivors[s.Worker] = true; s.Frozen {
 			h.node.frozen = append(h.node.frozen, s.Worker)
 		}
 	}
