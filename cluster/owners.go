@@ -28,6 +28,17 @@ func (n *Node) Serves(node string) bool {
 	return m != nil && m.Serves()
 }
 
+// OtherNodes implements driver.NodeLister.
+func (n *Node) OtherNodes() []string {
+	var all []string
+	for _, m := range n.machine.Members() {
+		if m.Serves() && m.ID != n.ID() {
+			all = append(all, m.ID)
+		}
+	}
+	return all
+}
+
 // SetDraining says whether this node is to get no new sessions. It keeps those that it has.
 // The other nodes know with its next renewal.
 func (n *Node) SetDraining(on bool) {

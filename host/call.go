@@ -196,13 +196,16 @@ func (c *Call) count(err error) {
 		now := c.host.clock()
 		p.Calls().End(c.arrived, c.began, now, err)
 		p.ToolCalls().End(c.target.tool.Name, c.began, now, err)
-	} else if err != nil && !c.attempt.Load().isRemote() {
+	} else if err != nil && !c.attempt.Load().isRemote() && !c.isLookup() {
 		c.host.refused.Add(errdefs.ReasonOf(err))
 	}
 	if err != nil {
 		c.attempt.Load().countError(err)
 	}
 }
+
+// isLookup reports whether another node asks this one for an id. Most nodes don't have it.
+func (c *Call) isLookup() bool { return c.isForwarded && c.req.Tool == driver.Result }
 
 // Send hands one chunk to a tool that takes them, and blocks while the tool doesn't read.
 // It fails with invalid_arguments when the request didn't set Input, and after the call has

@@ -37,6 +37,12 @@ type NodeRegistry interface {
 	Serves(node string) bool
 }
 
+// A NodeLister is a [NodeRegistry] that can list its nodes.
+type NodeLister interface {
+	// OtherNodes lists the nodes that serve, except this one. It's read from memory.
+	OtherNodes() []string
+}
+
 // An ExpiryRegistry is a [Registry] of several nodes that ends an expired session only if
 // its epoch is still the one under which it was found to have expired.
 type ExpiryRegistry interface {
