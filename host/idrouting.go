@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -55,15 +56,11 @@ func (r *routes) nodeWithID(ctx context.Context, id string) string {
 	defer cancel()
 	nodes := r.others()
 	answers := make(chan string, len(nodes))
-	question := driver.Request{Tool: driver.Result, CallID: id, Named: true, Stream: true, Payload: []byte("0")}
 	for _, node := range nodes {
 		asking.Go(func() {
-			run, _, err := r.peers.Open(ctx, node, driver.Forwarded{Request: question, ID: id, From: r.host.cfg.Node})
-			if err != nil {
-				answers <- ""
-				return
+			if !r.hasID(ctx, node, id) {
+				node = ""
 			}
-			run.Cancel(context.Canceled) // a request for a result never cancels the call
 			answers <- node
 		})
 	}
@@ -73,6 +70,22 @@ func (r *routes) nodeWithID(ctx context.Context, id string) string {
 		}
 	}
 	return ""
+}
+
+// hasID asks again while a node that serves can't be reached: the connection to one that has just
+// restarted comes a moment later.
+func (r *routes) hasID(ctx context.Context, node, id string) bool {
+	question := driver.Request{Tool: driver.Result, CallID: id, Named: true, Stream: true, Payload: []byte("0")}
+	for {
+		run, _, err := r.peers.Open(ctx, node, driver.Forwarded{Request: question, ID: id, From: r.host.cfg.Node})
+		if err == nil {
+			run.Cancel(context.Canceled) // a request for a result never cancels the call
+			return true
+		}
+		if !ownerChanged(err) || !r.serves(node) || !pool.Sleep(ctx, lookupPauseFirst) {
+			return false
+		}
+	}
 }
 
 // others lists the other nodes that serve. One that has just started has ids before it offers tools.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 )
@@ -28,6 +29,27 @@ func TestIDRunsOnceWhileMoreNodesGetItsTool(t *testing.T) {
 			if refused := r.Status().Refused; len(refused) > 0 {
 				n.Errorf("%s counts the questions of the others as failed calls: %v", id, refused)
 			}
+		}
+	})
+}
+
+func TestRepeatedIDWaitsAMomentForANodeThatIsNotReached(t *testing.T) {
+	bubbleOf(t, 2, nil, func(n *nodes) {
+		var runs atomic.Int64
+		charge := func(context.Context, []byte) ([]byte, error) { runs.Add(1); return nil, nil }
+		call := func(via string) {
+			for i := range 10 {
+				n.members["n1"].SetReachable(via == "n1")
+				after(n.T, 500*time.Millisecond, func() { n.members["n1"].SetReachable(true) })
+				n.rigs[via].must(host.Request{Tool: "charge", CallID: fmt.Sprint("order-", i), Named: true})
+			}
+		}
+		n.offer("n1", "charge", charge)
+		call("n1")
+		n.offer("n2", "charge", charge)
+		call("n2")
+		if runs.Load() != 10 {
+			n.Errorf("10 ids ran %d times", runs.Load())
 		}
 	})
 }

@@ -1,5 +1,0 @@
-//go:build !unix
-
-package lane
-
-func newInstant(*local) (Carrier, bool) { return nil, false }
