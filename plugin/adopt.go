@@ -27,7 +27,7 @@ type Estate = DeadHost
 // keeps them. Those that can be reattached and for which keep returns true become survivors,
 // as [Launcher.Survivors] lists them, and are returned. All others are ended first. Only when
 // they are gone, frozen workers go on, under this host's lease. From then on the dead host's
-// shim belongs to this host and ends with it; a later host of this instance doesn't find it.
+// shim belongs to this host, and ends with it or with its last worker; a later host of this instance doesn't find it.
 //
 // Adopt blocks until all of that is done. ctx bounds it, except for the ending. keep is called
 // once for each worker that can be reattached. Adopt may be called while the launcher runs. It

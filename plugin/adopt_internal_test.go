@@ -138,6 +138,7 @@ func TestAdopterReattachesTheWorkersThatItKeeps(t *testing.T) {
 			}
 			awaitFact(t, "their folders are gone", func() bool { return x.folders(t) == btoi(fork) })
 			awaitFact(t, "their records are gone", func() bool { return h.records(t, l) == 1+btoi(fork) }) // the own one and its forkserver
+			x.awaitNoPair(t)
 			mustCall(t, own, "remember", "1")
 		})
 	}

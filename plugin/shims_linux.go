@@ -288,7 +288,7 @@ func (s *shims) recover(context.Context) (ours []foundProcess, theirs []ledger.R
 			_ = os.Remove(socket) // it may be gone by itself
 		default:
 			s.addClient(c, func() error { return awaitGuard(c.Guard()) }, settings.Deadline)
-			ours = append(ours, foundBy(c)...)
+			ours = append(ours, foundBy(c, func() {})...)
 		}
 	}
 	return ours, theirs, nil
@@ -296,7 +296,8 @@ func (s *shims) recover(context.Context) (ours []foundProcess, theirs []ledger.R
 
 func socketsIn(dir string) ([]string, error) { return filepath.Glob(filepath.Join(dir, "shim-*.sock")) }
 
-func foundBy(c *shim.Client) []foundProcess {
+// foundBy lists a shim's survivors. exited is called at the end of each, and must not block.
+func foundBy(c *shim.Client, exited func()) []foundProcess {
 	var all []foundProcess
 	for _, ch := range c.Survivors() {
 		rec := recordOf(ch.Worker(), ch.Token(), ch.Note())
@@ -304,7 +305,7 @@ func foundBy(c *shim.Client) []foundProcess {
 		all = append(all, foundProcess{
 			rec: rec, id: kept.identity(), dead: ch.Dead, frozen: ch.Frozen(), incarnation: rec.Reattach.Incarnation,
 			adopt: func(p *process) child {
-				ch.Adopt(shimSink{p})
+				ch.Adopt(survivorSink{shimSink{p}, exited})
 				return kept
 			},
 			end: func() {
@@ -313,12 +314,26 @@ func foundBy(c *shim.Client) []foundProcess {
 				ch.Adopt(gone)
 				select {
 				case <-gone.exited:
+					exited()
 				case <-time.After(discardTimeout): // state D: it can't be killed now
 				}
 			},
 		})
 	}
 	return all
+}
+
+// survivorSink is the shimSink of a process that another host has started.
+type survivorSink struct {
+	shimSink
+
+	exited func()
+}
+
+// Exited implements shim.Sink.
+func (s survivorSink) Exited(e shim.Exit) {
+	s.shimSink.Exited(e)
+	s.exited()
 }
 
 // goneSink waits for the end of a process that isn't reattached.

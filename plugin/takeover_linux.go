@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -77,8 +78,17 @@ type takeover struct {
 	gone chan struct{} // closed when the client's run has ended, and with it the pair or our hold of it
 }
 
+// foreignShim has the pair end with its last worker: it forks nothing new, and each crash of the
+// neighbour would leave another one.
 func (p *takeover) foreignShim() foreignShim {
-	return foreignShim{found: foundBy(p.c), keep: p.keep, end: p.end, release: p.release}
+	var left atomic.Int64
+	found := foundBy(p.c, func() {
+		if left.Add(-1) == 0 {
+			_ = p.c.End() // it's queued; the pair may have ended
+		}
+	})
+	left.Store(int64(len(found)))
+	return foreignShim{found: found, keep: p.keep, end: p.end, release: p.release}
 }
 
 // startWatch has it watched, unless the host has stopped.
