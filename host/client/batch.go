@@ -5,11 +5,11 @@ import (
 	"errors"
 	"io"
 	"sync"
-	"time"
 
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/snakepit-go/snakepit/host/direct"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -19,8 +19,9 @@ const maxBatchCalls = 1024
 
 // batch is one stream of calls. Those that are opened while it writes go in its next message.
 type batch struct {
-	stream snakepitv1.Batch_CallsClient
-	wake   chan struct{} // capacity 1: write has something to do
+	stream  snakepitv1.Batch_CallsClient
+	wake    chan struct{}                      // capacity 1: write has something to do
+	explain func(context.Context, error) error // tells a call that Close has ended it
 
 	mu      sync.Mutex // guards the fields below
 	retired bool       // it takes no more calls
@@ -28,6 +29,9 @@ type batch struct {
 	unsent  [][]byte   // the newest calls
 	cancels []uint64
 	open    map[uint64]chan answer
+
+	direct     *direct.Conn // nil: it has none
+	directBusy bool
 }
 
 type answer struct {
@@ -35,8 +39,8 @@ type answer struct {
 	err    error
 }
 
-func newBatch(stream snakepitv1.Batch_CallsClient) *batch {
-	return &batch{stream: stream, wake: make(chan struct{}, 1), open: map[uint64]chan answer{}}
+func newBatch(stream snakepitv1.Batch_CallsClient, closed <-chan struct{}) *batch {
+	return &batch{stream: stream, explain: closableConn{closed: closed}.explain, wake: make(chan struct{}, 1), open: map[uint64]chan answer{}}
 }
 
 // call is Host.Call, or fails with errNotBatched. b may be nil.
@@ -47,6 +51,9 @@ func (b *batch) call(ctx context.Context, req *snakepitv1.HostCallRequest) ([]by
 	encoded, err := proto.Marshal(req)
 	if err != nil || len(encoded) > 2*maxBatchPayload { // its own request says what is wrong
 		return nil, errNotBatched
+	}
+	if conn := b.takeDirect(); conn != nil {
+		return b.callDirect(ctx, conn, encoded)
 	}
 	number, answered := b.add(encoded)
 	if answered == nil {
@@ -77,6 +84,10 @@ func (b *batch) change(f func()) {
 	b.mu.Lock()
 	f()
 	b.mu.Unlock()
+	b.wakeWriter()
+}
+
+func (b *batch) wakeWriter() {
 	select {
 	case b.wake <- struct{}{}:
 	default:
@@ -87,17 +98,17 @@ func (b *batch) retire() { b.change(func() { b.retired = true }) }
 
 // run returns when the stream has ended, and all of its calls.
 func (b *batch) run() {
-	defer time.AfterFunc(batchLife, b.retire).Stop()
 	var writing sync.WaitGroup
 	writing.Go(b.write)
 	b.fail(b.read())
+	b.closeDirect()
 	writing.Wait()
 }
 
 func (b *batch) write() {
 	for range b.wake {
 		b.mu.Lock()
-		req, done := &snakepitv1.CallsRequest{Calls: b.unsent, Cancels: b.cancels}, b.retired && len(b.open) == 0
+		req, done := &snakepitv1.CallsRequest{Calls: b.unsent, Cancels: b.cancels}, b.retired && len(b.open) == 0 && !b.directBusy
 		b.unsent, b.cancels = nil, nil
 		b.mu.Unlock()
 		if done {

@@ -96,16 +96,21 @@ func (c *Client) runBatch() {
 	ctx, end := context.WithCancel(context.WithoutCancel(c.ctx()))
 	defer end()
 	late := time.AfterFunc(batchPause, end)
+	var first *snakepitv1.CallsResponse
 	stream, err := snakepitv1.NewBatchClient(c.conn).Calls(ctx)
 	if err == nil {
-		_, err = stream.Recv()
+		first, err = stream.Recv()
 	}
 	if !late.Stop() || err != nil { // an older host, or one that is away or full
 		c.batching.pause()
 		return
 	}
-	b := newBatch(stream)
+	b := newBatch(stream, c.ctx().Done())
+	if c.socket != "" && len(first.GetTicket()) > 0 {
+		b.dialDirect(ctx, c.socket, first.GetTicket())
+	}
 	c.batching.current.Store(b)
+	defer time.AfterFunc(batchLife, b.retire).Stop()
 	b.run()
 	c.batching.current.CompareAndSwap(b, nil)
 }

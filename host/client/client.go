@@ -30,9 +30,10 @@ const (
 
 // Client is a connection to a host, or to several nodes of a cluster.
 type Client struct {
-	conn  connection
-	api   snakepitv1.HostClient
-	nodes atomic.Pointer[clusterConn] // nil: there's one host
+	conn   connection
+	socket string // the path of the only host's Unix socket; empty: it's reached otherwise
+	api    snakepitv1.HostClient
+	nodes  atomic.Pointer[clusterConn] // nil: there's one host
 
 	log     func(message string, fields ...any)
 	serving sync.WaitGroup
@@ -109,6 +110,9 @@ func (c *Client) connect(addresses []string, dial func(address string, several b
 	case 0:
 		return errors.New("no address")
 	case 1:
+		if path, ok := socketPath(addresses[0]); ok {
+			c.socket = path
+		}
 		c.conn, err = newNamedConn(addresses[0], dial)
 		return err
 	}

@@ -31,20 +31,22 @@ type batch struct {
 	sending sync.Mutex  // held while the stream is written
 	calls   sync.WaitGroup
 
+	endDirect context.CancelFunc // ends the direct connection, and its call
+
 	mu      sync.Mutex // guards cancels
 	cancels map[uint64]context.CancelFunc
 }
 
 // Calls implements snakepitv1.BatchServer.
 func (s batchServer) Calls(stream snakepitv1.Batch_CallsServer) error {
-	if err := stream.Send(&snakepitv1.CallsResponse{}); err != nil {
-		return err
-	}
-	b := &batch{api: s.api, stream: stream, idle: make(chan func()), cancels: map[uint64]context.CancelFunc{}}
+	b := &batch{api: s.api, stream: stream, endDirect: func() {}, idle: make(chan func()), cancels: map[uint64]context.CancelFunc{}}
 	defer b.calls.Wait()
 	defer close(b.idle)
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
+	if err := stream.Send(&snakepitv1.CallsResponse{Ticket: b.offerDirect(ctx)}); err != nil {
+		return err
+	}
 	b.calls.Go(func() { b.announceDrain(ctx) })
 	for {
 		req, err := stream.Recv()
@@ -75,6 +77,9 @@ func (b *batch) take(ctx context.Context, req *snakepitv1.CallsRequest) error {
 		}
 	}
 	for _, number := range req.GetCancels() {
+		if number == 0 {
+			b.endDirect()
+		}
 		b.mu.Lock()
 		cancel := b.cancels[number]
 		b.mu.Unlock()

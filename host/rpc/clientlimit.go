@@ -115,6 +115,25 @@ func (l *clientLimit) isFull(most int) bool {
 	return len(l.clients)-l.leaving > most-min(maxOperatorClients, most/4)
 }
 
+// isHalfEmpty reports whether a client may have a second connection.
+func (l *clientLimit) isHalfEmpty() bool {
+	if l.most == nil {
+		return true
+	}
+	most := l.most()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.clients) < most/2
+}
+
+// keep counts a connection as at work until it's closed; false: it was asked to leave already.
+func (l *clientLimit) keep(c *clientConn) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c.running.Add(1)
+	return !c.asked
+}
+
 // longestIdle is the client without a request for the longest time; nil: there is none beside c.
 // Those that were asked to leave count if asked is set. mu is held.
 func (l *clientLimit) longestIdle(c *clientConn, asked bool) (idle *clientConn) {

@@ -2,12 +2,16 @@ package rpc
 
 import (
 	"context"
+	"io"
 	"net"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/peer"
+
+	"github.com/snakepit-go/snakepit/host/direct"
 )
 
 // drainingListener can stop accepting without losing a client. When a gRPC server
@@ -18,6 +22,7 @@ type drainingListener struct {
 	net.Listener
 
 	clients   *clientLimit
+	tickets   *tickets
 	draining  chan struct{} // closed by drain: Accept takes no more connections
 	drained   chan struct{} // closed when Accept has seen that
 	closed    chan struct{} // closed by Close
@@ -30,9 +35,9 @@ type drainingListener struct {
 	served  chan struct{}             // capacity 1: pending got smaller
 }
 
-func newDrainingListener(l net.Listener, clients *clientLimit) *drainingListener {
+func newDrainingListener(l net.Listener, clients *clientLimit, tickets *tickets) *drainingListener {
 	return &drainingListener{
-		Listener: l, clients: clients, draining: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
+		Listener: l, clients: clients, tickets: tickets, draining: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
 		pending: map[*pendingConn]struct{}{}, served: make(chan struct{}, 1),
 	}
 }
@@ -126,6 +131,9 @@ type pendingConn struct {
 	l    *drainingListener
 	from clientAddr
 	once sync.Once
+
+	begun    bool        // it has been read; only the reading goroutine uses it
+	isDirect atomic.Bool // it belongs to a stream of Batch, and not to gRPC any more
 }
 
 // clientAddr is a client's address with a name for the connection: all clients of a
@@ -153,9 +161,19 @@ func (c *pendingConn) NetConn() net.Conn { return c.Conn }
 // RemoteAddr implements net.Conn.
 func (c *pendingConn) RemoteAddr() net.Addr { return c.from }
 
+// Read takes a connection that begins with a ticket away from gRPC, for which it ends.
 func (c *pendingConn) Read(p []byte) (int, error) {
 	c.once.Do(func() { c.l.markServed(c) })
-	return c.Conn.Read(p)
+	n, err := c.Conn.Read(p)
+	if c.begun {
+		return n, err
+	}
+	c.begun = true
+	if ticket := direct.TicketOf(p[:n]); ticket != nil {
+		c.isDirect.Store(c.l.tickets.redeem(ticket, c.from.client))
+		return 0, io.EOF
+	}
+	return n, err
 }
 
 func (c *pendingConn) Write(p []byte) (int, error) {
@@ -165,5 +183,8 @@ func (c *pendingConn) Write(p []byte) (int, error) {
 
 func (c *pendingConn) Close() error {
 	c.once.Do(func() { c.l.markServed(c) })
+	if c.isDirect.Load() {
+		return nil
+	}
 	return c.Conn.Close()
 }

@@ -99,6 +99,7 @@ type api struct {
 	plainStreams atomic.Int64
 	// clients bounds the connections.
 	clients *clientLimit
+	tickets tickets
 	// nesting has the running calls of the tools that clients offer.
 	nesting  servedClients
 	draining chan struct{} // closed when the server begins to stop
@@ -139,7 +140,7 @@ func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	defer cancel()
 	var accepting []*drainingListener
 	for _, l := range listeners {
-		accepting = append(accepting, newDrainingListener(l, s.api.clients))
+		accepting = append(accepting, newDrainingListener(l, s.api.clients, &s.api.tickets))
 	}
 	stopped := make(chan struct{})
 	defer context.AfterFunc(ctx, func() {

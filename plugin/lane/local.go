@@ -6,11 +6,11 @@ import (
 	"errors"
 	"io"
 	"net"
-	"syscall"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/rawio"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -30,10 +30,13 @@ func Local(conn net.Conn, maxFrame int) Carrier {
 		maxFrame = defaultFrame
 	}
 	c := &local{conn: conn, in: bufio.NewReaderSize(conn, readBuffer), longest: maxFrame + frameSlack}
-	if now, ok := newInstant(c); ok {
-		return now
+	r, w, ok := rawio.Open(conn)
+	if !ok {
+		return c
 	}
-	return c
+	c.in.Reset(r)
+	socket, _ := conn.(*net.UnixConn)
+	return &instantLocal{local: c, socket: socket, now: w}
 }
 
 type local struct {
@@ -139,21 +142,16 @@ func (c *local) Close() error { return c.conn.Close() }
 type instantLocal struct {
 	*local
 	socket *net.UnixConn
-	raw    syscall.RawConn
-	rest   []byte                // of out, not yet handed over
-	err    error                 // of the last attempt
-	write  func(fd uintptr) bool // made once, so that an attempt allocates nothing
+	now    *rawio.Writer
+	rest   []byte // of out, not yet handed over
 }
 
-func (c *instantLocal) WriteNow(frames []*snakepitv1.Frame) (bool, error) {
+func (c *instantLocal) WriteNow(frames []*snakepitv1.Frame) (all bool, err error) {
 	if err := c.encode(frames); err != nil {
 		return false, err
 	}
-	c.rest, c.err = c.out, nil
-	if err := c.raw.Write(c.write); err != nil {
-		return false, err
-	}
-	return len(c.rest) == 0, c.err
+	c.rest, err = c.now.WriteNow(c.out)
+	return len(c.rest) == 0, err
 }
 
 func (c *instantLocal) Flush() error {

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/proto/rawio"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -49,11 +50,11 @@ func newPipe() (pipe, *os.File, error) {
 }
 
 // write drops what doesn't fit.
-func (p pipe) write(data []byte) { _, _ = writeNow(int(p), data) }
+func (p pipe) write(data []byte) { _, _ = rawio.WriteNow(int(p), data) }
 
 // read returns the part of into that it has filled.
 func (p pipe) read(into []byte) []byte {
-	n, _ := readNow(int(p), into) // the error is that it's empty
+	n, _ := rawio.ReadNow(int(p), into) // the error is that it's empty
 	return into[:max(n, 0)]
 }
 

@@ -1,4 +1,4 @@
-package lane
+package rawio
 
 import (
 	"unsafe"
@@ -6,15 +6,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readNow and writeNow are for descriptors that never block. They don't tell Go's scheduler of
-// the system call: in a program that was idle that wakes the runtime's monitor thread, for every
-// call of a tool.
+// ReadNow reads a descriptor that never blocks.
+func ReadNow(fd int, into []byte) (int, error) { return transfer(unix.SYS_READ, fd, into) }
 
-func readNow(fd int, into []byte) (int, error) { return rawIO(unix.SYS_READ, fd, into) }
+// WriteNow writes to a descriptor that never blocks.
+func WriteNow(fd int, data []byte) (int, error) { return transfer(unix.SYS_WRITE, fd, data) }
 
-func writeNow(fd int, data []byte) (int, error) { return rawIO(unix.SYS_WRITE, fd, data) }
-
-func rawIO(call uintptr, fd int, data []byte) (int, error) {
+func transfer(call uintptr, fd int, data []byte) (int, error) {
 	n, _, errno := unix.RawSyscall(call, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(data))), uintptr(len(data))) //nolint:gosec // as unix.Read does it
 	if errno != 0 {
 		return 0, errno

@@ -1,9 +1,11 @@
 //go:build unix && !linux
 
-package lane
+package rawio
 
-import "golang.org/x/sys/unix"
+import "syscall"
 
-func readNow(fd int, into []byte) (int, error) { return unix.Read(fd, into) }
+// ReadNow reads a descriptor that never blocks.
+func ReadNow(fd int, into []byte) (int, error) { return syscall.Read(fd, into) }
 
-func writeNow(fd int, data []byte) (int, error) { return unix.Write(fd, data) }
+// WriteNow writes to a descriptor that never blocks.
+func WriteNow(fd int, data []byte) (int, error) { return syscall.Write(fd, data) }

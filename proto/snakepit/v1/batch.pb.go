@@ -26,7 +26,8 @@ type CallsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Each is an encoded HostCallRequest. The calls of a stream are numbered from 1.
 	Calls [][]byte `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
-	// The numbers of calls. A cancelled call is still answered.
+	// The numbers of calls. A cancelled call is still answered. 0 ends the direct connection, and
+	// cancels its call.
 	Cancels       []uint64 `protobuf:"varint,2,rep,packed,name=cancels,proto3" json:"cancels,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -86,7 +87,9 @@ type CallsResponse struct {
 	// Why it failed; unset when it succeeded.
 	Error *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	// The host stops: the client opens no more calls, and ends the stream after the last answer.
-	Draining      bool `protobuf:"varint,4,opt,name=draining,proto3" json:"draining,omitempty"`
+	Draining bool `protobuf:"varint,4,opt,name=draining,proto3" json:"draining,omitempty"`
+	// In the first message: 16 bytes for a direct connection; empty: the host offers none.
+	Ticket        []byte `protobuf:"bytes,5,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -149,6 +152,13 @@ func (x *CallsResponse) GetDraining() bool {
 	return false
 }
 
+func (x *CallsResponse) GetTicket() []byte {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
+}
+
 var File_snakepit_v1_batch_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_batch_proto_rawDesc = "" +
@@ -156,12 +166,13 @@ const file_snakepit_v1_batch_proto_rawDesc = "" +
 	"\x17snakepit/v1/batch.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\">\n" +
 	"\fCallsRequest\x12\x14\n" +
 	"\x05calls\x18\x01 \x03(\fR\x05calls\x12\x18\n" +
-	"\acancels\x18\x02 \x03(\x04R\acancels\"\x83\x01\n" +
+	"\acancels\x18\x02 \x03(\x04R\acancels\"\x9b\x01\n" +
 	"\rCallsResponse\x12\x12\n" +
 	"\x04call\x18\x01 \x01(\x04R\x04call\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12(\n" +
 	"\x05error\x18\x03 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\x12\x1a\n" +
-	"\bdraining\x18\x04 \x01(\bR\bdraining2K\n" +
+	"\bdraining\x18\x04 \x01(\bR\bdraining\x12\x16\n" +
+	"\x06ticket\x18\x05 \x01(\fR\x06ticket2K\n" +
 	"\x05Batch\x12B\n" +
 	"\x05Calls\x12\x19.snakepit.v1.CallsRequest\x1a\x1a.snakepit.v1.CallsResponse(\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 

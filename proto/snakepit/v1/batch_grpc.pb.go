@@ -29,8 +29,14 @@ const (
 // Batch is served beside Host, for clients that make many small calls.
 type BatchClient interface {
 	// Calls does what Host.Call does for any number of calls, of which at most 1024 are
-	// unanswered. The host's first message is empty, and says that it takes calls. The
+	// unanswered. The host's first message answers none, and says that it takes calls. The
 	// stream's end cancels those that still run.
+	//
+	// With a ticket the client may open one direct connection to the same Unix socket. It writes
+	// "SNAKEPIT" and the ticket at once, and reads until the host has written the same, after
+	// some frames of HTTP/2. Then a HostCallRequest of at most 128 KiB and its CallsResponse take
+	// turns, each behind its length as an unsigned 32-bit big-endian number. These calls have the
+	// stream's rights, and the connection ends with the stream.
 	Calls(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[CallsRequest, CallsResponse], error)
 }
 
@@ -62,8 +68,14 @@ type Batch_CallsClient = grpc.BidiStreamingClient[CallsRequest, CallsResponse]
 // Batch is served beside Host, for clients that make many small calls.
 type BatchServer interface {
 	// Calls does what Host.Call does for any number of calls, of which at most 1024 are
-	// unanswered. The host's first message is empty, and says that it takes calls. The
+	// unanswered. The host's first message answers none, and says that it takes calls. The
 	// stream's end cancels those that still run.
+	//
+	// With a ticket the client may open one direct connection to the same Unix socket. It writes
+	// "SNAKEPIT" and the ticket at once, and reads until the host has written the same, after
+	// some frames of HTTP/2. Then a HostCallRequest of at most 128 KiB and its CallsResponse take
+	// turns, each behind its length as an unsigned 32-bit big-endian number. These calls have the
+	// stream's rights, and the connection ends with the stream.
 	Calls(grpc.BidiStreamingServer[CallsRequest, CallsResponse]) error
 	mustEmbedUnimplementedBatchServer()
 }

@@ -16,13 +16,15 @@ class CallsRequest(_message.Message):
     def __init__(self, calls: _Optional[_Iterable[bytes]] = ..., cancels: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class CallsResponse(_message.Message):
-    __slots__ = ("call", "payload", "error", "draining")
+    __slots__ = ("call", "payload", "error", "draining", "ticket")
     CALL_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     DRAINING_FIELD_NUMBER: _ClassVar[int]
+    TICKET_FIELD_NUMBER: _ClassVar[int]
     call: int
     payload: bytes
     error: _error_pb2.Error
     draining: bool
-    def __init__(self, call: _Optional[int] = ..., payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., draining: _Optional[bool] = ...) -> None: ...
+    ticket: bytes
+    def __init__(self, call: _Optional[int] = ..., payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., draining: _Optional[bool] = ..., ticket: _Optional[bytes] = ...) -> None: ...

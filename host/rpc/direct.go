@@ -1,0 +1,90 @@
+package rpc
+
+import (
+	"context"
+	"crypto/rand"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/direct"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// maxDirectCall is the size of the largest encoded call on a direct connection, in bytes.
+const maxDirectCall = 128 << 10
+
+// tickets are those that streams of Batch have given out, and that no connection has shown yet.
+type tickets struct {
+	mu      sync.Mutex // guards waiting
+	waiting map[string]chan<- *clientConn
+}
+
+// issue makes a ticket. The connection that shows it arrives on the channel.
+func (t *tickets) issue() (ticket []byte, arrived chan *clientConn) {
+	ticket, arrived = make([]byte, direct.TicketSize), make(chan *clientConn, 1)
+	_, _ = rand.Read(ticket) // never fails
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.waiting == nil {
+		t.waiting = map[string]chan<- *clientConn{}
+	}
+	t.waiting[string(ticket)] = arrived
+	return ticket, arrived
+}
+
+// redeem hands a connection to the ticket's stream, which closes it; false: there is no such ticket.
+// A nil connection withdraws the ticket.
+func (t *tickets) redeem(ticket []byte, c *clientConn) bool {
+	t.mu.Lock()
+	arrived := t.waiting[string(ticket)]
+	delete(t.waiting, string(ticket))
+	t.mu.Unlock()
+	if arrived != nil {
+		arrived <- c // it has room
+	}
+	return arrived != nil
+}
+
+// offerDirect returns the ticket for the stream's direct connection; nil: its client isn't on a Unix
+// socket, or descriptors are scarce. The connection is served until ctx ends, with the stream's rights.
+func (b *batch) offerDirect(ctx context.Context) []byte {
+	c := clientOf(ctx)
+	if c == nil || !c.isUnix() || !b.api.clients.isHalfEmpty() {
+		return nil
+	}
+	ticket, arrived := b.api.tickets.issue()
+	ctx, b.endDirect = context.WithCancel(ctx)
+	context.AfterFunc(ctx, func() { b.api.tickets.redeem(ticket, nil) })
+	b.calls.Go(func() {
+		if c := <-arrived; c != nil {
+			defer func() { _ = c.Close() }() // the client learns it by that
+			b.serveDirect(ctx, c, ticket)
+		}
+	})
+	return ticket
+}
+
+func (b *batch) serveDirect(ctx context.Context, c *clientConn, ticket []byte) {
+	defer context.AfterFunc(ctx, func() { _ = c.Close() })() // ends a wait for the client
+	if !c.limit.keep(c) || c.SetDeadline(time.Time{}) != nil {
+		return
+	}
+	conn, err := direct.Accept(c.Conn, ticket)
+	for err == nil {
+		var encoded []byte
+		if encoded, err = conn.Receive(maxDirectCall); err == nil {
+			result, failure := b.call(ctx, encoded)
+			if ctx.Err() != nil {
+				return // the call was cut off with its stream, which isn't its own error
+			}
+			err = conn.Send(&snakepitv1.CallsResponse{Payload: result.GetPayload(), Error: errdefs.ToProto(errdefs.FromStatus(failure))})
+		}
+	}
+}
+
+func (c *clientConn) isUnix() bool {
+	_, ok := c.Conn.(*net.UnixConn)
+	return ok
+}
