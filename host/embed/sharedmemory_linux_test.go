@@ -38,6 +38,19 @@ class Tools(Adapter):
         self.kept = value
         return f"{type(value).__name__} {memoryview(value).readonly} {value[1]}"
 
+    @tool(in_place=True)
+    def look_in_place(self, value) -> str:
+        import numpy
+        at = numpy.asarray(value).ctypes.data
+        for line in open("/proc/self/maps"):
+            start, end = (int(n, 16) for n in line.split()[0].split("-"))
+            if start <= at < end:
+                return f"{'snakepit-arena' in line} {value.flags.writeable} {value[1]}"
+
+    @tool(in_place=True)
+    def echo_in_place(self, value: memoryview) -> memoryview:
+        return value
+
     @tool
     def look_again(self) -> str:
         return self.look(self.kept)
@@ -124,6 +137,23 @@ func TestArgumentsAreTheToolsOwnAndPutBuffersAreReadInPlace(t *testing.T) {
 	}
 	if _, _, err := sp.Put("text"); errdefs.ReasonOf(err) != errdefs.InvalidArguments {
 		t.Errorf("Put of a string: %v", err)
+	}
+}
+
+func TestToolReadsItsArgumentsInTheArenaIfItAsksTo(t *testing.T) {
+	wantNothingHeldAfterwards(t)
+	array, _ := values.ArrayOf(append([]float64{1, 2}, make([]float64, 100_000)...))
+	for knob, want := range map[string]string{"slots=1": "True False 2.0", "slots=2": "True False 2.0", "lane=grpc": "False False 2.0"} {
+		sp := start(t, bufferConfig(t, 1, knob))
+		if got, err := withValue[string](t.Context(), sp, "look_in_place", array); got != want {
+			t.Errorf("%s: %q, %v; want %q", knob, got, err, want)
+		}
+		inParallel(4, 40, func(i int) {
+			sent := bytes.Repeat([]byte{byte(i)}, 100_000+i)
+			if got, err := withValue[[]byte](t.Context(), sp, "echo_in_place", sent); !bytes.Equal(got, sent) {
+				t.Errorf("%s: %d bytes came back as %d others: %v", knob, len(sent), len(got), err)
+			}
+		})
 	}
 }
 

@@ -10,6 +10,9 @@ import (
 	"sync/atomic"
 )
 
+// alignment is what Arrow recommends for buffers, and more than any element needs.
+const alignment = 64
+
 // Arena is one mapped memfd. Its pages exist from their first use until Trim.
 type Arena struct {
 	loans allocator
@@ -36,7 +39,8 @@ func New(size int) (*Arena, *os.File, error) {
 }
 
 // Lend copies the parts of a message into the arena, where it stays until Free. It reports
-// false when there is no room, and never waits for any.
+// false when there is no room, and never waits for any. The second part, which is the first
+// buffer of a value, is aligned for a reader in place.
 func (a *Arena) Lend(parts ...[]byte) (offset int, ok bool) {
 	size := 0
 	for _, part := range parts {
@@ -47,19 +51,23 @@ func (a *Arena) Lend(parts ...[]byte) (offset int, ok bool) {
 	if a.memory == nil || size == 0 {
 		return 0, false
 	}
-	loan, ok := a.loans.take(wholePages(size))
+	if len(parts) > 1 {
+		offset = -len(parts[0]) & (alignment - 1)
+	}
+	loan, ok := a.loans.take(wholePages(offset + size))
 	if !ok {
 		return 0, false
 	}
-	if a.grow(loan.end) != nil || access(func() { gather(a.memory[loan.start:], parts) }) != nil {
+	offset += loan.start
+	if a.grow(loan.end) != nil || access(func() { gather(a.memory[offset:], parts) }) != nil {
 		a.loans.free(loan.start)
 		return 0, false
 	}
-	return loan.start, true
+	return offset, true
 }
 
 // Free takes back the loan at an offset. It doesn't block.
-func (a *Arena) Free(offset int) { a.loans.free(offset) }
+func (a *Arena) Free(offset int) { a.loans.free(offset &^ (alignment - 1)) }
 
 // View returns a message that the other process has lent, in place. It stays mapped until done
 // is called, once. View fails for a place outside of the arena.

@@ -241,7 +241,7 @@ class Call:
             InvalidArgumentsError: they don't fit the tool.
         """
         request, signature = self.request, self.tool.signature
-        given: Any = request.codec.decode(request.payload) if request.payload else {}
+        given = self.tool.decode(request.codec, request.payload)
         request.payload = b""  # it may be large, and the call lives until a garbage collection
         positional, named = signature.bind(given)
         if signature.input:

@@ -11,7 +11,7 @@ import msgspec
 from snakepit import _values, errors
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Container, Sequence
 
 
 _MAX_INT_BITS: Final = 14_000
@@ -27,6 +27,10 @@ class Codec(Protocol):
         Raises:
             InvalidArgumentsError: the payload isn't a value.
         """
+        ...
+
+    def decode_in_place(self, data: bytes | memoryview, as_view: Container[str]) -> Any:
+        """Decodes arguments as decode does, with buffers as views of data where it can."""
         ...
 
     def encode(self, value: object, *, strict: bool) -> bytes:
@@ -45,6 +49,12 @@ class _Msgpack:
     def decode(self, data: bytes | memoryview) -> Any:
         try:
             return _values.decode(data)
+        except _values.DecodeError as e:
+            raise errors.InvalidArgumentsError(str(e), path="$") from None
+
+    def decode_in_place(self, data: bytes | memoryview, as_view: Container[str]) -> Any:
+        try:
+            return _values.decode_in_place(data, as_view)
         except _values.DecodeError as e:
             raise errors.InvalidArgumentsError(str(e), path="$") from None
 
@@ -69,6 +79,10 @@ class _Json:
         except (msgspec.DecodeError, RecursionError) as e:
             text = f"bad JSON: {e}"
             raise errors.InvalidArgumentsError(text, path="$") from None
+
+    def decode_in_place(self, data: bytes | memoryview, as_view: Container[str]) -> Any:
+        del as_view  # JSON has no buffers
+        return self.decode(data)
 
     def encode(self, value: object, *, strict: bool) -> bytes:
         # The round trip through msgpack gives the same values that a msgpack caller gets.

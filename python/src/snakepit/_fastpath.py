@@ -148,7 +148,9 @@ class FastPath:
                 end_child(None)
             if type(value) is Encoded:
                 return value.data, None
-            return _values.encode_parts(value, self._dispatcher.strict, asked.tables), None
+            parts = _values.encode_parts(value, self._dispatcher.strict, asked.tables)
+            # A result is kept after it's sent, when the host may use the arguments' memory again.
+            return _values.joined(parts) if asked.keep and tool.in_place else parts, None
         except BaseException as e:  # noqa: BLE001  SystemExit too: a tool never ends its worker
             token.armed = False  # the interrupt, which comes once, may have come in the finally
             if os.getpid() != self._pid:

@@ -15,7 +15,6 @@ from snakepit._values.read import decoder
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from snakepit._signature import Signature
     from snakepit._toolbox import Tool
 
 _asdict: Final = msgspec.structs.asdict
@@ -32,12 +31,13 @@ class PlainTool:
     """Decodes and checks them, or raises as Call.arguments does."""
     context: str
     """The name of the Context parameter; empty without one."""
+    in_place: bool
 
 
 def plain_tools(tools: Mapping[str, Tool]) -> dict[str, PlainTool]:
     """Picks the plain ones."""
     return {
-        name: PlainTool(tool.function, _reader(s), s.context)
+        name: PlainTool(tool.function, _reader(tool), s.context, tool.views is not None)
         for name, tool in tools.items()
         if not tool.batch
         and not (
@@ -46,11 +46,14 @@ def plain_tools(tools: Mapping[str, Tool]) -> dict[str, PlainTool]:
     }
 
 
-def _reader(signature: Signature) -> Callable[[bytes | memoryview], dict[str, Any]]:
-    def in_two_steps(payload: bytes | memoryview) -> dict[str, Any]:
-        return signature.bind(MSGPACK.decode(payload) if payload else {})[1]
+def _reader(tool: Tool) -> Callable[[bytes | memoryview], dict[str, Any]]:
+    signature = tool.signature
 
-    if signature.extra or not all(_is_simple(c.native) for c in signature.checkers.values()):
+    def in_two_steps(payload: bytes | memoryview) -> dict[str, Any]:
+        return signature.bind(tool.decode(MSGPACK, payload))[1]
+
+    simple = all(_is_simple(c.native) for c in signature.checkers.values())
+    if signature.extra or tool.views is not None or not simple:
         return in_two_steps
     decode = msgspec.msgpack.Decoder(signature.struct, ext_hook=decoder.ext_hook).decode
 

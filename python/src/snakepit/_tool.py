@@ -43,6 +43,7 @@ class Definition:
     wait: float = 0.0
     cache: int = 0
     ttl: float = _MAX_TIMEOUT
+    in_place: bool = False
 
 
 @overload
@@ -61,6 +62,7 @@ def tool(
     wait: float | str = "5ms",
     cache: int = 0,
     ttl: float | str | None = None,
+    in_place: bool = False,
 ) -> Callable[[F], F]: ...
 
 
@@ -77,6 +79,7 @@ def tool(
     wait: float | str = "5ms",
     cache: int = 0,
     ttl: float | str | None = None,
+    in_place: bool = False,
 ) -> F | Callable[[F], F]:
     """Makes a function or a method a tool, and returns it unchanged.
 
@@ -105,6 +108,8 @@ def tool(
         wait: how long a batch waits to get full: seconds, or a text like ``5ms``.
         cache: how many results each worker keeps by their arguments.
         ttl: for how long it keeps one; None for as long as there's room.
+        in_place: its arrays, Arrow tables and ``memoryview`` parameters aren't copied. They are
+            read-only, and the tool must copy what it keeps beyond its call.
 
     Raises:
         DefinitionError: (a TypeError) the function can't be a tool; the message says why.
@@ -118,6 +123,7 @@ def tool(
             wait=_seconds(definition, "wait", wait),
             cache=_count(definition, "cache", cache, 1_000_000),
             ttl=_MAX_TIMEOUT if ttl is None else _seconds(definition, "ttl", ttl),
+            in_place=bool(in_place),
         )
         setattr(function, MARK, definition)
         _remember(function, definition)

@@ -8,7 +8,8 @@ import json
 import operator
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
+from types import UnionType
+from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
 
 from snakepit import _hooks, _signature
 from snakepit._cache import Cache
@@ -19,6 +20,7 @@ from snakepit._tothread import to_thread
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from snakepit._codec import Codec
     from snakepit._context import Context
     from snakepit._toolloop import ToolLoop
 
@@ -40,6 +42,20 @@ class Tool:
     batch: int = 0
     """How many calls one run may serve; 0: its function takes no lists."""
     wait: float = 0.0
+    views: frozenset[str] | None = None
+    """With in_place, the parameters that take bytes as a memoryview; None without it."""
+
+    def decode(self, codec: Codec, payload: bytes | memoryview) -> Any:
+        """Decodes a call's arguments.
+
+        Raises:
+            InvalidArgumentsError: the payload isn't a value.
+        """
+        if not payload:
+            return {}
+        if self.views is None:
+            return codec.decode(payload)
+        return codec.decode_in_place(payload, self.views)
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +121,8 @@ def make_tool(
     Raises:
         DefinitionError: the function doesn't fit them.
     """
-    hints = _signature.hints_of(d.name, function, owner) if resources or d.batch else {}
+    has_hints = resources or d.batch or d.in_place
+    hints = _signature.hints_of(d.name, function, owner) if has_hints else {}
     needs = resources.needed(hints)
     if d.batch:
         hints = {name: _item(d, name, hint) for name, hint in hints.items() if name not in needs}
@@ -124,9 +141,23 @@ def make_tool(
         function = Cache(d.cache, d.ttl).around(function, is_async=s.is_async)
     if d.batch:
         s = replace(s, is_async=False)  # a thread gathers it, and waits for the event loop
-    return Tool(
+    made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
+    return replace(made, views=_views(d, hints)) if d.in_place else made
+
+
+def _views(d: Definition, hints: dict[str, Any]) -> frozenset[str]:
+    if d.cache or d.batch:  # both use arguments of a call that has ended
+        msg = f"tool {d.name!r}: in_place doesn't go with batch or cache"
+        raise DefinitionError(msg)
+    return frozenset(name for name, hint in hints.items() if _is_view(hint))
+
+
+def _is_view(hint: Any) -> bool:
+    if get_origin(hint) in (Annotated, Union, UnionType):
+        return any(map(_is_view, get_args(hint)))
+    return hint is memoryview
 
 
 def _item(d: Definition, name: str, hint: Any) -> Any:

@@ -7,16 +7,29 @@ code that the data names.
 from __future__ import annotations
 
 import struct
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
 from snakepit._values.build import Builder, is_plain
 from snakepit._values.codes import DecodeError, Marker, encoder
 from snakepit._values.convert import LARGE, buffer_parts
+from snakepit._values.inplace import decode_views
 from snakepit._values.read import decoder
 
-__all__ = ["DecodeError", "Marker", "Parts", "decode", "encode", "encode_parts", "joined"]
+if TYPE_CHECKING:
+    from collections.abc import Container
+
+__all__ = [
+    "DecodeError",
+    "Marker",
+    "Parts",
+    "decode",
+    "decode_in_place",
+    "encode",
+    "encode_parts",
+    "joined",
+]
 
 
 def encode(
@@ -46,12 +59,15 @@ Parts = bytes | tuple[bytes, bytes | memoryview]
 """An encoded value, whole or as a head and the value's own memory."""
 
 
+_BUFFERS: Final = (bytes, memoryview)
+
+
 def encode_parts(value: Any, strict: bool, tables: bool) -> Parts:
     """Encode as encode does, but without a copy of large bytes or a large array."""
     kind = type(value)
     if kind is bytes and len(value) < LARGE:
         return encoder.encode(value)
-    if (kind is bytes or kind.__name__ == "ndarray") and (parts := buffer_parts(value)):
+    if (kind in _BUFFERS or kind.__name__ == "ndarray") and (parts := buffer_parts(value)):
         return parts
     return encode(value, strict=strict, tables=tables)
 
@@ -69,6 +85,24 @@ def decode(data: bytes | bytearray | memoryview) -> Any:
     """
     try:
         return decoder.decode(data)
+    except RecursionError:
+        raise _bad("nested too deep") from None
+    except _DECODE_ERRORS as e:
+        raise _bad(str(e)) from e
+
+
+def decode_in_place(data: bytes | memoryview, as_view: Container[str]) -> Any:
+    """Decode a tool's arguments, with buffers as views of data.
+
+    Args:
+        data: Read-only; the views keep it.
+        as_view: The parameters that take bytes as a memoryview.
+
+    Raises:
+        DecodeError: The data isn't exactly one value.
+    """
+    try:
+        return decode_views(data, as_view)
     except RecursionError:
         raise _bad("nested too deep") from None
     except _DECODE_ERRORS as e:

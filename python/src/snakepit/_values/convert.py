@@ -82,14 +82,29 @@ def buffer_parts(value: Any) -> tuple[bytes, bytes | memoryview] | None:
     """Give the encoding of large bytes or a large array as a head and the value's own memory."""
     if type(value) is bytes:
         return (_bytes_head(len(value)), value) if len(value) in _SIZES else None
+    if type(value) is memoryview:
+        return _memoryview_parts(value)
     np = sys.modules.get("numpy")
     if np is None or type(value) is not np.ndarray:
         return None
     if value.dtype.kind not in DTYPE_KINDS or value.nbytes not in _SIZES:
         return None
-    head = _array_head(value.dtype.str, value.shape, value.nbytes)
-    ext = struct.pack(">BIb", 0xC9, len(head) + value.nbytes, codes.NDARRAY)
-    return ext + head, _flat(np, value)
+    return _ext_head(codes.NDARRAY, value.dtype.str, value.shape, value.nbytes), _flat(np, value)
+
+
+def _memoryview_parts(view: memoryview) -> tuple[bytes, memoryview] | None:
+    try:
+        if view.nbytes not in _SIZES:
+            return None
+        head = _ext_head(codes.MEMORYVIEW, _dtype_of(view), view.shape or (), view.nbytes)
+        return head, view.cast("B")
+    except (KeyError, TypeError, ValueError):  # of another format, with gaps, or released
+        return None
+
+
+def _ext_head(code: int, dtype: str, shape: Iterable[int], size: int) -> bytes:
+    head = _array_head(dtype, shape, size)
+    return struct.pack(">BIb", 0xC9, len(head) + size, code) + head
 
 
 def _from_pandas(value: Any) -> Any:

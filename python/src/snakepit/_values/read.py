@@ -126,6 +126,18 @@ def _to_ndarray(data: memoryview) -> Any:
     return _elements(np, dtype, raw).reshape(shape).copy()
 
 
+def _to_ndarray_view(data: memoryview) -> Any:
+    dtype, shape, raw = _array_parts(data)
+    np = _installed("numpy")
+    if np is None:
+        return Ext(codes.NDARRAY, bytes(data))
+    made = _elements(np, dtype, raw).reshape(shape)
+    if not made.flags.aligned:  # numpy would copy it for each operation, and C code may crash
+        made = made.copy()
+    made.flags.writeable = False
+    return made
+
+
 def _to_scalar(data: memoryview) -> Any:
     dtype, raw = _list_of(data)
     np = _installed("numpy")
@@ -141,9 +153,9 @@ def _elements(np: Any, dtype: str, raw: bytes | memoryview) -> Any:
     return np.frombuffer(raw, dtype=np.dtype(dtype))
 
 
-def _to_memoryview(data: memoryview) -> Any:
+def _to_memoryview(data: memoryview, *, copy: bool = True) -> Any:
     dtype, shape, raw = _array_parts(data)
-    view = _view(dtype, shape, memoryview(bytes(raw)))
+    view = _view(dtype, shape, memoryview(bytes(raw)) if copy else raw)
     return Ext(codes.MEMORYVIEW, bytes(data)) if view is None else view
 
 
@@ -174,9 +186,15 @@ def _format(dtype: str, among: str) -> str | None:
     return None
 
 
-def _to_arrow(data: memoryview) -> Any:
-    made = _arrow(bytes(data[:1]), bytes(data[1:]))
+def _to_arrow(data: memoryview, *, copy: bool = True) -> Any:
+    ipc = data[1:]
+    made = _arrow(bytes(data[:1]), bytes(ipc) if copy or not _is_aligned(ipc) else ipc)
     return Ext(codes.ARROW, bytes(data)) if made is None else made
+
+
+def _is_aligned(ipc: memoryview) -> bool:
+    pa = _installed("pyarrow")
+    return pa is not None and bool(pa.py_buffer(ipc).address % 8 == 0)
 
 
 def _arrow(kind: bytes, ipc: bytes | memoryview) -> Any:
@@ -259,6 +277,19 @@ _DECODERS: Final[dict[int, Callable[[memoryview], Any]]] = {
 def _ext_hook(code: int, data: memoryview) -> Any:
     known = _DECODERS.get(code)
     return Ext(code, bytes(data)) if known is None else known(data)
+
+
+_VIEWS: Final[dict[int, Callable[[memoryview], Any]]] = {
+    codes.NDARRAY: _to_ndarray_view,
+    codes.MEMORYVIEW: lambda d: _to_memoryview(d, copy=False),
+    codes.ARROW: lambda d: _to_arrow(d, copy=False),
+}
+
+
+def view_hook(code: int, data: memoryview) -> Any:
+    """Decodes an extension as the decoder does, but its buffer as a view of data."""
+    known = _VIEWS.get(code)
+    return _ext_hook(code, data) if known is None else known(data)
 
 
 decoder: Final[Decoder[Any]] = Decoder(ext_hook=_ext_hook)
