@@ -16,6 +16,16 @@ def echo_array(data: Any) -> Any:
     return data
 
 
+@tool(in_place=True)
+def echo_in_place(data: memoryview) -> memoryview:
+    return data
+
+
+@tool(in_place=True)
+def echo_array_in_place(data: Any) -> Any:
+    return data
+
+
 @tool
 def size(data: Any) -> int:
     return data.nbytes

@@ -83,6 +83,16 @@ func median[T any](all []T, of func(T) float64) float64 {
 	return numbers[len(numbers)/2]
 }
 
+// pairedMedian compares each round with the other system's of the same time, which has met the
+// machine at the same speed.
+func pairedMedian(ours, theirs []figures, of func(ours, theirs figures) float64) float64 {
+	pairs := make([]float64, len(ours))
+	for i := range ours {
+		pairs[i] = of(ours[i], theirs[i])
+	}
+	return median(pairs, func(x float64) float64 { return x })
+}
+
 // busySeconds is the CPU time that the machine has used.
 func busySeconds() float64 {
 	stat, _ := os.ReadFile("/proc/stat") // without it the column is zero
@@ -136,10 +146,11 @@ func (r *report) ratios() (table [][]string, missed error) {
 		if ours == nil || theirs == nil {
 			continue
 		}
-		what, ratio := "p50", ours.P50/theirs.P50
+		what, of := "p50", func(a, b figures) float64 { return a.P50 / b.P50 }
 		if t.rate {
-			what, ratio = "calls/s", ours.Rate/theirs.Rate
+			what, of = "calls/s", func(a, b figures) float64 { return a.Rate / b.Rate }
 		}
+		ratio := pairedMedian(ours.rounds, theirs.rounds, of)
 		what = fmt.Sprintf("%s, %s to %s", what, t.system, t.beside)
 		table = append(table, []string{t.workload, what, fmt.Sprintf("%.3f", ratio), t.verdict(ratio, t.must), t.verdict(ratio, t.goal)})
 		if t.must > 0 && !t.meets(ratio, t.must) {

@@ -85,16 +85,13 @@ func (w workload) value() any {
 func echoBy(sp snakepit.Caller, w workload, value any) func(context.Context, int) (int, error) {
 	return func(ctx context.Context, caller int) (int, error) {
 		var opts []snakepit.CallOption
-		if w.inPlace {
-			var loan snakepit.Loan
-			defer loan.Release()
-			opts = append(opts, snakepit.InPlace(&loan))
-		}
 		switch {
+		case w.inPlace:
+			return echoInPlace(ctx, sp, w, value)
 		case w.put:
 			return snakepit.Call[int](ctx, sp, "size", arguments{value})
 		case w.Array:
-			got, err := snakepit.Call[values.Array](ctx, sp, "echo_array", arguments{value}, opts...)
+			got, err := snakepit.Call[values.Array](ctx, sp, "echo_array", arguments{value})
 			return len(got.Data), err
 		case w.chunks > 0:
 			return streamBy(ctx, sp, map[string]any{"data": value, "times": w.chunks})
@@ -104,6 +101,17 @@ func echoBy(sp snakepit.Caller, w workload, value any) func(context.Context, int
 		got, err := snakepit.Call[[]byte](ctx, sp, "echo", arguments{value}, opts...)
 		return len(got), err
 	}
+}
+
+func echoInPlace(ctx context.Context, sp snakepit.Caller, w workload, value any) (int, error) {
+	var loan snakepit.Loan
+	defer loan.Release()
+	tool := "echo_in_place"
+	if w.Array {
+		tool = "echo_array_in_place"
+	}
+	got, err := snakepit.Call[values.Array](ctx, sp, tool, arguments{value}, snakepit.InPlace(&loan))
+	return len(got.Data), err
 }
 
 func streamBy(ctx context.Context, sp snakepit.Caller, args any) (size int, _ error) {

@@ -62,41 +62,56 @@ type telemetryCost struct {
 // measureTelemetry has new hosts for each round: two processes of Python differ by more than
 // telemetry costs.
 func measureTelemetry(ctx context.Context, o options) (*telemetryCost, error) {
-	var turns []telemetryCost
+	var rounds []telemetryCost
 	for range 2 * o.rounds {
-		more, err := telemetryTurns(ctx, o)
+		cost, err := telemetryRound(ctx, o)
 		if err != nil {
 			return nil, err
 		}
-		turns = append(turns, more...)
+		rounds = append(rounds, cost)
 	}
 	return &telemetryCost{
-		median(turns, func(c telemetryCost) float64 { return c.Latency }), median(turns, func(c telemetryCost) float64 { return c.Throughput }),
+		median(rounds, func(c telemetryCost) float64 { return c.Latency }), median(rounds, func(c telemetryCost) float64 { return c.Throughput }),
 	}, nil
 }
 
-func telemetryTurns(ctx context.Context, o options) (turns []telemetryCost, err error) {
+// telemetryRound lasts longer than scrapeInterval. Throughput is compared by its sums, since a
+// median of turns would hide the exports.
+func telemetryRound(ctx context.Context, o options) (cost telemetryCost, err error) {
 	all, err := newSystems(o)
 	if err != nil {
-		return nil, err
+		return cost, err
 	}
 	defer all.close()
-	order := []string{embedded, unobserved}
-	for range 4 {
-		one, many := map[string]*row{}, map[string]*row{}
-		for _, name := range order {
-			one[name] = &row{System: name, workload: workload{Size: 100, Callers: 1}}
-			many[name] = &row{System: name, workload: workload{Size: 100, Callers: 64}}
-		}
-		for _, r := range []*row{one[order[0]], one[order[1]], many[order[0]], many[order[1]]} {
-			if err := r.measure(ctx, all, o.each/2); err != nil {
-				return nil, err
-			}
-		}
-		turns = append(turns, telemetryCost{one[embedded].P50 - one[unobserved].P50, 1 - many[embedded].Rate/many[unobserved].Rate})
-		order[0], order[1] = order[1], order[0]
+	with, without, err := alternate(ctx, all, workload{Size: 100, Callers: 1})
+	if err != nil {
+		return cost, err
 	}
-	return turns, nil
+	cost.Latency = pairedMedian(with, without, func(a, b figures) float64 { return a.P50 - b.P50 })
+	if with, without, err = alternate(ctx, all, workload{Size: 100, Callers: 64}); err != nil {
+		return cost, err
+	}
+	var observed, plain float64
+	for i := range with {
+		observed, plain = observed+with[i].Rate, plain+without[i].Rate
+	}
+	cost.Throughput = 1 - observed/plain
+	return cost, nil
+}
+
+// alternate measures both hosts in short turns: a virtual machine's speed changes by more than
+// telemetry costs within a second.
+func alternate(ctx context.Context, all *systems, w workload) (with, without []figures, _ error) {
+	const pairs, turn, warmUp = 28, 30 * time.Millisecond, 200 * time.Millisecond
+	observed, plain := &row{System: embedded, workload: w}, &row{System: unobserved, workload: w}
+	first, second, d := observed, plain, warmUp
+	for range 1 + pairs {
+		if err := errors.Join(first.measure(ctx, all, d), second.measure(ctx, all, d)); err != nil {
+			return nil, nil, err
+		}
+		first, second, d = second, first, turn
+	}
+	return observed.rounds[1:], plain.rounds[1:], nil
 }
 
 func (c *telemetryCost) table() (table [][]string, missed error) {

@@ -4,7 +4,7 @@ package main
 const (
 	embedded    = "embedded"
 	unobserved  = "embedded, no telemetry"
-	inPlace     = "embedded, InPlace"
+	inPlace     = "embedded, in place"
 	client      = "client"
 	framed      = "framed socket"
 	grpcUnary   = "gRPC unary"
@@ -30,7 +30,7 @@ type workload struct {
 	chunks  int    // it comes back so many times, as a stream
 	session bool   // each caller has one
 	put     bool   // it's placed once, and only its length comes back
-	inPlace bool   // the result is read there
+	inPlace bool   // the tool reads its arguments in place, and the caller its result
 	systems []string
 }
 
