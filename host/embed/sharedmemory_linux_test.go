@@ -22,7 +22,7 @@ import (
 )
 
 const bufferTools = `
-import os, signal, time
+import os, signal, time, tracemalloc
 from snakepit import Adapter, tool
 
 class Tools(Adapter):
@@ -49,6 +49,14 @@ class Tools(Adapter):
 
     @tool(in_place=True)
     def echo_in_place(self, value: memoryview) -> memoryview:
+        return value
+
+    @tool
+    def peak_of_echo(self, value) -> object:
+        if value is None:
+            return tracemalloc.get_traced_memory()[1]
+        time.sleep(0.05)  # it leaves the fast path
+        tracemalloc.start()
         return value
 
     @tool
@@ -154,6 +162,19 @@ func TestToolReadsItsArgumentsInTheArenaIfItAsksTo(t *testing.T) {
 				t.Errorf("%s: %d bytes came back as %d others: %v", knob, len(sent), len(got), err)
 			}
 		})
+	}
+}
+
+func TestLargeResultOfASlowToolIsCopiedOnlyIntoTheArena(t *testing.T) {
+	array, _ := values.ArrayOf(make([]float64, 1<<20))
+	for _, knob := range []string{"slots=1", "slots=2"} {
+		sp := start(t, bufferConfig(t, 1, knob))
+		if got, err := withValue[values.Array](t.Context(), sp, "peak_of_echo", array); len(got.Data) != 8<<20 {
+			t.Fatalf("%s: %d bytes, %v", knob, len(got.Data), err)
+		}
+		if peak, err := withValue[int](t.Context(), sp, "peak_of_echo", nil); err != nil || peak > 4<<20 {
+			t.Errorf("%s: the worker took %d bytes for it, %v", knob, peak, err)
+		}
 	}
 }
 

@@ -8,7 +8,7 @@ import threading
 import time
 from contextlib import nullcontext
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol, runtime_checkable
 
 from snakepit import _check, _stacks, _values, _wire, errors
 from snakepit._context import Context, Input
@@ -32,7 +32,7 @@ _children_lock: Final = threading.Lock()
 class Encoded:
     """A result that is encoded already."""
 
-    data: bytes
+    data: _values.Parts
 
 
 class MainThread(Protocol):
@@ -127,6 +127,15 @@ class Link(Protocol):
         Raises:
             Error: there is no host, or it takes no calls.
         """
+        ...
+
+
+@runtime_checkable
+class Lending(Protocol):
+    """A Link that may share memory with the caller."""
+
+    def lend(self, parts: Sequence[bytes | memoryview]) -> bool:
+        """Copies a result there, for an end without a payload; False: end has to take it."""
         ...
 
 
@@ -308,12 +317,7 @@ class Call:
         payload = b""
         if failure is None:
             try:
-                payload = (
-                    value.data
-                    if isinstance(value, Encoded)
-                    else self.request.codec.encode(value, strict=self.strict)
-                )
-                self._check_size(payload)
+                payload = self._encode_result(value)
             except Exception as e:  # noqa: BLE001  the result's own methods may raise
                 payload, failure = b"", e
         self.ended = True
@@ -322,6 +326,22 @@ class Call:
         self.link.end(payload, None if failure is None else self._error(failure))
         if self._children is not None:
             self._children.end()
+
+    def _encode_result(self, value: object) -> bytes:
+        """Gives the payload of the end. That's empty for a large buffer that the link has lent."""
+        if isinstance(value, Encoded):
+            parts = value.data
+        else:
+            parts = self.request.codec.encode_parts(value, strict=self.strict)
+        if (
+            not isinstance(parts, bytes)
+            and isinstance(self.link, Lending)
+            and self.link.lend(parts)
+        ):
+            return b""
+        payload = _values.joined(parts)
+        self._check_size(payload)
+        return payload
 
     def _error(self, failure: BaseException) -> errors.Error:
         if self.reason is not None or isinstance(failure, errors.Cancelled):

@@ -37,6 +37,10 @@ class Codec(Protocol):
         """Encodes a value; ``strict`` raises InvalidResultError instead of writing a marker."""
         ...
 
+    def encode_parts(self, value: object, *, strict: bool) -> _values.Parts:
+        """Encodes as encode does, without a copy of a large buffer where it can."""
+        ...
+
     def join(self, chunks: Sequence[bytes]) -> bytes:
         """Joins encoded values into one encoded list."""
         ...
@@ -60,6 +64,9 @@ class _Msgpack:
 
     def encode(self, value: object, *, strict: bool) -> bytes:
         return _values.encode(value, strict=strict, tables=self._tables)
+
+    def encode_parts(self, value: object, *, strict: bool) -> _values.Parts:
+        return _values.encode_parts(value, strict, self._tables)
 
     def join(self, chunks: Sequence[bytes]) -> bytes:
         count = len(chunks)
@@ -88,6 +95,9 @@ class _Json:
         # The round trip through msgpack gives the same values that a msgpack caller gets.
         travelled = _values.decode(_values.encode(value, strict=strict))
         return msgspec.json.encode(_readable(travelled))
+
+    def encode_parts(self, value: object, *, strict: bool) -> _values.Parts:
+        return self.encode(value, strict=strict)
 
     def join(self, chunks: Sequence[bytes]) -> bytes:
         return b"[" + b",".join(chunks) + b"]"

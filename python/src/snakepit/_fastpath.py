@@ -54,7 +54,8 @@ class FastPath:
         self._main = main
         self._interrupt = interrupt
         self._thread = threading.get_ident()
-        self._pid = os.getpid()
+        self._in_child = False  # cheaper for each call than getpid
+        os.register_at_fork(after_in_child=self._note_fork)
         self._tools = plain_tools(dispatcher.toolbox.tools)
         self._token = interrupt.token()  # used again until a Call gets it
         # Taken before the locks of lane and dispatcher; a promotion enters it again through both.
@@ -66,6 +67,9 @@ class FastPath:
         self._lane: PlainLane  # of those that wait, like the next two
         self._number = 0  # of the first
         self._arrived = 0.0
+
+    def _note_fork(self) -> None:
+        self._in_child = True
 
     def offer(self, lane: PlainLane, first: int, calls: list[CompactCall]) -> bool:
         """Takes calls with consecutive numbers; False: they need the long way."""
@@ -144,7 +148,7 @@ class FastPath:
                     value = result_of(plain.promoted(), value)
             finally:
                 token.armed = False
-            if os.getpid() != self._pid:
+            if self._in_child:
                 end_child(None)
             if type(value) is Encoded:
                 return value.data, None
@@ -153,7 +157,7 @@ class FastPath:
             return _values.joined(parts) if asked.keep and tool.in_place else parts, None
         except BaseException as e:  # noqa: BLE001  SystemExit too: a tool never ends its worker
             token.armed = False  # the interrupt, which comes once, may have come in the finally
-            if os.getpid() != self._pid:
+            if self._in_child:
                 end_child(e)
             if named is None:
                 plain.promoted().started = 0.0  # it never ran
@@ -165,7 +169,7 @@ class FastPath:
         call = plain.promoted()
         self._lock.release()  # describing a failure runs the adapter's code
         try:
-            self._dispatcher.finish(call, Encoded(_values.joined(result)), failure)
+            self._dispatcher.finish(call, Encoded(result), failure)
         finally:
             self._lock.acquire()
         self._token = self._interrupt.token()
@@ -191,7 +195,7 @@ class FastPath:
         self._lock.release()
 
     def _promote(self, plain: PlainCall) -> Call:
-        if os.getpid() != self._pid:
+        if self._in_child:
             raise RuntimeError(IN_CHILD)
         with self._interrupt.current or self._token, self:
             if plain.call is None:  # it has ended, and something has kept its context

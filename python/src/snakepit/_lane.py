@@ -22,7 +22,7 @@ from snakepit._writer import Carrier, Source, Writer
 from snakepit.v1 import lane_pb2
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from snakepit._request import Request
 
@@ -178,6 +178,10 @@ class Lane:
     def claim(self, number: int) -> bool:  # noqa: ARG002  LocalLane has claims
         """Tells whether a revocable call may begin."""
         return False
+
+    def lend(self, inbound: Inbound, parts: Sequence[bytes | memoryview]) -> lane_pb2.Loan | None:  # noqa: ARG002  LocalLane has arenas
+        """Copies a call's result into shared memory; None: the frames have to carry it."""
+        return None
 
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
         """Ends a peer's call."""

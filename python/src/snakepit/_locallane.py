@@ -95,10 +95,16 @@ class LocalLane(Lane):
         return claims is not None and claims.claim(number)
 
     @override
-    def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
+    def lend(self, inbound: Inbound, parts: Sequence[bytes | memoryview]) -> lane_pb2.Loan | None:
         # An end behind chunks may be dropped unsent, and its loan would never be returned.
-        if not inbound.outbox and not inbound.finishing and (loan := self._lend([payload])):
-            payload, end = b"", _end_with(*loan)
+        if inbound.outbox or inbound.finishing or not (loan := self._lend(parts)):
+            return None
+        return lane_pb2.Loan(offset=loan[0], length=loan[1])
+
+    @override
+    def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
+        if (loan := self.lend(inbound, [payload])) is not None:
+            payload, end = b"", lane_pb2.End(loan=loan)
         super().finish(inbound, payload, end)
 
     # For the fast path.

@@ -17,6 +17,7 @@ from snakepit.v1 import lane_pb2
 
 if TYPE_CHECKING:
     import threading
+    from collections.abc import Sequence
 
     from snakepit._call import Call
     from snakepit._limits import Limits
@@ -61,6 +62,10 @@ class Connection(Protocol):
 
     def claim(self, number: int) -> bool:
         """Tells whether a revocable call may begin."""
+        ...
+
+    def lend(self, inbound: Inbound, parts: Sequence[bytes | memoryview]) -> lane_pb2.Loan | None:
+        """Copies a call's result into shared memory; None: the frames have to carry it."""
         ...
 
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
@@ -186,6 +191,7 @@ class Inbound(Stream, Link):
         if opened.revocable:
             self.request.claim = self._claim
         self._revoked = False
+        self._loan: lane_pb2.Loan | None = None  # of the result
         self.half_closed = not opened.input
         self.inbox: deque[tuple[bytes, int]] = deque()
         self.partial: list[bytes] = []
@@ -246,12 +252,17 @@ class Inbound(Stream, Link):
         self.last_report, self.report = now, None
         self.lane.control(lane_pb2.Frame(call_id=self.number, optional=True, progress=report))
 
+    def lend(self, parts: Sequence[bytes | memoryview]) -> bool:
+        """Copies a result into shared memory, for an end without a payload."""
+        self._loan = self.lane.lend(self, parts)
+        return self._loan is not None
+
     @override
     def end(self, payload: bytes, error: errors.Error | None) -> None:
         if self.report is not None:
             frame = lane_pb2.Frame(call_id=self.number, optional=True, progress=self.report)
             self.lane.control(frame)
-        end = lane_pb2.End() if error is None else lane_pb2.End(error=_wire.to_proto(error))
+        end = lane_pb2.End(loan=self._loan, error=None if error is None else _wire.to_proto(error))
         if error is not None and self.call is not None and self.call.stack:
             end.error.diagnosis.stack.extend(self.call.stack)
         if self._revoked:
