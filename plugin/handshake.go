@@ -14,7 +14,6 @@ const (
 	protocolVersion = 1
 	pluginName      = "worker"
 	coreVersion     = 1
-	maxSocketPath   = 107 // sockaddr_un, without the closing zero
 )
 
 // handshake holds the fields of a plugin's handshake line that this host uses.
@@ -59,8 +58,8 @@ func parseHandshake(line string) (handshake, error) {
 		return h, fmt.Errorf("network %q is neither unix nor tcp", h.network)
 	case h.addr == "":
 		return h, errors.New("no address")
-	case h.network == "unix" && len(h.addr) > maxSocketPath:
-		return h, fmt.Errorf("socket path of %d bytes, and %d is the most", len(h.addr), maxSocketPath)
+	case h.network == "unix" && len(h.addr) > MaxSocketPath:
+		return h, fmt.Errorf("socket path of %d bytes, and %d is the most", len(h.addr), MaxSocketPath)
 	case f[4] != "grpc":
 		return h, fmt.Errorf("protocol %q, want grpc", f[4])
 	case len(f) > 5 && f[5] != "":

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -275,12 +276,20 @@ func isWorkerDir(name string) bool {
 // workerDir makes a folder with a random name. A socket's path must never be used twice, since
 // gRPC binds over a live one without an error.
 func (l *Launcher) workerDir() (string, error) {
-	dir := filepath.Join(l.cfg.Dir, randomHex(workerDirDigits/2))
-	const below = len("/plugin-dir1234567890/12345678.sock") // what go-plugin and the SDK add
-	if n := len(dir) + below; n > maxSocketPath {
-		return "", fmt.Errorf("sockets under %s would have paths of %d bytes, and the system takes %d; choose a shorter data directory or XDG_RUNTIME_DIR", l.cfg.Dir, n, maxSocketPath)
+	if n := LongestSocketIn(l.cfg.Dir); n > MaxSocketPath {
+		return "", fmt.Errorf("sockets under %s would have paths of %d bytes, and the system takes %d; choose a shorter data directory or XDG_RUNTIME_DIR", l.cfg.Dir, n, MaxSocketPath)
 	}
+	dir := filepath.Join(l.cfg.Dir, randomHex(workerDirDigits/2))
 	return dir, os.Mkdir(dir, 0o700)
+}
+
+// MaxSocketPath is how many bytes the path of a Unix socket may have on this system.
+const MaxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
+
+// LongestSocketIn is the length of the longest path that a worker's socket has with dir as Config.Dir.
+func LongestSocketIn(dir string) int {
+	const below = len("/plugin-dir1234567890/12345678.sock") // what go-plugin and the SDK add
+	return len(filepath.Clean(dir)) + len("/") + workerDirDigits + below
 }
 
 // client is go-plugin's side of the process. Some options are unset on purpose. AutoMTLS sends

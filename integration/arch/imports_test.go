@@ -101,7 +101,7 @@ func mayImport() map[string][]string {
 		"cmd/host/arguments":           {"cmd/host/output", "host/config", "host/nearest", "host/userfile", "proto/values"},
 		"cmd/host/backend":             {"", "cluster/link", "cmd/host/output", "host", "host/client", "host/config", "host/driver", "host/embed", "host/events", "host/members", "host/stacks", "proto/errdefs", "proto/snakepit/v1", "proto/values"},
 		"cmd/host/backend/backendtest": {"cmd/host/backend", "host"},
-		"cmd/host/doctor":              {"adapters/python/environment", "cluster/link", "cmd/host/output", "host/discover", "host/driver", "host/embed", "host/jsontool", "plugin/arena", "plugin/hardware", "plugin/shim", "proto/errdefs"},
+		"cmd/host/doctor":              {"adapters/python/environment", "cluster/link", "cmd/host/output", "host/discover", "host/driver", "host/embed", "host/jsontool", "plugin", "plugin/arena", "plugin/hardware", "plugin/shim", "proto/errdefs"},
 		"cmd/host/flamegraph":          {"proto/errdefs"},
 		"cmd/host/loadgen":             {},
 		"cmd/host/sdk":                 {"adapters/program", "adapters/python/venv", "proto/errdefs", "python"},

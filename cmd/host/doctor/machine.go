@@ -11,17 +11,17 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/arena"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
 
 const (
-	// maxSocket is the length of a socket's path on every system; belowRunBase is what a worker's adds.
-	maxSocket    = 103
-	belowRunBase = 60
-	minDisk      = 16 << 20
-	lowDisk      = 1 << 30
-	clockSlack   = time.Hour
+	// runFolder is as long as the name of a host's folder below Doctor.RunBase.
+	runFolder  = "12345678"
+	minDisk    = 16 << 20
+	lowDisk    = 1 << 30
+	clockSlack = time.Hour
 )
 
 func (d Doctor) sockets() {
@@ -31,9 +31,9 @@ func (d Doctor) sockets() {
 	switch {
 	case d.RunError != nil:
 		d.failed("sockets", d.RunError, "")
-	case len(d.RunBase)+belowRunBase > maxSocket:
+	case plugin.LongestSocketIn(filepath.Join(d.RunBase, runFolder)) > plugin.MaxSocketPath:
 		d.report(Failed, "sockets", d.RunBase+" is too long for the sockets below it", "set XDG_RUNTIME_DIR to a shorter path")
-	case len(d.Config.SocketPath()) > maxSocket:
+	case len(d.Config.SocketPath()) > plugin.MaxSocketPath:
 		d.report(Failed, "sockets", d.Config.SocketPath()+" is too long for a socket", "shorten the knob socket")
 	default:
 		d.okf("sockets", "in %s", d.RunBase)
