@@ -9,7 +9,7 @@ import (
 
 const (
 	// prefetchWork is about how long the calls take that wait in one worker.
-	prefetchWork = 6 * time.Millisecond
+	prefetchWork = 10 * time.Millisecond
 	// shortCall is the mean time of calls above which none is prefetched.
 	shortCall = 500 * time.Microsecond
 	// longCall is the time of a single call that ends all prefetching. Shorter delays are usual

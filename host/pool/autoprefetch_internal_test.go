@@ -72,7 +72,7 @@ func TestPrefetchFollowsTheTimeOfCalls(t *testing.T) {
 		{1, time.Second, 0},
 		{3, time.Second, 0},
 		{32, brief, 32},
-		{5000, 390 * time.Microsecond, 15},
+		{5000, 390 * time.Microsecond, 25},
 		{100, time.Millisecond, 0},
 	} {
 		if got := p.run(step.calls, step.each).places() - 1; got != step.want {

@@ -32,11 +32,10 @@ type Grant struct {
 	unresponsive bool // its call doesn't stop
 	stall        stall
 	place        fairqueue.Link[*Grant] // in Member.running or Member.prefetched
+	gotSlot      chan struct{}          // closed once a prefetched call has a slot; nil: nothing waits for that
 
-	// gotSlot is closed once a prefetched call has a slot: until then it waits in its
-	// worker. Nil: the call has had a slot from the start.
-	gotSlot   chan struct{}
-	slotSince time.Time // when gotSlot was closed; set before that
+	prefetched bool         // the call had no slot at first, and waited in its worker
+	slotSince  atomic.Int64 // when such a call got one, in nanoseconds after the pool's epoch; zero: it hasn't yet
 }
 
 // Member is the worker that the slot belongs to.
@@ -70,15 +69,24 @@ func (g *Grant) Release() { g.member.pool.release(g) }
 // slotAt reports whether the call was prefetched, and when it got its slot; zero: it
 // hasn't yet.
 func (g *Grant) slotAt() (at time.Time, waited bool) {
+	if since := g.slotSince.Load(); since != 0 {
+		at = g.member.pool.epoch.Add(time.Duration(since))
+	}
+	return at, g.prefetched
+}
+
+// slotGiven returns a channel that is closed once the call has a slot; nil: it has one.
+func (g *Grant) slotGiven() <-chan struct{} {
+	p := g.member.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !g.prefetched || g.slotSince.Load() != 0 {
+		return nil
+	}
 	if g.gotSlot == nil {
-		return at, false
+		g.gotSlot = make(chan struct{})
 	}
-	select {
-	case <-g.gotSlot:
-		return g.slotSince, true
-	default:
-		return at, true
-	}
+	return g.gotSlot
 }
 
 // grant takes a slot of m, or a place behind its running calls if none is free.
@@ -92,7 +100,7 @@ func (p *Pool) grant(m *Member, t *Ticket) *Grant {
 	if m.busy <= m.slots {
 		m.running.Push(&g.place)
 	} else {
-		g.gotSlot = make(chan struct{})
+		g.prefetched = true
 		m.prefetched.Push(&g.place)
 		p.countHeld(g, 1)
 	}
@@ -128,8 +136,10 @@ func (p *Pool) endGrant(g *Grant) {
 	if next := m.prefetched.Pop(); next != nil {
 		m.running.Push(next)
 		p.countHeld(next.Value, -1)
-		next.Value.slotSince = time.Now()
-		close(next.Value.gotSlot)
+		next.Value.slotSince.Store(int64(time.Since(p.epoch)))
+		if next.Value.gotSlot != nil {
+			close(next.Value.gotSlot)
+		}
 	}
 }
 

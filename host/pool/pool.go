@@ -26,6 +26,7 @@ type Pool struct {
 	leavesCalls atomic.Bool // busy workers are left to the next host too
 
 	name      string
+	epoch     time.Time              // just before the pool was made
 	conf      atomic.Pointer[Config] // a live change replaces the pointer
 	env       Env
 	log       hclog.Logger
@@ -98,6 +99,7 @@ func New(cfg Config, host Env) *Pool {
 	}
 	p := &Pool{
 		name:     cfg.Name,
+		epoch:    time.Now().Add(-time.Nanosecond),
 		env:      host,
 		calls:    stats.NewCalls(),
 		recycled: stats.NewCounters(RecycleAge, RecycleCalls, RecycleMemory, RecycleReload),

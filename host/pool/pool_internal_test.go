@@ -121,7 +121,7 @@ func (m *poolModel) granted(g *Grant, t *Ticket, at Placement) {
 	if at.Strict != "" && g.member != at.Home {
 		m.Fatalf("a call for %v runs elsewhere", at.Home.id)
 	}
-	if g.gotSlot != nil && t.class == fairqueue.Nested {
+	if g.prefetched && t.class == fairqueue.Nested {
 		m.Fatal("a nested call waits in a worker")
 	}
 	if slices.Contains(m.grants, g) || g.worker == nil {

@@ -56,11 +56,12 @@ func (g *Grant) EndAtOnce(ctx context.Context, run driver.Running, tool string, 
 // awaitSlot waits until a prefetched call has a slot, and reports whether it ever had one:
 // the grace of a cancel doesn't run before.
 func (g *Grant) awaitSlot(run driver.Running) bool {
-	if g.gotSlot == nil {
+	given := g.slotGiven()
+	if given == nil {
 		return true
 	}
 	select {
-	case <-g.gotSlot:
+	case <-given:
 		return true
 	case <-run.Done():
 		return false

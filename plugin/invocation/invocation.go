@@ -41,7 +41,7 @@ func Of(r lane.Request) driver.Invocation {
 
 // Message is a message of a call on a lane, as the engine takes it.
 func Message(m lane.Message) driver.Message {
-	out := driver.Message{Payload: m.Payload, Last: m.Last, Owned: m.Borrowed, Release: m.Release}
+	out := driver.Message{Payload: m.Payload, Last: m.Last, Owned: m.Last, Release: m.Release}
 	if p := m.Progress; p != nil {
 		out.Progress = &driver.Progress{Done: p.Done, Total: p.Total, Message: p.Message}
 	}

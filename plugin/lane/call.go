@@ -47,15 +47,15 @@ func (l *Lane) Open(ctx context.Context, req Request) (*Call, error) {
 	if req.size() > l.peer.MaxPayload {
 		return nil, tooLarge("arguments", req.size(), l.peer.MaxPayload).At(req.where())
 	}
-	if !req.Deadline.IsZero() && !time.Now().Before(req.Deadline) {
+	if !req.Deadline.IsZero() && time.Until(req.Deadline) <= 0 {
 		return nil, deadlineError(req.where())
 	}
-	c := &Call{req: &req, parent: req.Parent, takesChunks: req.Stream, onEnd: req.Over, inPlace: req.InPlace, size: req.size(), began: req.Began}
+	c := &Call{req: heldRequest(req), parent: req.Parent, takesChunks: req.Stream, onEnd: req.Over, inPlace: req.InPlace, size: req.size(), began: req.Began}
 	c.lane, c.deadline, c.at, c.closed = l, req.Deadline, req.where(), !req.Input
 	c.in = inbox{window: int64(l.own.CallWindow), balance: int64(l.own.CallWindow)}
 	c.out.init(l.peer.CallWindow)
-	c.loan = l.place(&req)
-	c.out.push(item{kind: kindCall, payload: req.Payload})
+	c.loan = l.place(c.req)
+	c.out.push(item{kind: kindCall, payload: c.req.Payload})
 	if err := l.admit(c); err != nil {
 		l.freeLoan(c)
 		return nil, err

@@ -332,6 +332,7 @@ func (l *Lane) composeCall(s *stream, part []byte, more, first bool, now time.Ti
 	open.Loan, open.Revocable = c.loan, c.revocable
 	if open.Keep, open.Resume = 0, false; req != nil {
 		open.Keep, open.Resume = req.Keep, req.Resume
+		req.recycle()
 	}
 }
 

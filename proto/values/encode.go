@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math/big"
 	"reflect"
+	"sync"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -24,15 +25,28 @@ func Encode(v any) ([]byte, error) {
 // EncodeParts is Encode without a copy of large bytes and arrays. The encoding is first and
 // then each of more, which refer to the memory of v.
 func EncodeParts(v any) (first []byte, more [][]byte, err error) {
-	e := encoder{buf: new(bytes.Buffer), inParts: true}
-	if err := e.whole(v); err != nil {
-		return nil, nil, err
+	e, _ := spareEncoders.Get().(*encoder)
+	if e == nil {
+		e = &encoder{buf: new(bytes.Buffer), inParts: true}
 	}
-	if len(e.parts) == 0 {
+	switch err := e.whole(v); {
+	case err != nil:
+		return nil, nil, err
+	case len(e.parts) > 0:
+		return e.parts[0], append(e.parts[1:], e.buf.Bytes()), nil
+	case e.buf.Cap() > maxSpareBuffer:
 		return e.buf.Bytes(), nil, nil
 	}
-	return e.parts[0], append(e.parts[1:], e.buf.Bytes()), nil
+	first = bytes.Clone(e.buf.Bytes())
+	e.buf.Reset()
+	spareEncoders.Put(e)
+	return first, nil, nil
 }
+
+// spareEncoders are for EncodeParts, and have an empty buffer of at most maxSpareBuffer bytes.
+var spareEncoders sync.Pool //nolint:gochecknoglobals // memory alone
+
+const maxSpareBuffer = 4 << 10
 
 // minPart is the size from which EncodeParts doesn't copy bytes.
 const minPart = 32 << 10

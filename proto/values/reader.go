@@ -13,17 +13,17 @@ import (
 // data, not copies.
 type reader struct {
 	data  []byte
-	src   *bytes.Reader
+	src   bytes.Reader
 	in    *msgpack.Decoder
 	depth int
 	owned bool // decoded values may keep parts of data
 }
 
 func newReader(data []byte, depth int) *reader {
-	src := bytes.NewReader(data)
-	in := msgpack.GetDecoder()
-	in.Reset(src)
-	return &reader{data: data, src: src, in: in, depth: depth}
+	r := &reader{data: data, in: msgpack.GetDecoder(), depth: depth}
+	r.src.Reset(data)
+	r.in.Reset(&r.src)
+	return r
 }
 
 // kind is what comes next.
