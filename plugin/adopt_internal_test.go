@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -482,6 +483,27 @@ func TestAShimThatEndsWhileItIsAdoptedIsAnError(t *testing.T) {
 	h.wantRecords(t, l, 0)
 	x.wantFolders(t, 0)
 	x.awaitNoPair(t)
+}
+
+func TestAdopterPassesOverAnEarlierShimThatIsEnding(t *testing.T) {
+	t.Parallel()
+	x, _ := deadHost(t, testHost{Command: countingCommand(t)})
+	ending, err := new(net.ListenConfig).Listen(t.Context(), "unix", filepath.Join(x.Dir, "shim-000000.sock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var hangingUp sync.WaitGroup
+	defer hangingUp.Wait()
+	defer ending.Close()
+	hangingUp.Go(func() {
+		if conn, err := ending.Accept(); err == nil {
+			_ = conn.Close()
+		}
+	})
+	_, l := adopterOf(t, x)
+	if got := mustAdopt(t, l, x.asDeadHost(), everyone); len(got) == 0 {
+		t.Error("it adopts none")
+	}
 }
 
 func TestAnAdoptionThatIsCalledOffLeavesNothing(t *testing.T) {
