@@ -146,16 +146,23 @@ func TestSessionWaitsForAnAdoptionWithinABound(t *testing.T) {
 }
 
 func TestRequestForAResultFollowsASessionThatIsTakenBack(t *testing.T) {
-	bubbleOfHeirs(t, time.Minute, func(h *heirs) {
-		call := host.Request{Tool: "echo", Session: "a", CallID: "first", Named: true}
-		h.rigs["n1"].must(call)
-		h.rehome("a", "n2")
-		after(h.T, time.Second, func() { h.move("a", "n1") })
-		call.Tool = driver.Result
-		if took := timed(func() { h.rigs["n2"].must(call) }); took > 2*time.Second {
-			h.Errorf("it took %s", took)
-		}
-	})
+	for name, told := range map[string]bool{"the engine is told": true, "the hold ends first": false} {
+		t.Run(name, func(t *testing.T) {
+			bubbleOfHeirs(t, time.Minute, func(h *heirs) {
+				call := host.Request{Tool: "echo", Session: "a", CallID: "first", Named: true}
+				h.rigs["n1"].must(call)
+				h.rehome("a", "n2")
+				if !told {
+					h.members["n2"].OnOwner = func(host.OwnerChange) {}
+				}
+				after(h.T, time.Second, func() { h.move("a", "n1") })
+				call.Tool = driver.Result
+				if took := timed(func() { h.rigs["n2"].must(call) }); told && took > 2*time.Second {
+					h.Errorf("it took %s", took)
+				}
+			})
+		})
+	}
 }
 
 // TestWorkerThatDoesNotAnswerInTimeIsGoneBeforeItsSessionsAreRestored: such a worker may

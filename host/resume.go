@@ -18,6 +18,9 @@ const (
 	// claimWait is how long a call of an earlier host runs before it's cancelled, unless it's named
 	// or its caller has asked for it.
 	claimWait = 10 * time.Second
+	// listWait is for how long after the host's start calls of sessions wait for workers to list
+	// theirs. One that is stuck holds up all sessions meanwhile.
+	listWait = time.Second
 	// resumedTTL is how long the end of such a call is kept.
 	resumedTTL = time.Minute
 	// resumePoll is the time between two looks at workers and sessions that are being taken over.
@@ -48,7 +51,7 @@ func (h *Host) awaitResumed(ctx context.Context, c *Call) error {
 	if id == "" || h.cfg.ResumeWait == 0 {
 		return nil
 	}
-	for h.horizon.missing.Load() > 0 && h.clock() < adoptWait && h.isReattaching() && pool.Sleep(ctx, resumePoll) {
+	for h.horizon.missing.Load() > 0 && h.clock() < listWait && h.isReattaching() && pool.Sleep(ctx, resumePoll) {
 	}
 	if h.resumed.count.Load() == 0 || h.sessions.Concurrent(id) {
 		return nil
@@ -74,7 +77,8 @@ func (h *Host) isReattaching() bool {
 func (h *Host) findCall(ctx context.Context, r driver.Request) (*results.Entry, error) {
 	if h.routes != nil && r.Session != "" && h.recorded(ctx, r.Session) != nil && h.hostTool(ctx, r) == nil { // that runs on any node
 		moved := func() bool { return h.routes.isElsewhere(ctx, r.Session) }
-		if h.awaitSession(ctx, r.Session, moved) == nil && moved() { // its last home may be adopted, or its node may be back
+		h.awaitSession(ctx, r.Session, moved) // its last home may be adopted, or its node may be back
+		if moved() {                          // the registry knows that before the table does
 			return nil, driver.SessionMoved(r.Session)
 		}
 	}
