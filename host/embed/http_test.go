@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/metadata"
+
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
@@ -112,6 +114,7 @@ func BenchmarkHTTP(b *testing.B) {
 	defer c.Close()
 	defer http.DefaultClient.CloseIdleConnections()
 	var byHTTP, byClient time.Duration
+	alone := metadata.AppendToOutgoingContext(b.Context(), "x-alone", "1") // a call with headers is a request of its own
 	for b.Loop() {
 		began := time.Now()
 		r, _ := http.NewRequest(http.MethodPost, h.URL()+"/v1/tools/add", strings.NewReader(`{"a": 1}`))
@@ -123,7 +126,7 @@ func BenchmarkHTTP(b *testing.B) {
 		_, _ = io.Copy(io.Discard, got.Body)
 		_ = got.Body.Close()
 		between := time.Now()
-		if err := c.Call(b.Context(), "add", map[string]int{"a": 1}, new(int)); err != nil {
+		if err := c.Call(alone, "add", map[string]int{"a": 1}, new(int)); err != nil {
 			b.Fatal(err)
 		}
 		byHTTP, byClient = byHTTP+between.Sub(began), byClient+time.Since(between)
