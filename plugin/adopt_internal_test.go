@@ -497,7 +497,7 @@ func TestAdopterPassesOverAnEarlierShimThatIsEnding(t *testing.T) {
 	defer ending.Close()
 	hangingUp.Go(func() {
 		if conn, err := ending.Accept(); err == nil {
-			_ = conn.Close()
+			_, _ = ending.Close(), conn.Close()
 		}
 	})
 	_, l := adopterOf(t, x)

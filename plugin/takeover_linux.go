@@ -3,7 +3,6 @@ package plugin
 import (
 	"context"
 	"errors"
-	"io"
 	"io/fs"
 	"slices"
 	"sync/atomic"
@@ -58,7 +57,7 @@ func (s *shims) takeOverShim(ctx context.Context, socket string, e DeadHost) (*t
 	switch {
 	case errors.As(err, &attached):
 		return nil, errdefs.Wrap(errdefs.Exists, err, "the workers in %s belong to a live host", e.Dir)
-	case hasEnded(err):
+	case errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist):
 		return nil, nil //nolint:nilnil // there's none, and that's no error
 	case err != nil:
 		return nil, errdefs.Wrap(errdefs.WorkerNotFound, err, "the shim that keeps the workers in %s", e.Dir)
@@ -70,12 +69,6 @@ func (s *shims) takeOverShim(ctx context.Context, socket string, e DeadHost) (*t
 		return nil, errStopped()
 	}
 	return p, nil
-}
-
-// hasEnded reports whether a shim couldn't be attached since it's gone, or just going: one that was
-// adopted after an earlier death of the host ends with its last worker.
-func hasEnded(err error) bool {
-	return slices.ContainsFunc([]error{syscall.ECONNREFUSED, fs.ErrNotExist, io.EOF, syscall.ECONNRESET, syscall.EPIPE}, func(gone error) bool { return errors.Is(err, gone) })
 }
 
 // takeover is the shim of a dead host, connected to this one.

@@ -240,17 +240,13 @@ func (s *shim) accept() {
 // receive has a new connection's hello read. When too many wait for theirs, the oldest one is
 // closed, since each holds a descriptor.
 func (s *shim) receive(g *newConn) {
-	for {
-		select {
-		case s.unheard <- g:
-			s.goroutines.Go(func() { s.awaitHello(g) })
-			return
-		case oldest := <-s.unheard:
-			if !oldest.decided.Swap(true) {
-				_ = oldest.conn.Close() // nothing was written
-			}
+	if len(s.unheard) == cap(s.unheard) { // only this goroutine uses it
+		if oldest := <-s.unheard; !oldest.decided.Swap(true) {
+			_ = oldest.conn.Close() // nothing was written
 		}
 	}
+	s.unheard <- g
+	s.goroutines.Go(func() { s.awaitHello(g) })
 }
 
 // armGrace ends everything after a while, unless a host comes before.

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -135,7 +136,20 @@ func Attach(socket, instance string, s Settings) (*Client, error) {
 	return attach(socket, newHello(instance, s))
 }
 
-func attach(socket string, h hello) (*Client, error) {
+// attachTries is how often a shim may hang up before its welcome. It does that when it ends, and
+// then takes no further connection, and when other connections crowd this one out.
+const attachTries = 5
+
+func attach(socket string, h hello) (c *Client, err error) {
+	for range attachTries {
+		if c, err = attachOnce(socket, h); !errors.Is(err, io.EOF) && !errors.Is(err, unix.ECONNRESET) && !errors.Is(err, unix.EPIPE) {
+			break
+		}
+	}
+	return c, err
+}
+
+func attachOnce(socket string, h hello) (*Client, error) {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
 		return nil, err
