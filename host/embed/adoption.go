@@ -57,12 +57,11 @@ func (n *reaper) adopt(ctx context.Context, from driver.Owner) []driver.Survivor
 	case errors.Is(err, errOtherMachine):
 		log.Debug("no worker of a lost node is taken over", "why", err)
 		return nil
-	case errors.Is(err, errStartedAgain), errors.Is(err, errNotKept):
-		log.Info("no worker of a lost node is taken over", "why", err)
-		n.awaitTakeBack(ctx, from)
-		return nil
 	case err != nil:
 		log.Info("no worker of a lost node is taken over", "why", err)
+		if errors.Is(err, errStartedAgain) || errors.Is(err, errNotKept) {
+			n.awaitTakeBack(ctx, from)
+		}
 		return nil
 	}
 	n.awaitMoves(ctx, from)
@@ -152,15 +151,7 @@ func (n *reaper) keepsWorkerOf(instance string, of driver.Owner) bool {
 func (n *reaper) awaitMoves(ctx context.Context, from driver.Owner) {
 	ctx, cancel := context.WithTimeout(ctx, movesWait)
 	defer cancel()
-	look := time.NewTicker(movesPoll)
-	defer look.Stop()
-	for n.ownsSessions(from) {
-		select {
-		case <-look.C:
-		case <-ctx.Done():
-			return
-		}
-	}
+	pollWhile(ctx, movesPoll, func() bool { return n.ownsSessions(from) })
 }
 
 func (n *reaper) ownsSessions(from driver.Owner) bool {
@@ -198,15 +189,7 @@ func (n *reaper) awaitTakeBack(ctx context.Context, from driver.Owner) {
 			processes[p.Worker] = identityOf(p.Process)
 		}
 	}
-	look := time.NewTicker(movesPoll)
-	defer look.Stop()
-	for n.hasSessionOnLiveWorker(from, processes) {
-		select {
-		case <-look.C:
-		case <-ctx.Done():
-			return
-		}
-	}
+	pollWhile(ctx, movesPoll, func() bool { return n.hasSessionOnLiveWorker(from, processes) })
 }
 
 // hasSessionOnLiveWorker removes the processes that are gone from its argument.
@@ -220,6 +203,19 @@ func (n *reaper) hasSessionOnLiveWorker(from driver.Owner, processes map[driver.
 		}
 	}
 	return false
+}
+
+// pollWhile asks at once and then at each interval, until the answer is false or ctx ends.
+func pollWhile(ctx context.Context, interval time.Duration, again func() bool) {
+	look := time.NewTicker(interval)
+	defer look.Stop()
+	for again() {
+		select {
+		case <-look.C:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 func identityOf(p driver.Process) proc.ID { return proc.ID{PID: p.PID, Start: p.StartTime} }

@@ -2,7 +2,6 @@ package embed
 
 import (
 	"context"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,15 +21,7 @@ const maxTakeBacks = 256
 func (h *Host) takeBackSessions(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, ownershipWait)
 	defer cancel()
-	look := time.NewTicker(ownershipPoll)
-	defer look.Stop()
-	for len(h.node.survivors) > 0 && h.takeBack(ctx) {
-		select {
-		case <-look.C:
-		case <-ctx.Done():
-			return
-		}
-	}
+	pollWhile(ctx, ownershipPoll, func() bool { return len(h.node.survivors) > 0 && h.takeBack(ctx) })
 }
 
 // takeBack makes one pass, and reports whether another is needed.
