@@ -49,7 +49,7 @@ func (b *batch) call(ctx context.Context, req *snakepitv1.HostCallRequest) ([]by
 		return nil, errNotBatched
 	}
 	encoded, err := proto.Marshal(req)
-	if err != nil || len(encoded) > 2*maxBatchPayload { // its own request says what is wrong
+	if err != nil || len(encoded) > direct.MaxCall { // its own request says what is wrong
 		return nil, errNotBatched
 	}
 	if conn := b.takeDirect(); conn != nil {

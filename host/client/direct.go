@@ -12,9 +12,6 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// directCall is the number by which a stream cancels the call on its direct connection.
-const directCall = 0
-
 // dialDirect gives the stream its direct connection. Without one all calls take the stream.
 func (b *batch) dialDirect(ctx context.Context, socket string, ticket []byte) {
 	ctx, cancel := context.WithTimeout(ctx, batchLife)
@@ -44,7 +41,7 @@ func (b *batch) releaseDirect(usable bool) {
 	b.mu.Lock()
 	b.directBusy = false
 	if !usable {
-		b.direct, b.cancels = nil, append(b.cancels, directCall)
+		b.direct, b.cancels = nil, append(b.cancels, direct.CallNumber)
 	}
 	wake := b.retired || !usable
 	b.mu.Unlock()

@@ -20,6 +20,10 @@ const (
 	// whose place it stands.
 	TicketSize = 16
 	magic      = "SNAKEPIT"
+	// CallNumber is the number by which a stream cancels the call on its direct connection.
+	CallNumber = 0
+	// MaxCall is the size of the largest encoded call, in bytes.
+	MaxCall = 128 << 10
 	// maxSkipped bounds the HTTP/2 frames that a host writes before it has read the preface.
 	maxSkipped  = 1 << 10
 	lengthBytes = 4

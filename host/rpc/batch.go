@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/snakepit-go/snakepit/host/direct"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -77,7 +78,7 @@ func (b *batch) take(ctx context.Context, req *snakepitv1.CallsRequest) error {
 		}
 	}
 	for _, number := range req.GetCancels() {
-		if number == 0 {
+		if number == direct.CallNumber {
 			b.endDirect()
 		}
 		b.mu.Lock()

@@ -12,9 +12,6 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// maxDirectCall is the size of the largest encoded call on a direct connection, in bytes.
-const maxDirectCall = 128 << 10
-
 // tickets are those that streams of Batch have given out, and that no connection has shown yet.
 type tickets struct {
 	mu      sync.Mutex // guards waiting
@@ -74,7 +71,7 @@ func (b *batch) serveDirect(ctx context.Context, c *clientConn, ticket []byte) {
 	conn, err := direct.Accept(c.Conn, ticket)
 	for err == nil {
 		var encoded []byte
-		if encoded, err = conn.Receive(maxDirectCall); err == nil {
+		if encoded, err = conn.Receive(direct.MaxCall); err == nil {
 			result, failure := b.call(ctx, encoded)
 			if ctx.Err() != nil {
 				return // the call was cut off with its stream, which isn't its own error
