@@ -49,7 +49,7 @@ def test_array_is_a_view_unless_it_would_be_unaligned():
     views = 0
     for shift in range(8):
         data = memoryview(bytes(shift) + encoded)[shift:]
-        got = _values.decode_in_place(data, ())["value"]
+        got = _values.decode(data, ())["value"]
         assert got.flags.aligned
         assert not got.flags.writeable
         assert np.array_equal(got, NUMBERS)
@@ -59,7 +59,7 @@ def test_array_is_a_view_unless_it_would_be_unaligned():
 
 def test_bytes_are_a_view():
     data = _values.encode({"view": bytes(100)})
-    got = _values.decode_in_place(data, {"view"})["view"]
+    got = _values.decode(data, {"view"})["view"]
     assert np.shares_memory(np.frombuffer(got, "u1"), np.frombuffer(data, "u1"))
 
 
@@ -69,7 +69,7 @@ def test_table_is_a_view_unless_it_would_be_unaligned():
     views = 0
     for shift in range(8):
         data = memoryview(bytes(shift) + encoded)[shift:]
-        got = _values.decode_in_place(data, ())["value"]
+        got = _values.decode(data, ())["value"]
         assert got == table
         column = np.frombuffer(got["n"].chunk(0).buffers()[1], "u1")
         views += np.shares_memory(column, np.frombuffer(data, "u1"))
@@ -88,7 +88,7 @@ def test_wrong_arguments_are_refused_as_usual():
         tools.call("echo_view", value=5)
     for data in (b"\x81", b"\x81\xa1a\xc7\x01\x0e\x00"):
         with pytest.raises(_values.DecodeError):
-            _values.decode_in_place(data, ())
+            _values.decode(data, ())
 
 
 def test_cache_would_keep_the_views():

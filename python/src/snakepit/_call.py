@@ -250,7 +250,9 @@ class Call:
             InvalidArgumentsError: they don't fit the tool.
         """
         request, signature = self.request, self.tool.signature
-        given = self.tool.decode(request.codec, request.payload)
+        given: Any = (
+            request.codec.decode(request.payload, self.tool.views) if request.payload else {}
+        )
         request.payload = b""  # it may be large, and the call lives until a garbage collection
         positional, named = signature.bind(given)
         if signature.input:

@@ -21,16 +21,12 @@ _MAX_INT_BITS: Final = 14_000
 class Codec(Protocol):
     """Turns values into payloads and back."""
 
-    def decode(self, data: bytes | memoryview) -> Any:
-        """Decodes a payload.
+    def decode(self, data: bytes | memoryview, views: Container[str] | None = None) -> Any:
+        """Decodes a payload; with Tool.views its buffers stay in data, where the codec can.
 
         Raises:
             InvalidArgumentsError: the payload isn't a value.
         """
-        ...
-
-    def decode_in_place(self, data: bytes | memoryview, as_view: Container[str]) -> Any:
-        """Decodes arguments as decode does, with buffers as views of data where it can."""
         ...
 
     def encode(self, value: object, *, strict: bool) -> bytes:
@@ -50,15 +46,9 @@ class _Msgpack:
     def __init__(self, *, tables: bool) -> None:
         self._tables = tables
 
-    def decode(self, data: bytes | memoryview) -> Any:
+    def decode(self, data: bytes | memoryview, views: Container[str] | None = None) -> Any:
         try:
-            return _values.decode(data)
-        except _values.DecodeError as e:
-            raise errors.InvalidArgumentsError(str(e), path="$") from None
-
-    def decode_in_place(self, data: bytes | memoryview, as_view: Container[str]) -> Any:
-        try:
-            return _values.decode_in_place(data, as_view)
+            return _values.decode(data, views)
         except _values.DecodeError as e:
             raise errors.InvalidArgumentsError(str(e), path="$") from None
 
@@ -80,16 +70,13 @@ class _Msgpack:
 
 
 class _Json:
-    def decode(self, data: bytes | memoryview) -> Any:
+    def decode(self, data: bytes | memoryview, views: Container[str] | None = None) -> Any:
+        del views  # JSON has no buffers
         try:
             return msgspec.json.decode(data)
         except (msgspec.DecodeError, RecursionError) as e:
             text = f"bad JSON: {e}"
             raise errors.InvalidArgumentsError(text, path="$") from None
-
-    def decode_in_place(self, data: bytes | memoryview, as_view: Container[str]) -> Any:
-        del as_view  # JSON has no buffers
-        return self.decode(data)
 
     def encode(self, value: object, *, strict: bool) -> bytes:
         # The round trip through msgpack gives the same values that a msgpack caller gets.

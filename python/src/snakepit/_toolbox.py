@@ -20,7 +20,6 @@ from snakepit._tothread import to_thread
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from snakepit._codec import Codec
     from snakepit._context import Context
     from snakepit._toolloop import ToolLoop
 
@@ -44,18 +43,6 @@ class Tool:
     wait: float = 0.0
     views: frozenset[str] | None = None
     """With in_place, the parameters that take bytes as a memoryview; None without it."""
-
-    def decode(self, codec: Codec, payload: bytes | memoryview) -> Any:
-        """Decodes a call's arguments.
-
-        Raises:
-            InvalidArgumentsError: the payload isn't a value.
-        """
-        if not payload:
-            return {}
-        if self.views is None:
-            return codec.decode(payload)
-        return codec.decode_in_place(payload, self.views)
 
 
 @dataclass(frozen=True, slots=True)

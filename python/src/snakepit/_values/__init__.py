@@ -25,7 +25,6 @@ __all__ = [
     "Marker",
     "Parts",
     "decode",
-    "decode_in_place",
     "encode",
     "encode_parts",
     "joined",
@@ -77,32 +76,19 @@ def joined(parts: Parts) -> bytes:
     return parts if isinstance(parts, bytes) else b"".join(parts)
 
 
-def decode(data: bytes | bytearray | memoryview) -> Any:
+def decode(data: bytes | bytearray | memoryview, views: Container[str] | None = None) -> Any:
     """Decode a value.
 
-    Raises:
-        DecodeError: The data isn't exactly one value.
-    """
-    try:
-        return decoder.decode(data)
-    except RecursionError:
-        raise _bad("nested too deep") from None
-    except _DECODE_ERRORS as e:
-        raise _bad(str(e)) from e
-
-
-def decode_in_place(data: bytes | memoryview, as_view: Container[str]) -> Any:
-    """Decode a tool's arguments, with buffers as views of data.
-
     Args:
-        data: Read-only; the views keep it.
-        as_view: The parameters that take bytes as a memoryview.
+        data: With views it's read-only, and they keep it.
+        views: Given for a tool's arguments whose buffers stay in data: the parameters that take
+            bytes as a memoryview.
 
     Raises:
         DecodeError: The data isn't exactly one value.
     """
     try:
-        return decode_views(data, as_view)
+        return decoder.decode(data) if views is None else decode_views(data, views)
     except RecursionError:
         raise _bad("nested too deep") from None
     except _DECODE_ERRORS as e:
