@@ -206,6 +206,35 @@ func TestHalfCloseStaysBehindItsChunks(t *testing.T) {
 	}
 }
 
+// countedWrites is a carrier that counts the writes of callers.
+type countedWrites struct {
+	nonBlocking
+	n int
+}
+
+func (c *countedWrites) WriteNow([]*snakepitv1.Frame) (bool, error) {
+	c.n++
+	return true, nil
+}
+
+// A caller with an empty batch isn't the active writer. If it went on as one, it would
+// reset the batch of the goroutine that is.
+func TestCallerDoesNotWriteAnEmptyBatch(t *testing.T) {
+	var carrier countedWrites
+	l := newLane(&carrier, Config{}, true, defaults())
+	credit := l.credit
+	l.credit = 0
+	openCall(t, l, Request{Tool: "x"}).Cancel(nil) // stays in the queue, with nothing to send
+	l.credit = credit
+	if !l.pending() {
+		t.Fatal("the queue is empty")
+	}
+	l.flush()
+	if carrier.n != 0 || l.pending() {
+		t.Errorf("%d writes; still pending: %v", carrier.n, l.pending())
+	}
+}
+
 // TestAnyUseLeavesBothSidesAtRest opens, sends, reads, cancels and waits in any
 // order. At the end all calls are done, and the books of both sides are as at the start.
 func TestAnyUseLeavesBothSidesAtRest(t *testing.T) {

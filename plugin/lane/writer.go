@@ -106,6 +106,9 @@ func (l *Lane) flush() {
 	}
 	frames := l.compose(time.Now())
 	l.mu.Unlock()
+	if len(frames) == 0 { // what waited was cancelled; another goroutine may be the writer by now
+		return
+	}
 	l.claims.flush()
 	all, err := l.nonBlocking.WriteNow(frames)
 	if err != nil {
