@@ -1,11 +1,8 @@
 package arena
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 )
@@ -59,7 +56,7 @@ func (a *Arena) Lend(parts ...[]byte) (offset int, ok bool) {
 		return 0, false
 	}
 	offset += loan.start
-	if a.grow(loan.end) != nil || access(func() { gather(a.memory[offset:], parts) }) != nil {
+	if a.grow(loan.end) != nil || copyIn(a.memory[offset:], parts) != nil {
 		a.loans.free(loan.start)
 		return 0, false
 	}
@@ -89,8 +86,7 @@ func (a *Arena) Read(offset, length uint64) (message []byte, err error) {
 		return nil, err
 	}
 	defer done()
-	err = access(func() { message = bytes.Clone(view) })
-	return message, err
+	return copyOut(view)
 }
 
 // Trim gives the pages behind the last loan back to the system, and reports whether that was
@@ -131,27 +127,6 @@ func (a *Arena) grow(end int) error {
 	err := populate(a.memory[a.resident:end])
 	a.resident = end // after an error too: Trim removes those that were made
 	return err
-}
-
-var errFault = errors.New("the system has no memory for a page of the arena")
-
-// access runs a copy from or to an arena. A page that the system refuses is a SIGBUS, which
-// becomes an error here.
-func access(copying func()) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if recover() != nil {
-			err = errFault
-		}
-	}()
-	copying()
-	return nil
-}
-
-func gather(to []byte, parts [][]byte) {
-	for _, part := range parts {
-		to = to[copy(to, part):]
-	}
 }
 
 func wholePages(size int) int {

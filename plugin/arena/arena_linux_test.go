@@ -3,6 +3,7 @@ package arena_test
 import (
 	"bytes"
 	"math"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"testing"
@@ -66,6 +67,27 @@ func FuzzArena(f *testing.F) {
 			t.Errorf("%d bytes at %d: %v", length, offset, err)
 		}
 	})
+}
+
+// The sizes are at the edges of a piece, and of a further goroutine.
+func TestLargeMessagesArriveWhole(t *testing.T) {
+	a, file, err := arena.New(8 * size)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { a.Close(); _ = file.Close() }()
+	random := rand.NewChaCha8([32]byte{})
+	for _, edge := range []int{size / 4, size / 2, 2 * size, 5 * size} {
+		for n := edge - 1; n <= edge+1; n++ {
+			message := make([]byte, 3+n+5)
+			_, _ = random.Read(message)
+			at, ok := a.Lend(message[:3], message[3:3+n], message[3+n:])
+			if got, err := a.Read(uint64(at), uint64(len(message))); !ok || err != nil || !bytes.Equal(got, message) {
+				t.Errorf("a part of %d bytes has changed; lent: %t, %v", n, ok, err)
+			}
+			a.Free(at)
+		}
+	}
 }
 
 func TestOtherProcessCannotChangeTheSize(t *testing.T) {
