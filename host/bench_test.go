@@ -10,11 +10,14 @@ import (
 
 // BenchmarkCall is what the engine, and the fake worker, cost a call.
 func BenchmarkCall(b *testing.B) {
-	for name, session := range map[string]host.SessionID{"plain": "", "session": "s"} {
+	for name, req := range map[string]host.Request{
+		"plain":   {Tool: "echo"},
+		"awaited": {Tool: "echo", Awaited: true}, // as the SDK's Call makes it
+		"session": {Tool: "echo", Session: "s"},
+	} {
 		b.Run(name, func(b *testing.B) {
 			h := running(b, 2)
 			ctx := b.Context()
-			req := host.Request{Tool: "echo", Session: session}
 			b.ReportAllocs()
 			for b.Loop() {
 				runOne(ctx, b, h, req)
