@@ -19,13 +19,14 @@ type network struct {
 	doors   map[string]*doorway
 	conns   map[*conn]struct{}
 	cut     map[[2]string]bool
+	dying   map[string]bool
 	delay   func() time.Duration
-	changed chan struct{} // closed when cut changes
+	changed chan struct{} // closed when cut or dying changes
 }
 
 func newNetwork() *network {
 	return &network{
-		doors: map[string]*doorway{}, conns: map[*conn]struct{}{}, cut: map[[2]string]bool{},
+		doors: map[string]*doorway{}, conns: map[*conn]struct{}{}, cut: map[[2]string]bool{}, dying: map[string]bool{},
 		delay: func() time.Duration { return time.Millisecond }, changed: make(chan struct{}),
 	}
 }
@@ -102,6 +103,10 @@ func (n name) String() string { return string(n) }
 func (n *network) dial(ctx context.Context, from, key string) (net.Conn, error) {
 	for {
 		n.mu.Lock()
+		if n.dying[from] {
+			n.mu.Unlock()
+			return nil, net.ErrClosed
+		}
 		d, changed := n.doors[key], n.changed
 		open := d != nil && !n.cut[[2]string{from, d.name}] && !n.cut[[2]string{d.name, from}]
 		if open {
@@ -140,6 +145,16 @@ func (n *network) set(from, to string, cut bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.cut[[2]string{from, to}] = cut
+	close(n.changed)
+	n.changed = make(chan struct{})
+}
+
+// setDying has the dials of a node fail at once, or no longer. Its end would wait for them, and a
+// kill takes no time.
+func (n *network) setDying(one string, dying bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.dying[one] = dying
 	close(n.changed)
 	n.changed = make(chan struct{})
 }

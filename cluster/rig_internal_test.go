@@ -179,6 +179,8 @@ func (r *rig) tryStart(name string, within time.Duration) error {
 // kill ends a node like SIGKILL: nobody hears anything more from it.
 func (r *rig) kill(name string) {
 	r.Helper()
+	r.net.setDying(name, true)
+	defer r.net.setDying(name, false)
 	r.net.isolate(name, r.names, true)
 	r.net.reset(name)
 	r.nodes[name].fail(errdefs.New(errdefs.Internal, "killed"))
