@@ -97,7 +97,7 @@ func (r *callRequest) resume(ctx context.Context, err error) error {
 	case r.hasNeverRun(e):
 		r.lost, r.sent = nil, time.Now()
 		return nil
-	case e.Reason != errdefs.HostUnreachable || !isLocal(e) || time.Since(r.awaySince) > r.client.ids.wait:
+	case !r.isAway(e) || time.Since(r.awaySince) > r.client.ids.wait:
 		return r.failure(err)
 	}
 	if left, ok := timeLeft(ctx); r.losses > maxLosses || ok && left <= 0 {
@@ -117,6 +117,12 @@ func (r *callRequest) isLoss(e *errdefs.Error) bool {
 	// A call can end with these errors itself. Asking for it then gives the same one again.
 	first := r.lost == nil || isLocal(e)
 	return first && e.MayHaveRun && (e.Reason == errdefs.HostUnreachable || e.Reason == errdefs.SessionMoved)
+}
+
+// isAway reports whether the call's host wasn't reached: by the client, or by a node that was asked
+// for the call. A node says that while there is no leader to give the session a new owner.
+func (r *callRequest) isAway(e *errdefs.Error) bool {
+	return e.Reason == errdefs.HostUnreachable && (isLocal(e) || r.lost != nil && e.Where.Tool == snakepit.ResultTool)
 }
 
 func (r *callRequest) hasNeverRun(e *errdefs.Error) bool {
