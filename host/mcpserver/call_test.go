@@ -1,0 +1,118 @@
+package mcpserver_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/host/jsontool"
+	"github.com/snakepit-go/snakepit/host/mcpserver"
+)
+
+func TestCallsAtOnceEachGetTheirResultAsStructureAndText(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(t *testing.T, _ *fakeHost, connect func() client) {
+		c := connect()
+		var calls sync.WaitGroup
+		for value, text := range map[string]string{`1`: `1`, `"plain"`: `plain`, `null`: `null`, `[1.5,true]`: `[1.5,true]`, `{"a":2}`: `{"a":2}`} {
+			calls.Go(func() {
+				got := c.call("echo", `{"value": `+value+`}`)
+				if got.IsError || asJSON(t, got.StructuredContent) != `{"result":`+value+`}` || textOf(got) != text {
+					t.Errorf("%s came back as %s", value, asJSON(t, got))
+				}
+			})
+		}
+		calls.Wait()
+	})
+}
+
+func textOf(r *mcp.CallToolResult) (all string) {
+	for _, content := range r.Content {
+		if text, ok := content.(*mcp.TextContent); ok {
+			all += text.Text
+		}
+	}
+	return all
+}
+
+func TestBytesAreAnImageAudioOrAResource(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, h *fakeHost) {
+		c := overStdio(t, mcpserver.Config{Host: h}, stateless)
+		for content, kind := range map[string]string{"\x89PNG\r\n\x1a\n": "image", "ID3 tune": "audio", "%PDF-1.7": "resource"} {
+			encoded := asJSON(t, []byte(content))
+			got := c.call("echo", `{"value": {"$bytes": `+encoded+`}}`)
+			text := asJSON(t, got.Content)
+			if len(got.Content) != 1 || !strings.Contains(text, `"type":"`+kind+`"`) || !strings.Contains(text, encoded) || got.StructuredContent != nil {
+				t.Errorf("%q came back as %s", content, asJSON(t, got))
+			}
+		}
+	})
+}
+
+func TestErrorIsAResultWithReasonAndHintForTheModel(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(t *testing.T, _ *fakeHost, connect func() client) {
+		c := connect()
+		for _, call := range [][3]string{
+			{"fail", "{}", "invalid_arguments: n is too large"},
+			{"fail", "{}", "try a smaller one"},
+			{"echo", `{"snakepit_session": 1}`, "snakepit_session must be text"},
+			{"echo", `{"value": {"$bytes": "!"}}`, "invalid_arguments"},
+		} {
+			if got := c.call(call[0], call[1]); !got.IsError || !strings.Contains(textOf(got), call[2]) {
+				t.Errorf("got %s, want %q", asJSON(t, got), call[2])
+			}
+		}
+	})
+}
+
+// startWaiting calls the tool wait, and returns once that runs. stop cancels the call.
+func (c client) startWaiting() (progress *mcp.ProgressNotificationParams, stop func()) {
+	ctx, cancel := context.WithCancel(c.t.Context())
+	params := &mcp.CallToolParams{Name: "wait"}
+	params.SetProgressToken("mine")
+	var calling sync.WaitGroup
+	calling.Go(func() { _, _ = c.CallTool(ctx, params) }) // it ends by its cancel
+	return <-c.progress, func() {
+		cancel()
+		calling.Wait()
+		pass(time.Millisecond)
+	}
+}
+
+func TestProgressReachesTheClientAndItsCancelStopsTheTool(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(t *testing.T, h *fakeHost, connect func() client) {
+		p, stop := connect().startWaiting()
+		if got := fmt.Sprintf("%v %v/%v %s", p.ProgressToken, p.Progress, p.Total, p.Message); got != "mine 1/2 waiting" || len(h.stopped) > 0 {
+			t.Errorf("got %s", got)
+		}
+		if stop(); len(h.stopped) != 1 {
+			t.Error("the tool goes on")
+		}
+	})
+}
+
+func TestNamedSessionAndTraceReachTheHostApartFromTheArguments(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(t *testing.T, h *fakeHost, connect func() client) {
+		params := &mcp.CallToolParams{Name: "echo", Meta: mcp.Meta{"traceparent": "the parent"}, Arguments: map[string]any{"snakepit_session": "cart", "value": 1<<53 + 1}}
+		if _, err := connect().CallTool(t.Context(), params); err != nil {
+			t.Fatal(err)
+		}
+		r := h.lastRequest()
+		arguments, err := jsontool.Result(r.Payload)
+		if err != nil || string(arguments) != `{"value":9007199254740993}` {
+			t.Errorf("the arguments are %s, %v", arguments, err)
+		}
+		if strings.TrimPrefix(string(r.Session), "agent/") != "cart" || r.Concurrent || r.Metadata["traceparent"] != "the parent" {
+			t.Errorf("got %+v", r)
+		}
+	})
+}

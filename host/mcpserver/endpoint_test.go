@@ -1,0 +1,105 @@
+package mcpserver_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	initialize = `{"jsonrpc": "2.0", "id": 1, "method": "initialize", "params": {"protocolVersion": "` + withSessions + `"}}`
+	ping       = `{"jsonrpc": "2.0", "id": 2, "method": "ping"}`
+)
+
+// post sends one message without a client, and returns the status of the answer.
+func (e endpoint) post(p *access.Principal, session, message string) int {
+	r := httptest.NewRequestWithContext(access.With(e.t.Context(), p), http.MethodPost, endpointURL, strings.NewReader(message))
+	r.Header = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json, text/event-stream"}, "Mcp-Session-Id": {session}}
+	w := httptest.NewRecorder()
+	if err := e.Serve(w, r); err != nil {
+		return errdefs.HTTPStatus(err)
+	}
+	return w.Code
+}
+
+func TestTokenHasNeitherTheToolsNorTheSessionsOfAnother(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, h *fakeHost) {
+		e, wide := newEndpoint(t, h), caller("wide")
+		narrow := access.NewPrincipal(access.Token{Name: "narrow", Role: access.Call, Tools: []string{"echo"}})
+		first, second := e.connect(wide, withSessions), e.connect(narrow, withSessions)
+		first.wantTools("echo", "fail", "wait")
+		second.wantTools("echo")
+		if got, err := second.CallTool(t.Context(), &mcp.CallToolParams{Name: "fail"}); err == nil {
+			t.Errorf("a tool beyond its token: %s", asJSON(t, got))
+		}
+		if own, other := e.post(wide, first.ID(), ping), e.post(narrow, first.ID(), ping); own != http.StatusOK || other != http.StatusNotFound {
+			t.Errorf("a session answers its own token with %d, and another with %d", own, other)
+		}
+	})
+}
+
+func TestSessionsEndWithinASecondOfTheirToken(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, h *fakeHost) {
+		e := newEndpoint(t, h)
+		expiring := access.NewPrincipal(access.Token{Name: "brief", Role: access.Call, Expires: time.Now().Add(10 * time.Second)})
+		session := e.connect(expiring, withSessions).sessionOf(h, "echo")
+		e.connect(caller("agent"), withSessions).sessionOf(h, "echo")
+		pass(11 * time.Second)
+		if got := h.closedSessions(); !slices.Equal(got, []string{session}) {
+			t.Errorf("it has closed %q", got)
+		}
+	})
+}
+
+func TestCallsBeyondATokensLimitAreRefusedUntilOneEnds(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, h *fakeHost) {
+		c := newEndpoint(t, h).connect(access.NewPrincipal(access.Token{Name: "agent", Role: access.Call, MaxRequests: 1}), withSessions)
+		_, stop := c.startWaiting()
+		if got := c.call("echo", "{}"); !got.IsError || !strings.Contains(textOf(got), "rate_limited") {
+			t.Errorf("beside another call: %s", asJSON(t, got))
+		}
+		stop()
+		if got := c.call("echo", "{}"); got.IsError {
+			t.Errorf("after it: %s", asJSON(t, got))
+		}
+	})
+}
+
+func TestMessageIsBoundedByItsTokensLimit(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, h *fakeHost) {
+		e := newEndpoint(t, h)
+		p := access.NewPrincipal(access.Token{Name: "agent", Role: access.Call, MaxBody: int64(len(initialize))})
+		if at, beyond := e.post(p, "", initialize), e.post(p, "", initialize+" "); at != http.StatusOK || beyond != http.StatusRequestEntityTooLarge {
+			t.Errorf("got %d at the limit, and %d beyond it", at, beyond)
+		}
+	})
+}
+
+func TestTokenHasAtMost1024Sessions(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, h *fakeHost) {
+		e, agent := newEndpoint(t, h), caller("agent")
+		first := e.connect(agent, withSessions)
+		for i := range 1023 {
+			if status := e.post(agent, "", initialize); status != http.StatusOK {
+				t.Fatalf("session %d: %d", i+2, status)
+			}
+		}
+		if own, other := e.post(agent, "", initialize), e.post(caller("other"), "", initialize); own != http.StatusTooManyRequests || other != http.StatusOK {
+			t.Errorf("one more gets %d, and another token %d", own, other)
+		}
+		first.wantTools("echo", "fail", "wait")
+	})
+}

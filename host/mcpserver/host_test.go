@@ -1,0 +1,268 @@
+package mcpserver_test
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/mcpserver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// The newest revision with sessions, and the first without.
+const (
+	withSessions = "2025-11-25"
+	stateless    = "2026-07-28"
+)
+
+// fakeHost notes what it's asked. Its tools give their argument "value", except fail and wait.
+type fakeHost struct {
+	stopped chan struct{} // gets a value for each cancelled call of wait
+
+	mu       sync.Mutex // guards the fields below
+	tools    []driver.OfferedTool
+	away     bool
+	requests []driver.Request
+	closed   []string
+}
+
+func offered(pool, name string) driver.OfferedTool {
+	return driver.OfferedTool{Pool: pool, Tool: driver.Tool{Name: name}}
+}
+
+func inBubble(t *testing.T, test func(t *testing.T, h *fakeHost)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		test(t, &fakeHost{stopped: make(chan struct{}, 16), tools: []driver.OfferedTool{offered("ml", "echo"), offered("ml", "fail"), offered("ml", "wait")}})
+	})
+}
+
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+func (h *fakeHost) offer(tools ...driver.OfferedTool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.tools = tools
+}
+
+func (h *fakeHost) leave() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.away = true
+}
+
+func (h *fakeHost) lastRequest() driver.Request {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.requests[len(h.requests)-1]
+}
+
+func (h *fakeHost) closedSessions() []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Sorted(slices.Values(h.closed))
+}
+
+func (h *fakeHost) Tools(ctx context.Context) ([]driver.OfferedTool, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.away {
+		return nil, errdefs.New(errdefs.HostUnreachable, "it's away")
+	}
+	return slices.DeleteFunc(slices.Clone(h.tools), func(t driver.OfferedTool) bool { return !access.Of(ctx).Sees(t) }), nil
+}
+
+func (h *fakeHost) Run(ctx context.Context, r driver.Request, each func(driver.Message) error) error {
+	if err := access.Of(ctx).Admit(&r, nil); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	h.requests = append(h.requests, r)
+	h.mu.Unlock()
+	switch r.Tool {
+	case "fail":
+		e := errdefs.New(errdefs.InvalidArguments, "n is too large")
+		e.Hint = "try a smaller one"
+		return e
+	case "wait":
+		_ = each(driver.Message{Progress: &driver.Progress{Done: 1, Total: 2, Message: "waiting"}})
+		<-ctx.Done()
+		h.stopped <- struct{}{}
+		return ctx.Err()
+	}
+	var arguments map[string]any
+	if err := values.Decode(r.Payload, &arguments); err != nil {
+		return err
+	}
+	result, err := values.Encode(arguments["value"])
+	if err != nil {
+		return err
+	}
+	return each(driver.Message{Payload: result, Last: true})
+}
+
+func (h *fakeHost) CloseSession(ctx context.Context, id string) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.closed = append(h.closed, access.Of(ctx).Own(id))
+	return nil
+}
+
+// client is the official SDK's, with what it has been told.
+type client struct {
+	*mcp.ClientSession
+
+	t        *testing.T
+	changes  chan struct{}
+	progress chan *mcp.ProgressNotificationParams
+}
+
+func connect(t *testing.T, transport mcp.Transport, revision string) client {
+	t.Helper()
+	c := client{t: t, changes: make(chan struct{}, 100), progress: make(chan *mcp.ProgressNotificationParams, 100)}
+	options := &mcp.ClientOptions{
+		ToolListChangedHandler:      func(context.Context, *mcp.ToolListChangedRequest) { c.changes <- struct{}{} },
+		ProgressNotificationHandler: func(_ context.Context, r *mcp.ProgressNotificationClientRequest) { c.progress <- r.Params },
+	}
+	session, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, options).Connect(t.Context(), transport, &mcp.ClientSessionOptions{ProtocolVersion: revision})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = session.Close() })
+	if got := session.InitializeResult().ProtocolVersion; got != revision {
+		t.Fatalf("the server speaks %s instead of %s", got, revision)
+	}
+	c.ClientSession = session
+	return c
+}
+
+func (c client) call(tool, arguments string) *mcp.CallToolResult {
+	c.t.Helper()
+	result, err := c.CallTool(c.t.Context(), &mcp.CallToolParams{Name: tool, Arguments: json.RawMessage(arguments)})
+	if err != nil {
+		c.t.Errorf("call %s: %v", tool, err)
+		return &mcp.CallToolResult{}
+	}
+	return result
+}
+
+func (c client) tools() []*mcp.Tool {
+	c.t.Helper()
+	list, err := c.ListTools(c.t.Context(), nil)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return list.Tools
+}
+
+func (c client) wantTools(want ...string) {
+	c.t.Helper()
+	var got []string
+	for _, tool := range c.tools() {
+		got = append(got, tool.Name)
+	}
+	if !slices.Equal(got, want) {
+		c.t.Errorf("it lists %q, want %q", got, want)
+	}
+}
+
+// overStdio connects a client to a server of its own.
+func overStdio(t *testing.T, cfg mcpserver.Config, revision string) client {
+	t.Helper()
+	requests, clientOut := io.Pipe()
+	clientIn, answers := io.Pipe()
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	serving.Go(func() {
+		defer answers.Close()
+		defer requests.Close()
+		_ = mcpserver.ServeStdio(t.Context(), cfg, requests, answers) // the test's end cancels it
+	})
+	return connect(t, &mcp.IOTransport{Reader: clientIn, Writer: clientOut}, revision)
+}
+
+// endpoint is an Endpoint whose clients reach it through memory.
+type endpoint struct {
+	*mcpserver.Endpoint
+
+	t *testing.T
+}
+
+func newEndpoint(t *testing.T, h *fakeHost) endpoint {
+	t.Helper()
+	e := endpoint{&mcpserver.Endpoint{Config: mcpserver.Config{Host: h}}, t}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { e.Run(t.Context()) })
+	return e
+}
+
+// httpClient makes requests that the endpoint takes for those of a principal.
+func (e endpoint) httpClient(p *access.Principal) *http.Client {
+	listener := bufconn.Listen(1 << 16)
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := e.Serve(w, r.WithContext(access.With(r.Context(), p))); err != nil {
+			http.Error(w, err.Error(), errdefs.HTTPStatus(err))
+		}
+	})}
+	var serving sync.WaitGroup
+	e.t.Cleanup(serving.Wait)
+	e.t.Cleanup(func() { _ = server.Close() })
+	serving.Go(func() { _ = server.Serve(listener) })
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return listener.DialContext(ctx) }
+	return &http.Client{Transport: &http.Transport{DialContext: dial}}
+}
+
+const endpointURL = "http://localhost/mcp"
+
+func (e endpoint) connect(p *access.Principal, revision string) client {
+	e.t.Helper()
+	return connect(e.t, &mcp.StreamableClientTransport{Endpoint: endpointURL, HTTPClient: e.httpClient(p), MaxRetries: -1}, revision)
+}
+
+func caller(name string) *access.Principal {
+	return access.NewPrincipal(access.Token{Name: name, Role: access.Call})
+}
+
+// inEachWay runs a test with both transports and both kinds of revision.
+func inEachWay(t *testing.T, test func(t *testing.T, h *fakeHost, connect func() client)) {
+	t.Helper()
+	for _, revision := range []string{withSessions, stateless} {
+		t.Run("stdio "+revision, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, h *fakeHost) {
+				test(t, h, func() client { return overStdio(t, mcpserver.Config{Host: h}, revision) })
+			})
+		})
+		t.Run("HTTP "+revision, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, h *fakeHost) {
+				test(t, h, func() client { return newEndpoint(t, h).connect(caller("agent"), revision) })
+			})
+		})
+	}
+}
+
+// asJSON has sorted keys for maps.
+func asJSON(t *testing.T, v any) string {
+	t.Helper()
+	text, err := json.Marshal(v)
+	if err != nil {
+		t.Error(err)
+	}
+	return string(text)
+}

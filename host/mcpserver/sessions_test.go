@@ -1,0 +1,68 @@
+package mcpserver_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/mcpserver"
+)
+
+// sessionOf calls a tool, and returns the host's session of that call.
+func (c client) sessionOf(h *fakeHost, tool string) string {
+	c.t.Helper()
+	c.call(tool, "{}")
+	return string(h.lastRequest().Session)
+}
+
+func TestClientOnStandardInputHasASessionForEachPoolUntilItLeaves(t *testing.T) {
+	t.Parallel()
+	for _, revision := range []string{withSessions, stateless} {
+		inBubble(t, func(t *testing.T, h *fakeHost) {
+			h.offer(offered("a", "one"), offered("a", "two"), offered("b", "three"), offered("", "of_the_host"))
+			c := overStdio(t, mcpserver.Config{Host: h}, revision)
+			a, b := c.sessionOf(h, "one"), c.sessionOf(h, "three")
+			if a == "" || b == "" || a == b || !h.lastRequest().Concurrent || c.sessionOf(h, "two") != a || c.sessionOf(h, "of_the_host") != "" {
+				t.Errorf("the sessions are %q and %q; the last request is %+v", a, b, h.lastRequest())
+			}
+			_ = c.Close()
+			pass(time.Millisecond)
+			if got := h.closedSessions(); !slices.Equal(got, []string{min(a, b), max(a, b)}) {
+				t.Errorf("it has closed %q", got)
+			}
+		})
+	}
+}
+
+func TestSessionOverHTTPEndsWithItsClientOrAfterThirtySilentMinutes(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, h *fakeHost) {
+		e, agent := newEndpoint(t, h), caller("agent")
+		leaving, silent := e.connect(agent, withSessions), e.connect(agent, withSessions)
+		first, second := leaving.sessionOf(h, "echo"), silent.sessionOf(h, "echo")
+		if first == second || !strings.HasPrefix(first, "agent/") {
+			t.Errorf("the sessions are %q and %q", first, second)
+		}
+		_ = leaving.Close()
+		pass(time.Second)
+		if got := h.closedSessions(); !slices.Equal(got, []string{first}) {
+			t.Errorf("after one has left it has closed %q", got)
+		}
+		if pass(29 * time.Minute); len(h.closedSessions()) != 1 {
+			t.Error("the silent one has ended early")
+		}
+		if pass(time.Minute + time.Second); !slices.Contains(h.closedSessions(), second) {
+			t.Error("the silent one goes on")
+		}
+	})
+}
+
+func TestStatelessRevisionOverHTTPOpensNoSession(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, h *fakeHost) {
+		if got := newEndpoint(t, h).connect(caller("agent"), stateless).sessionOf(h, "echo"); got != "" {
+			t.Errorf("got %q", got)
+		}
+	})
+}
