@@ -120,13 +120,18 @@ func mayImport() map[string][]string {
 		"integration/arch":     {},
 		"integration/bench":    {"", "cmd/host/loadgen", "cmd/host/output", "host/client", "host/embed", "proto/values"},
 		"integration/census":   {"plugin/proc"},
-		"integration/compat":   {},
+		"integration/compat":   {"integration/internal/release"},
 		"integration/program":  {},
+		"integration/releases": {},
 		"integration/values":   {},
 		"integration/chaos":    {},
 		"integration/install":  {},
 		"integration/failover": {"", "cluster/link", "host/client", "proto/errdefs"},
 		"integration":          {},
+
+		"integration/internal/release": {},
+		"integration/internal/testrun": {},
+		"internal/timed":               {},
 	}
 }
 

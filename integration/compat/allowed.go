@@ -2,35 +2,29 @@ package main
 
 import (
 	_ "embed"
-	"strings"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
+
+const allowedFile = "integration/compat/allowed.txt"
 
 //go:embed allowed.txt
 var allowed string
 
-// without drops the faults that a list allows, and adds one for each line of the list that
-// gives no reason or allows nothing.
-func without(faults []fault, list string) []fault {
-	reasons := map[string]string{}
-	for line := range strings.Lines(list) {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
-			name, reason := cutLast(line, " # ")
-			reasons[strings.TrimSpace(name)] = strings.TrimSpace(reason)
-		}
-	}
-	var left []fault
-	for _, f := range faults {
-		reason, ok := reasons[f.name]
-		delete(reasons, f.name)
+// without drops the faults that are allowed for a release, and adds one for each of the release's
+// exceptions that allows nothing.
+func without(faults []fault, r release.Release, exceptions []release.Exception) []fault {
+	left := slices.Clone(faults)
+	for _, e := range exceptions {
+		named := func(f fault) bool { return f.name == e.What }
 		switch {
-		case !ok:
-			left = append(left, f)
-		case reason == "":
-			left = append(left, fault{f.name, "is allowed without a reason: write it behind \" # \""})
+		case !e.AppliesTo(r):
+		case slices.ContainsFunc(faults, named):
+			left = slices.DeleteFunc(left, named)
+		default:
+			left = append(left, fault{e.What, "is allowed to differ and doesn't: remove " + e.Where})
 		}
-	}
-	for name := range reasons {
-		left = append(left, fault{name, "is allowed to differ and doesn't: remove the line from integration/compat/allowed.txt"})
 	}
 	return left
 }

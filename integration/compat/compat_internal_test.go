@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"go/ast"
 	"go/parser"
@@ -9,6 +10,8 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
 
 // sources are packages by their path, as source.
@@ -131,6 +134,20 @@ type Nest[T any] = reptile.Nest[T]
 	expect(t, "an alias forgotten", program, sources{pit: strings.Replace(aliases, "type Kind =", "type Sort =", 1), "reptile": moved}, "go pit.Kind")
 }
 
+func TestInternalPackageBehindAnAliasMayMove(t *testing.T) {
+	t.Parallel()
+	const hidden = "package den\ntype Snake struct{ Name string }"
+	behind := func(path, source string) sources {
+		return sources{pit: "package pit\nimport \"" + path + "\"\ntype Snake = den.Snake", path: source}
+	}
+	program, err := record(importing(behind(pit+"/internal/den", hidden)), pit)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(t, "it moves", program, behind(module+"/internal/den", hidden), "")
+	expect(t, "a field is lost", program, behind(pit+"/internal/den", strings.Replace(hidden, "Name", "Title", 1)), "go pit.Snake.Name")
+}
+
 // expect checks that a program finds exactly one fault, with this name, or none.
 func expect(t *testing.T, name, program string, later sources, want string) {
 	t.Helper()
@@ -199,17 +216,53 @@ func drop(d description, prefixes ...string) {
 	}
 }
 
-func TestOnlyWhatHasAReasonMayDiffer(t *testing.T) {
+func TestLostRouteOperationOrMetricIsNamedOnce(t *testing.T) {
+	t.Parallel()
+	describe := func(document string) description {
+		d := description{"route GET /v1/pit": "for the role read", "metric feeds": "a counter", "metric feeds pool": "a label"}
+		var parsed any
+		if err := json.Unmarshal([]byte(document), &parsed); err != nil {
+			t.Fatal(err)
+		}
+		d.addDocument("openapi", parsed)
+		return d
+	}
+	const document = `{"paths": {"/feed": {"operationId": "feed", "summary": "Feeds.", "parameters": [{"name": "A", "in": "header"}]}}}`
+	for name, tt := range map[string]struct{ old, new, dropped, want string }{
+		"prose":               {old: "Feeds.", new: "Gives food."},
+		"one more parameter":  {old: `[{`, new: `[{"name": "B", "in": "query"}, {`},
+		"an operationId":      {old: `"feed"`, new: `"pit.feed"`, want: "openapi paths /feed operationId"},
+		"a path":              {old: "/feed", new: "/nourish", want: "openapi paths /feed"},
+		"a parameter":         {old: `"A"`, new: `"B"`, want: "openapi paths /feed parameters A"},
+		"a route":             {dropped: "route", want: "route GET /v1/pit"},
+		"a metric, and label": {dropped: "metric", want: "metric feeds"},
+		"a label":             {dropped: "metric feeds pool", want: "metric feeds pool"},
+	} {
+		is := describe(strings.Replace(document, tt.old, tt.new, 1))
+		if tt.dropped != "" {
+			drop(is, tt.dropped)
+		}
+		if faults := lost(describe(document), is); tt.want == "" && len(faults) > 0 || tt.want != "" && (len(faults) != 1 || faults[0].name != tt.want) {
+			t.Errorf("%s: found %q, want %q", name, faults, tt.want)
+		}
+	}
+}
+
+func TestExceptionAllowsItsFaultForItsReleaseAlone(t *testing.T) {
 	t.Parallel()
 	found := []fault{{"knob wait", "is 2s, was 1s"}}
 	for list, want := range map[string]string{
 		"":                                "is 2s, was 1s",
-		"# knob wait # a comment":         "is 2s, was 1s",
-		"knob wait":                       "without a reason",
-		"knob wait # no snake is so fast": "",
-		"knob wait # too fast\nknob gone # it was wrong": "remove the line",
+		"# befe254 knob wait # a comment": "is 2s, was 1s",
+		"e02d026 knob wait # too fast":    "is 2s, was 1s",
+		"befe254 knob wait # too fast":    "",
+		"befe254 knob wait # too fast\nbefe254 knob gone # it was wrong": "remove list:2",
 	} {
-		left := without(found, list)
+		exceptions, err := release.ParseExceptions("list", list)
+		if err != nil {
+			t.Fatal(err)
+		}
+		left := without(found, release.All()[0], exceptions)
 		if want == "" && len(left) > 0 || want != "" && (len(left) != 1 || !strings.Contains(left[0].text, want)) {
 			t.Errorf("%q leaves %q, want %q", list, left, want)
 		}

@@ -62,12 +62,14 @@ func libraries(ctx context.Context, dir string) ([]string, error) {
 	var paths []string
 	for _, p := range all {
 		first, _, _ := strings.Cut(short(p.ImportPath), "/")
-		if p.Name != "main" && first != "integration" && first != "examples" && !strings.Contains(p.ImportPath+"/", "/internal/") {
+		if p.Name != "main" && first != "integration" && first != "examples" && !isInternal(p.ImportPath) {
 			paths = append(paths, p.ImportPath)
 		}
 	}
 	return paths, err
 }
+
+func isInternal(path string) bool { return strings.Contains(path+"/", "/internal/") }
 
 // compiled compiles packages in dir and gives an importer of them and of what they need.
 func compiled(ctx context.Context, dir string, paths []string) (types.Importer, error) {
@@ -131,16 +133,27 @@ func recordAll(ctx context.Context, dir string) (map[string]string, error) {
 	return programs, nil
 }
 
-// brokenGo compiles such programs with the libraries in dir.
-func brokenGo(ctx context.Context, dir string, programs map[string]string) ([]fault, error) {
-	paths, err := libraries(ctx, dir)
+// compareLibraries compiles each release's programs with the libraries at root.
+func compareLibraries(ctx context.Context, root string, olds []baseline) (findings, error) {
+	paths, err := libraries(ctx, root)
 	if err != nil {
 		return nil, err
 	}
-	imp, err := compiled(ctx, dir, paths)
+	imp, err := compiled(ctx, root, paths)
 	if err != nil {
 		return nil, err
 	}
+	found := findings{}
+	for _, old := range olds {
+		if found[old.release], err = brokenGo(old.Uses, paths, imp); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+// brokenGo compiles such programs with the libraries at these import paths.
+func brokenGo(programs map[string]string, paths []string, imp types.Importer) ([]fault, error) {
 	var all []fault
 	for _, path := range slices.Sorted(maps.Keys(programs)) {
 		if !slices.Contains(paths, path) {

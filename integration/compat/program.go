@@ -3,9 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -14,39 +12,93 @@ import (
 	"strings"
 )
 
-// describe is a file for the package of the commands that makes the program print what there is to set.
-//
-//go:embed testdata/describe.go
-var describe []byte
-
-// description is each command, flag and knob of the program, with what it means.
+// description is each command, flag, knob, route and so on of the program, with what it means.
 type description map[string]string
 
-// describeProgram builds the program of a tree with a file more, which the tree never sees.
-// It tries the values of the earlier description too.
-func describeProgram(ctx context.Context, tree, scratch string, earlier description) (description, error) {
-	// A package of their own since the program has two names.
-	folder, text := filepath.Join(tree, "cmd", "host", "cli"), bytes.Replace(describe, []byte("\npackage main\n"), []byte("\npackage cli\n"), 1)
-	if _, err := os.Stat(folder); err != nil {
-		folder, text = filepath.Join(tree, "cmd", "host"), describe
+// compareProgram compares the program at root with that of each release.
+func compareProgram(ctx context.Context, root string, olds []baseline) (findings, error) {
+	earlier := description{}
+	for _, old := range olds {
+		maps.Copy(earlier, old.Program)
 	}
-	file, overlay, asked := filepath.Join(scratch, "describe.go"), filepath.Join(scratch, "overlay.json"), filepath.Join(scratch, "earlier.json")
-	places, err := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(folder, "describe.go"): file}})
+	later, err := describeProgram(ctx, root, root, earlier)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(os.WriteFile(file, text, 0o600), os.WriteFile(overlay, places, 0o600), write(asked, earlier)); err != nil {
+	found := findings{}
+	for _, old := range olds {
+		found[old.release] = lost(old.Program, later)
+	}
+	return found, nil
+}
+
+// describeProgram lets the program of a tree describe itself. The program also tries the values
+// of knobs in the earlier description.
+func describeProgram(ctx context.Context, root, tree string, earlier description) (description, error) {
+	scratch, err := os.MkdirTemp("", "compat-")
+	if err != nil {
 		return nil, err
 	}
-	out, err := output(ctx, tree, "go", "run", "-overlay", overlay, "./cmd/host", asked)
+	defer func() { _ = os.RemoveAll(scratch) }()
+	program, err := buildDescriber(ctx, tree, scratch)
 	if err != nil {
-		return nil, fmt.Errorf("let the program describe itself, with integration/compat/testdata/describe.go: %w", err)
+		return nil, fmt.Errorf("build the program with the files of integration/compat/testdata: %w", err)
+	}
+	asked := filepath.Join(scratch, "earlier.json")
+	if err := write(asked, earlier); err != nil {
+		return nil, err
+	}
+	out, err := output(ctx, scratch, program, "describe-itself", asked)
+	if err != nil {
+		return nil, err
 	}
 	var d description
 	if err := json.Unmarshal(out, &d); err != nil {
 		return nil, fmt.Errorf("read how the program describes itself: %w", err)
 	}
-	return d, nil
+	if hasHTTP(tree) {
+		err = describeHTTP(ctx, d, hostSetup{program: program, dir: scratch, python: interpreter(root), sdk: filepath.Join(tree, "python", "src")})
+	}
+	return d, err
+}
+
+// buildDescriber builds the program of a tree into scratch, and returns its path. An overlay adds
+// the command describe-itself, so the tree stays as it is.
+func buildDescriber(ctx context.Context, tree, scratch string) (string, error) {
+	names, folder, clause := []string{"describe.go"}, filepath.Join(tree, "cmd", "host", "cli"), "\npackage cli\n"
+	if !isThere(folder) { // the first release has its commands in the main package
+		folder, clause = filepath.Join(tree, "cmd", "host"), "\npackage main\n"
+	}
+	if hasHTTP(tree) {
+		names = append(names, "describemore.go")
+	}
+	added := map[string]string{}
+	for _, name := range names {
+		text, err := extractors.ReadFile("testdata/" + name)
+		if err != nil {
+			return "", err
+		}
+		file := filepath.Join(scratch, name)
+		added[filepath.Join(folder, name)] = file
+		if err := os.WriteFile(file, bytes.Replace(text, []byte("\npackage main\n"), []byte(clause), 1), 0o600); err != nil {
+			return "", err
+		}
+	}
+	overlay, program := filepath.Join(scratch, "overlay.json"), filepath.Join(scratch, "program")
+	if err := write(overlay, map[string]any{"Replace": added}); err != nil {
+		return "", err
+	}
+	// Without symbols the link is faster.
+	_, err := output(ctx, tree, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-overlay", overlay, "-o", program, "./cmd/host")
+	return program, err
+}
+
+// hasHTTP is false for the first release, which has no HTTP listener, metrics or list of JSON outputs.
+func hasHTTP(tree string) bool { return isThere(filepath.Join(tree, "host", "httpapi")) }
+
+func isThere(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 const (
@@ -60,7 +112,7 @@ func lost(earlier, later description) []fault {
 	for name, was := range earlier {
 		is, ok := later[name]
 		switch {
-		case !ok && strings.Contains(name, "="):
+		case !ok && strings.HasPrefix(name, "knob ") && strings.Contains(name, "="):
 			texts[name] = refused
 		case !ok:
 			texts[name] = gone
@@ -82,12 +134,16 @@ func above(name string) []string {
 	kind, what, _ := strings.Cut(name, " ")
 	before, last := cutLast(what, " ")
 	switch kind {
-	case "command":
-		return []string{"command " + before}
+	case "knob":
+		return aboveKnob(what)
 	case "flag":
 		parent, _ := cutLast(before, " ")
 		return []string{"command " + before, "flag " + parent + " " + last}
 	}
+	return []string{kind + " " + before}
+}
+
+func aboveKnob(what string) []string {
 	// What a pool's file and the environment say is what the knob's own name says.
 	knob, value, isSet := strings.Cut(what, "=")
 	plain := strings.TrimPrefix(knob, "pools.a.")

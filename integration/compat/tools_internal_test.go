@@ -26,15 +26,6 @@ func folder(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-// changed is a copy of files with one text replaced in all of them.
-func changed(files map[string]string, was, is string) map[string]string {
-	later := map[string]string{}
-	for name, content := range files {
-		later[name] = strings.ReplaceAll(content, was, is)
-	}
-	return later
-}
-
 func repository(t *testing.T) string {
 	t.Helper()
 	root, err := filepath.Abs(filepath.Join("..", ".."))
@@ -44,17 +35,29 @@ func repository(t *testing.T) string {
 	return root
 }
 
+// changed is a copy of files with one text replaced in all of their names and contents.
+func changed(files map[string]string, was, is string) map[string]string {
+	later := map[string]string{}
+	for name, content := range files {
+		later[strings.ReplaceAll(name, was, is)] = strings.ReplaceAll(content, was, is)
+	}
+	return later
+}
+
 func TestPlantedFaultsInPythonAreFound(t *testing.T) {
 	t.Parallel()
 	files := map[string]string{
-		"snakepit/__init__.py": "from snakepit._pit import Snake, feed\n__all__ = ['Snake', 'feed']\n",
-		"snakepit/_pit.py": "class Snake:\n    def hiss(self, times: int) -> None: ...\n    def _shed(self) -> None: ...\n" +
+		"python/pyproject.toml":           "[project.scripts]\nzoo-keeper = 'a:b'\n[project.entry-points.pytest11]\nfixtures = 'a'\n",
+		"python/src/snakepit/__init__.py": "from snakepit._pit import Snake, feed\n__all__ = ['Snake', 'feed']\n",
+		"python/src/snakepit/_pit.py": "class Snake:\n    def hiss(self, times: int) -> None: ...\n    def _shed(self) -> None: ...\n" +
 			"def feed(snake: Snake, prey: str = 'mouse') -> None: ...\ndef clean(deep: bool) -> None: ...\n",
+		"python/src/snakepit/testing.py":         "def pretend() -> None: ...\n",
+		"python/src/snakepit_bridge/__init__.py": "def cross() -> None: ...\n",
 	}
-	earlier := folder(t, files)
+	earlier := []baseline{{tree: folder(t, files)}}
 	for name, tt := range map[string]struct{ old, new, want string }{
-		"nothing":                    {"", "", ""},
-		"a name":                     {"'feed'", "'fed'", "python snakepit.feed"},
+		"nothing":                    {"Snake", "Snake", ""},
+		"a name":                     {"feed", "fed", "python snakepit.feed"},
 		"a method":                   {"hiss", "rattle", "python snakepit._pit.Snake.hiss"},
 		"a parameter":                {"times", "count", "python snakepit._pit.Snake.hiss(times)"},
 		"a parameter's default":      {"'mouse'", "'rat'", "python snakepit._pit.feed(prey)"},
@@ -64,22 +67,18 @@ func TestPlantedFaultsInPythonAreFound(t *testing.T) {
 		"a private module's own":     {"clean(deep", "tidy(deep", ""},
 		"one more name":              {"'feed'", "'feed', 'clean'", ""},
 		"a public name's own module": {"_pit", "_snakes", ""},
+		"a public module":            {"testing", "trying", "python snakepit.testing"},
+		"a public module's name":     {"pretend", "act", "python snakepit.testing.pretend"},
+		"another package":            {"snakepit_bridge", "snakepit_ford", "python snakepit_bridge"},
+		"another package's name":     {"cross", "wade", "python snakepit_bridge.cross"},
+		"a script":                   {"zoo-keeper", "keeper", "python script zoo-keeper"},
+		"an entry point":             {"fixtures", "helpers", "python entry point pytest11 fixtures"},
 	} {
-		later := changed(files, tt.old, tt.new)
-		if tt.old == "" {
-			later = files
-		}
-		if tt.old == "'feed'" && tt.want != "" {
-			later["snakepit/__init__.py"] = "from snakepit._pit import Snake\n__all__ = ['Snake']\n"
-		}
-		if tt.old == "_pit" {
-			later["snakepit/_snakes.py"] = files["snakepit/_pit.py"]
-			delete(later, "snakepit/_pit.py")
-		}
-		faults, err := brokenPython(t.Context(), repository(t), earlier, folder(t, later))
+		found, err := comparePython(t.Context(), repository(t), folder(t, changed(files, tt.old, tt.new)), earlier)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
+		faults := found[earlier[0].release]
 		if tt.want == "" && len(faults) > 0 || tt.want != "" && !slices.ContainsFunc(faults, func(f fault) bool { return f.name == tt.want }) {
 			t.Errorf("%s: found %q, want %q", name, faults, tt.want)
 		}

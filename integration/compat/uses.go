@@ -50,8 +50,12 @@ func identifier(path string) string {
 	return strings.NewReplacer("/", "_", "-", "_", ".", "_").Replace(short(path))
 }
 
+// qualify imports a package, unless it's internal: users can't name such a package, so a line
+// that does won't compile, and record drops it.
 func (u *uses) qualify(pkg *types.Package) string {
-	u.imports[pkg.Path()] = true
+	if !isInternal(pkg.Path()) {
+		u.imports[pkg.Path()] = true
+	}
 	return identifier(pkg.Path())
 }
 

@@ -10,10 +10,29 @@ import (
 	"path/filepath"
 )
 
-func buf(root string) string { return filepath.Join(root, ".bin", "buf") }
+// buf is the clone's own buf, or else the one on the PATH.
+func buf(root string) string {
+	if own, err := exec.LookPath(filepath.Join(root, ".bin", "buf")); err == nil {
+		return own
+	}
+	return "buf"
+}
+
+// compareWire compares the .proto files at root with those of each release.
+func compareWire(ctx context.Context, root string, olds []baseline) (findings, error) {
+	found := findings{}
+	for _, old := range olds {
+		faults, err := brokenWire(ctx, root, filepath.Join(old.tree, "proto"), filepath.Join(root, "proto"))
+		if err != nil {
+			return nil, err
+		}
+		found[old.release] = faults
+	}
+	return found, nil
+}
 
 // brokenWire compares the .proto files of two folders, by the rules of the later one's
-// buf.yaml. The earlier ones may also be in one file, as buf builds it.
+// buf.yaml.
 func brokenWire(ctx context.Context, root, earlier, later string) ([]fault, error) {
 	out, err := output(ctx, later, buf(root), "breaking", "--against", earlier, "--error-format", "json")
 	var exit *exec.ExitError

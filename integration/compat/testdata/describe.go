@@ -1,6 +1,6 @@
-// This file is built into the program, of either commit, and prints what there is to
-// set: each command, flag and knob with what it means. The earlier commit's answer, in the
-// file that the first argument names, says which values to try beside its own.
+// This file is built into the program, of a release or of the working tree. With it,
+// `snakepit describe-itself FILE` prints each command, flag, knob and reason of an error with what
+// it means. FILE has the answers of the releases, which say which values to try beside its own.
 package main
 
 import (
@@ -11,8 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 type description map[string]string
@@ -20,8 +22,11 @@ type description map[string]string
 var earlier description
 
 func init() {
+	if len(os.Args) != 3 || os.Args[1] != "describe-itself" {
+		return
+	}
 	d := description{}
-	content, err := os.ReadFile(os.Args[1])
+	content, err := os.ReadFile(os.Args[2])
 	if err == nil {
 		err = json.Unmarshal(content, &earlier)
 	}
@@ -35,6 +40,13 @@ func init() {
 		for _, a := range k.Aliases {
 			d.knob(a.Name, k)
 		}
+	}
+	for _, r := range errdefs.Reasons() {
+		err := errdefs.New(r, "")
+		d["reason "+string(r)] = fmt.Sprintf("of class %s, with the gRPC code %s", errdefs.ToProto(err).GetClass(), status.Code(errdefs.ToStatus(err)))
+	}
+	if later, ok := any(d).(interface{ more() }); ok { // describemore.go
+		later.more()
 	}
 	if err := json.NewEncoder(os.Stdout).Encode(d); err != nil {
 		fmt.Fprintln(os.Stderr, err)
