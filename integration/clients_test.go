@@ -100,11 +100,23 @@ func TestOpenAPIDocumentIsValidAndMakesAClient(t *testing.T) {
 	}
 }
 
-func TestPageInABrowser(t *testing.T) {
-	chromium, err := exec.LookPath("chromium")
+func chromiumPath(t *testing.T) string {
+	t.Helper()
+	path, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("Chromium isn't installed")
 	}
+	return path
+}
+
+func TestPageDiscardsNothingThatItsUserTypedSelectedOrFocused(t *testing.T) {
+	t.Parallel()
+	chromium := chromiumPath(t)
+	newPlace(t).foreign(t).exec(t, "node", "browser_input.mjs", chromium, filepath.Join(program.Root(t), "host", "page", "assets"))
+}
+
+func TestPageInABrowser(t *testing.T) {
+	chromium := chromiumPath(t)
 	p := newPlace(t)
 	at := seat{adapter: p.adapter(t, "shapes.py"), machine: "a", address: "127.0.0.1:0", more: knobs("timing=wan", "crash_barrier=false")}
 	first := p.memberOn(t, "n1", at)

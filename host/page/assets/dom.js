@@ -1,5 +1,7 @@
 // Elements are made of nodes and text, never of markup, so what users wrote stays text.
 
+import { patch } from "./patch.js";
+
 const SVG = new Set(["svg", "g", "polyline", "polygon"]);
 const MAX_ROWS = 200;
 
@@ -15,20 +17,14 @@ export function h(tag, attributes = {}, ...children) {
   return node;
 }
 
-/** Gives an element the children of another. What is the same stays, with its focus and selection.
- * @param {Element} old @param {Element} next */
-export function patch(old, next) {
-  const wanted = [...next.childNodes];
-  wanted.forEach((child, i) => {
-    const had = old.childNodes[i];
-    if (!had) old.append(child);
-    else if (!had.cloneNode().isEqualNode(child.cloneNode())) had.replaceWith(child);
-    else {
-      had.onclick = child.onclick;
-      patch(had, child);
-    }
-  });
-  while (old.childNodes.length > wanted.length) old.lastChild.remove();
+/** Makes content the children of an element, by patching those that it has. @param {Element} element @param {...any} content */
+export const show = (element, ...content) => patch(element, h("div", {}, ...content));
+
+/** Names an element, so that a refresh finds it again when its neighbours come, go or move.
+ * @param {string} key @param {HTMLElement} element */
+export function keyed(key, element) {
+  element.dataset.key = key;
+  return element;
 }
 
 /** @param {string} title @param {...any} content */
@@ -40,11 +36,13 @@ export const badge = (text, good) => h("span", { class: good ? "badge good" : "b
 /** @param {string} text */
 export const pre = (text) => h("pre", { tabindex: 0 }, text);
 
-/** @param {any[]} items @param {Record<string, false | ((item: any) => any)>} columns @param {string} empty */
+/** The first column names a row.
+ * @param {any[]} items @param {Record<string, false | ((item: any) => any)>} columns @param {string} empty */
 export function table(items, columns, empty) {
   if (!items.length) return h("p", { class: "quiet" }, empty);
   const shown = Object.entries(columns).filter(([, cell]) => cell);
-  const row = (item) => h("tr", {}, shown.map(([, cell], i) => h(i ? "td" : "th", { scope: !i && "row" }, cell(item))));
+  const [[, nameOf]] = shown;
+  const row = (item) => h("tr", { "data-key": nameOf(item) }, shown.map(([, cell], i) => h(i ? "td" : "th", { scope: !i && "row" }, cell(item))));
   return [
     h("table", {},
       h("thead", {}, h("tr", {}, shown.map(([name]) => h("th", { scope: "col" }, name)))),

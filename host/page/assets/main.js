@@ -1,72 +1,135 @@
+// Chooses the view, and keeps it up to date.
+//
+// What the user leaves is taken away at once, before the host is asked for what comes next. An answer only
+// fills an empty view or patches the one that is shown, so it discards nothing, however late it comes.
+
 import { get, send, signIn } from "./api.js";
-import { h, patch } from "./dom.js";
-import { tools } from "./tools.js";
-import * as views from "./views.js";
+import { h, show } from "./dom.js";
+import { ToolsView } from "./tools.js";
+import { crashes, nodes, overview, sessions } from "./views.js";
 
 const REFRESH_MS = 2000;
 const VIEWS = { call: ["tools"], read: ["overview", "tools", "sessions", "nodes"] };
+const DRAW = { overview, sessions, nodes, crashes };
+const SIGN_IN = "sign-in";
 
 const [nav, who, trouble, view] = ["header nav", "#who", "#trouble", "#view"].map((s) => document.querySelector(s));
-let shown = new AbortController();
+const tools = new ToolsView(view);
+let allowed = []; // the names of the views that the login may see
+let shown = ""; // the name of the view; empty: none
+let following = new AbortController();
+
+/** The parts of the address: #VIEW, #tools=PATH or #code=CODE=VIEW. */
+const address = () => location.hash.slice(1).split("=");
+
+/** @param {string} wanted */
+const viewFor = (wanted) => (allowed.includes(wanted) ? wanted : allowed[0]);
+
+/** Empties the view for another one. The view that is shown already stays as it is. @param {string} name */
+function enter(name) {
+  if (name === shown) return;
+  shown = name;
+  tools.close();
+  view.replaceChildren();
+}
+
+function navigate() {
+  const [wanted, argument] = address();
+  if (allowed.length > 0) {
+    const name = wanted === "code" ? "" : viewFor(wanted);
+    if (name !== shown) view.focus();
+    enter(name);
+    tools.choose(argument);
+  }
+  route();
+}
 
 /** Shows the view that the address names, until another is chosen. */
 async function route() {
-  shown.abort();
-  const { signal } = (shown = new AbortController());
-  const [name, argument, next = ""] = location.hash.slice(1).split("=");
-  if (name === "code") {
+  following.abort();
+  following = new AbortController();
+  const { signal } = following;
+  const [wanted, argument, next = ""] = address();
+  if (wanted === "code") {
     history.replaceState(null, "", `/#${next}`);
     return signIn(argument).then(route, () => signInForm("This address works once, for 15 minutes. Sign in with a token."));
   }
   try {
-    await follow(await get("/v1/whoami"), name, argument, signal);
+    await follow(wanted, argument, signal);
   } catch (e) {
     if (signal.aborted) return;
     if (e.details?.status === 401) return signInForm("");
-    trouble.textContent = e.details ? e.message : "The host doesn't answer. What is shown may be out of date.";
+    show(trouble, e.details ? e.message : "The host doesn't answer. What is shown may be out of date.");
     setTimeout(() => signal.aborted || route(), REFRESH_MS);
   }
 }
 
-/** @param {{name: string, role: string}} me @param {string} wanted @param {string} argument @param {AbortSignal} left */
-async function follow(me, wanted, argument, left) {
-  const operates = !VIEWS[me.role];
-  const names = VIEWS[me.role] ?? [...VIEWS.read, "crashes"];
-  const name = names.includes(wanted) ? wanted : names[0];
-  const title = (n) => n[0].toUpperCase() + n.slice(1);
-  document.title = `${title(name)} · Snakepit`;
-  nav.replaceChildren(...names.map((n) => h("a", { href: `#${n}`, "aria-current": n === name && "page" }, title(n))));
-  who.replaceChildren(`${me.name} · ${me.role}`, h("button", { onclick: () => send("POST", "/logout").finally(route) }, "Sign out"));
+/** @param {string} wanted @param {string | undefined} argument @param {AbortSignal} left */
+async function follow(wanted, argument, left) {
+  const me = await get("/v1/whoami");
+  if (left.aborted) return;
+  allowed = VIEWS[me.role] ?? [...VIEWS.read, "crashes"];
+  const name = viewFor(wanted);
+  enter(name);
+  showHeader(me);
+  if (name === "tools") return showTools(argument, left);
   for (let first = true; !left.aborted; first = false) {
     if (first || !document.hidden) {
-      const content = await (name === "tools" ? tools(argument, left) : views[name](operates));
+      const content = await DRAW[name](!VIEWS[me.role]);
       if (left.aborted) return;
-      if (first) view.replaceChildren();
-      patch(view, h("div", {}, content));
-      trouble.replaceChildren();
+      show(view, content);
+      show(trouble);
     }
-    if (name === "tools") return;
     await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
   }
 }
 
-/** @param {string} why */
-function signInForm(why) {
-  const token = h("input", { type: "password", required: "", autocomplete: "current-password" });
-  const refusal = h("p", { role: "alert", class: "bad" }, why);
-  const onsubmit = (event) => {
-    event.preventDefault();
-    signIn(token.value).then(route, (e) => refusal.replaceChildren(e.details?.detail ?? e.message));
-  };
-  for (const part of [nav, who, trouble]) part.replaceChildren();
-  view.replaceChildren(h("form", { class: "card narrow", onsubmit }, h("h1", {}, "Sign in"),
-    h("p", {}, "On the host's machine, this makes a token: ", h("code", {}, "snakepit token create --role operate")),
-    h("label", {}, "Token", token), refusal, h("button", { class: "primary" }, "Sign in")));
-  token.focus();
+/** @param {{name: string, role: string}} me */
+function showHeader(me) {
+  const title = (name) => name[0].toUpperCase() + name.slice(1);
+  document.title = `${title(shown)} · Snakepit`;
+  show(nav, allowed.map((name) => h("a", { href: `#${name}`, "data-key": name, "aria-current": name === shown && "page" }, title(name))));
+  show(who, `${me.name} · ${me.role}`, h("button", { onclick: signOut }, "Sign out"));
 }
 
-addEventListener("hashchange", () => {
-  view.focus();
-  route();
-});
+/** @param {string | undefined} path @param {AbortSignal} left */
+async function showTools(path, left) {
+  const answer = await get("/v1/tools");
+  if (left.aborted) return;
+  tools.show(answer.tools, path);
+  show(trouble);
+}
+
+function signOut() {
+  following.abort();
+  enter("");
+  send("POST", "/logout").finally(route);
+}
+
+/** @param {string} why empty: the form says what it has said before */
+function signInForm(why) {
+  following.abort();
+  allowed = [];
+  for (const part of [nav, who, trouble]) part.replaceChildren();
+  if (shown !== SIGN_IN) {
+    enter(SIGN_IN);
+    view.append(tokenForm());
+    view.querySelector("input").focus();
+  }
+  if (why) show(view.querySelector("[role=alert]"), why);
+}
+
+function tokenForm() {
+  const token = h("input", { type: "password", required: "", autocomplete: "current-password" });
+  const refusal = h("p", { role: "alert", class: "bad" });
+  const onsubmit = (event) => {
+    event.preventDefault();
+    signIn(token.value).then(route, (e) => show(refusal, e.details?.detail ?? e.message));
+  };
+  return h("form", { class: "card narrow", onsubmit }, h("h1", {}, "Sign in"),
+    h("p", {}, "On the host's machine, this makes a token: ", h("code", {}, "snakepit token create --role operate")),
+    h("label", {}, "Token", token), refusal, h("button", { class: "primary" }, "Sign in"));
+}
+
+addEventListener("hashchange", navigate);
 route();

@@ -1,27 +1,63 @@
 // The view in which tools are read about and tried.
 
-import { events, get, Problem, send } from "./api.js";
-import { card, h, pre } from "./dom.js";
+import { events, Problem, send } from "./api.js";
+import { card, h, pre, show } from "./dom.js";
 import { bodyOf, fieldsOf } from "./form.js";
 import { span } from "./format.js";
+import { inUse } from "./patch.js";
 
 const MAX_CHUNKS = 200;
 const MAX_TEXT = 100_000;
 const ARGS = /\n+Args:(\n +.*)+/; // the fields show that part of a docstring
 const IMAGES = { iVBORw0KGg: "png", "/9j/": "jpeg", R0lGOD: "gif" }; // how they begin in base64
 
-/** @param {string} chosen the path of a tool @param {AbortSignal} left */
-export async function tools(chosen, left) {
-  const all = (await get("/v1/tools")).tools;
-  const tool = all.find((t) => t.path === chosen) ?? all[0];
-  const link = (t) => h("a", { href: `#tools=${t.path}`, "aria-current": t === tool && "page" }, t.name);
-  const pools = [...Map.groupBy(all, (t) => t.pool || "host")];
-  return [
-    h("div", { class: "row spread" }, h("h1", {}, "Tools"), h("button", { onclick: saveDocument }, "Save openapi.json")),
-    tool
-      ? h("div", { class: "tools" }, h("nav", { class: "card", "aria-label": "Tools" }, pools.map(([pool, own]) => [h("h2", {}, pool), ...own.map(link)])), trial(tool, left))
-      : h("p", { class: "card quiet" }, "There is no tool for this token."),
-  ];
+/** The list of tools beside the form of one. Only the user's choice of another tool or view removes a form. */
+export class ToolsView {
+  #parent;
+  #heading = h("div", { class: "row spread" }, h("h1", {}, "Tools"), h("button", { onclick: saveDocument }, "Save openapi.json"));
+  #links = h("nav", { class: "card", "aria-label": "Tools" });
+  #columns = h("div", { class: "tools" }, this.#links);
+  #none = h("p", { class: "card quiet" }, "There is no tool for this token.");
+  #firstPath;
+  /** @type {{path: string, cards: HTMLElement[], left: AbortController} | undefined} */
+  #trial;
+
+  /** @param {HTMLElement} parent */
+  constructor(parent) {
+    this.#parent = parent;
+  }
+
+  /** Removes the form, unless it's the chosen tool's. @param {string | undefined} path undefined: the first tool */
+  choose(path) {
+    if (this.#trial?.path !== (path ?? this.#firstPath)) this.close();
+  }
+
+  /** Removes the form, and cancels its call. */
+  close() {
+    if (!this.#trial) return;
+    this.#trial.left.abort();
+    for (const part of this.#trial.cards) part.remove();
+    this.#trial = undefined;
+  }
+
+  /** Lists the tools. If no form is shown, it shows that of the chosen tool.
+   * @param {Record<string, any>[]} all @param {string | undefined} path */
+  show(all, path) {
+    this.#firstPath = all[0]?.path;
+    if (!this.#trial && all.length > 0) this.#open(all.find((t) => t.path === path) ?? all[0]);
+    const link = (t) => h("a", { href: `#tools=${t.path}`, "data-key": t.path, "aria-current": t.path === this.#trial.path && "page" }, t.name);
+    const pools = [...Map.groupBy(all, (t) => t.pool || "host")];
+    show(this.#links, pools.map(([pool, own]) => [h("h2", { "data-key": pool }, pool), ...own.map(link)]));
+    const body = this.#trial ? this.#columns : this.#none;
+    if (!body.isConnected) this.#parent.replaceChildren(this.#heading, body);
+  }
+
+  /** @param {Record<string, any>} tool */
+  #open(tool) {
+    const left = new AbortController();
+    this.#trial = { path: tool.path, cards: trial(tool, left.signal), left };
+    this.#columns.append(...this.#trial.cards);
+  }
 }
 
 async function saveDocument() {
@@ -40,12 +76,17 @@ function trial(tool, left) {
   const submit = async (event) => {
     event.preventDefault();
     running.abort();
-    running = new AbortController();
-    const [body, began, signal] = [await bodyOf(fields), performance.now(), AbortSignal.any([running.signal, left])];
+    const own = new AbortController();
+    running = own;
+    const signal = AbortSignal.any([own.signal, left]);
+    const body = await bodyOf(fields);
+    if (running !== own) return;
+    const began = performance.now();
     command.textContent = curl(tool, body, session.value);
     state.textContent = "Running …";
     const headers = { Accept: "application/x-ndjson", "Snakepit-Session": String.fromCharCode(...new TextEncoder().encode(session.value)) };
     const failure = await run(tool, { body, headers, signal }, output).catch((e) => e);
+    if (running !== own) return; // the result's card belongs to a later run
     for (const f of fields) f.input.ariaInvalid = failure?.details?.path?.split(/[.[]/)[1] === f.name ? "true" : null;
     if (failure?.details?.exception?.traceback) output.append(pre(failure.details.exception.traceback));
     state.className = failure ? "bad" : "good";
@@ -70,11 +111,16 @@ async function run(tool, request, output) {
     if (event.done) return;
     if (event.error) throw new Problem(event.error);
     const p = event.progress;
-    if (p) progress.replaceChildren(h("label", {}, p.message || "Progress", h("progress", p.total ? { value: p.done, max: p.total } : {})));
+    if (p) show(progress, h("label", {}, p.message || "Progress", h("progress", p.total ? { value: p.done, max: p.total } : {})));
     if ("chunk" in event) chunks.append(shown(tool, event.chunk));
-    if (chunks.childElementCount > MAX_CHUNKS) chunks.firstChild.remove();
+    if (chunks.childElementCount > MAX_CHUNKS) dropOldest(chunks);
   }
   throw new Error("The connection broke; the call may have run.");
+}
+
+/** Removes the oldest chunk that has neither the focus nor a part of the selection. @param {HTMLElement} chunks */
+function dropOldest(chunks) {
+  [...chunks.children].find((chunk) => !inUse(chunk))?.remove();
 }
 
 /** @param {Record<string, any>} tool @param {unknown} value */

@@ -2,11 +2,12 @@
 
 import { get, send } from "./api.js";
 import { charts } from "./charts.js";
-import { ask, badge, card, h, notify, pre, table } from "./dom.js";
+import { ask, badge, card, h, keyed, notify, pre, table } from "./dom.js";
 import { age, bytes, count, span, stacksText } from "./format.js";
 
 /** @param {string} verb @param {string} name @param {() => Promise<unknown>} run */
-const button = (verb, name, run) => h("button", { "aria-label": `${verb} ${name}`, onclick: () => run().catch((e) => notify(e.message)) }, verb);
+const button = (verb, name, run) =>
+  h("button", { "aria-label": `${verb} ${name}`, "data-key": verb, onclick: () => run().catch((e) => notify(e.message)) }, verb);
 
 /** A button that asks first.
  * @param {string} verb @param {string} name @param {any} content @param {string} route with * for the name @param {(form: object) => object} bodyOf */
@@ -32,11 +33,26 @@ function poolActions(pool) {
     action("Reload", pool.name, "Every worker is recycled, and the new ones run the adapter as it is now. No call fails.", "POST /v1/pools/*/reload"));
 }
 
+/** Opens the dialog before the host answers: a dialog that opened later would take the focus from the user. @param {string} id */
+async function showStacks(id) {
+  const text = pre("Reading …");
+  ask(id, text);
+  try {
+    const { stacks } = await get(`/v1/workers/${id}/stacks`);
+    text.textContent = stacksText(stacks.reverse());
+  } catch (e) {
+    text.textContent = e.message;
+  }
+}
+
 /** @param {{id: string}} worker */
 const workerActions = ({ id }) => h("div", { class: "row" },
-  button("Stack", id, async () => ask(id, pre(stacksText((await get(`/v1/workers/${id}/stacks`)).stacks.reverse())))),
+  button("Stack", id, () => showStacks(id)),
   action("Drain", id, "The worker is recycled: a new one starts, and this one ends after its calls. No call fails.", "POST /v1/workers/*/drain"),
   action("Kill", id, "Its running calls fail, and what its sessions have in memory is lost.", "POST /v1/workers/*/kill"));
+
+/** @param {string} text */
+const warning = (text) => h("p", { class: "card bad", "data-key": text }, text);
 
 /** @param {boolean} operates */
 export async function overview(operates) {
@@ -45,7 +61,7 @@ export async function overview(operates) {
   return [
     h("div", { class: "row" }, h("h1", {}, "Overview"), badge(status.state, status.state === "ready"),
       h("span", { class: "quiet" }, `node ${status.node} · up ${age(status.started_at)} · version ${status.version}`)),
-    h("div", {}, troubles.map((text) => h("p", { class: "card bad" }, text))),
+    h("div", {}, troubles.map(warning)),
     charts(points ?? []),
     card("Pools", table(status.pools, {
       Pool: (p) => p.name,
@@ -100,14 +116,19 @@ export async function nodes() {
     Sessions: (n) => count(n.sessions),
     "Free disk": (n) => (n.disk ? bytes(n.disk.free_bytes) : "–"),
     Version: (n) => n.version,
-  }, "This host isn't a node of a cluster.")), c.warnings.map((w) => h("p", { class: "card bad" }, `${w.text}: ${w.hint}`))];
+  }, "This host isn't a node of a cluster.")), c.warnings.map((w) => warning(`${w.text}: ${w.hint}`))];
 }
 
 export async function crashes() {
   const all = (await get("/v1/crashes")).crashes;
-  return [h("h1", {}, "Crashes"), !all.length && h("p", { class: "card quiet" }, "No worker has crashed."), all.map((c) => card(c.worker,
+  return [h("h1", {}, "Crashes"), !all.length && h("p", { class: "card quiet" }, "No worker has crashed."), all.map(crash)];
+}
+
+/** @param {Record<string, any>} c */
+function crash(c) {
+  return keyed(`${c.worker} ${c.at}`, card(c.worker,
     h("p", { class: "row" }, badge(c.exit, false), `${new Date(c.at).toLocaleString()} · ${c.message} · ${bytes(c.rss_bytes)}`),
     table(c.calls, { Tool: (x) => x.tool, Session: (x) => x.session ?? "–", "Bytes of arguments": (x) => count(x.argument_bytes), Time: (x) => span(x.seconds) }, "It had no call."),
     c.stacks.length > 0 && pre(stacksText(c.stacks)),
-    c.log.length > 0 && pre(c.log.join("\n"))))];
+    c.log.length > 0 && pre(c.log.join("\n"))));
 }

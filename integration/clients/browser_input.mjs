@@ -1,0 +1,198 @@
+// No refresh and no late answer discards what a user has typed, selected or focused.
+// The arguments are Chromium's path and the folder of the page's files.
+
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { chromium } from "playwright-core";
+import { crash, FakeHost, problem, tool, worker } from "./fake_host.mjs";
+
+const REFRESH_MS = 2000;
+
+const [executablePath, assets] = process.argv.slice(2);
+const browser = await chromium.launch({ executablePath, args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"] });
+after(() => browser.close());
+
+// A new page costs a process. The tests share this one, and each loads it anew.
+const page = await browser.newPage();
+page.setDefaultTimeout(60_000);
+const faults = [];
+page.on("pageerror", (e) => faults.push(e.message));
+await page.clock.install();
+
+const see = (text) => page.getByText(text).first().waitFor();
+const role = (kind, name) => page.getByRole(kind, { name, exact: true });
+const selection = () => page.evaluate(() => getSelection().toString().trim());
+const hasFocus = (locator) => locator.evaluate((element) => element === document.activeElement);
+const workers = (...ids) => ({ workers: ids.map((id) => worker(id)) });
+
+/** Brings the next refresh forward, and waits for a text that it shows. */
+async function refresh(text) {
+  await page.clock.fastForward(REFRESH_MS);
+  await see(text);
+}
+
+/** Opens a view of a new fake host, whose answers replace the usual ones. */
+async function open(t, view, answers = {}) {
+  const host = new FakeHost(assets);
+  Object.assign(host.answers, answers);
+  t.after(async () => {
+    await page.goto("about:blank");
+    host.close();
+    assert.deepEqual(faults.splice(0), []);
+  });
+  await page.goto(`${await host.listen()}/#${view}`);
+  return host;
+}
+
+test("a form keeps its values and focus when the answer to the choice of its tool comes late", async (t) => {
+  const host = await open(t, "tools");
+  await see("POST /v1/tools/add");
+  const list = host.hold("/v1/tools");
+  await role("link", "add").press("Enter");
+  await list.asked;
+  await page.getByLabel(/^exact /).selectOption("true");
+  await page.getByLabel(/^a /).fill("41");
+  host.answers["/v1/tools"].tools.unshift(tool("abs"));
+  list.release();
+  await role("link", "abs").waitFor();
+  assert.ok(await hasFocus(page.getByLabel(/^a /)));
+  const sent = page.waitForRequest(/tools\/add$/);
+  await role("button", "Run").press("Enter");
+  assert.deepEqual((await sent).postDataJSON(), { a: 41, exact: true });
+});
+
+for (const [kind, name, path, next] of [["link", "count", "/v1/whoami", "POST /v1/tools/count"], ["link", "Nodes", "/v1/whoami", "One host"], ["button", "Sign out", "/logout", "Sign in"]]) {
+  test(`a form that is left by "${name}" takes no input while the host is asked`, async (t) => {
+    const host = await open(t, "tools", { "/logout": {} });
+    await see("POST /v1/tools/add");
+    const answer = host.hold(path);
+    await role(kind, name).press("Enter");
+    await answer.asked;
+    assert.equal(await page.locator("input").count(), 0);
+    if (path === "/logout") host.answers["/v1/whoami"] = problem(401, "no token");
+    answer.release();
+    await see(next);
+  });
+}
+
+test("links keep the focus when an answer comes late", async (t) => {
+  const host = await open(t, "tools");
+  for (const [chosen, focused, next] of [["count", "add", "POST /v1/tools/count"], ["Nodes", "Sessions", "One host"]]) {
+    await role("link", chosen).waitFor();
+    const answer = host.hold("/v1/whoami");
+    await role("link", chosen).press("Enter");
+    await answer.asked;
+    await role("link", focused).focus();
+    answer.release();
+    await see(next);
+    assert.ok(await hasFocus(role("link", focused)), focused);
+  }
+});
+
+test("a token that is being typed stays when a code is refused late", async (t) => {
+  const host = await open(t, "", { "/v1/whoami": problem(401, "no token"), "/login": problem(401, "unknown") });
+  await see("Sign in");
+  const login = host.hold("/login");
+  await page.goto(new URL("/#code=used", page.url()).href);
+  await login.asked;
+  await page.getByLabel("Token").fill("spk_half");
+  login.release();
+  await see("This address works once");
+  assert.equal(await page.getByLabel("Token").inputValue(), "spk_half");
+  assert.ok(await hasFocus(page.getByLabel("Token")));
+});
+
+test("a button keeps the focus when rows around it come, go and move", async (t) => {
+  const host = await open(t, "overview");
+  await role("button", "Kill w2").focus();
+  for (const ids of [["w2", "w3", "w4"], ["w5", "w4", "w3", "w2"], ["w2", "w6", "w3"]]) {
+    const added = ids.toSorted().at(-1);
+    host.answers["/v1/workers"] = workers(...ids);
+    await refresh(added);
+    assert.ok(await hasFocus(role("button", "Kill w2")), added);
+    assert.deepEqual(await page.getByRole("rowheader").allTextContents(), ["default", ...ids]);
+  }
+});
+
+test("the focus never passes to the button of another worker", async (t) => {
+  const host = await open(t, "overview");
+  await role("button", "Kill w2").focus();
+  host.answers["/v1/workers"] = workers("w1", "w4", "w3");
+  await refresh("w4");
+  assert.equal(await page.locator("button:focus").count(), 0);
+});
+
+test("selected text stays as it is, and follows the host again afterwards", async (t) => {
+  const host = await open(t, "overview", { "/v1/workers": { workers: [worker("w1", { calls: 123 })] } });
+  await page.getByText("123", { exact: true }).selectText();
+  host.answers["/v1/workers"] = { workers: [worker("w0"), worker("w1", { calls: 456, state: "draining" })] };
+  await refresh("draining");
+  assert.equal(await selection(), "123");
+  await page.evaluate(() => getSelection().removeAllRanges());
+  await refresh(/^456$/);
+});
+
+test("a crash's log stays selected when a newer crash comes", async (t) => {
+  const host = await open(t, "crashes", { "/v1/crashes": { crashes: [crash("w1")] } });
+  await page.getByText("the log of w1").selectText();
+  host.answers["/v1/crashes"].crashes.unshift(crash("w2"));
+  await refresh("the log of w2");
+  assert.equal(await selection(), "the log of w1");
+});
+
+test("a session's button keeps the focus when the number of sessions changes", async (t) => {
+  const sessions = (...ids) => ({ sessions: ids.map((id) => ({ id, pool: "default", node: "n1", opened_at: null })) });
+  const host = await open(t, "sessions", { "/v1/sessions": sessions("b") });
+  await role("button", "End b").focus();
+  host.answers["/v1/sessions"] = sessions("a", "b");
+  await refresh("2 open");
+  assert.ok(await hasFocus(role("button", "End b")));
+});
+
+test("the focus stays while the host fails and when it's back", async (t) => {
+  const host = await open(t, "overview");
+  await role("button", "Drain w2").focus();
+  host.answers["/v1/workers"] = problem(503, "the host is away");
+  await refresh("the host is away");
+  host.answers["/v1/workers"] = workers("w1", "w2", "w3", "w4");
+  await refresh("w4");
+  assert.ok(await hasFocus(role("button", "Drain w2")));
+});
+
+test("a dialog keeps its value through a refresh and a late stack, and gives the focus back", async (t) => {
+  const host = await open(t, "overview", { "/v1/workers/w1/stacks": { stacks: [] } });
+  const stacks = host.hold("/v1/workers/w1/stacks");
+  await role("button", "Stack w1").press("Enter");
+  await stacks.asked;
+  assert.equal(await role("dialog", "w1").count(), 1, "the dialog opens before its answer");
+  await role("button", "Close").press("Enter");
+  await role("button", "Resize default").press("Enter");
+  await page.getByLabel("Workers").fill("7");
+  const answered = page.waitForResponse(/stacks$/);
+  stacks.release();
+  await (await answered).finished();
+  host.answers["/v1/status"].pools = [{ ...host.answers["/v1/status"].pools[0], size: 2 }];
+  await refresh("1 of 2 ready");
+  assert.equal(await page.getByLabel("Workers").inputValue(), "7");
+  assert.ok(await hasFocus(page.getByLabel("Workers")));
+  await role("button", "Cancel").press("Enter");
+  await page.locator("dialog").waitFor({ state: "detached" });
+  assert.ok(await hasFocus(role("button", "Resize default")));
+});
+
+test("a selected chunk stays when later chunks push the oldest out", async (t) => {
+  let stream;
+  const send = (event) => stream.write(`${JSON.stringify(event)}\n`);
+  const begin = (response) => {
+    stream = response;
+    send({ chunk: "the first" });
+  };
+  await open(t, "tools", { "/v1/tools/add": begin });
+  await role("button", "Run").press("Enter");
+  await page.getByText("the first", { exact: true }).selectText();
+  for (let i = 0; i < 250; i++) send({ chunk: `chunk ${i}` });
+  send({ done: {} });
+  await see("Done in");
+  assert.equal(await selection(), "the first");
+  assert.equal(await page.getByText(/^chunk \d+$/).count(), 199);
+});
