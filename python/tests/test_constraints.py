@@ -3,6 +3,7 @@
 import dataclasses
 import datetime as dt
 from decimal import Decimal
+import re
 from typing import Annotated, Any, NotRequired, TypedDict
 
 import annotated_types as at
@@ -12,7 +13,6 @@ import pydantic
 import pytest
 
 from hinted import refusal, schema_of, signature_of, take
-from snakepit import DefinitionError
 
 
 @pytest.mark.parametrize(
@@ -94,9 +94,12 @@ class Odd(at.BaseMetadata):
         (Annotated[str, at.Gt(2)], "not supported between"),
     ],
 )
-def test_constraint_that_cannot_be_checked_is_refused_at_the_start(hint: Any, why: str) -> None:
-    with pytest.raises(DefinitionError, match=f"the hint of 'x'.*{why}"):
-        signature_of(hint)
+def test_constraint_that_cannot_be_checked_is_ignored_with_a_warning(
+    hint: Any, why: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    value = hint.__origin__("7")
+    assert take(hint, value) == value
+    assert re.search(f"tool 'f'.*the hint of 'x' is ignored.*{why}", caplog.text)
 
 
 def test_union_that_crashes_msgspec_is_kept_from_it() -> None:

@@ -231,16 +231,15 @@ class Client:
     ("hint", "instead"),
     [
         (socket.socket, "make it in the tool"),
-        (list[logging.Logger], "make it in the tool"),
+        (tuple[logging.Logger, int], "make it in the tool"),
         (Client, "make it in the tool"),
         (Callable[[int], int], "take a function's name"),
         (Iterator[int], "use list, or Input"),
         (IO[bytes], "use bytes"),
     ],
 )
-def test_type_that_callers_cannot_send_is_refused_at_the_start(hint: Any, instead: str) -> None:
-    with pytest.raises(DefinitionError, match=f"the hint of 'x'.*{instead}"):
-        signature_of(hint)
+def test_type_that_callers_cannot_send_is_refused_at_each_call(hint: Any, instead: str) -> None:
+    assert re.search(f"f can't be called: its parameter 'x'.*{instead}", refusal(hint, 1).message)
     assert signature_of(hint, default=None).bind({}) == ([], {"x": None})
 
 
@@ -252,8 +251,7 @@ class Unbuilt:
 
 def test_type_that_pydantic_cannot_build_is_refused_where_it_is_needed() -> None:
     assert signature_of(Unbuilt, default=None).bind({}) == ([], {"x": None})
-    with pytest.raises(DefinitionError, match="a library is missing"):
-        signature_of(Unbuilt)
+    assert "a library is missing" in refusal(Unbuilt, 1).message
 
 
 def test_extra_arguments_that_callers_cannot_send_are_only_refused_when_sent() -> None:

@@ -46,6 +46,7 @@ func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
 		d.okf("adapter", "%s", found)
 	}
 	d.schemas(worker.Tools)
+	d.uncallable(worker.Tools)
 }
 
 func failedPart(err error) string {

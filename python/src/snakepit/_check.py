@@ -10,11 +10,9 @@ import msgspec
 from snakepit import errors
 from snakepit._hints import (
     NOT_NATIVE,
-    HintError,
     Impossible,
     Misfit,
     Node,
-    Reader,
     as_it_is,
     msgspec_knows,
 )
@@ -64,23 +62,12 @@ class Checker:
             raise errors.InvalidArgumentsError(text, path=path) from None
 
 
-def read(reader: Reader, hint: Any, *, needed: bool) -> Checker:
-    """Reads a hint.
-
-    Args:
-        reader: the reader of the tool's hints.
-        hint: the hint.
-        needed: every call has to give a value.
-
-    Raises:
-        HintError: values can't be checked against it, or none that a caller sends can fit.
-    """
-    node = reader.read(hint)
-    bad = node.impossible(set()) if needed else None
-    if isinstance(bad, Impossible):
-        msg = f"callers can't send a value of type {bad.name}; {bad.advice()}"
-        raise HintError(msg)
-    return Checker(node)
+def why_unfillable(checker: Checker) -> str:
+    """Says why no value that a caller sends can fit a hint; empty if some value can."""
+    bad = checker.node.impossible(set())
+    if not isinstance(bad, Impossible):
+        return ""
+    return f"callers can't send a value of type {bad.name}; {bad.advice()}"
 
 
 def check(value: object, hint: Checker, path: str = "$") -> Any:

@@ -16,8 +16,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 import msgspec
 
 from snakepit import errors
-from snakepit._check import Checker, suggest
-from snakepit._check import read as read_hint
+from snakepit._check import Checker, suggest, why_unfillable
 from snakepit._context import Context, Input
 from snakepit._hints import (
     MISSING,
@@ -52,6 +51,20 @@ _asdict: Final = msgspec.structs.asdict
 _convert: Final = msgspec.convert
 _SIMPLE: Final = (bool, int, float, str, type(None))
 _MAX_SCHEMA: Final = 256 << 10
+# `snakepit doctor` looks for this at the start of the $comment of an input schema.
+_UNCALLABLE: Final = "can't be called: "
+
+
+@dataclass(frozen=True, slots=True)
+class Unfillable:
+    """A parameter that every call must give, and for which no caller can send a value."""
+
+    parameter: str
+    why: str
+
+    def text(self) -> str:
+        """Says what is wrong with the tool, as the end of a sentence that names the tool."""
+        return f"{_UNCALLABLE}its parameter {self.parameter!r} has no default, and {self.why}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,6 +92,12 @@ class Signature:
     stream: bool
     input_schema: str
     output_schema: str
+    name: str
+    """The tool's name, for errors."""
+    unfillable: Unfillable | None
+    """Why the tool can't be called; None if it can."""
+    ignored: tuple[str, ...]
+    """A sentence for each part of a hint that can't be checked."""
 
     def bind(self, given: object) -> tuple[list[Any], dict[str, Any]]:
         """Checks arguments, and splits them into positional and named ones.
@@ -86,7 +105,14 @@ class Signature:
         Raises:
             InvalidArgumentsError: they don't fit; the error has the path.
         """
-        named = self._check(given) if self.extra is None else self._check_extra(given, self.extra)
+        extra = self.extra
+        try:
+            named = self._check(given) if extra is None else self._check_extra(given, extra)
+        except errors.InvalidArgumentsError:
+            if self.unfillable is None:
+                raise
+            text, path = f"{self.name} {self.unfillable.text()}", f"$.{self.unfillable.parameter}"
+            raise errors.InvalidArgumentsError(text, path=path) from None
         if not self.positional:
             return [], named
         return [named.pop(name) for name in self.positional], named
@@ -218,6 +244,7 @@ class _Reader:
         self._plain = getattr(function, "__func__", function)
         self._hints = hints_of(name, function, owner)
         self._reader = Reader()
+        self._ignored: list[str] = []
         self._context = self._input = ""
         self._item = self._check("", Any)
         self._extra: Checker | None = None
@@ -229,6 +256,7 @@ class _Reader:
         for parameter in inspect.signature(self._function).parameters.values():
             self._take(parameter)
         stream, is_async, output = self._result()
+        unfillable = self._unfillable()
         return Signature(
             struct=self._struct(),
             checkers=self._checkers,
@@ -241,8 +269,11 @@ class _Reader:
             item=self._item,
             is_async=is_async,
             stream=stream,
-            input_schema=self._input_schema(),
+            input_schema=self._input_schema(unfillable),
             output_schema=self._output_schema(output),
+            name=self._tool,
+            unfillable=unfillable,
+            ignored=tuple(self._ignored),
         )
 
     def _take(self, p: inspect.Parameter) -> None:
@@ -251,7 +282,7 @@ class _Reader:
             msg = f"tool {self._tool!r}: arguments have names; use a list instead of *{p.name}"
             raise DefinitionError(msg)
         if p.kind is p.VAR_KEYWORD:
-            self._extra = self._check(p.name, hint, needed=False)
+            self._extra = self._check(p.name, hint)
         elif _without_none(hint) is Context:
             self._context = self._only_one(self._context, p, "Context")
         elif get_origin(hint) is Input or hint is Input:
@@ -274,14 +305,24 @@ class _Reader:
             self._positional.append(p.name)
         if p.default is not p.empty:
             self._defaults[p.name] = p.default
-        self._checkers[p.name] = self._check(p.name, hint, needed=p.default is p.empty)
+        self._checkers[p.name] = self._check(p.name, hint)
 
-    def _check(self, parameter: str, hint: Any, *, needed: bool = True) -> Checker:
+    def _check(self, parameter: str, hint: Any) -> Checker:
         try:
-            return read_hint(self._reader, hint, needed=needed)
+            checker = Checker(self._reader.read(hint))
         except Exception as e:  # the libraries that hints come from have many
             msg = f"tool {self._tool!r}: arguments don't work with the hint of {parameter!r}: {e}"
             raise DefinitionError(msg) from e
+        for why in self._reader.take_ignored():
+            self._ignored.append(f"a part of the hint of {parameter!r} is ignored: {why}")
+        return checker
+
+    def _unfillable(self) -> Unfillable | None:
+        for name, checker in self._checkers.items():
+            why = "" if name in self._defaults else why_unfillable(checker)
+            if why:
+                return Unfillable(name, why)
+        return None
 
     def _struct(self) -> type[msgspec.Struct]:
         fields = []
@@ -305,7 +346,7 @@ class _Reader:
             return (default,)
         return (msgspec.field(default_factory=lambda: default),)
 
-    def _input_schema(self) -> str:
+    def _input_schema(self, unfillable: Unfillable | None) -> str:
         defs = Definitions(output=False)
         said = descriptions(self._plain.__doc__)
         properties = {
@@ -317,6 +358,8 @@ class _Reader:
         schema["additionalProperties"] = False
         if self._extra is not None:
             schema["additionalProperties"] = self._extra.node.schema(defs) or True
+        if unfillable is not None:
+            schema["$comment"] = unfillable.text()
         return _written(schema, defs) or '{"type": "object"}'
 
     def _output_schema(self, hint: Any) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import json
+import logging
 import operator
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
     from snakepit._toolloop import ToolLoop
 
 MAX_SLOTS: Final = 1024
+
+_logger: Final = logging.getLogger("snakepit")
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,6 +118,7 @@ def make_tool(
         hints = {name: _item(d, name, hint) for name, hint in hints.items() if name not in needs}
     shape = _signature.reshaped(function, hints, needs) if needs or d.batch else function
     s = _signature.read(d.name, shape, owner)
+    _warn_of_hints(s)
     in_session = any(p.scope == "session" for p in needs.values())
     if (d.batch or d.cache) and (s.stream or s.input or in_session):
         msg = f"tool {d.name!r}: batch and cache don't go with chunks, or a session's resources"
@@ -132,6 +136,13 @@ def make_tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
     return replace(made, views=_views(d, hints)) if d.in_place else made
+
+
+def _warn_of_hints(signature: _signature.Signature) -> None:
+    if signature.unfillable is not None:
+        _logger.warning("tool %r %s", signature.name, signature.unfillable.text())
+    for sentence in signature.ignored:
+        _logger.warning("tool %r: %s", signature.name, sentence)
 
 
 def _views(d: Definition, hints: dict[str, Any]) -> frozenset[str]:

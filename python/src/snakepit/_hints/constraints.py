@@ -41,15 +41,20 @@ class Extra(msgspec.Struct):
     """Only pydantic can check it."""
 
 
-def read_extra(metadata: Iterable[Any]) -> Extra:
+def read_extra(metadata: Iterable[Any], base: Node, ignore: Callable[[str], None]) -> Extra:
     """Reads the metadata of an Annotated hint.
 
-    Raises:
-        HintError: it holds a constraint that can't be checked.
+    Args:
+        metadata: what follows the type.
+        base: the type.
+        ignore: is told of each constraint that can't be checked, and is left out.
     """
     extra = Extra()
     for item in _flat(metadata):
-        _read_one(item, extra)
+        try:
+            _read_one(item, base, extra)
+        except HintError as e:
+            ignore(str(e))
     return extra
 
 
@@ -70,7 +75,7 @@ def _is_pydantic(item: object) -> bool:
     return type(item).__module__.partition(".")[0] in ("pydantic", "pydantic_core")
 
 
-def _read_one(item: Any, extra: Extra) -> None:
+def _read_one(item: Any, base: Node, extra: Extra) -> None:
     kind = type(item)
     known = sys.modules.get("annotated_types")
     if isinstance(item, str):
@@ -89,7 +94,23 @@ def _read_one(item: Any, extra: Extra) -> None:
         extra.pydantic = True
     elif known is not None and isinstance(item, known.BaseMetadata):
         extra.exact = False
-        extra.rules += _rules_of(item)
+        rules = _rules_of(item, base)
+        _try_on_sample(rules, base)
+        extra.rules += rules
+
+
+def _try_on_sample(rules: Iterable[Rule], base: Node) -> None:
+    """Raises HintError for a rule that can't be applied to a type."""
+    if base.sample is NOT_NATIVE:
+        return
+    for rule in rules:
+        try:
+            rule.holds(base.sample)
+        except TypeError as e:
+            msg = f"a value can't be tested for being `{base.name}` {rule.says}: {e}"
+            raise HintError(msg) from None
+        except Exception:  # noqa: BLE001, S110  a test that fails for the sample may hold for others
+            pass
 
 
 def _read_meta(meta: msgspec.Meta, extra: Extra) -> None:
@@ -102,7 +123,7 @@ def _read_meta(meta: msgspec.Meta, extra: Extra) -> None:
             extra.rules.append(_RULES[name](bound))
 
 
-def _rules_of(item: Any) -> list[Rule]:
+def _rules_of(item: Any, base: Node) -> list[Rule]:
     """Translates a constraint of annotated_types, by the name of its field."""
     name = type(item).__name__
     if name == "Unit":
@@ -112,6 +133,9 @@ def _rules_of(item: Any) -> list[Rule]:
     if name == "Not":
         return [_predicate(lambda value: not item.func(value), _title(item.func, "not "))]
     if name == "Timezone":
+        if base.sample is not NOT_NATIVE:  # the types that have a zone have no sample
+            msg = f"a value of `{base.name}` has no timezone"
+            raise HintError(msg)
         return [_zone(item.tz)]
     found = [_RULES[f](getattr(item, f)) for f in _RULES if getattr(item, f, None) is not None]
     if not found:
@@ -225,18 +249,7 @@ class Constrained(Node):
         self.crashes = self.fixed and self.bounded
         self.described = "description" in extra.schema
         self._extra = extra
-        if self.sample is not NOT_NATIVE:
-            for rule in extra.rules:
-                self._try(rule)
-
-    def _try(self, rule: Rule) -> None:
-        try:
-            rule.holds(self.sample)
-        except TypeError as e:
-            msg = f"a value can't be tested for being `{self.name}` {rule.says}: {e}"
-            raise HintError(msg) from None
-        except Exception:  # noqa: BLE001, S110  a test that fails for the sample may hold for others
-            pass
+        _try_on_sample(extra.rules, base)
 
     @override
     def parts(self) -> Iterable[Node]:
@@ -261,13 +274,19 @@ class Constrained(Node):
             try:
                 holds = rule.holds(made)
             except Exception:  # noqa: BLE001  tests are the tool's code
-                # In a union a bound is for the types that it can be applied to.
-                holds = isinstance(self.base, OneOf)
+                holds = self._may_not_apply(rule)
             if not holds:
                 name = self.name.removesuffix(" | null")
                 msg = f"Expected `{name}` {rule.says}"
                 raise Misfit(msg)
         return made
+
+    def _may_not_apply(self, rule: Rule) -> bool:
+        """Tells whether a value passes when a rule can't be applied to it."""
+        if isinstance(self.base, OneOf):
+            return True  # in a union a bound is for the types that it can be applied to
+        is_length = any(keyword in _LENGTHS["str"] for keyword in rule.schema)
+        return is_length and self.name != "any"  # no value of the type has a length
 
     @override
     def holds(self, value: object) -> bool:

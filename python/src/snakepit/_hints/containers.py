@@ -102,6 +102,11 @@ class Sequence(Node):
         return (self.item,)
 
     @override
+    def impossible(self, seen: set[int]) -> Node | None:
+        """Finds nothing: a caller can always send an empty one."""
+        return None
+
+    @override
     def native(self) -> Any:
         item = self.item.native()
         if not self.exact or item is NOT_NATIVE:
@@ -217,6 +222,11 @@ class Map(Node):
     @override
     def parts(self) -> Iterable[Node]:
         return (self._key, self._value)
+
+    @override
+    def impossible(self, seen: set[int]) -> Node | None:
+        """Finds nothing: a caller can always send an empty one."""
+        return None
 
     @override
     def native(self) -> Any:

@@ -97,6 +97,11 @@ class Validated(Node):
             return self._adapter.validate_python(value, **self._names)
         except sys.modules["pydantic"].ValidationError as e:
             raise _misfit(e, value) from None
+        except TypeError as e:
+            # pydantic finds out only now that a constraint is none for the type.
+            if self._base is None or self._raw or "Unable to apply constraint" not in str(e):
+                raise
+            return value
 
     def _with_bytes(self, value: dict[Any, Any], tried: Tried) -> dict[Any, Any]:
         """Converts the fields whose JSON form pydantic reads as something else."""

@@ -75,6 +75,12 @@ class Reader:
     def __init__(self) -> None:
         self._known: dict[Any, Node] = {}
         """Classes and aliases, which may refer to themselves."""
+        self._ignored: list[str] = []
+
+    def take_ignored(self) -> list[str]:
+        """Says which parts of the hints that were read since the last time can't be checked."""
+        ignored, self._ignored = self._ignored, []
+        return ignored
 
     def read(self, hint: Any) -> Node:
         """Reads a hint.
@@ -114,14 +120,25 @@ class Reader:
             return Anything() if hint.__bound__ is None else self.read(hint.__bound__)
         if hint in (typing.LiteralString, typing_extensions.LiteralString):
             return Scalar(str, KINDS[str])
-        raise classes.refused(hint)
+        return self._no_type(hint)
+
+    def _no_type(self, hint: Any) -> Node:
+        """Reads a hint that has a name and is no class, such as ``any`` or ``numpy.array``."""
+        refusal = classes.refused(hint)
+        if not hasattr(get_origin(hint) or hint, "__qualname__"):
+            raise refusal
+        self._ignored.append(str(refusal))
+        return Anything()
 
     def _annotated(self, hint: Any) -> Node:
         inner, *metadata = get_args(hint)
         base = self.read(inner)
-        extra = constraints.read_extra(metadata)
+        extra = constraints.read_extra(metadata, base, self._ignored.append)
         if extra.pydantic:
-            return models.Validated(hint, base, raw=any(map(models.takes_raw, metadata)))
+            try:
+                return models.Validated(hint, base, raw=any(map(models.takes_raw, metadata)))
+            except HintError as e:
+                self._ignored.append(str(e))
         return constraints.Constrained(hint, base, extra) if extra != constraints.Extra() else base
 
     def _union(self, hint: Any) -> Node:
@@ -153,7 +170,7 @@ class Reader:
                 return arrays.NumpyScalar(hint)
             return arrays.NumpyArray(hint, kind, arrays.scalar_of(hint))
         if not isinstance(kind, type):
-            raise classes.refused(hint)
+            return self._no_type(hint)
         if frames.library(kind) is not None:
             return frames.Frame(hint)
         if models.is_model(kind):

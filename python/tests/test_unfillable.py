@@ -1,0 +1,97 @@
+"""Hints that no value fits, and parts of hints that can't be checked, don't stop an adapter."""
+
+import dataclasses
+import datetime as dt
+import json
+import socket
+from collections.abc import Callable, Sequence
+from typing import Annotated, Any
+
+import annotated_types as at
+import numpy as np
+import pydantic
+import pytest
+from hinted import refusal, signature_of, take
+
+from snakepit import Adapter, Input, errors, tool
+from snakepit.testing import Harness
+
+
+class Tools(Adapter):
+    @tool
+    def add(self, a: int, b: int) -> int:
+        return a + b
+
+    @tool
+    def apply(self, f: Callable[[int], int], n: int) -> int:
+        return f(n)
+
+    @tool(batch=2)
+    def peers(self, sock: list[socket.socket]) -> list[str]:
+        return [s.getpeername() for s in sock]
+
+    @tool
+    def count(self, sockets: Input[socket.socket]) -> int:
+        return len(list(sockets))
+
+
+def test_other_tools_work_and_the_log_names_the_one_that_cannot(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    with Harness(Tools) as tools:
+        assert tools.call("add", a=1, b=2) == 3
+    named = sorted(record.getMessage().partition(":")[0] for record in caplog.records)
+    assert named == ["tool 'apply' can't be called", "tool 'peers' can't be called"]
+
+
+@pytest.mark.parametrize(
+    ("name", "given", "path"),
+    [("apply", {"f": "abs", "n": 1}, "$.f"), ("apply", {}, "$.f"), ("peers", {"sock": 1}, "$.sock")],
+)
+def test_call_says_why_the_tool_cannot_run(name: str, given: dict[str, Any], path: str) -> None:
+    with Harness(Tools) as tools, pytest.raises(errors.InvalidArgumentsError) as caught:
+        tools.call(name, **given)
+    assert caught.value.message.startswith(f"{name} can't be called: its parameter")
+    assert (caught.value.path, caught.value.may_have_run) == (path, False)
+
+
+def test_schema_says_it_only_of_a_tool_that_cannot_be_called() -> None:
+    comment = json.loads(signature_of(socket.socket).input_schema)["$comment"]
+    assert comment.startswith("can't be called: its parameter 'x'")
+    assert "$comment" not in signature_of(socket.socket, default=None).input_schema
+    assert "$comment" not in signature_of(list[socket.socket]).input_schema
+
+
+@dataclasses.dataclass
+class Order:
+    count: Annotated[int, at.Len(3)]
+    sockets: list[socket.socket]
+
+
+@pytest.mark.parametrize(
+    ("hint", "sent", "got"),
+    [
+        (list[socket.socket], [], []),
+        (Sequence[socket.socket], [], []),
+        (tuple[socket.socket, ...], [], ()),
+        (dict[str, socket.socket], {}, {}),
+        (socket.socket | None, None, None),
+        (Annotated[int, at.Len(3)], 5, 5),
+        (Annotated[int, at.Timezone(None)], 5, 5),
+        (Annotated[int, pydantic.Field(pattern="a")], 5, 5),
+        (Annotated[int, pydantic.Field(discriminator="a")], 5, 5),
+        (Annotated[dt.time, at.Len(3)], dt.time(1), dt.time(1)),
+        (Order, {"count": 5, "sockets": []}, Order(5, [])),
+        (any, "a", "a"),
+        (np.array, [1], [1]),
+    ],
+)
+def test_hint_takes_the_values_that_can_fit(hint: Any, sent: object, got: object) -> None:
+    assert take(hint, sent) == got
+
+
+def test_type_and_other_constraints_hold_beside_one_that_is_ignored() -> None:
+    hint = Annotated[int, at.Len(3), at.Gt(0)]
+    assert "> 0" in refusal(hint, 0).message
+    assert "Expected `int`" in refusal(hint, "abc").message
+    assert refusal(list[socket.socket], [1]).path == "$.x[0]"
