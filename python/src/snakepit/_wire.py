@@ -12,6 +12,7 @@ from google.protobuf import any_pb2, empty_pb2
 
 from snakepit import _pathhint, errors
 from snakepit._errordetails import details_of
+from snakepit._hiddenerror import HiddenError, hidden, is_hidden
 from snakepit.v1 import error_pb2
 
 if TYPE_CHECKING:
@@ -172,7 +173,7 @@ def to_proto(e: errors.Error) -> error_pb2.Error:
                 call=cut(w.call),
             )
         )
-    if e.exception is not None:
+    if e.exception is not None and not isinstance(e, HiddenError):
         _exception_of(out).CopyFrom(_exception_to_proto(e.exception))
     if e.exit is not None:
         x = e.exit
@@ -212,7 +213,7 @@ def from_proto(p: error_pb2.Error) -> errors.Error:
     wire_class: str = getattr(p, "class")
     kind = known[0] if known else errors.CLASSES.get(wire_class, errors.InternalError)
     w, x, end = p.where, _exception_of(p), p.exit
-    return kind(
+    error = kind(
         p.message,
         reason=p.reason or None,
         path=p.path,
@@ -223,6 +224,7 @@ def from_proto(p: error_pb2.Error) -> errors.Error:
         exception=_exception_from_proto(x) if p.HasField("exception") else None,
         exit=errors.Exit(end.code, end.signal, tuple(end.stderr)) if p.HasField("exit") else None,
     )
+    return hidden(error) if is_hidden(error) else error
 
 
 def status_code(e: errors.Error) -> str:

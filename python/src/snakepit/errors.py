@@ -27,6 +27,8 @@
     BaseException
     └── Cancelled                raised inside a tool that is being stopped
 
+The error of a host tool whose text is hidden is both an InternalError and a ToolFailedError.
+
 Choose the reaction by the class; ``reason`` tells more exactly what happened. A reason that this
 version doesn't know has the class that the sender has stated.
 """

@@ -35,6 +35,7 @@ from typing_extensions import override
 
 from snakepit import _hooks, _target, _values, _wire, errors
 from snakepit._call import Call, HostCall, Link
+from snakepit._hiddenerror import hidden
 from snakepit._dispatch import Dispatcher
 from snakepit._memorystate import SessionRecord
 from snakepit._request import Request
@@ -502,7 +503,8 @@ class _HostToolCall:
                 value = asyncio.run(value)
             self._result = _values.encode(value, strict=True)
         except BaseException as e:  # noqa: BLE001  the test's own function
-            self._error = _wire.as_error(e)
+            error = _wire.as_error(e)
+            self._error = hidden(error) if type(error) is errors.InternalError else error
         self.done = True
         if self._call is not None:
             self._call.notify()
