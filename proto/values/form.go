@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 )
@@ -20,14 +21,15 @@ const (
 	byMessage             // a protobuf message
 	byAtomic              // what a type of sync/atomic holds
 	byError               // an error's text
-	isHidden              // not at all: all that it holds is unexported
+	isHidden              // as an empty map: all that it holds is unexported
 )
 
 // typeForm is what reflection tells about a type.
 type typeForm struct {
 	write, read form
-	leaf        bool    // it's one of the types that this package writes
-	fields      []field // of a struct
+	leaf        bool        // it's one of the types that this package writes
+	fields      []field     // of a struct
+	warned      atomic.Bool // the log has said that the type is hidden
 }
 
 // Finding out a type's form takes longer than encoding a small value.

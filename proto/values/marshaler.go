@@ -11,13 +11,16 @@ import (
 
 // formed writes a value in the form of its type, which isn't byKind.
 func (e *encoder) formed(f form, v reflect.Value) error {
+	if f == isHidden {
+		return e.opaque(pointedTo(v.Type()))
+	}
 	if v.Kind() != reflect.Pointer { // the method may be the pointer's
 		p := reflect.New(v.Type())
 		p.Elem().Set(v)
 		v = p
 	}
 	if f == byAtomic {
-		return e.encode(atomicValue(v).Interface())
+		return e.atomic(v)
 	}
 	m := v.Interface()
 	if m, ok := m.(json.Marshaler); ok && f == byJSON {
@@ -32,7 +35,16 @@ func (e *encoder) formed(f form, v reflect.Value) error {
 	if err, ok := m.(error); ok && f == byError {
 		return e.string(err.Error())
 	}
-	return faultf("%s can't be encoded: it has no exported fields, and neither MarshalJSON nor MarshalText", v.Type().Elem())
+	return faultf("%s can't be encoded", v.Type().Elem())
+}
+
+// atomic writes what a variable of a type of sync/atomic holds.
+func (e *encoder) atomic(p reflect.Value) error {
+	held := atomicValue(p).Interface()
+	if isCode(held) && !reflect.ValueOf(held).IsNil() {
+		return e.opaque(p.Type().Elem())
+	}
+	return e.encode(held)
 }
 
 // marshalJSON writes what a type says of itself. It's plain JSON: {"$date": …} is a

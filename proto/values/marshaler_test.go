@@ -1,7 +1,6 @@
 package values_test
 
 import (
-	"bytes"
 	"database/sql"
 	"encoding/json"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"io/fs"
 	"math/big"
 	"net/netip"
-	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -142,20 +140,6 @@ func TestTypesThatWriteThemselvesArriveAsEncodingJSONHasThem(t *testing.T) {
 		if err := values.Decode(encode(t, c.in), &got); err != nil || !cmp.Equal(got, c.want, same()) {
 			t.Errorf("%T = %v, %v; want %v", c.in, got, err, c.want)
 		}
-	}
-}
-
-func TestTypesThatHideEverythingAreRefused(t *testing.T) {
-	for _, v := range []any{
-		new(sync.Map), struct{ n int }{1}, bytes.NewBufferString("x"), url.UserPassword("a", "b"), new(sync.Mutex), strings.NewReader("x"),
-	} {
-		_, err := values.Encode(map[string]any{"a": []any{v}})
-		if err == nil || !strings.HasPrefix(err.Error(), "$.a[0]: ") || !strings.Contains(err.Error(), "no exported fields") {
-			t.Errorf("%T: %v", v, err)
-		}
-	}
-	if _, err := values.Encode(url.URL{Host: "x", User: url.User("me")}); err == nil || !strings.HasPrefix(err.Error(), "$.User: ") {
-		t.Error(err)
 	}
 }
 
