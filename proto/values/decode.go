@@ -90,7 +90,11 @@ func (d decoder) value(v reflect.Value) error {
 		}
 	case kindExt:
 		return d.extension(v)
-	case kindInvalid, kindNil, kindBool, kindInt, kindUint, kindFloat32, kindFloat64, kindString, kindBytes:
+	case kindString:
+		if d.atQuoted() {
+			return d.textOrNumber(v)
+		}
+	case kindInvalid, kindNil, kindBool, kindInt, kindUint, kindFloat32, kindFloat64, kindBytes:
 	}
 	got, err := d.parser().any()
 	if err != nil {

@@ -108,6 +108,8 @@ func (e *encoder) encode(v any) error {
 		return e.list(v)
 	case []string, []int, []int64, []float32, []float64:
 		return e.plainSlice(v)
+	case quoted:
+		return e.quoted(v)
 	}
 	if done, err := e.leaf(v); done {
 		return err

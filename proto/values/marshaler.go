@@ -4,7 +4,6 @@ import (
 	"encoding"
 	"encoding/json"
 	"reflect"
-	"strconv"
 
 	"google.golang.org/protobuf/proto"
 )
@@ -58,6 +57,9 @@ func (e *encoder) marshalJSON(m json.Marshaler) error {
 	if err != nil {
 		return faultf("MarshalJSON of %T: %v", m, err)
 	}
+	if text, ok := v.(string); ok {
+		return e.ownText(m, text)
+	}
 	return e.encode(v)
 }
 
@@ -66,7 +68,7 @@ func (e *encoder) marshalText(m encoding.TextMarshaler) error {
 	if err != nil {
 		return faultf("%v", err)
 	}
-	return e.string(string(text))
+	return e.ownText(m, string(text))
 }
 
 // atomicValue is what a variable of a type of sync/atomic holds; it's invalid where
@@ -93,16 +95,25 @@ func (e *encoder) key(v any) error {
 	if f.write == byKind && !f.leaf && k.Kind() == reflect.Array && k.Type().Elem().Kind() != reflect.Uint8 {
 		return e.nested(codeTuple, func(e *encoder) error { return e.keys(k) })
 	}
+	if m, ok := v.(encoding.TextMarshaler); ok && (f.write == byJSON || f.write == byText && k.Kind() != reflect.Pointer) {
+		return e.keyText(m)
+	}
 	if f.write != byJSON {
 		return e.encode(v)
-	}
-	if m, ok := v.(encoding.TextMarshaler); ok {
-		return e.marshalText(m)
 	}
 	if k.Kind() == reflect.Struct {
 		return e.encode(v)
 	}
 	return e.kind(k)
+}
+
+// keyText writes a key's text, which is never a quoted: entries are sorted by their encoded keys.
+func (e *encoder) keyText(m encoding.TextMarshaler) error {
+	text, err := m.MarshalText()
+	if err != nil {
+		return faultf("%v", err)
+	}
+	return e.string(string(text))
 }
 
 // keys writes the elements of an array that is a key.
@@ -143,13 +154,5 @@ func (f field) travelling(v reflect.Value) any {
 		}
 		v = v.Elem()
 	}
-	switch {
-	case v.CanInt():
-		return strconv.FormatInt(v.Int(), 10)
-	case v.CanUint():
-		return strconv.FormatUint(v.Uint(), 10)
-	case v.CanFloat():
-		return strconv.FormatFloat(v.Float(), 'g', -1, v.Type().Bits())
-	}
-	return strconv.FormatBool(v.Bool())
+	return quote(v)
 }

@@ -250,11 +250,10 @@ class Call:
             InvalidArgumentsError: they don't fit the tool.
         """
         request, signature = self.request, self.tool.signature
-        given: Any = (
-            request.codec.decode(request.payload, self.tool.views) if request.payload else {}
-        )
+        payload = request.payload
+        given: Any = request.codec.decode(payload, self.tool.views) if payload else {}
         request.payload = b""  # it may be large, and the call lives until a garbage collection
-        positional, named = signature.bind(given)
+        positional, named = signature.bind(given, payload)
         if signature.input:
             named[signature.input] = Input[Any](self)
         return positional, named
@@ -458,7 +457,7 @@ class Call:
             value = self.request.codec.decode(data)
         except errors.InvalidArgumentsError as e:
             raise errors.InvalidArgumentsError(e.message, path=path) from None
-        return _check.check(value, signature.item, path)
+        return _check.check(value, signature.item, path, data)
 
     # Waiting. The tool's interrupt is masked meanwhile; stop() ends the wait through notify().
 

@@ -7,18 +7,21 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from snakepit import errors
+from snakepit import _values, errors
 from snakepit._hints import (
     NOT_NATIVE,
     Impossible,
     Misfit,
     Node,
+    Unquoting,
     as_it_is,
     msgspec_knows,
 )
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
+
+    from snakepit._values import Quoted
 
 
 class Checker:
@@ -61,6 +64,13 @@ class Checker:
             text = f"the value is nested too deep at {path}"
             raise errors.InvalidArgumentsError(text, path=path) from None
 
+    def unquoted(self, value: object, quoted: Quoted) -> Any:
+        """Gives the value with numbers in the place of the quoted ones that don't fit as text."""
+        try:
+            return Unquoting().of(self.node, value, quoted)
+        except RecursionError:
+            return value  # check says that it's nested too deep
+
 
 def why_unfillable(checker: Checker) -> str:
     """Says why no value that a caller sends can fit a hint; empty if some value can."""
@@ -70,13 +80,19 @@ def why_unfillable(checker: Checker) -> str:
     return f"callers can't send a value of type {bad.name}; {bad.advice()}"
 
 
-def check(value: object, hint: Checker, path: str = "$") -> Any:
-    """Checks one value against a hint.
+def check(value: object, hint: Checker, path: str, payload: bytes) -> Any:
+    """Checks one value, which was decoded from payload, against a hint.
 
     Raises:
         InvalidArgumentsError: the value doesn't fit; the error has the path.
     """
-    return hint.check(value, path)
+    try:
+        return hint.check(value, path)
+    except errors.InvalidArgumentsError:
+        quoted = _values.find_quoted(payload)
+        if quoted is None:
+            raise
+    return hint.check(hint.unquoted(value, quoted), path)
 
 
 def suggest(name: str, among: Iterable[str]) -> str:

@@ -50,7 +50,7 @@ def _reader(tool: Tool) -> Callable[[bytes | memoryview], dict[str, Any]]:
     signature = tool.signature
 
     def in_two_steps(payload: bytes | memoryview) -> dict[str, Any]:
-        return signature.bind(MSGPACK.decode(payload, tool.views) if payload else {})[1]
+        return signature.bind(MSGPACK.decode(payload, tool.views) if payload else {}, payload)[1]
 
     simple = all(_is_simple(c.native) for c in signature.checkers.values())
     if signature.extra or tool.views is not None or not simple:

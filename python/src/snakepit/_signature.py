@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 import msgspec
 
-from snakepit import errors
+from snakepit import _values, errors
 from snakepit._check import Checker, suggest, why_unfillable
 from snakepit._context import Context, Input
 from snakepit._hints import (
@@ -99,8 +99,14 @@ class Signature:
     ignored: tuple[str, ...]
     """A sentence for each part of a hint that can't be checked."""
 
-    def bind(self, given: object) -> tuple[list[Any], dict[str, Any]]:
+    def bind(
+        self, given: object, payload: bytes | memoryview = b""
+    ) -> tuple[list[Any], dict[str, Any]]:
         """Checks arguments, and splits them into positional and named ones.
+
+        Args:
+            given: the arguments.
+            payload: what they were decoded from. It's read again only if they don't fit.
 
         Raises:
             InvalidArgumentsError: they don't fit; the error has the path.
@@ -109,13 +115,27 @@ class Signature:
         try:
             named = self._check(given) if extra is None else self._check_extra(given, extra)
         except errors.InvalidArgumentsError:
-            if self.unfillable is None:
+            self._refuse_if_unfillable()
+            quoted = _values.find_quoted(payload)
+            if not isinstance(given, dict) or not isinstance(quoted, dict):
                 raise
-            text, path = f"{self.name} {self.unfillable.text()}", f"$.{self.unfillable.parameter}"
-            raise errors.InvalidArgumentsError(text, path=path) from None
+            return self.bind(self._unquoted(given, quoted))
         if not self.positional:
             return [], named
         return [named.pop(name) for name in self.positional], named
+
+    def _refuse_if_unfillable(self) -> None:
+        if self.unfillable is not None:
+            text, path = f"{self.name} {self.unfillable.text()}", f"$.{self.unfillable.parameter}"
+            raise errors.InvalidArgumentsError(text, path=path) from None
+
+    def _unquoted(self, given: dict[Any, Any], quoted: dict[Any, _values.Quoted]) -> dict[Any, Any]:
+        made = dict(given)
+        for name, inner in quoted.items():
+            checker = self.checkers.get(name, self.extra)
+            if checker is not None:
+                made[name] = checker.unquoted(given[name], inner)
+        return made
 
     def _check(self, given: Any) -> dict[str, Any]:
         try:

@@ -19,6 +19,7 @@ from snakepit._hints.node import (
 )
 from snakepit._hints.reader import Reader
 from snakepit._hints.records import describe
+from snakepit._hints.unquoting import Unquoting
 
 __all__ = [
     "MISSING",
@@ -29,6 +30,7 @@ __all__ = [
     "Misfit",
     "Node",
     "Reader",
+    "Unquoting",
     "as_it_is",
     "describe",
     "descriptions",

@@ -19,7 +19,7 @@ from snakepit import _values
 from snakepit._hints.node import Definitions, HintError, Misfit, Node, Schema, Tried, got, type_name
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable
 
 _ON_THE_WIRE: Final = (
     type(None),
@@ -123,6 +123,10 @@ class Made(Node):
         self.name = type_name(self.kind)
         self._base = base
         self._make = make
+
+    @override
+    def alternatives(self) -> Iterable[Node]:
+        return (self._base,)
 
     @override
     def convert(self, value: Any, tried: Tried) -> Any:

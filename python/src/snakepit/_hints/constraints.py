@@ -256,6 +256,10 @@ class Constrained(Node):
         return (self.base,)
 
     @override
+    def alternatives(self) -> Iterable[Node]:
+        return (self.base,)
+
+    @override
     def native(self) -> Any:
         if (native := super().native()) is not NOT_NATIVE:
             return native

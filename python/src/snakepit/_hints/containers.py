@@ -102,6 +102,10 @@ class Sequence(Node):
         return (self.item,)
 
     @override
+    def part_at(self, key: object) -> Node | None:
+        return self.item
+
+    @override
     def impossible(self, seen: set[int]) -> Node | None:
         """Finds nothing: a caller can always send an empty one."""
         return None
@@ -171,6 +175,10 @@ class FixedTuple(Node):
         return self._items
 
     @override
+    def part_at(self, key: object) -> Node | None:
+        return self._items[key] if isinstance(key, int) and 0 <= key < len(self._items) else None
+
+    @override
     def native(self) -> Any:
         items = [i.native() for i in self._items]
         return (
@@ -222,6 +230,10 @@ class Map(Node):
     @override
     def parts(self) -> Iterable[Node]:
         return (self._key, self._value)
+
+    @override
+    def part_at(self, key: object) -> Node | None:
+        return self._value
 
     @override
     def impossible(self, seen: set[int]) -> Node | None:

@@ -86,6 +86,20 @@ class Validated(Node):
         return self._fields.values()
 
     @override
+    def part_at(self, key: object) -> Node | None:
+        for name, field in getattr(self.kind, "__pydantic_fields__", {}).items():
+            if key in (name, field.alias, field.validation_alias):
+                return self._fields.get(name)
+        return None
+
+    @override
+    def alternatives(self) -> Iterable[Node]:
+        if self._base is not None:
+            return (self._base,)
+        is_root = getattr(self.kind, "__pydantic_root_model__", False)
+        return self._fields.values() if is_root else ()
+
+    @override
     def convert(self, value: Any, tried: Tried) -> Any:
         if self.holds(value):
             return value

@@ -178,6 +178,14 @@ class Node(ABC):
         """Gives the hints inside this one."""
         return ()
 
+    def part_at(self, key: object) -> Node | None:  # noqa: ARG002
+        """Gives the hint of what a value has under a key or an index; None if it has none."""
+        return None
+
+    def alternatives(self) -> Iterable[Node]:
+        """Gives the hints that check the whole value in this one's place, as a union's do."""
+        return ()
+
     def native(self) -> Any:
         """Gives a hint that msgspec checks as completely as this one, or NOT_NATIVE."""
         return self.hint if all(n.is_exact() for n in reachable(self)) else NOT_NATIVE

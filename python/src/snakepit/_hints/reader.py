@@ -61,6 +61,10 @@ class Alias(Node):
         return (self.target,)
 
     @override
+    def alternatives(self) -> tuple[Node, ...]:
+        return (self.target,)
+
+    @override
     def convert(self, value: Any, tried: Tried) -> Any:
         return self.target.convert(value, tried)
 

@@ -63,6 +63,13 @@ class Record(Node):
         return [f.node for f in self.fields]
 
     @override
+    def part_at(self, key: object) -> Node | None:
+        if isinstance(key, int):
+            index = key - len(self._tag)
+            return self.fields[index].node if 0 <= index < len(self.fields) else None
+        return next((f.node for f in self.fields if f.key == key), None)
+
+    @override
     def convert(self, value: Any, tried: Tried) -> Any:
         if self.holds(value):
             return value

@@ -42,6 +42,10 @@ class OneOf(Node):
         return self.options
 
     @override
+    def alternatives(self) -> Iterable[Node]:
+        return self.options
+
+    @override
     def is_exact(self) -> bool:
         return self._taken
 

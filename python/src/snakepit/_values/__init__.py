@@ -15,6 +15,7 @@ from snakepit._values.build import Builder, is_plain
 from snakepit._values.codes import DecodeError, Marker, encoder
 from snakepit._values.convert import LARGE, buffer_parts
 from snakepit._values.inplace import decode_views
+from snakepit._values.quoted import Quoted, find_quoted
 from snakepit._values.read import decoder
 
 if TYPE_CHECKING:
@@ -24,9 +25,11 @@ __all__ = [
     "DecodeError",
     "Marker",
     "Parts",
+    "Quoted",
     "decode",
     "encode",
     "encode_parts",
+    "find_quoted",
     "joined",
 ]
 

@@ -238,14 +238,14 @@ def _to_table(data: memoryview) -> Any:
 
 
 def _to_map(data: memoryview) -> dict[Any, Any]:
-    return {_hashable(key): value for key, value in _list_of(data)}
+    return {hashable(key): value for key, value in _list_of(data)}
 
 
-def _hashable(key: Any) -> Any:
+def hashable(key: Any) -> Any:
     """Gives a key for a dict: a tuple of its fields for one that was an object."""
     if type(key) is dict:
-        return tuple(_hashable(v) for v in key.values())
-    return tuple(map(_hashable, key)) if type(key) in (list, tuple) else key
+        return tuple(hashable(v) for v in key.values())
+    return tuple(map(hashable, key)) if type(key) in (list, tuple) else key
 
 
 _DECODERS: Final[dict[int, Callable[[memoryview], Any]]] = {

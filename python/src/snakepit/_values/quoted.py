@@ -1,0 +1,68 @@
+"""Finds the texts in a payload that stand for numbers and bools: see proto/VALUES.md."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final, TypeAlias
+
+from msgspec import MsgspecError, Raw
+from msgspec.msgpack import Decoder, Ext
+
+from snakepit._values import codes
+from snakepit._values.read import decoder, hashable
+
+Quoted: TypeAlias = "bool | int | float | dict[Any, Quoted]"
+"""What a text stands for; for a container, the same of its parts by key or index."""
+
+_HEAD: Final = re.compile(rb"\xdb\x00\x00\x00")
+_ITEMS: Final = Decoder(list[Raw])
+_ENTRIES: Final = Decoder(dict[Any, Raw], ext_hook=decoder.ext_hook)
+_PAIRS: Final = Decoder(list[tuple[Any, Raw]], ext_hook=decoder.ext_hook)
+_EXT: Final = Decoder(Ext)
+_ARRAY_HEADS: Final = frozenset((*range(0x90, 0xA0), 0xDC, 0xDD))
+_MAP_HEADS: Final = frozenset((*range(0x80, 0x90), 0xDE, 0xDF))
+_EXT_HEADS: Final = frozenset((*range(0xC7, 0xCA), *range(0xD4, 0xD9)))
+
+
+def find_quoted(payload: bytes | memoryview) -> Quoted | None:
+    """Gives the quoted values of a payload that has been decoded; None if it has none."""
+    try:
+        return _find(memoryview(payload))
+    except (MsgspecError, RecursionError):
+        return None
+
+
+def _find(data: memoryview) -> Quoted | None:
+    head = _HEAD.search(data)
+    if head is None:
+        return None
+    if head.start() == 0:
+        return _spelled(decoder.decode(data))
+    found = {key: _find(memoryview(part)) for key, part in _parts(data).items()}
+    return {key: quoted for key, quoted in found.items() if quoted is not None} or None
+
+
+def _parts(data: memoryview) -> dict[Any, Raw]:
+    """Splits a container without decoding its values; anything else has no parts."""
+    if data[0] in _ARRAY_HEADS:
+        return dict(enumerate(_ITEMS.decode(data)))
+    if data[0] in _MAP_HEADS:
+        return _ENTRIES.decode(data)
+    if data[0] not in _EXT_HEADS:
+        return {}
+    ext = _EXT.decode(data)
+    if ext.code == codes.TUPLE:
+        return dict(enumerate(_ITEMS.decode(ext.data)))
+    if ext.code == codes.MAP:
+        return {hashable(key): part for key, part in _PAIRS.decode(ext.data)}
+    return {}
+
+
+def _spelled(text: str) -> bool | int | float | None:
+    if text in ("true", "false"):
+        return text == "true"
+    try:
+        is_whole = text != "-0" and text.lstrip("+-").isdigit()
+        return int(text) if is_whole else float(text)
+    except ValueError:  # its sender writes every text as str 32
+        return None
