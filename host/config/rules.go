@@ -19,6 +19,7 @@ func (r *rules) judge(d *draft, p declared, multi bool) {
 	}
 	r.judgeSize(d, key)
 	r.judgeSlots(d, key)
+	r.judgeDirectory(d, key)
 	r.judgeTimes(d, key)
 	r.judgeFaults(d, key)
 }
@@ -72,6 +73,12 @@ func (r *rules) judgeFixed(d *draft, key func(string) string) {
 		if d.isSet(knob) && d.origins[knob].Kind == FromFile {
 			r.warn(d, key(knob), knob, "it means nothing without max_size: the pool's size is fixed")
 		}
+	}
+}
+
+func (r *rules) judgeDirectory(d *draft, key func(string) string) {
+	if d.values.WorkerDirectory == "private" && d.values.Directory != "" {
+		r.warn(d, key("directory"), "directory", "it means nothing with worker_directory: private")
 	}
 }
 

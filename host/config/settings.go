@@ -77,6 +77,7 @@ type Settings struct {
 	Project               string
 	EnvironmentDir        string
 	Directory             string // empty: see the knob
+	WorkerDirectory       string
 	Env                   map[string]string
 	InheritEnv            []string          // patterns of names
 	AdapterArgs           map[string]string // each value is text or JSON
@@ -91,20 +92,21 @@ type Settings struct {
 	GPUsPerWorker         int
 
 	// Of a pool: its size, its queue and its sessions.
-	PoolSize     int
-	MinSize      int // negative: PoolSize
-	MaxSize      int // zero: the pool is fixed
-	ScaleUpDelay time.Duration
-	IdleTimeout  time.Duration
-	QueueSize    int
-	QueueTimeout time.Duration
-	Affinity     string
-	Weights      map[string]int
-	Prefetch     int
-	AutoPrefetch bool
-	SpareWorkers int
-	SessionTTL   time.Duration
-	Spill        int // zero: off
+	PoolSize        int
+	MinSize         int // negative: PoolSize
+	MaxSize         int // zero: the pool is fixed
+	ScaleUpDelay    time.Duration
+	IdleTimeout     time.Duration
+	QueueSize       int
+	QueueTimeout    time.Duration
+	Affinity        string
+	Weights         map[string]int
+	Prefetch        int
+	AutoPrefetch    bool
+	SpareWorkers    int
+	SessionTTL      time.Duration
+	ExpiredSessions string
+	Spill           int // zero: off
 
 	// Of a pool: how workers start and stop, and when they're replaced.
 	Start           string

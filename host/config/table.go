@@ -47,6 +47,11 @@ func workerKnobs() []Knob {
 			home: userfile.ExpandFolder, slot: in(func(s *Settings) *string { return &s.Directory }),
 		},
 		{
+			Name: "worker_directory", Kind: Choice, Default: "shared", Choices: []string{"shared", "private"}, Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "shared: all workers run in `directory`. private: each worker runs in a new folder of its own, which is removed with the worker.",
+			slot: in(func(s *Settings) *string { return &s.WorkerDirectory }),
+		},
+		{
 			Name: "env", Aliases: []Alias{{"adapter_env", Own}, {"python_extra_env", Own}}, Kind: TextMap, Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text:  "Environment variables of the workers, as a map, as K=v,L=w, or as a JSON object. `env.K=v` sets one. A pool's variables are added to the shared ones.",
 			check: checkEnv, slot: over(func(s *Settings) *map[string]string { return &s.Env }),
@@ -268,6 +273,11 @@ func sessionKnobs() []Knob {
 			Name: "session_ttl", Aliases: []Alias{{"session_default_ttl", Own}}, Kind: Duration, Default: "1h", Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
 			Text: "A session expires after this time without a call.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SessionTTL }),
+		},
+		{
+			Name: "expired_sessions", Kind: Choice, Default: "reopen", Choices: []string{"reopen", "refuse"}, Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "What a call does whose session has expired. reopen: it opens a new session under that id. refuse: it fails with session_expired. The ids of the sessions that expired last are remembered, 10,000 by default.",
+			slot: in(func(s *Settings) *string { return &s.ExpiredSessions }),
 		},
 		{
 			Name: "max_sessions", Aliases: []Alias{{"session_max_sessions", Own}}, Kind: Int, Default: "10000", Min: "1", Max: "1000000", Words: []Word{{"unlimited", 1_000_000}, {"infinity", 1_000_000}}, Scope: OfHost, Layer: layer, Effect: ByRestart,

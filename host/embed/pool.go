@@ -35,7 +35,7 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		Affinity: affinity(k), Weights: k.Weights, Prefetch: k.Prefetch, AutoPrefetch: k.AutoPrefetch, Spill: k.Spill,
 		StartBatch: unbounded(k.StartBatchSize, config.Unlimited, 0), StartDelay: k.StartBatchDelay, StartTimeout: k.StartTimeout,
 		CancelGrace: k.CancelGrace, NeighbourGrace: orNone(k.NeighbourGrace),
-		SessionTTL: unbounded(k.SessionTTL, config.Forever, -1),
+		SessionTTL: unbounded(k.SessionTTL, config.Forever, -1), RefuseExpired: k.ExpiredSessions == "refuse",
 		Recycle: host.Recycle{
 			MaxAge: unbounded(k.MaxAge, config.Forever, 0), Jitter: orNone(k.MaxAgeJitter), MaxCalls: unbounded(k.MaxCalls, config.Unlimited, 0),
 			MaxMemory: unbounded(k.MaxMemory, config.Unlimited, 0), MemoryGrace: k.MemoryGrace,

@@ -15,9 +15,12 @@ import (
 )
 
 // workingFolder is where a pool's workers run, checked and in full. folder is that of the
-// configuration file. Empty: the program's current folder was deleted, and each worker runs in
-// a folder of its own.
+// configuration file. Empty: each worker runs in a folder of its own, because worker_directory says
+// so or the program's current folder was deleted.
 func workingFolder(p config.Pool, folder string, besideAdapter bool) (string, error) {
+	if p.Settings.WorkerDirectory == "private" {
+		return "", nil
+	}
 	named, adapter := p.Settings.Directory, p.Settings.Adapter
 	switch {
 	case named != "" && p.Origin("directory").Kind == config.FromFile && !filepath.IsAbs(named):

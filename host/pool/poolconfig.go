@@ -35,6 +35,7 @@ type Config struct {
 	// still take to end; zero: 2 s; negative: not at all.
 	NeighbourGrace time.Duration
 	SessionTTL     time.Duration // zero: SessionTTL of the host; negative: for ever
+	RefuseExpired  bool          // a call under an expired session's id fails with session_expired, and opens no new session
 	Recycle        Recycle
 	Retry          Retry
 	Barrier        Barrier

@@ -103,15 +103,17 @@ func (t *Table) tellExpired(ctx context.Context, s *Entry) error {
 }
 
 // await waits until the id of an expired session may be looked up again: its home has run
-// the close hook, or had CloseHookWait for it. A call whose session must exist doesn't wait
-// for that. The wait counts against the pool's queue_size and queue_timeout.
-func (x *expiry) await(ctx context.Context, r *driver.Request, tk *pool.Ticket) error {
+// the close hook, or had CloseHookWait for it. A call that may not open a new session doesn't
+// wait for that. The wait counts against the pool's queue_size and queue_timeout.
+func (x *expiry) await(ctx context.Context, r *driver.Request, p *pool.Pool, tk *pool.Ticket) error {
 	if err := x.awaitStep(ctx, x.answered, tk); err != nil {
 		return err
 	}
 	switch {
 	case errdefs.ReasonOf(x.err) == errdefs.Conflict, errdefs.FromContext(x.err): // another node has it, or another call has given up
 		return nil
+	case p.Config().RefuseExpired:
+		return errExpiredID(r.Session)
 	case r.MustExist:
 		return driver.SessionExpired(r.Session)
 	case x.err != nil:
@@ -120,6 +122,13 @@ func (x *expiry) await(ctx context.Context, r *driver.Request, tk *pool.Ticket) 
 	hurry := time.AfterFunc(CloseHookWait, x.giveUp)
 	defer hurry.Stop()
 	return x.awaitStep(ctx, x.over, tk)
+}
+
+// errExpiredID is the error of a pool that opens no session under the id of an expired one.
+func errExpiredID(id driver.SessionID) error {
+	e := errdefs.Of(driver.SessionExpired(id))
+	e.Hint = "go on under a new id; with expired_sessions: reopen, the call opens a new session under this one"
+	return e
 }
 
 func (x *expiry) awaitStep(ctx context.Context, done <-chan struct{}, tk *pool.Ticket) error {

@@ -106,7 +106,7 @@ func (t *Table) Enter(ctx context.Context, r *driver.Request, p *pool.Pool, tk *
 			return nil, err
 		}
 		if x := t.expire(ctx, s, time.Now()); x != nil {
-			if err = x.await(ctx, r, tk); err != nil {
+			if err = x.await(ctx, r, p, tk); err != nil {
 				return nil, err
 			}
 			continue

@@ -67,6 +67,8 @@ func (t *Turn) lookUp(ctx context.Context, p *pool.Pool) error {
 		return cmp.Or(t.table.Owns(record), otherPool(s.id, record.Pool, p.Name()))
 	case err == nil:
 		return t.takeOver(record, p.Member(record.Home), false)
+	case errdefs.ReasonOf(err) == errdefs.SessionExpired && p.Config().RefuseExpired:
+		return errExpiredID(s.id)
 	case MayOpen(t.req, err):
 		return nil
 	}
@@ -74,7 +76,7 @@ func (t *Turn) lookUp(ctx context.Context, p *pool.Pool) error {
 }
 
 // MayOpen reports whether a call may open its session, when err says why a registry hasn't
-// found it. An id whose session has expired may be used again.
+// found it. An id whose session has expired may be used again, unless its pool refuses that.
 func MayOpen(r *driver.Request, err error) bool {
 	reason := errdefs.ReasonOf(err)
 	return !r.MustExist && (reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired)
