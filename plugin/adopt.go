@@ -3,13 +3,13 @@ package plugin
 import (
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -195,7 +195,7 @@ func (a *adoption) undo(left []foreignShim) {
 // removeDir removes the folder of a worker that is gone.
 func (a *adoption) removeDir(rec ledger.Record) {
 	if a.owns(rec.Dir) {
-		_ = os.RemoveAll(rec.Dir) // sockets of a dead process
+		_ = workerdir.Remove(rec.Dir) // sockets of a dead process
 	}
 }
 
@@ -238,7 +238,7 @@ func (l *Launcher) tidyForeign(dead []ledger.Record) error {
 	var errs []error
 	for _, rec := range tokens {
 		if isWorkerDir(filepath.Base(rec.Dir)) {
-			errs = append(errs, os.RemoveAll(rec.Dir))
+			errs = append(errs, workerdir.Remove(rec.Dir))
 		}
 	}
 	return errors.Join(errs...)

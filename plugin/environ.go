@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 )
 
 // argumentsVariable holds the adapter's arguments, as a JSON object of texts. They may be
@@ -45,6 +46,7 @@ func (p *process) environ(spec driver.Spec, more ...string) []string {
 	level, _ := p.l.logLevel.now()
 	env = append(env, "SNAKEPIT_WORKER_ID="+string(p.id), tokenVariable+"="+p.token, logLevelVariable+"="+level)
 	env = append(env, "SNAKEPIT_WORKER_STACKS="+filepath.Join(p.base.Dir, stackFile))
+	env = append(env, "SNAKEPIT_WORKER_SCRATCH="+workerdir.ScratchLink(p.base.Dir))
 	if p.l.cfg.Debugger != "" {
 		env = append(env, "SNAKEPIT_WORKER_DEBUGGER="+p.l.cfg.Debugger)
 	}

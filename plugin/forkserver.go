@@ -3,7 +3,6 @@ package plugin
 import (
 	"context"
 	"errors"
-	"os"
 	"os/exec"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -136,7 +136,7 @@ func (f *forkserver) run() {
 	}
 	f.end()
 	if dir != "" {
-		_ = os.RemoveAll(dir) // it's empty, or nearly
+		_ = workerdir.Remove(dir) // it's empty, or nearly
 	}
 }
 

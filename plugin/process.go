@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"strconv"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/hashicorp/go-plugin/runner"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -251,7 +251,7 @@ func (p *process) ended(exit errdefs.Exit, note string) {
 		}
 		p.l.gpus.release(p.id)
 		if p.foreign {
-			_ = os.RemoveAll(p.base.Dir) // its worker may have been left, and then it doesn't remove the folder
+			_ = workerdir.Remove(p.base.Dir) // its worker may have been left, and then it doesn't remove the folder
 		}
 		close(p.exited)
 	})

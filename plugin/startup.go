@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -234,7 +234,7 @@ func (s *startup) discard() bool {
 			s.logger.Error("the process of a failed start can't be killed", "pid", s.proc.identity().PID)
 		}
 	}
-	_ = os.RemoveAll(s.dir) // empty but for sockets
+	_ = workerdir.Remove(s.dir) // empty but for sockets
 	return byItself
 }
 

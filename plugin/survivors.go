@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -162,7 +163,7 @@ func (l *Launcher) tidy(dead map[driver.WorkerID]ledger.Record, theirs []ledger.
 			proc.Kill(proc.ID{PID: rec.Process.PID, Start: rec.Process.StartTime})
 		}
 		if within(rec.Dir, l.cfg.Dir) {
-			errs = append(errs, os.RemoveAll(rec.Dir))
+			errs = append(errs, workerdir.Remove(rec.Dir))
 		}
 		errs = append(errs, l.records.erase(id))
 	}
@@ -193,7 +194,7 @@ func (l *Launcher) tidyFolders(keep map[string]bool) error {
 	var errs []error
 	for _, e := range entries {
 		if e.IsDir() && isWorkerDir(e.Name()) && !keep[e.Name()] {
-			errs = append(errs, os.RemoveAll(filepath.Join(l.cfg.Dir, e.Name())))
+			errs = append(errs, workerdir.Remove(filepath.Join(l.cfg.Dir, e.Name())))
 		}
 	}
 	return errors.Join(errs...)
@@ -236,7 +237,7 @@ func (l *Launcher) Forsake(id driver.WorkerID) {
 	p.Signal(sigKill)
 	l.wg.Go(func() {
 		<-p.exited
-		_ = os.RemoveAll(s.rec.Dir) // sockets of a dead process
+		_ = workerdir.Remove(s.rec.Dir) // sockets of a dead process
 	})
 }
 

@@ -3,7 +3,6 @@ package plugin
 import (
 	"context"
 	"errors"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/invocation"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/plugin/proc"
@@ -265,7 +265,7 @@ func (w *worker) run() {
 	parts.Go(w.plugin.Kill) // the process is gone: this closes what go-plugin holds
 	parts.Wait()
 	w.reportCrash(ended)
-	_ = os.RemoveAll(w.dir) // sockets of a dead process
+	_ = workerdir.Remove(w.dir) // sockets of a dead process
 	w.observer.WorkerEnded(w.pool, w.id)
 }
 

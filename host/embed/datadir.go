@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -199,7 +200,7 @@ func (d *dirs) close() error {
 	case shim.InUse(d.run):
 		errs = append(errs, ignoreMissing(os.Remove(d.socket())))
 	default:
-		errs = append(errs, os.RemoveAll(d.run))
+		errs = append(errs, workerdir.RemoveRun(d.run))
 	}
 	if d.data != "" {
 		errs = append(errs, ignoreMissing(os.Remove(filepath.Join(d.data, recordFile))))

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -78,7 +79,7 @@ func (r leftovers) paths() []string {
 func (r leftovers) remove() error {
 	var errs []error
 	if r.run != "" {
-		errs = append(errs, os.RemoveAll(r.run))
+		errs = append(errs, workerdir.RemoveRun(r.run))
 	}
 	if r.data == "" {
 		return errors.Join(errs...)

@@ -2,7 +2,6 @@ package embed
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
@@ -118,7 +118,7 @@ func (n *reaper) sweep(m cluster.Member) {
 			orphans := plugin.Sweep(instanceOf(dir), nil, false)
 			n.logOrphans(m.ID, orphans)
 			if !anyAlive(orphans) {
-				_ = os.RemoveAll(dir) // if it fails, the next sweep tries again
+				_ = workerdir.RemoveRun(dir) // if it fails, the next sweep tries again
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -98,7 +99,7 @@ func (d *dirs) fillRun(base, fresh, run string) error {
 	); err != nil {
 		return runError(base, err)
 	}
-	if err := os.RemoveAll(run); err != nil { // its host is dead: this one has the data directory's lock
+	if err := workerdir.RemoveRun(run); err != nil { // its host is dead: this one has the data directory's lock
 		return runError(base, err)
 	}
 	if err := os.Rename(fresh, run); err != nil {

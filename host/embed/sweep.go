@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -25,7 +26,7 @@ const (
 func sweep(base string) {
 	for _, dir := range abandonedUnder(base) {
 		if !anyAlive(plugin.Sweep(instanceOf(dir), nil, false)) {
-			_ = os.RemoveAll(dir)
+			_ = workerdir.RemoveRun(dir)
 		}
 	}
 }

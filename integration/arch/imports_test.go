@@ -73,7 +73,8 @@ func mayImport() map[string][]string {
 		"host/snakepittest":    {"", "host", "host/driver", "host/inprocess", "plugin/invocation", "plugin/lane", "plugin/worker", "proto/errdefs", "proto/snakepit/v1"},
 		"host/client":          {"", "host/direct", "host/discover", "host/events", "host/input", "host/toolfunc", "host/tracing", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 		"host/rpc":             {"host", "host/access", "host/config", "host/direct", "host/driver", "host/events", "host/members", "host/stacks", "host/tracing", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
-		"plugin":               {"host/boltfile", "host/crashes", "host/driver", "host/stacks", "plugin/hardware", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
+		"plugin":               {"host/boltfile", "host/crashes", "host/driver", "host/stacks", "internal/workerdir", "plugin/hardware", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
+		"internal/workerdir":   {},
 		"plugin/hardware":      {},
 		"plugin/invocation":    {"host/driver", "plugin/lane", "proto/snakepit/v1"},
 		"plugin/proc":          {},
@@ -95,7 +96,7 @@ func mayImport() map[string][]string {
 		"adapters/python/environment": {"proto/errdefs", "python"},
 
 		"python":     {},
-		"host/embed": {"", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"host/embed": {"", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/workerdir", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 
 		"cmd/host/output":              {"", "proto/errdefs", "proto/names", "proto/values"},
 		"cmd/host/arguments":           {"cmd/host/output", "host/config", "host/nearest", "host/userfile", "proto/values"},

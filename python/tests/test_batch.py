@@ -141,7 +141,6 @@ def test_run_is_interrupted_when_its_last_call_is_cancelled():
 
 
 def scalar(n: int) -> list[int]: ...
-def with_context(ctx: Context, n: list[int]) -> list[int]: ...
 def streams(n: list[int]) -> Iterator[int]:
     yield from n
 
@@ -150,7 +149,6 @@ def streams(n: list[int]) -> Iterator[int]:
     ("function", "options", "message"),
     [
         (scalar, {"batch": 2}, "'n' is a list"),
-        (with_context, {"batch": 2}, "'ctx' is a list"),
         (streams, {"batch": 2}, "chunks"),
         (streams, {"batch": 513}, "up to 512"),
         (streams, {"batch": 2, "wait": "soon"}, "5ms"),

@@ -8,7 +8,8 @@ import inspect
 import threading
 from typing import TYPE_CHECKING, Any
 
-from snakepit import _interrupt, errors
+from snakepit import _context, _interrupt, errors
+from snakepit._batchport import BatchPort
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -26,6 +27,7 @@ class Batch:
         self._token = token
         self._lock = threading.Lock()
         self._calls: dict[Call, dict[str, Any]] = {}  # with their arguments; guarded by the lock
+        self._port = BatchPort(self.calls, token)
 
     def calls(self) -> list[Call]:
         """Lists them."""
@@ -59,7 +61,12 @@ class Batch:
                 self._stop(call, call.reason)
         if not rows:
             return
-        items, failure = _interrupt.run(self._token, lambda: self._items(list(rows.values()), loop))
+        context = _context.Context(self._port, tool=self.tool.name)
+        before = _context.running.set(context)
+        work = functools.partial(self._items, list(rows.values()), context, loop)
+        items, failure = _interrupt.run(self._token, work)
+        _context.running.reset(before)
+        self._port.end()
         with self._lock:
             owed, self._calls = self._calls, {}
         for call, item in zip(rows, items or [failure] * len(rows), strict=True):
@@ -67,8 +74,11 @@ class Batch:
                 own = copy.copy(item) if isinstance(item, errors.Error) else item  # gets its place
                 call.end(own, own if isinstance(own, BaseException) else None)
 
-    def _items(self, rows: list[dict[str, Any]], loop: ToolLoop) -> list[Any]:
-        result = self.tool.function(**{name: [row[name] for row in rows] for name in rows[0]})
+    def _items(self, rows: list[dict[str, Any]], ctx: _context.Context, loop: ToolLoop) -> list[Any]:
+        named: dict[str, Any] = {name: [row[name] for row in rows] for name in rows[0]}
+        if self.tool.signature.context:
+            named[self.tool.signature.context] = ctx
+        result = self.tool.function(**named)
         items = list(loop.run(result) if inspect.isawaitable(result) else result)
         if len(items) != len(rows):
             text = f"{self.tool.name} gave {len(items)} results for a batch of {len(rows)}"
@@ -82,5 +92,7 @@ class Batch:
             leaves = not last and self._calls.pop(call, None) is not None
         if leaves:
             call.end(None, errors.Cancelled(reason))
-        elif last and self.tool.cancel == "interrupt":
-            self._token.request(reason)
+        elif last:
+            self._port.stop(reason)
+            if self.tool.cancel == "interrupt":
+                self._token.request(reason)

@@ -16,16 +16,19 @@ from snakepit._context import Context, Input
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from contextlib import AbstractContextManager
+    from pathlib import Path
 
     from snakepit._children import Children
     from snakepit._interrupt import Token
     from snakepit._request import Request
+    from snakepit._scratch import Scratch
     from snakepit._toolbox import Tool
     from snakepit.v1 import error_pb2
 
 IN_CHILD: Final = "a forked child of a worker can't reach the host: do it in the tool"
 _NO_MASK: Final = nullcontext()
 _children_lock: Final = threading.Lock()
+_scratch_lock: Final = threading.Lock()
 
 
 @dataclass(slots=True)
@@ -189,6 +192,7 @@ class Call:
         self._host_calls: set[HostCall] = set()
         self._watchers: list[Callable[[], None]] = []
         self._children: Children | None = None
+        self._scratch: Scratch | None = None
         self._gathered = 0
         self._chunks_in = 0
 
@@ -324,9 +328,16 @@ class Call:
         self.ended = True
         for asked in tuple(self._host_calls):  # opened by threads that outlive the tool
             asked.abandon()
+        if self._scratch is not None:  # before the end is sent: the caller finds it gone
+            self._remove_scratch(self._scratch)
         self.link.end(payload, None if failure is None else self._error(failure))
         if self._children is not None:
             self._children.end()
+
+    def _remove_scratch(self, scratch: Scratch) -> None:
+        if self._children is not None:  # they may be writing there
+            self._children.end()
+        scratch.remove()
 
     def _encode_result(self, value: object) -> bytes:
         """Gives the payload of the end. That's empty for a large buffer that the link has lent."""
@@ -399,6 +410,23 @@ class Call:
             if self._children is None:
                 self._children = Children(self)
             return self._children
+
+    def tempdir(self) -> Path:
+        """Gives the folder that is removed at the call's end."""
+        from snakepit._scratch import Scratch  # noqa: PLC0415  few tools need it
+
+        if self.in_child():
+            made = self._scratch.made if self._scratch is not None else None
+            if made is None:
+                raise RuntimeError("a forked child can't make ctx.tempdir: use it before the fork")
+            return made
+        with self.mask_interrupt():
+            with _scratch_lock:  # several threads of a tool may be the first
+                if self._scratch is None:
+                    self._scratch = Scratch()
+            if self.ended:  # a thread has outlived the tool, and end may not have seen the folder
+                self._scratch.remove()
+            return self._scratch.path()
 
     def check_running(self) -> None:
         """Raises Cancelled if the call is being stopped, and an Error after its end."""

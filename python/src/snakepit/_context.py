@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     import logging
     import subprocess
     from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+    from pathlib import Path
 
     from snakepit._children import Children
 
@@ -39,6 +40,10 @@ class Port(HostTools, Protocol):
         Raises:
             Cancelled: the call is being stopped.
         """
+        ...
+
+    def tempdir(self) -> Path:
+        """Gives the folder that is removed at the call's end."""
         ...
 
     def next_input(self) -> Any:
@@ -162,6 +167,16 @@ class Context:
     def cancelled(self) -> bool:
         """Whether the tool should stop: its caller gave up, or its deadline has passed."""
         return self._port.reason is not None
+
+    @property
+    def tempdir(self) -> Path:
+        """An empty folder of this call's own, made at the first use and removed at the call's end.
+
+        Raises:
+            CallCancelledError: the call has ended.
+            OSError: the folder can't be made.
+        """
+        return self._port.tempdir()
 
     def check(self) -> None:
         """Raises Cancelled if the tool should stop.

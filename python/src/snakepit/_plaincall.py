@@ -12,6 +12,7 @@ from snakepit._streams import Connection, Inbound
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from pathlib import Path
 
     from snakepit._call import Call
     from snakepit._children import Children
@@ -92,6 +93,10 @@ class PlainCall(msgspec.Struct, eq=False):
     def children(self) -> Children:
         """Gives the processes that end with the call."""
         return self.promoted().children()
+
+    def tempdir(self) -> Path:
+        """Gives the folder that is removed at the call's end."""
+        return self.promoted().tempdir()
 
     def ask(self, tool: str, arguments: Mapping[str, object]) -> Any:
         """Calls a host tool and waits in this thread."""

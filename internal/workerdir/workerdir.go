@@ -1,0 +1,59 @@
+package workerdir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// scratchPrefix begins the name of the folder that a worker makes in its TMPDIR. A link to a
+// folder of another name isn't followed.
+const scratchPrefix = "snakepit-scratch-"
+
+// ScratchLink is where the worker with this folder links to its scratch folders.
+func ScratchLink(dir string) string { return filepath.Join(dir, ".scratch") }
+
+// Remove removes a worker's folder and its scratch folders.
+func Remove(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	return errors.Join(removeScratch(dir), removeTree(dir))
+}
+
+// RemoveRun removes a host's run folder, and the scratch folders of all workers in it.
+func RemoveRun(run string) error {
+	entries, _ := os.ReadDir(run) // removeTree reports a folder that can't be read
+	var errs []error
+	for _, entry := range entries {
+		if entry.IsDir() {
+			errs = append(errs, removeScratch(filepath.Join(run, entry.Name())))
+		}
+	}
+	return errors.Join(append(errs, removeTree(run))...)
+}
+
+func removeScratch(dir string) error {
+	target, _ := os.Readlink(ScratchLink(dir)) // most workers have none
+	if !filepath.IsAbs(target) || !strings.HasPrefix(filepath.Base(target), scratchPrefix) {
+		return nil
+	}
+	return removeTree(target)
+}
+
+// removeTree is os.RemoveAll, also for a tree in which a tool has made folders read-only.
+func removeTree(top string) error {
+	err := os.RemoveAll(top)
+	if !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	_ = filepath.WalkDir(top, func(path string, entry fs.DirEntry, err error) error { // the removal reports what is left
+		if err == nil && entry.IsDir() {
+			_ = os.Chmod(path, 0o700) //nolint:gosec // a folder needs its x
+		}
+		return nil
+	})
+	return os.RemoveAll(top)
+}

@@ -1,0 +1,99 @@
+"""The scratch folder of a call: ``ctx.tempdir``."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import os
+import shutil
+import stat
+import tempfile
+import threading
+from pathlib import Path
+from typing import Final
+
+from snakepit import errors
+
+# Names a path in the worker's own folder. When the host removes that folder, it also removes what
+# a link at this path leads to, if its name has the prefix. The other end is internal/workerdir.
+_LINK_VARIABLE: Final = "SNAKEPIT_WORKER_SCRATCH"
+_PREFIX: Final = "snakepit-scratch-"
+_ATTEMPTS: Final = 3
+
+_logger: Final = logging.getLogger("snakepit")
+
+
+class Scratch:
+    """A folder that is made at its first use; for any thread."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        # Guarded by the lock.
+        self.made: Path | None = None
+        """The folder; None before its first use, and after its removal."""
+        self._removed = False
+
+    def path(self) -> Path:
+        """Gives the folder.
+
+        Raises:
+            CallCancelledError: it has been removed.
+        """
+        with self._lock:
+            if self._removed:
+                raise errors.CallCancelledError("the call has ended, and its tempdir with it")
+            if self.made is None:
+                self.made = Path(tempfile.mkdtemp(prefix="call-", dir=_parent())).absolute()
+            return self.made
+
+    def remove(self) -> None:
+        """Removes the folder with all that it holds. A failure is logged."""
+        with self._lock:
+            made, self.made, self._removed = self.made, None, True
+        if made is not None:
+            _remove_tree(made)
+
+
+def _parent() -> Path | None:
+    """Gives a folder that the host removes after the worker's death; None without a host."""
+    link = os.environ.get(_LINK_VARIABLE)
+    if link:
+        return _linked_folder(Path(link))
+    # An earlier host removes only the worker's own folder, where this file is.
+    stacks = os.environ.get("SNAKEPIT_WORKER_STACKS")
+    return Path(stacks).parent if stacks else None
+
+
+def _linked_folder(link: Path) -> Path:
+    """Makes the folder of all calls. It's in TMPDIR, since the worker's own may be in memory."""
+    # The link comes first, so that no moment of death leaves a folder that the host can't find.
+    with contextlib.suppress(FileExistsError):
+        link.symlink_to(Path(tempfile.gettempdir(), _PREFIX + os.urandom(8).hex()))
+    folder = link.readlink()
+    folder.mkdir(mode=0o700, exist_ok=True)  # also after a cleaner of old files has removed it
+    if folder.lstat().st_uid != os.geteuid():
+        msg = f"the folder {folder} belongs to another user: set TMPDIR to a private folder"
+        raise PermissionError(msg)
+    return folder
+
+
+def _remove_tree(folder: Path) -> None:
+    # A process that is being ended may still add files, and a folder may be read-only.
+    for _ in range(_ATTEMPTS):
+        with contextlib.suppress(RecursionError):
+            shutil.rmtree(folder, ignore_errors=True)
+        if not os.path.lexists(folder):
+            return
+        _make_writable(folder)
+    _logger.warning("the tempdir %s can't be removed at its call's end", folder)
+
+
+def _make_writable(top: Path) -> None:
+    """Opens all folders of a tree to their owner, and follows no link."""
+    left = [top]
+    while left:
+        path = left.pop()
+        with contextlib.suppress(OSError):
+            if stat.S_ISDIR(path.lstat().st_mode):
+                path.chmod(0o700)
+                left += path.iterdir()
