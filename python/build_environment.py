@@ -33,6 +33,7 @@ from typing import Any
 
 SDK = "snakepit-sdk"
 PINS = "pins.txt"  # in a complete environment
+PROBE = "msgspec"  # the SDK needs it, so every index that can fill an environment has it
 ABANDONED = 24 * 3600  # seconds after which an incomplete one is removed
 
 
@@ -58,6 +59,10 @@ class InstallError(ValueError):
     """An installer has failed."""
 
     hint = "check the requirements and the package index; `snakepit setup --upgrade` ignores a lock"
+
+
+class NoIndexError(InstallError):
+    """An installer has failed, and gets no package at all."""
 
 
 @dataclass
@@ -154,13 +159,13 @@ def add_project(wanted: Wanted, path: Path) -> None:
                 wanted.constraints.append(f"{p['name']}=={p['version']}; {markers}".rstrip("; "))
 
 
-def serves_as_it_is(r: Request) -> bool:
-    """Tells whether a script runs in this interpreter, as it did before its metadata was read."""
+def lacking(r: Request) -> list[str] | None:
+    """Lists what a script needs and this interpreter lacks; None if only an environment will do."""
     if r.setup or r.requirements or r.packages or r.project or Path(r.lock).exists():
-        return False
+        return None
     have = {name_of(d.name or "") for d in metadata.distributions()}
     needs = [] if r.named else script_of(Path(r.script)).get("dependencies", [])
-    return have >= {SDK, *(name_of(p) for p in needs if ";" not in p)}
+    return [p for p in needs if ";" not in p and name_of(p) not in have] if SDK in have else None
 
 
 def digest(*parts: object) -> str:
@@ -190,6 +195,23 @@ def run(*command: object) -> None:
         raise InstallError("the installation has failed:\n" + "\n".join(last))
 
 
+def installer(uv: str | None, python: Path) -> list[object]:
+    """Gives the command that installs packages for an interpreter."""
+    if uv:
+        return [uv, "pip", "install", "--python", python]
+    return [python, "-m", "pip", "install", "--no-input", "--progress-bar", "off"]
+
+
+def reaches_index(uv: str | None, python: Path) -> bool:
+    """Tells whether the installer's own settings lead to an index that answers."""
+    once = ["--no-cache"] if uv else ["--no-cache-dir", "--retries", "0"]
+    try:
+        run(*installer(uv, python), *once, "--no-deps", PROBE)
+    except (InstallError, OSError):
+        return False
+    return True
+
+
 def install(r: Request, wanted: Wanted, pins: list[str], folder: Path) -> None:
     """Fills a folder, by uv if that is there, else by venv and pip."""
     source, paths = (
@@ -205,11 +227,13 @@ def install(r: Request, wanted: Wanted, pins: list[str], folder: Path) -> None:
     what = [*files, "--", *source.glob("*.whl"), *wanted.packages]
     uv = shutil.which("uv") or shutil.which("uv", path=Path(sys.executable).parent)
     say(f"building an environment with {'uv' if uv else 'pip'} and {sys.executable}")
-    run(sys.executable, "-m", "venv", *(["--without-pip"] if uv else []), folder)
-    if uv:
-        run(uv, "pip", "install", "--python", python, *what)
-    else:
-        run(python, "-m", "pip", "install", "--no-input", "--progress-bar", "off", *what)
+    try:
+        run(sys.executable, "-m", "venv", *(["--without-pip"] if uv else []), folder)
+        run(*installer(uv, python), *what)
+    except InstallError as e:
+        if lacking(r) and not reaches_index(uv, python):
+            raise NoIndexError("no package index can be reached") from e
+        raise
     if r.project:
         (site / "project.pth").write_text(f"{r.project}\n{Path(r.project, 'src')}\n")
     installed = {name_of(d.name): d.version for d in metadata.distributions(path=[str(site)])}
@@ -252,8 +276,23 @@ def pins_of(r: Request, heading: str) -> list[str]:
 
 def answer(r: Request) -> dict[str, object]:
     """Gives the fields of Environment in Go."""
-    if serves_as_it_is(r):
-        return {}
+    lacks = lacking(r)
+    if lacks == []:
+        return {}  # the script runs in this interpreter, as it did before its metadata was read
+    try:
+        return environment(r)
+    except (NoIndexError, OSError) as why:
+        if lacks is None or not r.source:
+            raise
+        warning = (
+            f"{r.script} runs in {sys.executable}, which lacks {', '.join(lacks)}. Its environment "
+            f"can't be built: {why}. Install what is missing there, or run `snakepit setup`"
+        )
+        return {"warning": warning}
+
+
+def environment(r: Request) -> dict[str, object]:
+    """Finds the environment, or builds it if the request has the SDK's source."""
     wanted = wanted_by(r)
     heading = f"# Written by `snakepit setup`, for the requirements {digest(wanted)}"
     pins, built = pins_of(r, heading), False

@@ -63,9 +63,21 @@ func loadWithEnvironments(ctx context.Context, cfg Config, over config.Overrides
 		if err != nil {
 			return s, withPool(err, p, s.loaded.Multi)
 		}
+		if env.Warning != "" {
+			s.warnOfEnvironment(cfg, p.Name, env.Warning)
+		}
 		runIn(&s.pools[i].Command, env)
 	}
 	return s, nil
+}
+
+// warnOfEnvironment adds a warning for the log. If the log shows none, the lines of progress get
+// it, since they have announced a build.
+func (s *settings) warnOfEnvironment(cfg Config, pool, text string) {
+	s.loaded.Warnings = append(s.loaded.Warnings, config.Warning{Key: "pool " + pool, Text: text})
+	if cfg.Logger == nil || !cfg.Logger.IsWarn() {
+		_, _ = io.WriteString(cfg.progress(), "warning: "+text+"\n") // progress may be lost
+	}
 }
 
 func runIn(cmd *driver.Command, env environment.Environment) {

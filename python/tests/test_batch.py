@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from snakepit import Context, DefinitionError, errors, tool
+from snakepit import DefinitionError, errors, tool
 from snakepit._adapter import collect
 from snakepit.testing import Harness
 

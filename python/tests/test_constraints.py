@@ -2,8 +2,8 @@
 
 import dataclasses
 import datetime as dt
-from decimal import Decimal
 import re
+from decimal import Decimal
 from typing import Annotated, Any, NotRequired, TypedDict
 
 import annotated_types as at

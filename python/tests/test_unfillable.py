@@ -11,8 +11,8 @@ import annotated_types as at
 import numpy as np
 import pydantic
 import pytest
-from hinted import refusal, signature_of, take
 
+from hinted import refusal, signature_of, take
 from snakepit import Adapter, Input, errors, tool
 from snakepit.testing import Harness
 
@@ -46,7 +46,11 @@ def test_other_tools_work_and_the_log_names_the_one_that_cannot(
 
 @pytest.mark.parametrize(
     ("name", "given", "path"),
-    [("apply", {"f": "abs", "n": 1}, "$.f"), ("apply", {}, "$.f"), ("peers", {"sock": 1}, "$.sock")],
+    [
+        ("apply", {"f": "abs", "n": 1}, "$.f"),
+        ("apply", {}, "$.f"),
+        ("peers", {"sock": 1}, "$.sock"),
+    ],
 )
 def test_call_says_why_the_tool_cannot_run(name: str, given: dict[str, Any], path: str) -> None:
     with Harness(Tools) as tools, pytest.raises(errors.InvalidArgumentsError) as caught:

@@ -41,6 +41,7 @@ type Environment struct {
 	Packages []string `json:"packages" doc:"what it has, as name==version"`
 	Built    bool     `json:"built" doc:"false: it was there already"`
 	Missing  bool     `json:"missing,omitempty" doc:"it has yet to be built"`
+	Warning  string   `json:"warning,omitempty" doc:"why a script runs without its environment, and what it lacks"`
 }
 
 // HasMetadata reports whether a file has a block of PEP 723.
@@ -57,7 +58,9 @@ func (s Spec) Find(ctx context.Context) (Environment, error) {
 	return s.run(ctx, "", io.Discard)
 }
 
-// Ensure is Find that builds a missing environment, and writes lines of progress meanwhile.
+// Ensure is Find that builds a missing environment, and writes lines of progress meanwhile. If a
+// script without a lock reaches no package index, and Python has the SDK, Dir is empty and Warning
+// names what Python lacks.
 func (s Spec) Ensure(ctx context.Context, progress io.Writer) (Environment, error) {
 	if env, err := s.Find(ctx); !env.Missing {
 		return env, err

@@ -84,6 +84,8 @@ func (d Doctor) python(ctx context.Context, spec environment.Spec) (env environm
 		d.failed("environment", err, "docs/environments.md describes its sources")
 	case env.Missing:
 		d.report(Failed, "environment", "it isn't built yet, so a start needs the package index", "run `snakepit setup`, or this with --fix")
+	case env.Warning != "":
+		d.report(Warning, "environment", env.Warning, "docs/environments.md describes its sources")
 	case env.Dir == "":
 		d.okf("environment", "that of the interpreter")
 	case env.Lock == "":

@@ -74,7 +74,9 @@ class Batch:
                 own = copy.copy(item) if isinstance(item, errors.Error) else item  # gets its place
                 call.end(own, own if isinstance(own, BaseException) else None)
 
-    def _items(self, rows: list[dict[str, Any]], ctx: _context.Context, loop: ToolLoop) -> list[Any]:
+    def _items(
+        self, rows: list[dict[str, Any]], ctx: _context.Context, loop: ToolLoop
+    ) -> list[Any]:
         named: dict[str, Any] = {name: [row[name] for row in rows] for name in rows[0]}
         if self.tool.signature.context:
             named[self.tool.signature.context] = ctx

@@ -35,8 +35,8 @@ from typing_extensions import override
 
 from snakepit import _hooks, _target, _values, _wire, errors
 from snakepit._call import Call, HostCall, Link
-from snakepit._hiddenerror import hidden
 from snakepit._dispatch import Dispatcher
+from snakepit._hiddenerror import hidden
 from snakepit._memorystate import SessionRecord
 from snakepit._request import Request
 from snakepit._runners import ThreadRunner
