@@ -154,8 +154,8 @@ def test_hint_that_cannot_be_checked_is_named() -> None:
     @tool
     def f(a: Iterator[int]) -> None: ...
 
-    with pytest.raises(DefinitionError, match=r"the hint of 'a'.*use list, or Input"):
-        collect(f)
+    with pytest.raises(errors.InvalidArgumentsError, match=r"parameter 'a'.*use list, or Input"):
+        collect(f).tools["f"].signature.bind({"a": [1]})
 
 
 def test_tool_may_be_named_like_a_type() -> None:

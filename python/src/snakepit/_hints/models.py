@@ -113,7 +113,7 @@ class Validated(Node):
             raise _misfit(e, value) from None
         except TypeError as e:
             # pydantic finds out only now that a constraint is none for the type.
-            if self._base is None or self._raw or "Unable to apply constraint" not in str(e):
+            if self._base is None or self._raw or "apply constraint" not in str(e):
                 raise
             return value
 
