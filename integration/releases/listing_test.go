@@ -1,0 +1,70 @@
+//go:build integration && unix
+
+package releases_test
+
+import (
+	"go/build"
+	"io"
+	"io/fs"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const pythonTests = "python/tests"
+
+// ownTest is a test function of a release, in Go or in Python.
+type ownTest struct{ file, name string }
+
+func (o ownTest) String() string { return o.file + "::" + o.name }
+
+// suite is the folder of the test, whose tests one process runs.
+func (o ownTest) suite() string { return path.Dir(o.file) }
+
+var (
+	externalPackage = regexp.MustCompile(`(?m)^package \w+_test$`)
+	goTest          = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(\w+ \*testing\.[TF]\)`)
+	goExample       = regexp.MustCompile(`(?m)^func (Example\w*)\(\) \{\n(?:(?:\t.*)?\n)*?\t// (?:Unordered o|O)utput:`)
+	pythonTest      = regexp.MustCompile(`(?m)^(?:    )?(?:async )?def (test_\w+)\(`)
+)
+
+// ownTests lists the black-box tests among a release's files, without building anything.
+func ownTests(t *testing.T, files fs.FS) []ownTest {
+	t.Helper()
+	var all []ownTest
+	for _, file := range fileNames(t, files) {
+		var patterns []*regexp.Regexp
+		switch {
+		case strings.HasPrefix(file, pythonTests+"/test_"):
+			patterns = append(patterns, pythonTest)
+		case strings.HasSuffix(file, "_test.go") && !isWhiteBox(t, files, file) && isBuiltHere(t, files, file):
+			patterns = append(patterns, goTest, goExample)
+		}
+		for _, pattern := range patterns {
+			for _, match := range pattern.FindAllSubmatch(readFile(t, files, file), -1) {
+				all = append(all, ownTest{file, string(match[1])})
+			}
+		}
+	}
+	return all
+}
+
+// isWhiteBox reports whether a file is a Go test that is compiled into a package of the product.
+// The examples are users of the product, so their tests may look inside them.
+func isWhiteBox(t *testing.T, files fs.FS, file string) bool {
+	t.Helper()
+	return strings.HasSuffix(file, "_test.go") && !strings.HasPrefix(file, "examples/") && !externalPackage.Match(readFile(t, files, file))
+}
+
+func isBuiltHere(t *testing.T, files fs.FS, file string) bool {
+	t.Helper()
+	here := build.Default
+	here.BuildTags = []string{"integration"}
+	here.OpenFile = func(name string) (io.ReadCloser, error) { return files.Open(name) }
+	built, err := here.MatchFile(path.Split(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return built
+}
