@@ -23,10 +23,12 @@ func (o ownTest) String() string { return o.file + "::" + o.name }
 func (o ownTest) suite() string { return path.Dir(o.file) }
 
 var (
-	externalPackage = regexp.MustCompile(`(?m)^package \w+_test$`)
-	goTest          = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(\w+ \*testing\.[TF]\)`)
-	goExample       = regexp.MustCompile(`(?m)^func (Example\w*)\(\) \{\n(?:(?:\t.*)?\n)*?\t// (?:Unordered o|O)utput:`)
-	pythonTest      = regexp.MustCompile(`(?m)^(?:    )?(?:async )?def (test_\w+)\(`)
+	externalPackage  = regexp.MustCompile(`(?m)^package \w+_test$`)
+	exportedFunction = regexp.MustCompile(`(?m)^func [A-Z]`)
+	testFunction     = regexp.MustCompile(`(?m)^func (Test|Fuzz|Benchmark|Example)`)
+	goTest           = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(\w+ \*testing\.[TF]\)`)
+	goExample        = regexp.MustCompile(`(?m)^func (Example\w*)\(\) \{\n(?:(?:\t.*)?\n)*?\t// (?:Unordered o|O)utput:`)
+	pythonTest       = regexp.MustCompile(`(?m)^(?:    )?(?:async )?def (test_\w+)\(`)
 )
 
 // ownTests lists the black-box tests among a release's files, without building anything.
@@ -55,6 +57,14 @@ func ownTests(t *testing.T, files fs.FS) []ownTest {
 func isWhiteBox(t *testing.T, files fs.FS, file string) bool {
 	t.Helper()
 	return strings.HasSuffix(file, "_test.go") && !strings.HasPrefix(file, "examples/") && !externalPackage.Match(readFile(t, files, file))
+}
+
+// lendsToBlackBox reports whether a white-box file has no tests, and exports functions for the
+// package's black-box tests, which don't compile without it.
+func lendsToBlackBox(t *testing.T, files fs.FS, file string) bool {
+	t.Helper()
+	source := readFile(t, files, file)
+	return exportedFunction.Match(source) && !testFunction.Match(source)
 }
 
 func isBuiltHere(t *testing.T, files fs.FS, file string) bool {

@@ -20,7 +20,7 @@ type pytestReport struct {
 	Seconds                           float64
 }
 
-// runPython runs tests of the SDK in a tree, with a fixed seed.
+// runPython runs tests of the SDK in a tree.
 func runPython(t *testing.T, tree string, tests []ownTest) map[ownTest][]result {
 	t.Helper()
 	scratch := t.TempDir()
@@ -34,10 +34,7 @@ func runPython(t *testing.T, tree string, tests []ownTest) map[ownTest][]result 
 		t.Fatal(err)
 	}
 	copyFile(t, os.DirFS("testdata"), "selection.py", filepath.Join(tree, "python"))
-	args := []string{
-		"-m", "pytest", "-p", "selection", "--selection=" + selectionFile, "--reports=" + reportsFile,
-		"--continue-on-collection-errors", "--hypothesis-seed=1",
-	}
+	args := []string{"-m", "pytest", "-p", "selection", "--selection=" + selectionFile, "--reports=" + reportsFile, "--continue-on-collection-errors"}
 	printed, err := output(command(bounded(t), filepath.Join(tree, "python"), program.Python(t), append(args, slices.Compact(files)...)...))
 	results := readPytestReports(t, reportsFile)
 	reportStrayFailure(t, tests, results, err, printed)

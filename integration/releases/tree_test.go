@@ -34,7 +34,7 @@ func mixedTree(t *testing.T, released fs.FS) string {
 		}
 	}
 	for _, name := range fileNames(t, released) {
-		if usesTheProduct(name) && !isWhiteBox(t, released, name) {
+		if usesTheProduct(name) && (!isWhiteBox(t, released, name) || lendsToBlackBox(t, released, name)) {
 			copyFile(t, released, name, tree)
 		}
 	}
