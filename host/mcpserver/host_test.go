@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
-	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -215,7 +213,7 @@ func newEndpoint(t *testing.T, h *fakeHost) endpoint {
 
 // httpClient makes requests that the endpoint takes for those of a principal.
 func (e endpoint) httpClient(p *access.Principal) *http.Client {
-	listener := bufconn.Listen(1 << 16)
+	listener := newPipeListener()
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := e.Serve(w, r.WithContext(access.With(r.Context(), p))); err != nil {
 			http.Error(w, err.Error(), errdefs.HTTPStatus(err))
@@ -225,8 +223,7 @@ func (e endpoint) httpClient(p *access.Principal) *http.Client {
 	e.t.Cleanup(serving.Wait)
 	e.t.Cleanup(func() { _ = server.Close() })
 	serving.Go(func() { _ = server.Serve(listener) })
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return listener.DialContext(ctx) }
-	return &http.Client{Transport: &http.Transport{DialContext: dial}}
+	return &http.Client{Transport: &http.Transport{DialContext: listener.dial}}
 }
 
 const endpointURL = "http://localhost/mcp"
