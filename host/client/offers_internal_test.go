@@ -227,3 +227,49 @@ func TestOlderHostCannotTakeBackOneTool(t *testing.T) {
 		}
 	})
 }
+
+// lateStream sends although its context has ended, as gRPC does until it has noticed that.
+type lateStream struct {
+	*fakeStream
+
+	results chan *snakepitv1.ServeResult
+}
+
+func (s lateStream) Send(r *snakepitv1.ServeRequest) error {
+	if r.GetResult() == nil {
+		return s.fakeStream.Send(r)
+	}
+	s.results <- r.GetResult()
+	return nil
+}
+
+func TestOutcomeOfAToolThatCloseInterruptedIsNotSent(t *testing.T) {
+	for name, outcome := range map[string]func(context.Context) ([]byte, error){
+		"the context's error": func(ctx context.Context) ([]byte, error) { return nil, ctx.Err() },
+		"a partial result":    func(context.Context) ([]byte, error) { return []byte{1}, nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, closeClient := context.WithCancel(t.Context())
+				stream := lateStream{
+					fakeStream: &fakeStream{ctx: ctx, out: make(chan *snakepitv1.ServeResponse, 1)},
+					results:    make(chan *snakepitv1.ServeResult, 1),
+				}
+				offers := newOffers(nil, nil, nil)
+				offers.byName["price"] = &offer{tool: snakepit.HostTool{Name: "price", Func: func(ctx context.Context, _ []byte) ([]byte, error) {
+					<-ctx.Done()
+					return outcome(ctx)
+				}}}
+				stream.out <- &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Call{Call: &snakepitv1.ServeCall{Id: 1, Tool: "price"}}}
+				var serving sync.WaitGroup
+				serving.Go(newToolStream(stream, offers).run)
+				synctest.Wait()
+				closeClient()
+				serving.Wait()
+				if len(stream.results) > 0 {
+					t.Errorf("the host got %v", <-stream.results)
+				}
+			})
+		})
+	}
+}

@@ -11,9 +11,10 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// begin runs a function of this client for the host, and sends the result.
-func (s *toolStream) begin(ctx context.Context, call *snakepitv1.ServeCall) {
-	ctx = tracing.Extract(ctx, call.GetMetadata())
+// begin runs a function of this client for the host, and sends the result. stream is the
+// context of the Serve stream.
+func (s *toolStream) begin(stream context.Context, call *snakepitv1.ServeCall) {
+	ctx := tracing.Extract(stream, call.GetMetadata())
 	ctx, cancel := deadline(withParent(ctx, call.GetParent()), call.GetTimeoutUs())
 	tool := s.offers.find(call.GetTool())
 	s.mu.Lock()
@@ -22,7 +23,15 @@ func (s *toolStream) begin(ctx context.Context, call *snakepitv1.ServeCall) {
 	s.calls.Go(func() {
 		s.function(tool, call.GetTool()).RunHere(ctx, call.GetPayload(), func(result []byte, err error) {
 			cancel()
-			s.answer(call, result, err)
+			s.mu.Lock()
+			delete(s.running, call.GetId())
+			s.mu.Unlock()
+			// gRPC still sends for a moment after a stream's context has ended. The outcome of a
+			// function that Close has interrupted would tell the caller that it had cancelled.
+			// Without an answer the host reports outcome_unknown.
+			if stream.Err() == nil {
+				s.answer(call, result, err)
+			}
 		})
 	})
 }
@@ -51,9 +60,6 @@ func (s *toolStream) answer(call *snakepitv1.ServeCall, result []byte, err error
 	if err == nil && len(result) > maxPayload {
 		result, err = nil, errdefs.New(errdefs.PayloadTooLarge, "the result of %s has %d bytes; at most %d", call.GetTool(), len(result), maxPayload)
 	}
-	s.mu.Lock()
-	delete(s.running, call.GetId())
-	s.mu.Unlock()
 	answer := &snakepitv1.ServeResult{Id: call.GetId(), Payload: result, Error: errdefs.ToProto(err)}
 	_ = s.send(&snakepitv1.ServeRequest{Kind: &snakepitv1.ServeRequest_Result{Result: answer}}) // fails only when the stream has ended
 }
