@@ -69,32 +69,51 @@ func (b *addressBook) address(id string) string {
 		return b.own
 	}
 	row := b.machine.Member(id)
-	b.mu.Lock()
-	said, ok := b.introduced[id]
-	b.mu.Unlock()
-	switch {
-	case ok && (row == nil || row.Incarnation == said.incarnation):
-		return said.address
-	case row != nil:
+	if said, ok := b.introduction(id, row); ok {
+		return said
+	}
+	if row != nil {
 		return row.Address
 	}
 	return ""
 }
 
-// nodeAt finds the node at an address; empty: it isn't known.
-func (b *addressBook) nodeAt(address string) string {
-	b.mu.Lock()
-	ids := slices.Collect(maps.Keys(b.introduced))
-	b.mu.Unlock()
-	for _, m := range b.machine.Members() {
-		ids = append(ids, m.ID)
+// nodeAt finds the node at an address; empty: it isn't known. An address outlives its node:
+// the registry keeps the rows of nodes that have left, and introductions are never erased.
+// So only the members of Raft's configuration count, which are the nodes that Raft dials.
+func (b *addressBook) nodeAt(address string, configured []raft.Server) string {
+	found := ""
+	if address == b.own {
+		found = b.self // unless another member was here: its messages must not reach this node
 	}
-	for _, id := range append(ids, b.self) {
-		if b.address(id) == address {
-			return id
+	for _, s := range configured {
+		id := string(s.ID)
+		if id == b.self || b.address(id) != address {
+			continue
 		}
+		if b.hasIntroduced(id) {
+			return id // newer than the row of a member that hasn't yet said where it has moved
+		}
+		found = id
 	}
-	return ""
+	return found
+}
+
+// hasIntroduced reports whether a node has given its address since its last registration.
+func (b *addressBook) hasIntroduced(id string) bool {
+	_, ok := b.introduction(id, b.machine.Member(id))
+	return ok
+}
+
+// introduction gives the address that a node gave for itself, unless its row is newer.
+func (b *addressBook) introduction(id string, row *fsm.Member) (address string, ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	said, ok := b.introduced[id]
+	if !ok || row != nil && row.Incarnation != said.incarnation {
+		return "", false
+	}
+	return said.address, true
 }
 
 // all lists the addresses at which other nodes may be, those of members first.

@@ -305,5 +305,5 @@ func (n *Node) NodeAt(address string) string {
 	if n.membership == nil {
 		return ""
 	}
-	return n.membership.addresses.nodeAt(address)
+	return n.membership.addresses.nodeAt(address, serversOf(n.raft))
 }

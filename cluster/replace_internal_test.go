@@ -70,3 +70,47 @@ func TestCopiedDirectoryIsRefusedAndGetsNoneOfItsOriginalsMessages(t *testing.T)
 		r.open(original.name, "a")
 	})
 }
+
+// Under TLS, Raft refuses a connection to any node but the one that NodeAt names. Ids are random,
+// and the ids of former nodes may sort before or after the present one.
+func TestAddressOfAReplacedNodeBelongsToItsReplacement(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, func(r *rig) {
+		r.voters(3)
+		victim := r.nodes[r.others(r.leader())[0]]
+		for round := range 6 {
+			former := victim.ID()
+			r.kill(victim.name)
+			victim.memory = newMemory()
+			r.start(victim.name)
+			r.voters(3)
+			if round%2 == 1 {
+				if err := victim.Forget(r.Context(), former); err != nil {
+					r.Fatal(err)
+				}
+			}
+			for _, n := range r.nodes {
+				n.membership.addresses.note("never-joined", victim.address)
+				r.eventually(5*time.Second, n.name+" knows the replacement", func() bool { return n.Node.machine.Member(victim.ID()) != nil })
+				if at := n.NodeAt(victim.address); at != victim.ID() {
+					r.Errorf("round %d: %s expects %q at %s, where %q is", round, n.name, at, victim.address, victim.ID())
+				}
+			}
+		}
+	})
+}
+
+func TestAddressThatAnotherMemberHasTakenBelongsToThatMember(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, func(r *rig) {
+		r.voters(3)
+		for asked, pair := range map[string][2]string{"n1": {"n2", "n3"}, "n2": {"n3", "n1"}} {
+			n, mover, former := r.nodes[asked], r.nodes[pair[0]], r.nodes[pair[1]]
+			n.membership.addresses.note(mover.ID(), former.address)
+			if at := n.NodeAt(former.address); at != mover.ID() {
+				r.Errorf("%s expects %q where %q has moved to", asked, at, mover.ID())
+			}
+			n.membership.addresses.note(mover.ID(), mover.address)
+		}
+	})
+}
