@@ -15,6 +15,7 @@ import (
 )
 
 func TestExampleAdaptersPassTheirTests(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.useOurEnvironment(t)
 	if out := p.shell(t, "cp "+quote(program.Root(t))+"/examples/adapters/*.py . && pytest -q && echo green"); !strings.HasSuffix(out, "green\n") {
@@ -23,6 +24,7 @@ func TestExampleAdaptersPassTheirTests(t *testing.T) {
 }
 
 func TestTypeCheckersAcceptUsersCodeInStrictMode(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.useOurEnvironment(t)
 	p.foreign(t)

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
 // failure is what -o json says on stderr.
@@ -480,11 +481,9 @@ func TestAdaptersThatCantStartSayWhyAtOnce(t *testing.T) {
 			c := badAdapters(t, p)[name]
 			for _, command := range [][]string{{"call", "add", "a=1"}, {"serve"}} {
 				begun := time.Now()
-				args := append(command, "--adapter", c.adapter, "--set", "python="+c.python)
+				args := append(command, "--adapter", c.adapter, "--set", "python="+c.python, "--set", "start_timeout=10m") // it mustn't be waited for
 				got := p.run(t, args...)
-				if took := time.Since(begun); took > 20*time.Second {
-					t.Errorf("%s took %s", command[0], took)
-				}
+				timed.Within(t, command[0]+" had ended", time.Since(begun), 2*time.Second)
 				if got.code != 1 || got.stdout != "" {
 					t.Errorf("%s: exit %d, stdout %q", command[0], got.code, got.stdout)
 				}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -55,9 +56,9 @@ func (p *place) clusterOn(t *testing.T, node string) clusterStatus {
 // node starts a node of a cluster on loopback.
 func (p *place) node(t *testing.T, name string, more ...string) *server {
 	t.Helper()
-	return p.serve(t, filepath.Join(program.Root(t), "examples", "cluster", "baskets.py"), append([]string{
+	return p.serve(t, filepath.Join(program.Root(t), "examples", "cluster", "baskets.py"), slices.Concat([]string{
 		"--workers", "1", "--data-dir", filepath.Join(p.dir, name), "--set", "node=" + name, "--set", "orphan_grace=0", "--cluster-listen", "127.0.0.1:0",
-	}, more...)...)
+	}, p.timing, more)...)
 }
 
 // must runs a command that has to succeed.
@@ -79,7 +80,7 @@ func TestClusterCommandsLookAfterThreeNodes(t *testing.T) {
 	token := strings.TrimSpace(p.must(t, "cluster", "token", "--uses", "2", on("n1")))
 	second := p.node(t, "n2", "--join", address, "--join-token", token)
 	third := p.node(t, "n3", "--join", address, "--join-token", token)
-	eventuallyWithin(t, 30*time.Second, "three vote", func() bool { return p.clusterOn(t, "n3").voters() == 3 })
+	eventually(t, "three vote", func() bool { return p.clusterOn(t, "n3").voters() == 3 })
 
 	p.must(t, "call", "add", "item=apples", "--session", "s", on("n2"))
 	if text := p.must(t, "sessions", on("n1")); !strings.Contains(text, "n2") {
@@ -124,7 +125,7 @@ func TestClusterCommandsLookAfterThreeNodes(t *testing.T) {
 	p.must(t, "cluster", "forget", "n2", on("n1"))
 
 	third.stop(t, syscall.SIGKILL) // which alone votes
-	eventuallyWithin(t, 30*time.Second, "n1 says that it has no quorum", func() bool { return p.clusterOn(t, "n1").State == "no_quorum" })
+	eventually(t, "n1 says that it has no quorum", func() bool { return p.clusterOn(t, "n1").State == "no_quorum" })
 	if o := p.run(t, "cluster", "token", on("n1")); o.code != 1 || !strings.Contains(o.stderr, "hint: ") {
 		t.Errorf("a token without a quorum: %d %s", o.code, o.stderr)
 	}

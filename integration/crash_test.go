@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/census"
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -85,11 +86,12 @@ func (c crash) play(t *testing.T, p *place, s *server) {
 	if e == nil || e.Reason != c.reason || !e.MayHaveRun || e.Exit == nil || e.Exit.String() != c.exit {
 		t.Errorf("the call ended with %v, want %s with %s, that may have run", err, c.reason, c.exit)
 	}
-	if took < c.after || took > c.after+max(slack*errorBound, time.Second) {
-		t.Errorf("the caller knew after %s; %s is stated, once %s are over", took, errorBound, c.after)
+	if took < c.after {
+		t.Errorf("the caller knew after %s, before the %s of probe_timeout were over", took, c.after)
 	}
+	timed.Within(t, "the caller knew", took-c.after, errorBound)
 	answersAgain(t, sp, told.at)
-	eventuallyWithin(t, time.Minute, "the worker isn't replaced", func() bool {
+	eventually(t, "the worker isn't replaced", func() bool {
 		st, err := sp.Status(t.Context())
 		return err == nil && st.GetPools()[0].GetReady() == 2
 	})
@@ -111,7 +113,7 @@ type telling struct {
 // firstEnd waits until one of the processes has ended, and tells which and when.
 func firstEnd(t *testing.T, held *census.Held, of []census.Entry) (proc.ID, time.Time) {
 	t.Helper()
-	for i, end := range held.AnyEnded(slack * time.Second) {
+	for i, end := range held.AnyEnded(patience) {
 		if !end.IsZero() {
 			return of[i].ID, end
 		}

@@ -21,7 +21,7 @@ import (
 // freshWorker waits for a worker that answers, and returns its id.
 func (r *restartable) freshWorker(t *testing.T) (id string) {
 	t.Helper()
-	eventuallyWithin(t, time.Minute, "an idle worker", func() bool {
+	eventually(t, "an idle worker", func() bool {
 		all, _ := r.Workers(t.Context(), "")
 		if len(all) == 1 && all[0].GetState() == "ready" && all[0].GetBusy() == 0 {
 			id = all[0].GetId()

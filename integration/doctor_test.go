@@ -29,7 +29,8 @@ func (p *place) doctor(t *testing.T, before, args string) []finding {
 	return failed
 }
 
-func TestDoctorFindsEachFault(t *testing.T) { //nolint:tparallel // its many starts would slow the timed tests down
+func TestDoctorFindsEachFault(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -74,6 +75,7 @@ func TestDoctorFindsEachFault(t *testing.T) { //nolint:tparallel // its many sta
 }
 
 func TestDoctorFixesWhatIsSafe(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.useUV(t)
 	if failed := p.doctor(t, "mkdir -m 755 snakepit; echo six > requirements.txt", "--fix"); len(failed) > 0 {

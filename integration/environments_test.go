@@ -40,6 +40,7 @@ func (p *place) wantFailure(t *testing.T, text string, args ...string) {
 const versionTool = "import importlib.metadata\nfrom snakepit import tool\n@tool\ndef version() -> str: return importlib.metadata.version('six')\n"
 
 func TestLockGivesAnotherMachineTheSameVersions(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.useUV(t)
 	p.write(t, "tools.py", versionTool)
@@ -83,6 +84,7 @@ func TestLockGivesAnotherMachineTheSameVersions(t *testing.T) {
 }
 
 func TestRunningHostMovesToANewEnvironment(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.useUV(t)
 	p.write(t, "tools.py", versionTool)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -73,15 +75,17 @@ func light(t *testing.T, sp snakepit.Caller, d time.Duration, into *times) {
 	group.Wait()
 }
 
-// flood keeps 64 calls of one session outstanding until stop is called.
-func flood(t *testing.T, sp snakepit.Caller) (stop func()) {
+// flood keeps 64 calls of one session outstanding until stop is called, and counts their answers.
+func flood(t *testing.T, sp snakepit.Caller, answers *atomic.Int64) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	var group sync.WaitGroup
 	for range outstanding {
 		group.Go(func() {
 			for ctx.Err() == nil {
-				_ = sp.Call(ctx, "work", workFor, nil, snakepit.Session("hog"), snakepit.Concurrent())
+				if sp.Call(ctx, "work", workFor, nil, snakepit.Session("hog"), snakepit.Concurrent()) == nil {
+					answers.Add(1)
+				}
 			}
 		})
 	}
@@ -89,19 +93,23 @@ func flood(t *testing.T, sp snakepit.Caller) (stop func()) {
 }
 
 func TestAFloodOfOneSessionHardlySlowsTheOthers(t *testing.T) {
+	t.Parallel()
 	sp := pooled(t, "Single", 2, "queue_timeout=30s")
 	var alone, beside times
+	var flooded atomic.Int64
 	for range 3 { // taking turns, so that what else the machine does strikes both
 		light(t, sp, time.Second, &alone)
-		stop := flood(t, sp)
+		stop := flood(t, sp, &flooded)
 		light(t, sp, time.Second, &beside)
 		stop()
 	}
 	ratio := float64(beside.quantile(0.99)) / float64(alone.quantile(0.99))
 	t.Logf("nine light sessions: alone %s; beside a flood %s: p99 %.2f times", &alone, &beside, ratio)
-	if ratio > 25 {
-		t.Errorf("the flood makes the light sessions' p99 %.1f times as long, where 2.5 is stated", ratio)
+	// Its fair share is one answer to their nine. In order of arrival it would get seven to each of theirs.
+	if got := int(flooded.Load()); got == 0 || got > len(beside.all) {
+		t.Errorf("the flood got %d answers, and the nine others together %d", got, len(beside.all))
 	}
+	timed.Within(t, "99 of 100 light calls were answered", beside.quantile(0.99), alone.quantile(0.99)*5/2)
 }
 
 // overload makes calls at a steady rate, whatever becomes of them.
@@ -128,6 +136,7 @@ func overload(t *testing.T, sp snakepit.Caller, each, d time.Duration, accepted,
 }
 
 func TestOverloadIsRefusedAtOnceAndSparesWhatWasAccepted(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	sp, err := embed.Start(t.Context(), embed.Config{
 		Adapter: p.adapter(t, "slots.py") + ":Single", Workers: 2, DataDir: p.dir + "/data", Serve: true,
@@ -146,21 +155,27 @@ func TestOverloadIsRefusedAtOnceAndSparesWhatWasAccepted(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer remote.Close()
-	var calm, accepted, rejected, nobody times
-	overload(t, remote, 2*toolTime, time.Second, &calm, &nobody)
+	var calm, accepted, rejected times
+	for range 50 {
+		begun := time.Now()
+		if err := remote.Call(t.Context(), "work", workFor, nil); err != nil {
+			t.Fatalf("in calm: %v", err)
+		}
+		calm.add(time.Since(begun))
+	}
 	overload(t, remote, toolTime/8, 3*time.Second, &accepted, &rejected)
 	decided := decisions(t, sp)
 	s := atRest(t, sp)
 	t.Logf("in calm %s; at four times the capacity: accepted %s, rejections at the client %s, decided %s", &calm, &accepted, &rejected, decided)
-	if len(nobody.all) > 0 || len(rejected.all) == 0 || len(accepted.all) == 0 {
-		t.Errorf("%d were refused in calm; %d of %d in overload", len(nobody.all), len(rejected.all), len(accepted.all))
+	if len(rejected.all) == 0 || len(accepted.all) == 0 {
+		t.Errorf("in overload %d were refused, and %d accepted", len(rejected.all), len(accepted.all))
 	}
 	if got := s.Errors[errdefs.QueueFull]; got < uint64(len(rejected.all)) {
 		t.Errorf("%d rejections are counted, of %d", got, len(rejected.all))
 	}
-	if decided.quantile(0.99) > time.Second || rejected.quantile(0.5) > time.Second || accepted.quantile(0.99) > max(time.Second, 30*calm.quantile(0.99)) {
-		t.Error("that's too slow")
-	}
+	timed.Within(t, "99 of 100 rejections were decided", decided.quantile(0.99), 100*time.Millisecond)
+	timed.Within(t, "half of the rejections had reached the client", rejected.quantile(0.5), 100*time.Millisecond)
+	timed.Within(t, "99 of 100 accepted calls were answered", accepted.quantile(0.99), 3*calm.quantile(0.99))
 }
 
 // decisions times rejections inside the host: all slots are taken, and the queue is full.

@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/timed"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -174,7 +175,7 @@ func TestForeignHostDrains(t *testing.T) {
 }
 
 func TestForeignKillIsQuickAndNeverKills(t *testing.T) {
-	const trials, bound, slack = 20, 100 * time.Millisecond, 10
+	const trials, bound = 20, 100 * time.Millisecond
 	var took []time.Duration
 	for range trials {
 		worker := startForeign(t)
@@ -186,9 +187,7 @@ func TestForeignKillIsQuickAndNeverKills(t *testing.T) {
 	slices.Sort(took)
 	median := took[trials/2]
 	t.Logf("Kill: median %v, fastest %v, slowest %v of %d", median, took[0], took[trials-1], trials)
-	if median > slack*bound {
-		t.Errorf("Kill's median is %v, want at most %v", median, slack*bound)
-	}
+	timed.Within(t, "half of the kills had returned", median, bound)
 }
 
 func TestForeignKillEndsABusyWorkerInOrder(t *testing.T) {
@@ -231,12 +230,7 @@ func TestWorkerEndsWhenItsForeignHostIsKilled(t *testing.T) {
 	for _, tool := range []string{"count", "spin"} {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
-			const bound, slack = 2 * time.Second, 10
-			took := outlivesHost(t, host, tool)
-			t.Logf("gone %v after its host's SIGKILL", took)
-			if took > slack*bound {
-				t.Errorf("gone after %v, want %v at most", took, slack*bound)
-			}
+			timed.Within(t, "the worker was gone", outlivesHost(t, host, tool), 2*time.Second)
 		})
 	}
 }

@@ -18,6 +18,7 @@ import (
 // TestALongExceptionReachesClientsInAnyLanguage calls a tool that fails at length, with Python's
 // grpcio: it refuses trailers that are too long, and then has no error at all.
 func TestALongExceptionReachesClientsInAnyLanguage(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	s := p.serve(t, p.adapter(t, "verbose.py"), "--data-dir", filepath.Join(p.dir, "data"), "-o", "json")
 	socket := decode[readyLine](t, s.ready).Socket

@@ -20,7 +20,8 @@ import (
 const guideTimeout = 10 * time.Minute
 
 // TestGuidesWorkAsWritten begins each page in an empty folder, with empty caches.
-func TestGuidesWorkAsWritten(t *testing.T) { //nolint:tparallel // the installers would slow the timed tests down
+func TestGuidesWorkAsWritten(t *testing.T) {
+	t.Parallel()
 	for name, prepare := range map[string]func(*place, *testing.T){
 		"adapters.md":        (*place).usePlainPython,
 		"environments.md":    (*place).useUV,

@@ -44,6 +44,7 @@ func (o observed) signalWorkers(t *testing.T, sig syscall.Signal) {
 }
 
 func TestAPoolWhoseWorkersHangIsNotReady(t *testing.T) {
+	t.Parallel()
 	sp := newPlace(t).observed(t, "pool_size=1", "probe_timeout=1m", "cancel_grace=1m", "heartbeat=false")
 	conn, err := grpc.NewClient("unix:"+sp.Socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {

@@ -23,12 +23,18 @@ import (
 // commandTimeout bounds one run of the program. It's far above what any takes.
 const commandTimeout = 2 * time.Minute
 
+// patience bounds the wait for a fact. It ends what hangs, and says nothing of how soon the fact is due.
+const patience = time.Minute
+
 // place is a user's account of its own: home, state and run folders that no other
 // test uses, and copies of adapters. The path on its command line identifies each process
 // of the test.
 type place struct {
 	dir string
 	env []string
+	// timing is that of the place's nodes, unless a test gives them another. Their leases of 3 s
+	// outlast a busy machine's stalls. A test that is about leases clears it.
+	timing []string
 }
 
 func newPlace(t *testing.T) *place {
@@ -38,7 +44,7 @@ func newPlace(t *testing.T) *place {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	p := &place{dir: dir, env: append(os.Environ(),
+	p := &place{dir: dir, timing: []string{"--set", "timing=slow"}, env: append(os.Environ(),
 		"HOME="+dir, "XDG_STATE_HOME="+filepath.Join(dir, "state"), "XDG_RUNTIME_DIR="+dir, "NO_COLOR=1",
 	)}
 	t.Cleanup(func() { p.wantNobodyLeft(t) })
@@ -207,7 +213,7 @@ func (p *place) wantNobodyLeft(t *testing.T) {
 // eventually waits until f holds.
 func eventually(t *testing.T, what string, f func() bool) {
 	t.Helper()
-	eventuallyWithin(t, 10*time.Second, what, f)
+	eventuallyWithin(t, patience, what, f)
 }
 
 func eventuallyWithin(t *testing.T, limit time.Duration, what string, f func() bool) {

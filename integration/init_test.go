@@ -20,6 +20,7 @@ import (
 // TestAHostThatIsTheFirstProcessReapsStrangersAndIsUpgraded runs a host as a container
 // without an init does.
 func TestAHostThatIsTheFirstProcessReapsStrangersAndIsUpgraded(t *testing.T) {
+	t.Parallel()
 	if os.Getuid() != 0 {
 		t.Skip("a PID namespace of its own needs root")
 	}

@@ -20,16 +20,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/census"
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-const (
-	// killBound is how long anything of ours may live after a death.
-	killBound = time.Second
-	// slack is how much longer a test on a busy machine waits.
-	slack = 10
-)
+// killBound is how long anything of ours may live after a death.
+const killBound = time.Second
 
 // killing is one row of the kill table: the processes that are killed, and the host's setup.
 type killing struct {
@@ -77,19 +74,20 @@ func killings() []killing {
 // TestNothingOutlivesAnyDeath kills each process that can be killed, while the workers do what
 // is hardest to end, and waits for the end of every process that was there.
 func TestNothingOutlivesAnyDeath(t *testing.T) {
+	t.Parallel()
 	var times killTimes
-	t.Run("rows", func(t *testing.T) {
-		for _, k := range killings() {
-			t.Run(k.title(), func(t *testing.T) {
-				t.Parallel()
-				if k.isolation == "pidns" && os.Getuid() != 0 {
-					t.Skip("a PID namespace needs root")
-				}
-				newScene(t, k).play(t, &times)
-			})
-		}
+	t.Cleanup(func() {
+		t.Logf("milliseconds from the kill, grace left out, until the last process of each worker was gone:\n%s", times.table())
 	})
-	t.Logf("milliseconds from the kill, grace left out, until the last process of each worker was gone:\n%s", times.table())
+	for _, k := range killings() {
+		t.Run(k.title(), func(t *testing.T) {
+			t.Parallel()
+			if k.isolation == "pidns" && os.Getuid() != 0 {
+				t.Skip("a PID namespace needs root")
+			}
+			newScene(t, k).play(t, &times)
+		})
+	}
 }
 
 // killTimes are the measured times of all rows.
@@ -233,14 +231,15 @@ func (s *scene) play(t *testing.T, times *killTimes) {
 
 	killed := time.Now()
 	killers.Signal(unix.SIGKILL)
-	ends := watched.Ended(s.grace + slack*killBound)
+	ends := watched.Ended(s.grace + patience)
 	for i, e := range rest {
 		took := ends[i].Sub(killed) - s.grace
 		if ends[i].IsZero() {
-			t.Errorf("%s is alive after %s", e, s.grace+slack*killBound)
+			t.Errorf("%s is alive after %s", e, s.grace+patience)
 			continue
 		}
 		times.note(s.String(), s.column(e), took)
+		timed.Within(t, e.String()+" was gone", took, killBound)
 		if took < 0 {
 			t.Errorf("it didn't wait for the grace: %s ended after %s", e, took+s.grace)
 		}
@@ -332,7 +331,7 @@ func (s *scene) heals(t *testing.T, killed time.Time, times *killTimes) {
 		}
 	}
 	times.note(s.String(), "answers", answersAgain(t, s.client, killed))
-	eventuallyWithin(t, time.Minute, "the pool isn't whole", func() bool {
+	eventually(t, "the pool isn't whole", func() bool {
 		st, err := s.client.Status(t.Context())
 		return err == nil && int(st.GetPools()[0].GetReady()) == s.workers
 	})

@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -112,7 +113,7 @@ func load(t *testing.T, sp snakepit.Caller, callers, calls int) {
 // leaves for a moment, like a timer's goroutine, may go first.
 func settle(t *testing.T, sp *embed.Host, want footprint) footprint {
 	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(patience)
 	for {
 		got := footprintOf(t, sp)
 		within := got.goroutines <= want.goroutines && got.descriptors <= want.descriptors && got.processes <= want.processes &&
@@ -272,22 +273,22 @@ func TestACancelledLoopFreesItsCallerAtOnceAndItsWorkerWithinASecond(t *testing.
 				t.Errorf("the call ended with %v, want cancelled that may have run", err)
 			}
 			for sp.Status().Pools[0].Ready < 2 || sp.Status().Pools[0].Busy > 0 {
-				if time.Since(cancelled) > 20*time.Second {
+				if time.Since(cancelled) > patience {
 					t.Fatalf("the pool isn't whole again: %+v", sp.Status().Pools[0])
 				}
-				runtime.Gosched()
+				pause(t, time.Millisecond)
 			}
 			whole := time.Since(cancelled)
-			t.Logf("%s: caller free after %s, pool whole after %s, %d replaced", tool, free, whole, sp.Status().Pools[0].Replaced)
-			if free > time.Second || whole > 10*time.Second { // ten times what is stated
-				t.Errorf("caller free after %s, pool whole after %s; 50 ms and 1 s are stated", free, whole)
-			}
+			t.Logf("%d workers were replaced", sp.Status().Pools[0].Replaced)
+			timed.Within(t, "the caller was free", free, 50*time.Millisecond)
+			timed.Within(t, "the pool was whole", whole, time.Second)
 			load(t, sp, 4, 100)
 		})
 	}
 }
 
 func TestToolsThatTryToEndTheirWorkerAreErrorsOfTheCall(t *testing.T) {
+	t.Parallel()
 	sp := embedded(t)
 	pids := func() string {
 		var all []string
@@ -316,6 +317,7 @@ func TestToolsThatTryToEndTheirWorkerAreErrorsOfTheCall(t *testing.T) {
 }
 
 func TestResultsThatCannotBeEncodedAreMarkersOrErrors(t *testing.T) {
+	t.Parallel()
 	var out any
 	if err := embedded(t).Call(t.Context(), "odd", nil, &out); err != nil {
 		t.Fatal(err)
@@ -337,6 +339,7 @@ func pathOf(err error) string {
 }
 
 func TestADeadlineThatHasPassedNeverReachesTheTool(t *testing.T) {
+	t.Parallel()
 	sp := embedded(t)
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
 	defer cancel()

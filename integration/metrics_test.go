@@ -133,6 +133,7 @@ var afterKnownLoad = map[string]string{
 }
 
 func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	more := append(knobs("node=n1", "queue_size=1", "queue_timeout=5m", "call_timeout=10m", "auto_prefetch=false", "slots=1"), "--workers", "3")
 	first := p.memberOn(t, "n1", seat{"127.0.0.1:0", "n1", p.adapter(t, "observed.py"), more})
@@ -200,6 +201,7 @@ func (p prometheus) wantDashboard(t *testing.T) {
 }
 
 func TestAFullDiskFiresItsAlert(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	disk := p.smallDisk(t, "data", 64)
 	scrape(t, p.observed(t, "pool_size=1")).wantAlert(t, "DiskFull", func() {
@@ -210,6 +212,7 @@ func TestAFullDiskFiresItsAlert(t *testing.T) {
 }
 
 func TestAdapterMetricsSurviveAReloadAndGaugesARestart(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	sp := p.observed(t, "pool_size=1", "stop_timeout=20s", "orphan_grace=1m")
 	sp.mustCall(t.Context(), t, "spend", map[string]any{"n": 5})
@@ -223,6 +226,7 @@ func TestAdapterMetricsSurviveAReloadAndGaugesARestart(t *testing.T) {
 
 // SNAKEPIT_TEST_CALLS=1000000 makes it a million of each.
 func TestAnAdapterWithEverNewNamesAndLabelsGrowsNothing(t *testing.T) {
+	t.Parallel()
 	n, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_CALLS"))
 	n = max(n, 100_000)
 	sp := newPlace(t).observed(t, "pool_size=1", "call_timeout=10m")

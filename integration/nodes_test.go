@@ -34,7 +34,7 @@ type member struct {
 // member starts a host as a node, with folders of its own.
 func (p *place) member(t *testing.T, name string, join ...*member) *member {
 	t.Helper()
-	return p.memberAt(t, name, "127.0.0.1:0", join...)
+	return p.memberAt(t, name, freeAddress(t), join...)
 }
 
 // memberAt starts a member that listens at an address.
@@ -52,10 +52,10 @@ type seat struct {
 // memberOn starts one on a machine of a name.
 func (p *place) memberOn(t *testing.T, name string, at seat, join ...*member) *member {
 	t.Helper()
-	args := append([]string{
+	args := slices.Concat([]string{
 		"--data-dir", filepath.Join(p.dir, name), "--set", "machine_id=" + at.machine, "--workers", "1", "-o", "json",
 		"--cluster-listen", at.address, "--set", "orphan_grace=2",
-	}, at.more...)
+	}, p.timing, at.more)
 	if len(join) > 0 {
 		args = append(args, "--join", addresses(join...))
 	}
@@ -98,6 +98,7 @@ func (p *place) on(t *testing.T, hosts, session string, args ...string) noted {
 // TestSessionsSurviveTheLossOfTheirNode kills the host that owns sessions, and finds
 // them on the others, through whichever node they're called.
 func TestSessionsSurviveTheLossOfTheirNode(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	first := p.member(t, "n1")
 	second := p.member(t, "n2", first)
@@ -130,6 +131,7 @@ func TestSessionsSurviveTheLossOfTheirNode(t *testing.T) {
 // TestSessionsMoveWithWhatTheirWorkersSaveWhenANodeStops stops each node in turn, and
 // starts it again: what a worker holds in memory goes along.
 func TestSessionsMoveWithWhatTheirWorkersSaveWhenANodeStops(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	all := []*member{p.member(t, "n1")}
 	all = append(all, p.member(t, "n2", all[0]))
@@ -206,7 +208,7 @@ func TestNodeThatStoodStillServesAgainWithoutItsFormerSessions(t *testing.T) {
 	if err := syscall.Kill(first.PID, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	eventuallyWithin(t, 20*time.Second, "another node has its session", func() bool {
+	eventually(t, "another node has its session", func() bool {
 		return p.run(t, "call", "--host", second.Address, "--session", "s", "--timeout", "5s", "read").code == 0
 	})
 	moved := p.on(t, second.Address, "s", "note", "word=b")
@@ -227,7 +229,7 @@ func TestNodeThatStoodStillServesAgainWithoutItsFormerSessions(t *testing.T) {
 		t.Errorf("through the node that went on: %+v, want process %d", got, moved.PID)
 	}
 	tries := 0 // each has a new session: one that has got another owner meanwhile stays there
-	eventuallyWithin(t, 20*time.Second, "the node that went on serves sessions of its own", func() bool {
+	eventually(t, "the node that went on serves sessions of its own", func() bool {
 		tries++
 		got := p.run(t, "call", "--host", first.Address, "--session", fmt.Sprint("fresh-", tries), "--timeout", "5s", "-o", "json", "note", "word=x")
 		t.Logf("%d: %s%s", got.code, got.stdout, got.stderr)
@@ -328,10 +330,15 @@ func rememberUntil(t *testing.T, address, session string, stop *atomic.Bool, cal
 	return nil
 }
 
-// freeAddress is a free address on loopback.
+// loopbacks counts the addresses that freeAddress has given out.
+var loopbacks atomic.Uint32
+
+// freeAddress is an address on loopback that stays free while its node is down. Each has an IP
+// address of its own, so no other test's listener or connection gets its port.
 func freeAddress(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	n := loopbacks.Add(1)
+	l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+os.Getpid()%250, n/250%250, 1+n%250))
 	if err != nil {
 		t.Fatal(err)
 	}

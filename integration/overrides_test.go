@@ -30,7 +30,7 @@ func (m *member) pool(t *testing.T) poolView {
 func has(t *testing.T, workers int, overridden string, nodes ...*member) {
 	t.Helper()
 	for _, m := range nodes {
-		eventuallyWithin(t, 30*time.Second, "the workers of "+m.Address, func() bool {
+		eventually(t, "the workers of "+m.Address, func() bool {
 			got := m.pool(t)
 			return got.Size == workers && got.Ready == workers && got.Overrides["pool_size"] == overridden
 		})

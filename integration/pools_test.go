@@ -40,7 +40,7 @@ func pooled(t *testing.T, class string, workers int, set ...string) *embed.Host 
 // a moment after its caller has left.
 func atRest(t *testing.T, sp *embed.Host) host.PoolStatus {
 	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
+	deadline := time.Now().Add(patience)
 	for {
 		s := sp.Status().Pools[0]
 		if s.Busy == 0 && s.Queued == 0 && s.Ready == s.Size {

@@ -45,6 +45,7 @@ func underLoad(t *testing.T, sp *embed.Host) (stop func() (calls, failed int64, 
 }
 
 func TestRecyclingUnderLoadFailsNoCallAndLeavesNoGap(t *testing.T) {
+	t.Parallel()
 	sp := pooled(t, "Slots", 2, "max_calls=10", "queue_timeout=30s")
 	stop := underLoad(t, sp)
 	recycled := func() (n uint64) {
@@ -65,6 +66,7 @@ func TestRecyclingUnderLoadFailsNoCallAndLeavesNoGap(t *testing.T) {
 }
 
 func TestReloadsUnderLoadFailNoCallAndLeaveNoGap(t *testing.T) {
+	t.Parallel()
 	sp := pooled(t, "Slots", 3, "queue_timeout=30s")
 	stop := underLoad(t, sp)
 	old := map[host.WorkerID]bool{}

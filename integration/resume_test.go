@@ -86,7 +86,7 @@ func (r *restartable) counts() map[string]int {
 
 func (r *restartable) awaitRun(t *testing.T, name string) {
 	t.Helper()
-	eventuallyWithin(t, time.Minute, name, func() bool { return r.counts()[name] > 0 })
+	eventually(t, name, func() bool { return r.counts()[name] > 0 })
 }
 
 func (r *restartable) openGate(t *testing.T) {
@@ -174,7 +174,7 @@ func (r *restartable) underLoad(t *testing.T, fault func()) {
 	dice := rand.New(rand.NewPCG(16, 99))
 	for range rounds(5) {
 		next := calls.Load() + 20 + dice.Int64N(200)
-		eventuallyWithin(t, time.Minute, "calls go on", func() bool { return calls.Load() > next })
+		eventually(t, "calls go on", func() bool { return calls.Load() > next })
 		fault()
 	}
 	end()
@@ -196,8 +196,10 @@ func (r *restartable) wantOneRunEach(t *testing.T, calls int) {
 }
 
 func TestCallsOutliveAHostThatIsKilled(t *testing.T) {
+	t.Parallel()
 	for name, set := range map[string][]string{"one slot": {"pool_size=6"}, "threads over gRPC": {"pool_size=2", "slots=3", "lane=grpc"}} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			r := newRestartable(t, "lasting.py", set...)
 			r.underLoad(t, func() { r.crash(t) })
 		})
@@ -205,6 +207,7 @@ func TestCallsOutliveAHostThatIsKilled(t *testing.T) {
 }
 
 func TestCallsOutliveAHostThatIsUpgraded(t *testing.T) {
+	t.Parallel()
 	r := newRestartable(t, "lasting.py", "pool_size=6")
 	defer r.must(t, "stop")
 	go func() { _, _ = r.host.lines.WriteTo(new(strings.Builder)) }() // each heir prints a line

@@ -55,7 +55,7 @@ func (n *nodeLoss) holdRunFolderUntilMoved(t *testing.T) {
 	}
 	neighbour := dialed(t, n.all[1].Address)
 	defer func() { _ = neighbour.Close() }()
-	eventuallyWithin(t, time.Minute, "the session has moved", func() bool {
+	eventually(t, "the session has moved", func() bool {
 		all, _ := neighbour.Sessions(t.Context(), "")
 		return len(all) == 1 && all[0].GetNode() == n.all[1].ID
 	})
@@ -65,6 +65,7 @@ func (n *nodeLoss) holdRunFolderUntilMoved(t *testing.T) {
 func killNodeDuringCalls(t *testing.T, away func(*nodeLoss), set ...string) {
 	t.Helper()
 	p := newPlace(t)
+	p.timing = nil // the moments of the restart are chosen around a lease of 1 s
 	n, adapter := &nodeLoss{restartable: &restartable{place: p, runs: filepath.Join(p.dir, "runs")}}, p.adapter(t, "lasting.py")
 	start := func(i int, address string) *member {
 		at := seat{adapter: adapter, machine: []string{"a", "a", "b"}[i], address: address, more: knobs(append(set, "orphan_grace=30", "slots=4", "log_level=info")...)}

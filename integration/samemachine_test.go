@@ -50,22 +50,22 @@ func TestNodesCleanUpAfterTheDeadOnTheirMachineAndNoOther(t *testing.T) {
 	first := p.memberOn(t, "n1", at)
 	second := p.memberOn(t, "n2", at, first)
 	far := p.memberOn(t, "far", there, first)
-	eventuallyWithin(t, 30*time.Second, "three vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+	eventually(t, "three vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
 	near := p.memberOn(t, "near", at, first)
 	left, kept := p.escaped(t, near), p.escaped(t, far)
 	lives, stranger := p.escaped(t, second), p.stranger(t)
 
 	far.killWhole(t)
-	eventuallyWithin(t, 30*time.Second, "the far one is down, and its process is listed", func() bool {
+	eventually(t, "the far one is down, and its process is listed", func() bool {
 		status, unverified := p.nodeNamed(t, "n1", far)
 		return status == "down" && unverified == 1
 	})
 	near.killWhole(t)
 	began := time.Now()
-	eventuallyWithin(t, 30*time.Second, "what the near one left is gone", func() bool { return !left.alive() })
+	eventually(t, "what the near one left is gone", func() bool { return !left.alive() })
 	t.Logf("a neighbour ended what was left %s after the death", time.Since(began))
 	for _, on := range []string{"n1", "n2"} {
-		eventuallyWithin(t, 30*time.Second, "no process of the near one is unverified", func() bool {
+		eventually(t, "no process of the near one is unverified", func() bool {
 			status, unverified := p.nodeNamed(t, on, near)
 			return status == "down" && unverified == 0
 		})
@@ -106,12 +106,12 @@ func TestSessionsGoOnInTheirWorkersMemoryWhenANeighbourTakesOver(t *testing.T) {
 			t.Parallel()
 			p := newPlace(t)
 			at := func(i int) seat {
-				return seat{address: "127.0.0.1:0", machine: machines[i], adapter: p.adapter(t, "node.py") + ":Notes", more: []string{"--set", "orphan_grace=10"}}
+				return seat{address: "127.0.0.1:0", machine: machines[i], adapter: p.adapter(t, "node.py") + ":Notes", more: []string{"--set", "orphan_grace=20"}}
 			}
 			first := p.memberOn(t, "n1", at(0))
 			second := p.memberOn(t, "n2", at(1), first)
 			third := p.memberOn(t, "n3", at(2), first)
-			eventuallyWithin(t, 30*time.Second, "three vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+			eventually(t, "three vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
 			p.on(t, first.Address, "s", "note", "word=a")
 			p.must(t, "call", "--host", first.Address, "--session", "s", "remember") // it's in memory alone
 			before, epoch := p.on(t, first.Address, "s", "read"), p.epoch(t, "n1")
@@ -146,7 +146,7 @@ func TestSessionsGoOnInTheirWorkersMemoryWhenANeighbourTakesOver(t *testing.T) {
 					t.Errorf("%s stopped with %d: %s", m.ID, code, m.stderr)
 				}
 			}
-			eventuallyWithin(t, 20*time.Second, "nobody is left", func() bool { return len(p.processes(t)) == 0 })
+			eventually(t, "nobody is left", func() bool { return len(p.processes(t)) == 0 })
 		})
 	}
 }
@@ -165,12 +165,12 @@ func TestAHostThatIsWaitedForGoesOnInItsWorkersMemory(t *testing.T) {
 	first := p.memberOn(t, "n1", at("n1"))
 	second := p.memberOn(t, "n2", at("n2"), first)
 	third := p.memberOn(t, "n3", at("n3"), first)
-	eventuallyWithin(t, 30*time.Second, "three vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+	eventually(t, "three vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
 	p.on(t, second.Address, "s", "note", "word=a")
 	p.must(t, "call", "--host", second.Address, "--session", "s", "remember")
 	before, epoch := p.on(t, second.Address, "s", "read"), p.epoch(t, "n2")
 	second.stop(t, syscall.SIGKILL)
-	eventuallyWithin(t, 20*time.Second, "it's down", func() bool {
+	eventually(t, "it's down", func() bool {
 		status, _ := p.nodeNamed(t, "n1", second)
 		return status == "down"
 	})

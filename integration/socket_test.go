@@ -64,6 +64,7 @@ func leaveSocket(t *testing.T, path string) {
 }
 
 func TestAGroupReachesAServiceByItsSocket(t *testing.T) {
+	t.Parallel()
 	if os.Getuid() != 0 {
 		t.Skip("only root can run a program as another user")
 	}

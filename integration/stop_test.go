@@ -17,6 +17,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/integration/census"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
 // stopBound is how long an idle pool of two workers takes to stop.
@@ -27,16 +28,12 @@ func TestAnIdlePoolStopsAtOnce(t *testing.T) {
 	p := newPlace(t)
 	adapter := p.adapter(t, "victims.py") + ":Victim"
 	for range 3 {
-		s := p.serve(t, adapter, "--workers", "2")
+		s := p.serve(t, adapter, "--workers", "2", "--set", "shutdown_timeout=10m", "--set", "stop_timeout=10m") // neither is waited for
 		begun := time.Now()
 		if code := s.stop(t, syscall.SIGTERM); code != 0 {
 			t.Errorf("exit code %d: %s", code, s.stderr)
 		}
-		took := time.Since(begun)
-		t.Logf("stopped after %s", took)
-		if took > slack*stopBound {
-			t.Errorf("it took %s to stop; %s is stated", took, stopBound)
-		}
+		timed.Within(t, "stopped", time.Since(begun), stopBound)
 		p.wantNothingLeft(t)
 	}
 }
@@ -60,11 +57,7 @@ func TestASecondSignalEndsWhatNothingElseWould(t *testing.T) {
 			if code := s.stop(t, syscall.SIGTERM); code != 1 {
 				t.Errorf("exit code %d, want 1: %s", code, s.stderr)
 			}
-			took := time.Since(begun)
-			t.Logf("ended after %s", took)
-			if took > slack*killBound {
-				t.Errorf("it took %s to end; %s is stated", took, killBound)
-			}
+			timed.Within(t, "ended", time.Since(begun), killBound)
 			if err := <-ended; err == nil {
 				t.Error("the call that was cut off succeeded")
 			}
@@ -112,8 +105,9 @@ func TestASignalDuringTheStartLeavesNothing(t *testing.T) {
 					t.Fatal(err)
 				}
 				_ = cmd.Wait() // the exit code says it
-				p.wantGoneWithin(t, slack*killBound)
-				t.Logf("nothing left after %s, exit code %d, %s", time.Since(begun), cmd.ProcessState.ExitCode(), stderr)
+				p.wantGoneWithin(t, patience)
+				timed.Within(t, "nothing was left", time.Since(begun), killBound)
+				t.Logf("exit code %d, %s", cmd.ProcessState.ExitCode(), stderr)
 				if sig == syscall.SIGKILL {
 					return // its folder is for the next start
 				}

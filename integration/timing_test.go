@@ -41,6 +41,7 @@ func (m *member) stall(t *testing.T, while time.Duration) {
 func TestHostThatHasStalledKeepsItsSessionsInTheNextStall(t *testing.T) {
 	const stall = 1500 * time.Millisecond // longer than a lease and its grace
 	p := newPlace(t)
+	p.timing = nil
 	second := p.member(t, "n2", p.member(t, "n1"))
 	second.stall(t, stall)
 	eventually(t, "its leases are longer", func() bool {
@@ -56,6 +57,7 @@ func TestHostThatHasStalledKeepsItsSessionsInTheNextStall(t *testing.T) {
 
 func TestTimingIsChangedUnderLoadWithoutAFailedCall(t *testing.T) {
 	p := newPlace(t)
+	p.timing = nil
 	file := filepath.Join(p.dir, "timing.yaml")
 	configure := func(timing string) {
 		if err := os.WriteFile(file, []byte("stall_allowance: 0s\ntiming: "+timing+"\n"), 0o600); err != nil {

@@ -74,6 +74,7 @@ func spanNamed(name string) func(exportedSpan) bool {
 }
 
 func TestOneTraceCrossesNodesPythonAndAHostTool(t *testing.T) {
+	t.Parallel()
 	p, c := newPlace(t), newCollector(t)
 	node := func(name, adapter string, join []*member, more ...string) *member {
 		more = append(knobs(append(more, "node="+name, "timing=slow", "trace_ratio=0", "otlp_interval=500ms")...), "--workers", "2")

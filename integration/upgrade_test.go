@@ -54,6 +54,7 @@ func (p *place) workerPIDs(t *testing.T, dataDir string) []int {
 // callers with a session each count in Python memory. Every worker has room for all
 // of them, so that a session's home is never busy.
 func TestUpgradesUnderLoadLoseNoCallAndNoSession(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
 	s := p.serve(t, p.adapter(t, "upgrade.py")+":Counters", "--data-dir", data, "-o", "json")
@@ -131,6 +132,7 @@ func countUntil(t *testing.T, socket, session string, stop *atomic.Bool) (int, e
 }
 
 func TestAnUpgradeLetsARunningCallFinish(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
 	s := p.serve(t, p.adapter(t, "upgrade.py")+":Counters", "--data-dir", data, "-o", "json")
@@ -180,6 +182,7 @@ func (p *place) hosts(t *testing.T) []process {
 }
 
 func TestAnUpgradeThatCannotBeLeavesTheHostAsItWas(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
 	adapter := p.adapter(t, "upgrade.py")
@@ -204,6 +207,7 @@ func TestAnUpgradeThatCannotBeLeavesTheHostAsItWas(t *testing.T) {
 }
 
 func TestSIGUSR2Upgrades(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
 	s := p.serve(t, p.adapter(t, "upgrade.py")+":Counters", "--data-dir", data, "-o", "json")
@@ -228,6 +232,7 @@ func TestSIGUSR2Upgrades(t *testing.T) {
 // TestAStopDuringAnUpgradeLeavesNoHost stops a host as systemd does, by a signal to the process
 // that it knows, while another process waits for the running call to end.
 func TestAStopDuringAnUpgradeLeavesNoHost(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
 	s := p.serve(t, p.adapter(t, "upgrade.py")+":Counters", "--data-dir", data, "-o", "json")

@@ -5,6 +5,7 @@ package plugin_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -244,23 +246,41 @@ func TestALaunchEndsWithItsContext(t *testing.T) {
 	}
 }
 
+// closing is an adapter that makes a file when it's closed. SIGTERM, which follows a request
+// that wasn't heeded, ends it without that.
+const closing = `
+import signal
+from snakepit import Adapter, tool
+
+class Closing(Adapter):
+    def setup(self):
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+    @tool
+    def echo(self, value):
+        return value
+
+    def close(self):
+        open(%q, "w").close()
+`
+
 func TestStopEndsAWorkerPolitely(t *testing.T) {
 	t.Parallel()
-	w := start(t, echo)
+	closed := filepath.Join(t.TempDir(), "closed")
+	w := start(t, fmt.Sprintf(closing, closed))
 	begun := time.Now()
 	if err := w.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	took := time.Since(begun)
-	t.Logf("stopped in %s", took)
+	timed.Within(t, "it had stopped", time.Since(begun), 200*time.Millisecond)
 	if err := w.Err(); err != nil {
 		t.Errorf("Err = %v after Stop, want nil", err)
 	}
 	if err := w.Stop(t.Context()); err != nil {
 		t.Errorf("a second Stop: %v", err)
 	}
-	if took > 2*time.Second {
-		t.Errorf("an idle worker took %s to stop: it was killed, not asked", took)
+	if _, err := os.Stat(closed); err != nil {
+		t.Errorf("the worker was killed, not asked: %v", err)
 	}
 	assertGone(t, w.Description().Process)
 }

@@ -22,10 +22,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/examples/kv/kvplugin"
+	"github.com/snakepit-go/snakepit/internal/timed"
 )
-
-// slack is what continuous integration grants every bound of time: ten times its value.
-const slack = 10
 
 func TestPutIsGot(t *testing.T) {
 	t.Parallel()
@@ -243,9 +241,7 @@ func TestKillIsQuickAndNeverKills(t *testing.T) {
 	slices.Sort(took)
 	median := took[trials/2]
 	t.Logf("Kill: median %v, fastest %v, slowest %v of %d", median, took[0], took[trials-1], trials)
-	if median > slack*bound {
-		t.Errorf("Kill's median is %v, want at most %v", median, slack*bound)
-	}
+	timed.Within(t, "half of the kills had returned", median, bound)
 }
 
 func TestKillOfABusyPluginIsOrderlyToo(t *testing.T) {
@@ -336,14 +332,10 @@ func startFails(t *testing.T, conf *plugin.ClientConfig) string {
 	client := plugin.NewClient(conf)
 	defer client.Kill()
 	began := time.Now()
-	if _, err := client.Start(); err == nil {
-		t.Fatal("the plugin started")
+	if _, err := client.Start(); err == nil || strings.Contains(err.Error(), "timeout while waiting") {
+		t.Fatalf("Start = %v, want the plugin's refusal", err)
 	}
-	took := time.Since(began)
-	t.Logf("refused after %v", took)
-	if took > slack*time.Second {
-		t.Errorf("refused after %v only", took)
-	}
+	timed.Within(t, "refused", time.Since(began), time.Second)
 	client.Kill() // waits until standard error has been read
 	return stderr.String()
 }

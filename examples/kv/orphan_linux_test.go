@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
 // clientEnv makes this test binary a host instead, for a plugin that behaves as it says.
@@ -47,11 +49,7 @@ func TestPluginEndsWhenItsHostIsKilled(t *testing.T) {
 	for _, odd := range []string{"", "main", "thread", "loop", "stuck"} {
 		t.Run("busy:"+odd, func(t *testing.T) {
 			t.Parallel()
-			took := outlives(t, odd)
-			t.Logf("gone %v after its host's SIGKILL", took)
-			if bound := 2 * time.Second; took > slack*bound {
-				t.Errorf("gone after %v, want %v at most", took, slack*bound)
-			}
+			timed.Within(t, "the plugin was gone", outlives(t, odd), 2*time.Second)
 		})
 	}
 }

@@ -92,7 +92,7 @@ func TestSessionsAreEvenedOutWithTheFewestMoves(t *testing.T) {
 
 func TestEvenedOutSessionsDifferByOneAtMost(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
+	const seed = 1
 	r := rand.New(rand.NewPCG(seed, 0))
 	for range 300 {
 		var s spread

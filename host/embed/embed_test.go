@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -337,10 +338,7 @@ func cancel(t *testing.T, sp snakepit.Caller) {
 	if errdefs.ReasonOf(err) != errdefs.Deadline || !errdefs.MayHaveRun(err) {
 		t.Errorf("a spinning tool: %v, want deadline that may have run", err)
 	}
-	t.Logf("free after %s", time.Since(begun))
-	if took := time.Since(begun); took > 2*time.Second {
-		t.Errorf("the caller was free after %s", took)
-	}
+	timed.Within(t, "the caller was free", time.Since(begun), 200*time.Millisecond)
 }
 
 func TestManyCallersGetTheirOwnAnswersAndNothingIsLeft(t *testing.T) {
@@ -477,7 +475,7 @@ func TestEveryCarrierServes(t *testing.T) {
 
 func TestShutdownWithoutPatienceKills(t *testing.T) {
 	t.Parallel()
-	sp := start(t, config(t))
+	sp := start(t, config(t, "call_timeout=1h", "shutdown_timeout=1h")) // only a kill ends the call
 	running := make(chan error, 1)
 	go func() { running <- sp.Call(context.Background(), "spin", nil, nil) }()
 	for busy := 0; busy == 0; {
@@ -491,11 +489,8 @@ func TestShutdownWithoutPatienceKills(t *testing.T) {
 	if err := sp.Shutdown(ctx); err != nil {
 		t.Error(err)
 	}
-	t.Logf("forced in %s", time.Since(begun))
 	if err := <-running; err == nil || !errdefs.MayHaveRun(err) {
 		t.Errorf("the call ended with %v, want an error that may have run", err)
 	}
-	if took := time.Since(begun); took > 3*time.Second {
-		t.Errorf("a forced end took %s", took)
-	}
+	timed.Within(t, "the host had ended", time.Since(begun), 300*time.Millisecond)
 }

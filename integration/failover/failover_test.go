@@ -10,10 +10,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-)
 
-// The bounds that are stated are asserted at ten times their value: see integration/DESIGN.md.
-const slack = 10
+	"github.com/snakepit-go/snakepit/internal/timed"
+)
 
 const (
 	followerBound = 2500 * time.Millisecond
@@ -102,9 +101,7 @@ func within(t *testing.T, times []time.Duration, bound time.Duration) {
 		t.Error("no session was there to move")
 		return
 	}
-	if last := slices.Max(times); last > slack*bound {
-		t.Errorf("a session was answered again after %s, where %s is stated", last, bound)
-	}
+	timed.Within(t, "the last session was answered again", slices.Max(times), bound)
 }
 
 func TestSessionsOfAKilledFollowerAnswerElsewhere(t *testing.T) {
@@ -184,15 +181,23 @@ func TestSessionsOfALostMachineAnswerElsewhere(t *testing.T) {
 	within(t, tr.judge(victim.name), leaderBound)
 }
 
+// withLongLeases gives nodes leases of 6 s, for tests in which none may end: a busy machine
+// stalls for longer than the usual second.
+func withLongLeases(s *site) {
+	for _, n := range s.nodes {
+		n.set = append(n.set, "timing=wan")
+	}
+}
+
 func TestAHostThatIsStoppedForLessThanItsLeaseKeepsItsSessions(t *testing.T) {
-	tr := underLoad(t)
+	tr := underLoadOf(t, withLongLeases)
 	victim := tr.other(tr.leader())
 	tr.strike(func() { victim.signal(unix.SIGSTOP) })
-	pause(t.Context(), 400*time.Millisecond) // as long as the fault lasts
+	pause(t.Context(), 2400*time.Millisecond) // as long as the fault lasts: 0.4 leases
 	victim.signal(unix.SIGCONT)
 	tr.settle()
 	times := tr.judge(victim.name)
-	within(t, times, time.Second)
+	within(t, times, 3*time.Second)
 	tr.wantUnmoved(victim.name)
 }
 
@@ -263,10 +268,10 @@ func TestALeaderThatHearsNobodyGivesWay(t *testing.T) {
 }
 
 func TestAShortPartitionLeavesEverythingWhereItWas(t *testing.T) {
-	tr := underLoad(t)
+	tr := underLoadOf(t, withLongLeases)
 	victim := tr.other(tr.leader())
 	tr.strike(func() { tr.lan.unplug(victim.name) })
-	pause(t.Context(), 300*time.Millisecond) // as long as the fault lasts
+	pause(t.Context(), 1800*time.Millisecond) // as long as the fault lasts: 0.3 leases
 	tr.lan.plugIn(victim.name)
 	tr.settle()
 	within(t, tr.judge(victim.name), followerBound)
@@ -289,7 +294,7 @@ func TestAFlappingCableLosesNothing(t *testing.T) {
 }
 
 func TestARollingRestartFailsNoCall(t *testing.T) {
-	tr := underLoad(t)
+	tr := underLoadOf(t, withLongLeases)
 	tr.fault = bootTime()
 	for _, n := range tr.nodes {
 		n.stop()

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
 // manySessions is how many sessions TestManySessionsAreTakenOver has; 10,000 are stated,
@@ -65,8 +67,9 @@ func TestManySessionsAreTakenOver(t *testing.T) {
 	}
 	took := time.Duration(last - killed)
 	t.Logf("the last of %d sessions of %s was answered %s after its end", len(o.Names), victim.name, took.Round(time.Millisecond))
-	if len(o.Names) == 0 || took > slack*bound {
-		t.Errorf("%d sessions moved, in %s", len(o.Names), took)
+	if len(o.Names) == 0 {
+		t.Error("no session was there to move")
 	}
+	timed.Within(t, "the last session was answered again", took, bound)
 	s.end()
 }

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -63,7 +64,7 @@ func TestSeveralDeathsAtOnceLeaveNothing(t *testing.T) {
 				}
 				begun := time.Now()
 				awaitGone(t, append(rest, worker, h.shim)...)
-				bounded(t, "all gone", time.Since(begun), clearedWithin)
+				timed.Within(t, "all gone", time.Since(begun), clearedWithin)
 				awaitGone(t, h.guard)
 				if isolated && name == "host and guard" {
 					return // the shim dies with its guard there: the next one removes the folder
@@ -114,10 +115,10 @@ func TestAllThreeKilledAtOnce(t *testing.T) {
 					proc.Kill(id)
 				}
 				awaitGone(t, append(all, worker)...)
-				bounded(t, "the worker is gone", time.Since(begun), clearedWithin)
+				timed.Within(t, "the worker is gone", time.Since(begun), clearedWithin)
 				if isolated {
 					awaitGone(t, rest...)
-					bounded(t, "all it started is gone", time.Since(begun), clearedWithin)
+					timed.Within(t, "all it started is gone", time.Since(begun), clearedWithin)
 					return
 				}
 				if folder == "" && !slices.ContainsFunc(rest, alive) { // what DESIGN.md's limits say
@@ -132,7 +133,7 @@ func TestAllThreeKilledAtOnce(t *testing.T) {
 				begun = time.Now()
 				start(t, config(t)) // any next one
 				awaitGone(t, rest...)
-				bounded(t, "the next guard cleared what was left", time.Since(begun), clearedWithin)
+				timed.Within(t, "the next guard cleared what was left", time.Since(begun), clearedWithin)
 				until(t, "the folder is gone", func() bool {
 					_, err := os.Stat(folder)
 					return os.IsNotExist(err)
@@ -159,7 +160,7 @@ func TestAStoppedGuardIsWokenByTheHost(t *testing.T) {
 			begun := time.Now()
 			proc.Kill(shimID)
 			awaitGone(t, below...)
-			bounded(t, "all gone", time.Since(begun), clearedWithin)
+			timed.Within(t, "all gone", time.Since(begun), clearedWithin)
 			out.awaitExit(t)
 			if !out.exit.Lost {
 				t.Errorf("exit %+v, want Lost", out.exit)
@@ -185,7 +186,7 @@ func TestAStoppedShimGoesOn(t *testing.T) {
 			t.Errorf("exit %d", status.ExitStatus())
 		}
 		if i == 0 {
-			bounded(t, "a spawn and its exit were told", time.Since(begun), 50*time.Millisecond)
+			timed.Within(t, "a spawn and its exit were told", time.Since(begun), 50*time.Millisecond)
 		}
 	}
 }
@@ -303,5 +304,5 @@ func TestOpenStandardErrorDoesNotDelayTheExit(t *testing.T) {
 	begun := time.Now()
 	ch.Kill()
 	out.awaitExit(t)
-	bounded(t, "the exit was told", time.Since(begun), 300*time.Millisecond)
+	timed.Within(t, "the exit was told", time.Since(begun), 300*time.Millisecond)
 }

@@ -242,13 +242,3 @@ func until(t *testing.T, what string, fact func() bool) time.Duration {
 	}
 	return time.Since(begun)
 }
-
-// bounded logs how long something took beside what is stated, and fails beyond ten
-// times that and a second.
-func bounded(t *testing.T, what string, took, stated time.Duration) {
-	t.Helper()
-	t.Logf("%s after %s, stated: %s", what, took, stated)
-	if took > max(10*stated, time.Second) && !raceEnabled {
-		t.Errorf("%s after %s", what, took)
-	}
-}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -118,7 +119,7 @@ func checkFrozen(t *testing.T, dir string, deadline int64) {
 		t.Errorf("the frozen worker wrote: %+v, then %+v", before, now)
 	}
 	for who, tk := range before {
-		bounded(t, "the last tick of "+who+" came", time.Duration(tk.last-deadline), frozenWithin)
+		timed.Within(t, "the last tick of "+who+" came", time.Duration(tk.last-deadline), frozenWithin)
 	}
 }
 
@@ -268,7 +269,7 @@ func TestAFrozenWorkerIsKilledFromItsLeavesUp(t *testing.T) {
 			all = append(all, descendants(t, shimID.PID)...)
 			kill(p, ch)
 			awaitGone(t, all...)
-			bounded(t, "killed", max(time.Since(begun)-cfg.StopAfter%patience, 0), 50*time.Millisecond)
+			timed.Within(t, "killed", max(time.Since(begun)-cfg.StopAfter%patience, 0), 50*time.Millisecond)
 			if now := readTicks(t, p.dir, "marked"); !before.same(now) {
 				t.Errorf("it ran on: %+v, then %+v", before, now)
 			}
@@ -334,7 +335,7 @@ func TestForeignSignalDoesNotWakeAFrozenWorker(t *testing.T) {
 		if !proc.Signal(ch.ID(), unix.SIGCONT) {
 			t.Fatal("it's gone")
 		}
-		bounded(t, "stopped again", until(t, "it's stopped again", func() bool { return stopped(ch.ID()) }), 50*time.Millisecond)
+		timed.Within(t, "stopped again", until(t, "it's stopped again", func() bool { return stopped(ch.ID()) }), 50*time.Millisecond)
 		if now := readTicks(t, p.dir, "marked")["main"].count; now > before+100 {
 			t.Errorf("it ticked %d times", now-before)
 		}
@@ -388,7 +389,7 @@ func TestAFrozenWorkerThatDiesIsGone(t *testing.T) {
 			p.freeze(t, ch, out)
 			sigkill(t, ch.ID().PID)
 			out.awaitExit(t)
-			bounded(t, "the grandchild is gone", awaitGone(t, grandchild), 10*time.Millisecond)
+			timed.Within(t, "the grandchild is gone", awaitGone(t, grandchild), 10*time.Millisecond)
 		})
 	}
 }

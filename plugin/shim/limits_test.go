@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -150,7 +151,7 @@ func TestHundredsOfWorkersChangeHosts(t *testing.T) {
 	begun := time.Now()
 	next.finish(t)
 	awaitGone(t, all...)
-	bounded(t, "all gone", time.Since(begun), 200*time.Millisecond)
+	timed.Within(t, "all gone", time.Since(begun), 200*time.Millisecond)
 }
 
 func TestAShimThatIsOutOfDescriptorsStillKills(t *testing.T) {
@@ -226,7 +227,7 @@ func TestGuestsThatAreNoHostsChangeNothing(t *testing.T) {
 	<-p.ran
 	begun := time.Now()
 	next := attach(t, p.Socket(), cfg)
-	bounded(t, "attached", time.Since(begun), 50*time.Millisecond)
+	timed.Within(t, "attached", time.Since(begun), 50*time.Millisecond)
 	if left := next.Survivors(); len(left) != 1 || left[0].ID() != ch.ID() {
 		t.Errorf("survivors %v", left)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
@@ -304,7 +305,7 @@ func TestNothingIsLeftOfADeadWorker(t *testing.T) {
 			begun := time.Now()
 			out.awaitExit(t)
 			t.Logf("exit told after %s", time.Since(begun))
-			bounded(t, "the child is gone", awaitGone(t, child), 10*time.Millisecond)
+			timed.Within(t, "the child is gone", awaitGone(t, child), 10*time.Millisecond)
 		})
 	}
 }
