@@ -15,10 +15,12 @@ import (
 
 const exceptionsFile = "exceptions.txt"
 
-// changed is the kind of exception whose tests run, and must fail. Those of the others don't count.
-const changed = "changed"
+const (
+	changed = "changed" // its tests run, and must fail. Those of the other kinds don't count
+	private = "private"
+)
 
-var kinds = []string{changed, "private", "source", "timing", "machine", "budget"}
+var kinds = []string{changed, private, "source", "timing", "machine", "budget"}
 
 // exception is one pattern of a line in exceptions.txt, whose head explains the format.
 type exception struct {

@@ -4,6 +4,8 @@ package releases_test
 
 import (
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -35,7 +37,9 @@ func TestOwnTestsPass(t *testing.T) {
 				_, err := output(compiler)
 				return err
 			})
-			suites := tr.suites(t, ownTests(t, files))
+			tests := ownTests(t, files)
+			tr.removePrivateGoFiles(t, tests)
+			suites := tr.suites(t, tests)
 			for _, folder := range slices.Sorted(maps.Keys(suites)) {
 				t.Run(suiteName(folder), func(t *testing.T) {
 					t.Parallel()
@@ -43,6 +47,21 @@ func TestOwnTestsPass(t *testing.T) {
 				})
 			}
 		})
+	}
+}
+
+// removePrivateGoFiles removes the files that are listed whole as private: one file that doesn't
+// compile would stop its package's tests.
+func (tr trial) removePrivateGoFiles(t *testing.T, tests []ownTest) {
+	t.Helper()
+	isPrivateFile := func(e exception) bool { return e.kind == private && e.name == "" }
+	for _, test := range tests {
+		if test.suite() == pythonTests || !slices.ContainsFunc(exceptionsFor(tr.exceptions, tr.release, test), isPrivateFile) {
+			continue
+		}
+		if err := os.RemoveAll(filepath.Join(tr.tree, test.file)); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
