@@ -20,18 +20,15 @@ type folder struct {
 	warnings chan error
 }
 
-func inBubble(t *testing.T, test func(t *testing.T, f folder)) {
+func newFolder(t *testing.T) folder {
 	t.Helper()
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		f := folder{dir: t.TempDir(), warnings: make(chan error, 100)}
-		f.Store = access.NewStore(f.dir, func(err error) { f.warnings <- err })
-		var running sync.WaitGroup
-		running.Go(func() { f.Run(t.Context()) })
-		t.Cleanup(running.Wait)
-		synctest.Wait()
-		test(t, f)
-	})
+	f := folder{dir: t.TempDir(), warnings: make(chan error, 100)}
+	f.Store = access.NewStore(f.dir, func(err error) { f.warnings <- err })
+	var running sync.WaitGroup
+	running.Go(func() { f.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	synctest.Wait()
+	return f
 }
 
 // signIn creates a token, and finds it.
@@ -51,7 +48,9 @@ func pass(d time.Duration) {
 }
 
 func TestNewTokenWorksAtOnceAndOnlyWithItsSecret(t *testing.T) {
-	inBubble(t, func(t *testing.T, f folder) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
 		began := time.Now()
 		p, secret := f.signIn(t, access.Token{Name: "shop", Role: access.Call})
 		if p.Name != "shop" || p.Role != access.Call || time.Since(began) > 100*time.Millisecond {
@@ -65,7 +64,9 @@ func TestNewTokenWorksAtOnceAndOnlyWithItsSecret(t *testing.T) {
 }
 
 func TestRevokedTokenIsRefusedWithinASecond(t *testing.T) {
-	inBubble(t, func(t *testing.T, f folder) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
 		p, secret := f.signIn(t, access.Token{Name: "shop", Role: access.Call})
 		other, _ := f.signIn(t, access.Token{Name: "other", Role: access.Call})
 		if err := access.Revoke(f.dir, "shop"); err != nil {
@@ -82,7 +83,9 @@ func TestRevokedTokenIsRefusedWithinASecond(t *testing.T) {
 }
 
 func TestTokenIsRefusedOnceItHasExpired(t *testing.T) {
-	inBubble(t, func(t *testing.T, f folder) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
 		p, secret := f.signIn(t, access.Token{Name: "shop", Role: access.Call, Expires: time.Now().Add(5 * time.Second)})
 		pass(time.Until(p.Expires))
 		if err := p.Valid(); err != nil {
@@ -95,7 +98,9 @@ func TestTokenIsRefusedOnceItHasExpired(t *testing.T) {
 }
 
 func TestChangedFileEndsTheOldRightsAndGivesTheNew(t *testing.T) {
-	inBubble(t, func(t *testing.T, f folder) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
 		old, secret := f.signIn(t, access.Token{Name: "shop", Role: access.Admin})
 		writeFile(t, f.dir, "shop.json", `{"role": "read", "sha256": "`+old.Hash+`"}`)
 		pass(time.Second)
@@ -107,7 +112,9 @@ func TestChangedFileEndsTheOldRightsAndGivesTheNew(t *testing.T) {
 }
 
 func TestReadingTheFolderAgainDoesNotResetALimit(t *testing.T) {
-	inBubble(t, func(t *testing.T, f folder) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
 		p, secret := f.signIn(t, access.Token{Name: "shop", Role: access.Call, MaxRequests: 1})
 		if err := p.Enter(); err != nil {
 			t.Fatal(err)
@@ -122,7 +129,9 @@ func TestReadingTheFolderAgainDoesNotResetALimit(t *testing.T) {
 }
 
 func TestCertificatesAndSecretsDoNotStandForEachOther(t *testing.T) {
-	inBubble(t, func(t *testing.T, f folder) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
 		if secret := create(t, f.dir, access.Token{Name: "robot", Role: access.Read, Certificate: true}); secret != "" {
 			t.Errorf("a certificate's token has the secret %q", secret)
 		}
@@ -142,7 +151,9 @@ func TestCertificatesAndSecretsDoNotStandForEachOther(t *testing.T) {
 }
 
 func TestWrongFileIsReportedOnceAndRefusesOnlyItsOwnToken(t *testing.T) {
-	inBubble(t, func(t *testing.T, f folder) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
 		broken, _ := f.signIn(t, access.Token{Name: "broken", Role: access.Call})
 		good, _ := f.signIn(t, access.Token{Name: "good", Role: access.Call})
 		writeFile(t, f.dir, "broken.json", "{")
@@ -154,7 +165,9 @@ func TestWrongFileIsReportedOnceAndRefusesOnlyItsOwnToken(t *testing.T) {
 }
 
 func TestCallersWhoComeTogetherEachGetTheirOwnPrincipal(t *testing.T) {
-	inBubble(t, func(t *testing.T, f folder) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
 		var callers sync.WaitGroup
 		for i := range 8 {
 			name := "caller" + strconv.Itoa(i)

@@ -26,30 +26,27 @@ type caller struct {
 	started chan driver.Invocation // gets each call that reaches the worker
 }
 
-func inBubble(t *testing.T, test func(t *testing.T, c caller)) {
+func newCaller(t *testing.T) caller {
 	t.Helper()
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		started := make(chan driver.Invocation, 100)
-		report := hosttest.Tool{Tool: driver.Tool{Name: "report"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
-			return []byte{7}, c.Report(ctx, driver.Progress{Done: 1, Total: 2, Message: "half"})
-		}}
-		launcher := &hosttest.Launcher{Tools: append(hosttest.ContractTools(), report), Slots: 4, OnStart: func(_ *hosttest.Worker, inv driver.Invocation) error {
-			started <- inv
-			return nil
-		}}
-		engine, err := host.New(host.Config{Launcher: launcher, Pools: []host.PoolConfig{{Name: "ml", Size: 1, Command: driver.Command{Path: "fake"}}}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		var running sync.WaitGroup
-		t.Cleanup(running.Wait)
-		running.Go(func() { _ = engine.Run(t.Context()) })
-		if err := engine.Ready(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		test(t, caller{&inprocess.Caller{Engine: engine}, started})
-	})
+	started := make(chan driver.Invocation, 100)
+	report := hosttest.Tool{Tool: driver.Tool{Name: "report"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		return []byte{7}, c.Report(ctx, driver.Progress{Done: 1, Total: 2, Message: "half"})
+	}}
+	launcher := &hosttest.Launcher{Tools: append(hosttest.ContractTools(), report), Slots: 4, OnStart: func(_ *hosttest.Worker, inv driver.Invocation) error {
+		started <- inv
+		return nil
+	}}
+	engine, err := host.New(host.Config{Launcher: launcher, Pools: []host.PoolConfig{{Name: "ml", Size: 1, Command: driver.Command{Path: "fake"}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { _ = engine.Run(t.Context()) })
+	if err := engine.Ready(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return caller{&inprocess.Caller{Engine: engine}, started}
 }
 
 func wantReason(t *testing.T, what string, err error, want errdefs.Reason) {
@@ -83,7 +80,9 @@ func (c caller) numbers(t *testing.T, tool string, in any) (all []int, err error
 }
 
 func TestCallersAtOnceEachGetTheirOwnResult(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		var callers sync.WaitGroup
 		for i := range 20 {
 			callers.Go(func() {
@@ -99,7 +98,9 @@ func TestCallersAtOnceEachGetTheirOwnResult(t *testing.T) {
 }
 
 func TestValuesThatDoNotFitHaveTheirReasons(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		wantReason(t, "a function as argument", c.Call(t.Context(), "echo", arguments{"value": func() {}}, nil), errdefs.InvalidArguments)
 		if len(c.started) > 0 {
 			t.Error("the tool has run")
@@ -109,7 +110,9 @@ func TestValuesThatDoNotFitHaveTheirReasons(t *testing.T) {
 }
 
 func TestOptionsReachTheEngineAndTheWorker(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		err := c.Call(t.Context(), "echo", nil, nil, snakepit.Session("cart"), snakepit.Timeout(time.Hour), snakepit.Metadata(map[string]string{"k": "v"}))
 		if err != nil {
 			t.Fatal(err)
@@ -125,7 +128,9 @@ func TestOptionsReachTheEngineAndTheWorker(t *testing.T) {
 }
 
 func TestCallThatRepeatsAnIDDoesNotRunAndOneWithOtherArgumentsConflicts(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		for range 2 {
 			var got int
 			if err := c.Call(t.Context(), "echo", arguments{"value": 7}, &got, snakepit.CallID("order")); err != nil || got != 7 {
@@ -140,7 +145,9 @@ func TestCallThatRepeatsAnIDDoesNotRunAndOneWithOtherArgumentsConflicts(t *testi
 }
 
 func TestProgressGoesToItsFunctionAndIsNoChunk(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		var reports []snakepit.Progress
 		err := c.Call(t.Context(), "report", nil, nil, snakepit.OnProgress(func(p snakepit.Progress) { reports = append(reports, p) }))
 		if err != nil || !slices.Equal(reports, []snakepit.Progress{{Done: 1, Total: 2, Message: "half"}}) {
@@ -153,7 +160,9 @@ func TestProgressGoesToItsFunctionAndIsNoChunk(t *testing.T) {
 }
 
 func TestStreamGivesItsChunksOrItsError(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		if got, err := c.numbers(t, "count", arguments{"n": 3}); err != nil || !slices.Equal(got, []int{0, 1, 2}) {
 			t.Errorf("got %v, %v", got, err)
 		}
@@ -165,7 +174,9 @@ func TestStreamGivesItsChunksOrItsError(t *testing.T) {
 }
 
 func TestLeavingAStreamStopsItsTool(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		for _, err := range c.Stream(t.Context(), "count", arguments{"n": 1 << 30}) {
 			if err != nil {
 				t.Error(err)
@@ -177,7 +188,9 @@ func TestLeavingAStreamStopsItsTool(t *testing.T) {
 }
 
 func TestInputReachesTheToolAndItsErrorEndsTheCall(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		var sum int
 		if err := c.Call(t.Context(), "total", nil, &sum, snakepit.InputOf(1, 2, 3)); err != nil || sum != 6 {
 			t.Errorf("got %d, %v", sum, err)
@@ -192,7 +205,9 @@ func TestInputReachesTheToolAndItsErrorEndsTheCall(t *testing.T) {
 }
 
 func TestToolsAreListedWithTheirPoolsAndKinds(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		all, err := c.Tools(t.Context())
 		for _, want := range []snakepit.Tool{{Name: "count", Pool: "ml", Stream: true}, {Name: "total", Pool: "ml", InputStream: "numbers"}} {
 			if err != nil || !slices.Contains(all, want) {
@@ -203,7 +218,9 @@ func TestToolsAreListedWithTheirPoolsAndKinds(t *testing.T) {
 }
 
 func TestRefusalComesBeforeEverythingThatIsAsked(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		refusal := errors.New("the host has ended")
 		c.Refuse = func() error { return refusal }
 		_, streamErr := c.numbers(t, "count", nil)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/inprocess"
@@ -27,7 +28,9 @@ func offer(t *testing.T, c caller, tool snakepit.HostTool) {
 }
 
 func TestToolsAreOfferedCalledAndWithdrawnBesideEachOther(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		var owners sync.WaitGroup
 		for i := range 10 {
 			name := "tool" + strconv.Itoa(i)
@@ -49,7 +52,9 @@ func TestToolsAreOfferedCalledAndWithdrawnBesideEachOther(t *testing.T) {
 }
 
 func TestOnlyItsOwnerWithdrawsATool(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		offer(t, c, answer("mine"))
 		other := &inprocess.Caller{Engine: c.Engine}
 		wantReason(t, "another's tool", other.Withdraw(t.Context(), "mine"), errdefs.ToolNotFound)
@@ -60,7 +65,9 @@ func TestOnlyItsOwnerWithdrawsATool(t *testing.T) {
 }
 
 func TestWorkersCallAHostToolUnlessItIsPrivate(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		for _, private := range []bool{false, true} {
 			tool := answer("answer")
 			tool.Private = private
@@ -76,7 +83,9 @@ func TestWorkersCallAHostToolUnlessItIsPrivate(t *testing.T) {
 }
 
 func TestHostToolsPlainErrorGoesToTheLogAndNotToTheCaller(t *testing.T) {
-	inBubble(t, func(t *testing.T, c caller) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(t)
 		logged := make(chan string, 1)
 		c.Log = func(message string, fields ...any) { logged <- fmt.Sprint(message, fields) }
 		offer(t, c, snakepit.HostTool{Name: "query", Func: func(context.Context, []byte) ([]byte, error) { return nil, errors.New("the password is wrong") }})

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -16,8 +17,9 @@ import (
 
 func TestCallsAtOnceEachGetTheirResultAsStructureAndText(t *testing.T) {
 	t.Parallel()
-	inEachWay(t, func(t *testing.T, _ *fakeHost, connect func() client) {
-		c := connect()
+	inEachWay(t, func(w way) {
+		t := w.t
+		c := w.connect()
 		var calls sync.WaitGroup
 		for value, text := range map[string]string{`1`: `1`, `"plain"`: `plain`, `null`: `null`, `[1.5,true]`: `[1.5,true]`, `{"a":2}`: `{"a":2}`} {
 			calls.Go(func() {
@@ -42,7 +44,8 @@ func textOf(r *mcp.CallToolResult) (all string) {
 
 func TestBytesAreAnImageAudioOrAResource(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		c := overStdio(t, mcpserver.Config{Host: h}, stateless)
 		for content, kind := range map[string]string{"\x89PNG\r\n\x1a\n": "image", "ID3 tune": "audio", "%PDF-1.7": "resource"} {
 			encoded := asJSON(t, []byte(content))
@@ -57,8 +60,9 @@ func TestBytesAreAnImageAudioOrAResource(t *testing.T) {
 
 func TestErrorIsAResultWithReasonAndHintForTheModel(t *testing.T) {
 	t.Parallel()
-	inEachWay(t, func(t *testing.T, _ *fakeHost, connect func() client) {
-		c := connect()
+	inEachWay(t, func(w way) {
+		t := w.t
+		c := w.connect()
 		for _, call := range [][3]string{
 			{"fail", "{}", "invalid_arguments: n is too large"},
 			{"fail", "{}", "try a smaller one"},
@@ -88,8 +92,9 @@ func (c client) startWaiting() (progress *mcp.ProgressNotificationParams, stop f
 
 func TestProgressReachesTheClientAndItsCancelStopsTheTool(t *testing.T) {
 	t.Parallel()
-	inEachWay(t, func(t *testing.T, h *fakeHost, connect func() client) {
-		p, stop := connect().startWaiting()
+	inEachWay(t, func(w way) {
+		t, h := w.t, w.host
+		p, stop := w.connect().startWaiting()
 		if got := fmt.Sprintf("%v %v/%v %s", p.ProgressToken, p.Progress, p.Total, p.Message); got != "mine 1/2 waiting" || len(h.stopped) > 0 {
 			t.Errorf("got %s", got)
 		}
@@ -101,9 +106,10 @@ func TestProgressReachesTheClientAndItsCancelStopsTheTool(t *testing.T) {
 
 func TestNamedSessionAndTraceReachTheHostApartFromTheArguments(t *testing.T) {
 	t.Parallel()
-	inEachWay(t, func(t *testing.T, h *fakeHost, connect func() client) {
+	inEachWay(t, func(w way) {
+		t, h := w.t, w.host
 		params := &mcp.CallToolParams{Name: "echo", Meta: mcp.Meta{"traceparent": "the parent"}, Arguments: map[string]any{"snakepit_session": "cart", "value": 1<<53 + 1}}
-		if _, err := connect().CallTool(t.Context(), params); err != nil {
+		if _, err := w.connect().CallTool(t.Context(), params); err != nil {
 			t.Fatal(err)
 		}
 		r := h.lastRequest()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -32,7 +33,8 @@ func (e endpoint) post(p *access.Principal, session, message string) int {
 
 func TestTokenHasNeitherTheToolsNorTheSessionsOfAnother(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		e, wide := newEndpoint(t, h), caller("wide")
 		narrow := access.NewPrincipal(access.Token{Name: "narrow", Role: access.Call, Tools: []string{"echo"}})
 		first, second := e.connect(wide, withSessions), e.connect(narrow, withSessions)
@@ -49,7 +51,8 @@ func TestTokenHasNeitherTheToolsNorTheSessionsOfAnother(t *testing.T) {
 
 func TestSessionsEndWithinASecondOfTheirToken(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		e := newEndpoint(t, h)
 		expiring := access.NewPrincipal(access.Token{Name: "brief", Role: access.Call, Expires: time.Now().Add(10 * time.Second)})
 		session := e.connect(expiring, withSessions).sessionOf(h, "echo")
@@ -63,7 +66,8 @@ func TestSessionsEndWithinASecondOfTheirToken(t *testing.T) {
 
 func TestCallsBeyondATokensLimitAreRefusedUntilOneEnds(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		c := newEndpoint(t, h).connect(access.NewPrincipal(access.Token{Name: "agent", Role: access.Call, MaxRequests: 1}), withSessions)
 		_, stop := c.startWaiting()
 		if got := c.call("echo", "{}"); !got.IsError || !strings.Contains(textOf(got), "rate_limited") {
@@ -78,7 +82,8 @@ func TestCallsBeyondATokensLimitAreRefusedUntilOneEnds(t *testing.T) {
 
 func TestMessageIsBoundedByItsTokensLimit(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		e := newEndpoint(t, h)
 		p := access.NewPrincipal(access.Token{Name: "agent", Role: access.Call, MaxBody: int64(len(initialize))})
 		if at, beyond := e.post(p, "", initialize), e.post(p, "", initialize+" "); at != http.StatusOK || beyond != http.StatusRequestEntityTooLarge {
@@ -89,7 +94,8 @@ func TestMessageIsBoundedByItsTokensLimit(t *testing.T) {
 
 func TestTokenHasAtMost1024Sessions(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		e, agent := newEndpoint(t, h), caller("agent")
 		first := e.connect(agent, withSessions)
 		for i := range 1023 {

@@ -41,11 +41,8 @@ func offered(pool, name string) driver.OfferedTool {
 	return driver.OfferedTool{Pool: pool, Tool: driver.Tool{Name: name}}
 }
 
-func inBubble(t *testing.T, test func(t *testing.T, h *fakeHost)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		test(t, &fakeHost{stopped: make(chan struct{}, 16), tools: []driver.OfferedTool{offered("ml", "echo"), offered("ml", "fail"), offered("ml", "wait")}})
-	})
+func newHost() *fakeHost {
+	return &fakeHost{stopped: make(chan struct{}, 16), tools: []driver.OfferedTool{offered("ml", "echo"), offered("ml", "fail"), offered("ml", "wait")}}
 }
 
 func pass(d time.Duration) {
@@ -237,18 +234,29 @@ func caller(name string) *access.Principal {
 	return access.NewPrincipal(access.Token{Name: name, Role: access.Call})
 }
 
+// way is one run of inEachWay, in its own bubble.
+type way struct {
+	t       *testing.T
+	host    *fakeHost
+	connect func() client
+}
+
 // inEachWay runs a test with both transports and both kinds of revision.
-func inEachWay(t *testing.T, test func(t *testing.T, h *fakeHost, connect func() client)) {
+func inEachWay(t *testing.T, test func(way)) {
 	t.Helper()
 	for _, revision := range []string{withSessions, stateless} {
 		t.Run("stdio "+revision, func(t *testing.T) {
-			inBubble(t, func(t *testing.T, h *fakeHost) {
-				test(t, h, func() client { return overStdio(t, mcpserver.Config{Host: h}, revision) })
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				h := newHost()
+				test(way{t, h, func() client { return overStdio(t, mcpserver.Config{Host: h}, revision) }})
 			})
 		})
 		t.Run("HTTP "+revision, func(t *testing.T) {
-			inBubble(t, func(t *testing.T, h *fakeHost) {
-				test(t, h, func() client { return newEndpoint(t, h).connect(caller("agent"), revision) })
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				h := newHost()
+				test(way{t, h, func() client { return newEndpoint(t, h).connect(caller("agent"), revision) }})
 			})
 		})
 	}

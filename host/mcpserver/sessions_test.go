@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/mcpserver"
@@ -19,7 +20,8 @@ func (c client) sessionOf(h *fakeHost, tool string) string {
 func TestClientOnStandardInputHasASessionForEachPoolUntilItLeaves(t *testing.T) {
 	t.Parallel()
 	for _, revision := range []string{withSessions, stateless} {
-		inBubble(t, func(t *testing.T, h *fakeHost) {
+		synctest.Test(t, func(t *testing.T) {
+			h := newHost()
 			h.offer(offered("a", "one"), offered("a", "two"), offered("b", "three"), offered("", "of_the_host"))
 			c := overStdio(t, mcpserver.Config{Host: h}, revision)
 			a, b := c.sessionOf(h, "one"), c.sessionOf(h, "three")
@@ -37,7 +39,8 @@ func TestClientOnStandardInputHasASessionForEachPoolUntilItLeaves(t *testing.T) 
 
 func TestSessionOverHTTPEndsWithItsClientOrAfterThirtySilentMinutes(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		e, agent := newEndpoint(t, h), caller("agent")
 		leaving, silent := e.connect(agent, withSessions), e.connect(agent, withSessions)
 		first, second := leaving.sessionOf(h, "echo"), silent.sessionOf(h, "echo")
@@ -60,7 +63,8 @@ func TestSessionOverHTTPEndsWithItsClientOrAfterThirtySilentMinutes(t *testing.T
 
 func TestStatelessRevisionOverHTTPOpensNoSession(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		if got := newEndpoint(t, h).connect(caller("agent"), stateless).sessionOf(h, "echo"); got != "" {
 			t.Errorf("got %q", got)
 		}

@@ -3,6 +3,7 @@ package mcpserver_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -11,7 +12,8 @@ import (
 
 func TestOnlyAllowedToolsThatOneRequestCanCallAreOffered(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		total := offered("ml", "total")
 		total.InputStream = "numbers"
 		h.offer(offered("ml", "echo"), offered("ml", "text.split"), offered("ml", "secret"), offered("ml", driver.Result), total)
@@ -21,7 +23,8 @@ func TestOnlyAllowedToolsThatOneRequestCanCallAreOffered(t *testing.T) {
 
 func TestToolsWhoseNamesWouldBeTheSameGetTheirPoolsInFront(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		want := map[string]driver.OfferedTool{
 			"a__echo": offered("a", "echo"), "b__echo": offered("b", "echo"), "host__echo": offered("", "echo"),
 			"a__x.y": offered("a", "x.y"), "a__x_y": offered("a", "x_y"), "p_q": offered("b", "p.q"),
@@ -43,7 +46,8 @@ func TestToolsWhoseNamesWouldBeTheSameGetTheirPoolsInFront(t *testing.T) {
 
 func TestToolIsDescribedByItsDocstringSchemasAndIdempotence(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		h.offer(driver.OfferedTool{Pool: "ml", Tool: driver.Tool{
 			Name: "add", Description: "Adds.", Idempotent: true,
 			InputSchema: `{"properties": {"a": {"type": "integer"}}}`, OutputSchema: `{"$ref": "#/$defs/Sum", "$defs": {"Sum": {"type": "integer"}}}`,
@@ -62,8 +66,9 @@ func TestToolIsDescribedByItsDocstringSchemasAndIdempotence(t *testing.T) {
 
 func TestClientsHearOfChangedToolsWithinASecondAndOfNothingElse(t *testing.T) {
 	t.Parallel()
-	inEachWay(t, func(t *testing.T, h *fakeHost, connect func() client) {
-		c := connect()
+	inEachWay(t, func(w way) {
+		t, h := w.t, w.host
+		c := w.connect()
 		pass(100 * time.Millisecond)
 		before := len(c.changes)
 		if pass(5 * time.Second); len(c.changes) != before {
@@ -79,7 +84,8 @@ func TestClientsHearOfChangedToolsWithinASecondAndOfNothingElse(t *testing.T) {
 
 func TestToolsStayListedWhileTheHostIsAway(t *testing.T) {
 	t.Parallel()
-	inBubble(t, func(t *testing.T, h *fakeHost) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
 		c := overStdio(t, mcpserver.Config{Host: h}, withSessions)
 		h.leave()
 		pass(5 * time.Second)

@@ -15,14 +15,11 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func inBubble(t *testing.T, test func(t *testing.T, table *results.Table)) {
+func newTable(t *testing.T) *results.Table {
 	t.Helper()
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		table := results.NewTable(1 << 20)
-		defer table.Close()
-		test(t, table)
-	})
+	table := results.NewTable(1 << 20)
+	t.Cleanup(table.Close)
+	return table
 }
 
 func named(id string) results.Call { return results.Call{ID: id, Named: true, TTL: time.Minute} }
@@ -35,7 +32,9 @@ func put(t *testing.T, e *results.Entry, m driver.Message) {
 }
 
 func TestOneOfManyCallersWithAnIDRunsAndAllGetItsResult(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		var runs atomic.Int64
 		var callers sync.WaitGroup
 		for range 20 {
@@ -61,7 +60,9 @@ func TestOneOfManyCallersWithAnIDRunsAndAllGetItsResult(t *testing.T) {
 }
 
 func TestIDsThatDifferInAnyWayAreOtherCalls(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		for _, id := range []string{"order", "Order", "order ", "shop/order", "order-1"} {
 			if e, added := table.Add(named(id)); !added || table.Find(id) != e {
 				t.Errorf("%q is taken for %q", id, e.ID)
@@ -71,7 +72,9 @@ func TestIDsThatDifferInAnyWayAreOtherCalls(t *testing.T) {
 }
 
 func TestRepeatedIDGetsTheFirstError(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		e, _ := table.Add(named("order"))
 		failure := errdefs.New(errdefs.PythonException, "declined")
 		e.End(nil, failure)
@@ -84,7 +87,9 @@ func TestRepeatedIDGetsTheFirstError(t *testing.T) {
 }
 
 func TestIDIsKeptWhileItsCallRunsAndForItsTTLAfterwards(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		e, _ := table.Add(named("order"))
 		time.Sleep(time.Hour)
 		e.End(nil, nil)
@@ -92,7 +97,7 @@ func TestIDIsKeptWhileItsCallRunsAndForItsTTLAfterwards(t *testing.T) {
 		if synctest.Wait(); table.Find("order") != e {
 			t.Error("it's forgotten early")
 		}
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		if synctest.Wait(); table.Find("order") != nil {
 			t.Error("it's still known")
 		}
@@ -100,7 +105,9 @@ func TestIDIsKeptWhileItsCallRunsAndForItsTTLAfterwards(t *testing.T) {
 }
 
 func TestForgottenEntryKeepsItsReadersAndLeavesItsSuccessorAlone(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		old, _ := table.Add(named("order"))
 		r := old.Read(0, true)
 		old.Forget()
@@ -114,7 +121,9 @@ func TestForgottenEntryKeepsItsReadersAndLeavesItsSuccessorAlone(t *testing.T) {
 }
 
 func TestFirstCallerGetsAResultThatIsTooLargeToKeep(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		e, _ := table.Add(named("large"))
 		e.End(make([]byte, 2<<20), nil)
 		if m, err := e.Read(0, true).Recv(t.Context()); err != nil || len(m.Payload) != 2<<20 {
@@ -127,7 +136,9 @@ func TestFirstCallerGetsAResultThatIsTooLargeToKeep(t *testing.T) {
 }
 
 func TestEachReaderOfALongStreamGetsEveryChunkOnceAndInOrder(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		const chunks = 50
 		e, _ := table.Add(named("stream"))
 		var readers sync.WaitGroup
@@ -153,7 +164,9 @@ func TestEachReaderOfALongStreamGetsEveryChunkOnceAndInOrder(t *testing.T) {
 }
 
 func TestWriterThatWaitsForAReaderEndsWithItsContext(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		e, _ := table.Add(named("stream"))
 		put(t, e, driver.Message{Payload: make([]byte, 1<<20)})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -165,7 +178,9 @@ func TestWriterThatWaitsForAReaderEndsWithItsContext(t *testing.T) {
 }
 
 func TestReaderGetsOnlyTheLatestProgress(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		e, _ := table.Add(named("slow"))
 		for i := range 3 {
 			put(t, e, driver.Message{Progress: &driver.Progress{Message: strconv.Itoa(i)}})
@@ -181,7 +196,9 @@ func TestReaderGetsOnlyTheLatestProgress(t *testing.T) {
 }
 
 func TestKeptCallIsFetchedOnceForItsFirstReaderOrExpires(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		var fetches atomic.Int64
 		fetch := func(e *results.Entry) {
 			fetches.Add(1)
@@ -206,7 +223,9 @@ func TestKeptCallIsFetchedOnceForItsFirstReaderOrExpires(t *testing.T) {
 }
 
 func TestReaderThatOnlyFetchesAResultNeverCancelsTheCall(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		e, _ := table.Add(results.Call{ID: "order", Cancel: func(error) { t.Error("the call is cancelled") }})
 		r := e.Read(0, false)
 		cause := errors.New("it has left")
@@ -218,7 +237,9 @@ func TestReaderThatOnlyFetchesAResultNeverCancelsTheCall(t *testing.T) {
 }
 
 func TestReaderWithTheCallsDeadlineWaitsForTheCallsOwnError(t *testing.T) {
-	inBubble(t, func(t *testing.T, table *results.Table) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t)
 		e, _ := table.Add(named("slow"))
 		failure := errdefs.New(errdefs.Deadline, "while it slept")
 		time.AfterFunc(2*time.Second, func() { e.End(nil, failure) })

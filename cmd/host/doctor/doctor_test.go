@@ -68,9 +68,9 @@ func examine(t *testing.T, kind string, knobs ...string) doctor.Doctor {
 }
 
 // withoutPools makes a doctor that starts no process.
-func withoutPools(t *testing.T, knobs ...string) doctor.Doctor {
+func withoutPools(t *testing.T) doctor.Doctor {
 	t.Helper()
-	d := examine(t, "typed", knobs...)
+	d := examine(t, "typed")
 	d.Pools = nil
 	return d
 }
