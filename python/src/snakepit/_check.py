@@ -16,6 +16,7 @@ from snakepit._hints import (
     Unquoting,
     as_it_is,
     msgspec_knows,
+    reaches_user_code,
 )
 
 if TYPE_CHECKING:
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 class Checker:
     """Checks values against one hint, and makes of them what the hint asks for."""
 
-    __slots__ = ("native", "node")
+    __slots__ = ("native", "node", "user_code")
 
     def __init__(self, node: Node) -> None:
         """Finds out whether msgspec can do the whole check by itself.
@@ -39,6 +40,8 @@ class Checker:
         native = node.native()
         self.native = native if native is NOT_NATIVE or msgspec_knows(native) else NOT_NATIVE
         """The hint for msgspec; NOT_NATIVE where it would let wrong values pass."""
+        self.user_code = reaches_user_code(node)
+        """A check may run code of the tool's author, so a value mustn't be checked twice."""
 
     def check(self, value: object, path: str) -> Any:
         """Gives what the tool gets for a value.
@@ -86,13 +89,15 @@ def check(value: object, hint: Checker, path: str, payload: bytes) -> Any:
     Raises:
         InvalidArgumentsError: the value doesn't fit; the error has the path.
     """
-    try:
-        return hint.check(value, path)
-    except errors.InvalidArgumentsError:
-        quoted = _values.find_quoted(payload)
-        if quoted is None:
-            raise
-    return hint.check(hint.unquoted(value, quoted), path)
+    if not hint.user_code:  # nearly all values fit as they are, and need no search
+        try:
+            return hint.check(value, path)
+        except errors.InvalidArgumentsError:
+            pass
+    quoted = _values.find_quoted(payload)
+    if quoted is not None:
+        value = hint.unquoted(value, quoted)
+    return hint.check(value, path)
 
 
 def suggest(name: str, among: Iterable[str]) -> str:

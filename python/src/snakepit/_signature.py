@@ -98,6 +98,8 @@ class Signature:
     """Why the tool can't be called; None if it can."""
     ignored: tuple[str, ...]
     """A sentence for each part of a hint that can't be checked."""
+    user_code: bool
+    """The check may run code of the tool's author, so arguments mustn't be checked twice."""
 
     def bind(
         self, given: object, payload: bytes | memoryview = b""
@@ -106,20 +108,23 @@ class Signature:
 
         Args:
             given: the arguments.
-            payload: what they were decoded from. It's read again only if they don't fit.
+            payload: what they were decoded from. It's searched for quoted numbers: before the check
+                if that runs user code, else only if the arguments don't fit.
 
         Raises:
             InvalidArgumentsError: they don't fit; the error has the path.
         """
+        if self.user_code:
+            given = self._unquoted(given, payload)
         extra = self.extra
         try:
             named = self._check(given) if extra is None else self._check_extra(given, extra)
         except errors.InvalidArgumentsError:
             self._refuse_if_unfillable()
-            quoted = _values.find_quoted(payload)
-            if not isinstance(given, dict) or not isinstance(quoted, dict):
+            unquoted = given if self.user_code else self._unquoted(given, payload)
+            if unquoted is given:
                 raise
-            return self.bind(self._unquoted(given, quoted))
+            return self.bind(unquoted)
         if not self.positional:
             return [], named
         return [named.pop(name) for name in self.positional], named
@@ -129,7 +134,11 @@ class Signature:
             text, path = f"{self.name} {self.unfillable.text()}", f"$.{self.unfillable.parameter}"
             raise errors.InvalidArgumentsError(text, path=path) from None
 
-    def _unquoted(self, given: dict[Any, Any], quoted: dict[Any, _values.Quoted]) -> dict[Any, Any]:
+    def _unquoted(self, given: object, payload: bytes | memoryview) -> object:
+        """Puts numbers where the hints want them; gives given itself if nothing is quoted."""
+        quoted = _values.find_quoted(payload)
+        if not isinstance(given, dict) or not isinstance(quoted, dict):
+            return given
         made = dict(given)
         for name, inner in quoted.items():
             checker = self.checkers.get(name, self.extra)
@@ -277,6 +286,7 @@ class _Reader:
             self._take(parameter)
         stream, is_async, output = self._result()
         unfillable = self._unfillable()
+        checkers = [*self._checkers.values(), self._extra]
         return Signature(
             struct=self._struct(),
             checkers=self._checkers,
@@ -294,6 +304,7 @@ class _Reader:
             name=self._tool,
             unfillable=unfillable,
             ignored=tuple(self._ignored),
+            user_code=any(c is not None and c.user_code for c in checkers),
         )
 
     def _take(self, p: inspect.Parameter) -> None:

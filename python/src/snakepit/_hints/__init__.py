@@ -16,6 +16,7 @@ from snakepit._hints.node import (
     Node,
     as_it_is,
     msgspec_knows,
+    reaches_user_code,
 )
 from snakepit._hints.reader import Reader
 from snakepit._hints.records import describe
@@ -35,4 +36,5 @@ __all__ = [
     "describe",
     "descriptions",
     "msgspec_knows",
+    "reaches_user_code",
 ]

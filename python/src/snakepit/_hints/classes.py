@@ -117,6 +117,8 @@ _INSTEAD: Final = {
 class Made(Node):
     """A class whose instances are made of a simpler value."""
 
+    user_code = True
+
     def __init__(self, hint: Any, base: Node, make: Callable[[Any], Any]) -> None:
         self.hint = hint
         self.kind: Any = get_origin(hint) or hint

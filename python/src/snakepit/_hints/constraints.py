@@ -248,6 +248,8 @@ class Constrained(Node):
         self.bounded = base.bounded or bool(extra.rules)
         self.crashes = self.fixed and self.bounded
         self.described = "description" in extra.schema
+        # A rule that msgspec can't check may be a predicate.
+        self.user_code = any(rule.meta is None for rule in extra.rules)
         self._extra = extra
         _try_on_sample(extra.rules, base)
 

@@ -51,6 +51,8 @@ _RAW: Final = (
 class Validated(Node):
     """A model, or a type with constraints that only pydantic knows."""
 
+    user_code = True
+
     def __init__(self, hint: Any, base: Node | None = None, *, raw: bool = False) -> None:
         """Makes it.
 

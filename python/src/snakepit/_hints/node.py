@@ -159,6 +159,8 @@ class Node(ABC):
     """The hint is both fixed and bounded, which may crash msgspec 0.23 and the process."""
     described: bool = False
     """The hint has a description that the tool's author wrote into it."""
+    user_code: bool = False
+    """convert may run code of the tool's author, such as a validator; parts apart."""
     sample: Any = NOT_NATIVE
     """Some value of the type, against which bounds are tried."""
 
@@ -217,6 +219,11 @@ def reachable(node: Node) -> Iterator[Node]:
             if id(part) not in seen:
                 seen.add(id(part))
                 left.append(part)
+
+
+def reaches_user_code(node: Node) -> bool:
+    """Reports whether the check of a value may run code of the tool's author."""
+    return any(n.user_code for n in reachable(node))
 
 
 def msgspec_takes(node: Node) -> bool:

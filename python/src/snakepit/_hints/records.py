@@ -44,6 +44,7 @@ class Record(Node):
         self.fields: list[Field] = []
         self._is_tuple = issubclass(self.kind, tuple)
         self._is_typed_dict = typing_extensions.is_typeddict(self.kind)
+        self.user_code = not self._is_typed_dict
         self.name = "array" if self._is_tuple else "object"
         config = getattr(self.kind, "__struct_config__", None)
         self._tag = {config.tag_field: config.tag} if config and config.tag_field else {}

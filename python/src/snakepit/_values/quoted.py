@@ -22,6 +22,11 @@ _EXT: Final = Decoder(Ext)
 _ARRAY_HEADS: Final = frozenset((*range(0x90, 0xA0), 0xDC, 0xDD))
 _MAP_HEADS: Final = frozenset((*range(0x80, 0x90), 0xDE, 0xDF))
 _EXT_HEADS: Final = frozenset((*range(0xC7, 0xCA), *range(0xD4, 0xD9)))
+_SMALL_MAP_HEADS: Final = range(0x80, 0x90)
+_BIN_32: Final = 0xC6
+_EXT_32: Final = 0xC9
+_EXT_32_CODE: Final = slice(5, 6)
+_LARGE: Final = 1 << 16
 
 
 def find_quoted(payload: bytes | memoryview) -> Quoted | None:
@@ -33,13 +38,25 @@ def find_quoted(payload: bytes | memoryview) -> Quoted | None:
 
 
 def _find(data: memoryview) -> Quoted | None:
-    head = _HEAD.search(data)
-    if head is None:
+    is_large = len(data) > _LARGE
+    if is_large and _is_buffer(data):
         return None
-    if head.start() == 0:
-        return _spelled(decoder.decode(data))
+    # A large map with few entries is split without a search, since its bulk is often a buffer.
+    if not is_large or data[0] not in _SMALL_MAP_HEADS:
+        head = _HEAD.search(data)
+        if head is None:
+            return None
+        if head.start() == 0:
+            return _spelled(decoder.decode(data))
     found = {key: _find(memoryview(part)) for key, part in _parts(data).items()}
     return {key: quoted for key, quoted in found.items() if quoted is not None} or None
+
+
+def _is_buffer(data: memoryview) -> bool:
+    """Reports whether a large value is bytes, an array or another extension without parts."""
+    if data[0] == _EXT_32:
+        return int.from_bytes(data[_EXT_32_CODE], signed=True) not in (codes.TUPLE, codes.MAP)
+    return data[0] == _BIN_32
 
 
 def _parts(data: memoryview) -> dict[Any, Raw]:

@@ -1,0 +1,149 @@
+"""A quoted number gives a tool what the plain number gives. host/embed tests it with Go's."""
+
+import dataclasses
+import decimal
+import ipaddress
+from typing import Annotated, Any, Literal, TypedDict
+
+import annotated_types as at
+import msgspec
+import numpy as np
+import numpy.typing as npt
+import pydantic
+import pytest
+
+from hinted import signature_of
+from snakepit import _check, _signature, _values, errors
+
+FIVE = msgspec.Raw(b"\xdb\x00\x00\x00\x015")
+runs: list[str] = []
+
+
+@pytest.fixture(autouse=True)
+def _no_runs() -> None:
+    runs.clear()
+
+
+def bind(signature: _signature.Signature, **sent: Any) -> dict[str, Any]:
+    payload = msgspec.msgpack.encode(sent)
+    return signature.bind(_values.decode(payload), payload)[1]
+
+
+class Scaled(pydantic.BaseModel, strict=True):
+    n: list[int]
+    id: int = 0
+
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def scale(cls, data: Any) -> Any:
+        runs.append("scale")
+        data["n"][0] *= 100
+        return data
+
+
+@dataclasses.dataclass
+class Marked:
+    n: Any
+    id: int = 0
+
+    def __post_init__(self) -> None:
+        runs.append("mark")
+        self.n.append(0)
+
+
+def noted(value: Any) -> Any:
+    runs.append(repr(value))
+    return value
+
+
+@pytest.mark.parametrize("kind", [Scaled, Marked, Scaled | None, Marked | str])
+def test_user_code_runs_once_beside_and_around_a_quoted_number(kind: Any) -> None:
+    def f(m: kind, number: int) -> None: ...
+
+    signature = _signature.read("f", f)
+    plain = bind(signature, m={"n": [2], "id": 5}, number=5)
+    for inner, outer in [(5, FIVE), (FIVE, 5), (FIVE, FIVE)]:
+        runs.clear()
+        assert bind(signature, m={"n": [2], "id": inner}, number=outer) == plain
+        assert len(runs) == 1
+
+
+@pytest.mark.parametrize("check", [pydantic.BeforeValidator, pydantic.AfterValidator, at.Predicate])
+def test_validator_of_a_number_sees_the_number_once(check: Any) -> None:
+    assert bind(signature_of(Annotated[int, check(noted)] | None), x=FIVE) == {"x": 5}
+    assert runs == ["5"]
+
+
+def test_user_code_runs_once_for_a_chunk() -> None:
+    payload = msgspec.msgpack.encode({"n": [2], "id": FIVE})
+    got = _check.check(_values.decode(payload), signature_of(Scaled).checkers["x"], "$", payload)
+    assert (got.n, got.id, runs) == ([200], 5, ["scale"])
+
+
+def test_union_whose_options_disagree_is_tried_on_a_copy() -> None:
+    class Named(Scaled):
+        id: str
+        name: str
+
+    got = bind(signature_of(Marked | Named), x={"n": [2], "id": FIVE})["x"]
+    assert (got.n, got.id) == ([2, 0], 5)
+
+
+@dataclasses.dataclass
+class Row:
+    id: int
+    code: str
+    raw: Any
+
+
+class Typed(TypedDict):
+    id: int
+    code: str
+
+
+class Other(TypedDict):
+    id: str
+    missing: int
+
+
+class Model(pydantic.BaseModel, strict=True):
+    key: int = pydantic.Field(alias="id")
+    code: str
+
+
+ROW = {"id": FIVE, "code": FIVE, "raw": FIVE}
+
+
+@pytest.mark.parametrize(
+    ("hint", "sent", "got"),
+    [
+        (int, FIVE, 5),
+        (str, FIVE, "5"),
+        (Any, FIVE, "5"),
+        (int | str, FIVE, "5"),
+        (int | None, FIVE, 5),
+        (Literal[5], FIVE, 5),
+        (decimal.Decimal, FIVE, decimal.Decimal(5)),
+        (ipaddress.IPv4Address | int, FIVE, 5),
+        (Row, ROW, Row(5, "5", "5")),
+        (list[Row] | Row, ROW, Row(5, "5", "5")),
+        (list[Row], [ROW], [Row(5, "5", "5")]),
+        (Other | Typed, ROW, {"id": 5, "code": "5"}),
+        (Model | None, ROW, Model(id=5, code="5")),
+        (tuple[int, str], [FIVE, FIVE], (5, "5")),
+        (npt.NDArray[np.int64], [FIVE], np.array([5])),
+    ],
+)
+def test_hint_decides_between_text_and_number(hint: Any, sent: Any, got: Any) -> None:
+    assert repr(bind(signature_of(hint), x=sent)["x"]) == repr(got)
+
+
+def test_other_text_is_no_number() -> None:
+    with pytest.raises(errors.InvalidArgumentsError, match=r"\$\.x\.id"):
+        bind(signature_of(Row), x=ROW | {"id": "5"})
+
+
+def test_quoted_number_is_found_beside_large_buffers() -> None:
+    large = bytes(FIVE) * 20_000
+    payload = msgspec.msgpack.encode({"a": large, "b": msgspec.msgpack.Ext(99, large), "x": FIVE})
+    assert _values.find_quoted(payload) == {"x": 5}
