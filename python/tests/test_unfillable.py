@@ -4,8 +4,8 @@ import dataclasses
 import datetime as dt
 import json
 import socket
-from collections.abc import Callable, Sequence
-from typing import Annotated, Any
+from collections.abc import Callable, Hashable, Sequence
+from typing import Annotated, Any, SupportsInt
 
 import annotated_types as at
 import numpy as np
@@ -99,3 +99,8 @@ def test_type_and_other_constraints_hold_beside_one_that_is_ignored() -> None:
     assert "> 0" in refusal(hint, 0).message
     assert "Expected `int`" in refusal(hint, "abc").message
     assert refusal(list[socket.socket], [1]).path == "$.x[0]"
+
+
+@pytest.mark.parametrize("kind", [Hashable, SupportsInt, object, Any])
+def test_length_holds_for_a_type_whose_values_may_have_one(kind: Any) -> None:
+    assert "of length <= 2" in refusal(Annotated[kind, at.MaxLen(2)], 12345).message

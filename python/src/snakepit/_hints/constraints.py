@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import inspect
 import math
 import operator
 import re
 import sys
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from collections.abc import Sized
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, get_origin
 
 import msgspec
 from typing_extensions import override
@@ -230,6 +232,27 @@ _LENGTHS: Final = {
 }
 
 
+def is_open(node: Node) -> bool:
+    """Reports whether a hint leaves the class of its values open, as Any and Hashable do."""
+    kind = _class_of(node)
+    return kind in (Any, object) or inspect.isabstract(kind) or getattr(kind, "_is_protocol", False)
+
+
+def _has_no_length(node: Node) -> bool:
+    """Reports whether a hint is a concrete class that isn't Sized, or a Literal."""
+    kind = _class_of(node)
+    if kind is Literal:
+        return True  # as in a union, a length is for the values that have one
+    return isinstance(kind, type) and not is_open(node) and not issubclass(kind, Sized)
+
+
+def _class_of(node: Node) -> Any:
+    hint = node.hint
+    if get_origin(hint) is Annotated:
+        return _class_of(next(iter(node.alternatives())))
+    return get_origin(hint) or hint
+
+
 class Constrained(Node):
     """A type with what Annotated adds to it."""
 
@@ -292,7 +315,7 @@ class Constrained(Node):
         if isinstance(self.base, OneOf):
             return True  # in a union a bound is for the types that it can be applied to
         is_length = any(keyword in _LENGTHS["str"] for keyword in rule.schema)
-        return is_length and self.name != "any"  # no value of the type has a length
+        return is_length and _has_no_length(self.base)
 
     @override
     def holds(self, value: object) -> bool:
