@@ -13,7 +13,7 @@ import pydantic
 import pytest
 
 from hinted import refusal, signature_of, take
-from snakepit import Adapter, Input, errors, tool
+from snakepit import Adapter, DefinitionError, Input, errors, tool
 from snakepit.testing import Harness
 
 
@@ -104,3 +104,41 @@ def test_type_and_other_constraints_hold_beside_one_that_is_ignored() -> None:
 @pytest.mark.parametrize("kind", [Hashable, SupportsInt, object, Any])
 def test_length_holds_for_a_type_whose_values_may_have_one(kind: Any) -> None:
     assert "of length <= 2" in refusal(Annotated[kind, at.MaxLen(2)], 12345).message
+
+
+def doubled_up_to_10(value: Any) -> Any:
+    if value == 50:
+        raise ValueError("over 10")
+    return value * 2
+
+
+@pytest.mark.parametrize("validator", [pydantic.AfterValidator, pydantic.BeforeValidator])
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize(
+    "field", [{"max_length": 3}, {"pattern": "a"}, {"discriminator": "a"}, {"union_mode": "smart"}]
+)
+def test_validator_runs_beside_a_constraint_that_is_ignored(
+    field: dict[str, Any], order: int, validator: Any
+) -> None:
+    metadata = [pydantic.Field(gt=0, **field), validator(doubled_up_to_10)][::order]
+    hint = Annotated[(int, *metadata)]
+    assert take(hint, 4) == 8
+    assert "over 10" in refusal(hint, 50).message
+    assert "greater than 0" in refusal(hint, -1).message
+
+
+def test_validator_of_a_union_runs_for_the_type_that_a_bound_is_not_for() -> None:
+    hint = Annotated[int | str, pydantic.Field(gt=0), pydantic.AfterValidator(doubled_up_to_10)]
+    assert take(hint, "a") == "aa"
+    assert "greater than 0" in refusal(hint, 0).message
+
+
+def test_length_beside_a_validator_holds_for_a_type_whose_values_may_have_one() -> None:
+    hint = Annotated[Hashable, at.MaxLen(2), pydantic.AfterValidator(doubled_up_to_10)]
+    assert take(hint, "a") == "aa"
+    assert "max_length" in refusal(hint, 12345).message
+
+
+def test_validator_that_pydantic_refuses_is_an_error_at_the_start() -> None:
+    with pytest.raises(DefinitionError, match="the hint of 'x'"):
+        signature_of(Annotated[int, pydantic.AfterValidator(lambda: None)])

@@ -6,10 +6,12 @@ import contextlib
 import functools
 import inspect
 import sys
-from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
+from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
+from snakepit._hints.constraints import is_open
+from snakepit._hints.inapplicable import validator_of
 from snakepit._hints.node import (
     Definitions,
     HintError,
@@ -72,6 +74,9 @@ class Validated(Node):
         self._base = base
         self._raw = raw
         self._adapter = _adapter(hint)
+        self._validator = self._adapter
+        if base is not None:
+            self._validator = validator_of(self._adapter, refuse=is_open(base))
         accepted = inspect.signature(self._adapter.validate_python).parameters
         # Results have the names of fields, also of those with an alias.
         self._names = dict.fromkeys({"by_name", "by_alias"} & accepted.keys(), True)
@@ -110,14 +115,9 @@ class Validated(Node):
         elif type(value) is dict:
             value = self._with_bytes(value, tried)
         try:
-            return self._adapter.validate_python(value, **self._names)
+            return self._validator.validate_python(value, **self._names)
         except sys.modules["pydantic"].ValidationError as e:
             raise _misfit(e, value) from None
-        except TypeError as e:
-            # pydantic finds out only now that a constraint is none for the type.
-            if self._base is None or self._raw or "apply constraint" not in str(e):
-                raise
-            return value
 
     def _with_bytes(self, value: dict[Any, Any], tried: Tried) -> dict[Any, Any]:
         """Converts the fields whose JSON form pydantic reads as something else."""
@@ -178,6 +178,27 @@ class Validated(Node):
                 defs.schemas.update(more)
                 return dict(schema)
         return {"description": self.name}
+
+
+def accepted_metadata(inner: Any, metadata: Iterable[Any]) -> list[Any]:
+    """Gives the parts of an Annotated hint without the constraints that pydantic refuses for it.
+
+    Raises:
+        HintError: pydantic refuses a validator.
+    """
+    kept: list[Any] = []
+    left = list(metadata)
+    while left:
+        item = left.pop(0)
+        try:
+            _adapter(Annotated[(inner, *kept, item)])
+        except HintError:
+            if type(item).__name__.endswith("Validator"):
+                raise
+            left[:0] = getattr(item, "metadata", ())  # the other constraints of a Field
+        else:
+            kept.append(item)
+    return kept
 
 
 def _adapter(hint: Any) -> Any:

@@ -143,6 +143,9 @@ class Reader:
                 return models.Validated(hint, base, raw=any(map(models.takes_raw, metadata)))
             except HintError as e:
                 self._ignored.append(str(e))
+            if kept := models.accepted_metadata(inner, metadata):
+                raw = any(map(models.takes_raw, kept))
+                return models.Validated(Annotated[(inner, *kept)], base, raw=raw)
         return constraints.Constrained(hint, base, extra) if extra != constraints.Extra() else base
 
     def _union(self, hint: Any) -> Node:
