@@ -1,5 +1,6 @@
 """ctx.tempdir in the harness. host/embed tests it in real workers."""
 
+import os
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -96,3 +97,43 @@ def test_batch_runs_programs_and_calls_no_host_tool() -> None:
 
     with Harness(ask) as tools, pytest.raises(errors.ToolFailedError, match="several callers"):
         tools.call("ask", n=1)
+
+
+def test_worker_goes_back_from_the_folders_of_overlapping_calls(
+    temporary: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(temporary)
+    entered = {name: threading.Event() for name in "ab"}
+    may_end = {name: threading.Event() for name in "ab"}
+
+    class Movers(Adapter):
+        slots = 2
+
+        @tool
+        def enter(self, ctx: Context, name: str) -> None:
+            (ctx.tempdir / "inner").mkdir()
+            os.chdir(ctx.tempdir / "inner")
+            entered[name].set()
+            assert may_end[name].wait(PATIENCE)
+
+    with Harness(Movers) as tools:
+        calls = {}
+        for name in "ab":
+            calls[name] = tools.start("enter", name=name)
+            assert entered[name].wait(PATIENCE)
+        for name in "ab":
+            may_end[name].set()
+            calls[name].result()
+    assert Path.cwd() == temporary.resolve()
+
+
+def test_change_to_another_folder_stays(temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(temporary.parent)
+
+    @tool
+    def move(ctx: Context) -> None:
+        os.chdir(ctx.tempdir.parent)
+
+    with Harness(move) as tools:
+        tools.call("move")
+    assert Path.cwd() == temporary.resolve()

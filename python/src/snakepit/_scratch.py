@@ -22,6 +22,11 @@ _ATTEMPTS: Final = 3
 
 _logger: Final = logging.getLogger("snakepit")
 
+_earlier_lock: Final = threading.Lock()
+# Guarded by the lock. For each scratch folder, by its real path: the process's working folder
+# when it was made. A tool may change into its scratch folder, and all calls share the result.
+_earlier: Final[dict[Path, Path]] = {}
+
 
 class Scratch:
     """A folder that is made at its first use; for any thread."""
@@ -31,6 +36,7 @@ class Scratch:
         # Guarded by the lock.
         self.made: Path | None = None
         """The folder; None before its first use, and after its removal."""
+        self._real: Path | None = None
         self._removed = False
 
     def path(self) -> Path:
@@ -44,14 +50,46 @@ class Scratch:
                 raise errors.CallCancelledError("the call has ended, and its tempdir with it")
             if self.made is None:
                 self.made = Path(tempfile.mkdtemp(prefix="call-", dir=_parent())).absolute()
+                self._real = self.made.resolve()
+                _note_working_folder(self._real)
             return self.made
 
     def remove(self) -> None:
         """Removes the folder with all that it holds. A failure is logged."""
         with self._lock:
             made, self.made, self._removed = self.made, None, True
+            real, self._real = self._real, None
+        if real is not None:
+            _leave(real)
         if made is not None:
             _remove_tree(made)
+
+
+def _note_working_folder(scratch: Path) -> None:
+    with _earlier_lock, contextlib.suppress(OSError):  # the working folder may be gone
+        current = Path.cwd()
+        # The scratch folder of another call is no place to go back to.
+        outside = (back for other, back in _earlier.items() if current.is_relative_to(other))
+        _earlier[scratch] = next(outside, current)
+
+
+def _leave(scratch: Path) -> None:
+    """Goes back to the earlier working folder, if the process is in scratch or in a removed one."""
+    with _earlier_lock:
+        back = _earlier.pop(scratch, None)
+        if back is None or _works_outside(scratch):
+            return
+        try:
+            os.chdir(back)
+        except OSError as e:
+            _logger.warning("the worker can't go back from a tempdir to %s: %s", back, e)
+
+
+def _works_outside(scratch: Path) -> bool:
+    try:
+        return not Path.cwd().is_relative_to(scratch)
+    except OSError:  # the tool has removed the folder that it had changed into
+        return False
 
 
 def _parent() -> Path | None:
