@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from snakepit import Adapter, Context, current, errors, tool
+from snakepit import Adapter, Context, _scratch, current, errors, tool
 from snakepit.testing import Harness
 
 PATIENCE = 60
@@ -137,3 +137,36 @@ def test_change_to_another_folder_stays(temporary: Path, monkeypatch: pytest.Mon
     with Harness(move) as tools:
         tools.call("move")
     assert Path.cwd() == temporary.resolve()
+
+
+def test_other_async_calls_run_while_a_folder_is_removed(monkeypatch: pytest.MonkeyPatch) -> None:
+    removing, may_remove = threading.Event(), threading.Event()
+    remove_tree = _scratch._remove_tree
+
+    def slowly(folder: Path) -> None:
+        removing.set()
+        assert may_remove.wait(PATIENCE)
+        remove_tree(folder)
+
+    monkeypatch.setattr(_scratch, "_remove_tree", slowly)
+    shared: list[str] = []
+
+    class Async(Adapter):
+        slots = 2
+
+        @tool
+        async def fill(self, ctx: Context) -> list[str]:
+            shared.append(str(ctx.tempdir))
+            return shared
+
+        @tool
+        async def clear(self) -> None:
+            shared.clear()
+
+    with Harness(Async) as tools:
+        filling = tools.start("fill")
+        assert removing.wait(PATIENCE)
+        tools.call("clear")
+        may_remove.set()
+        (folder,) = filling.result()
+        assert not Path(folder).exists()

@@ -317,8 +317,14 @@ class Call:
         if len(data) > self.link.max_payload:
             raise _too_large("a message", len(data), self.link.max_payload)
 
-    def end(self, value: Any, failure: BaseException | None) -> None:
-        """Sends the tool's result or its failure to the caller."""
+    def has_tempdir(self) -> bool:
+        """Tells whether end has a folder to remove, which may take long."""
+        return self._scratch is not None
+
+    def settle(
+        self, value: Any, failure: BaseException | None
+    ) -> tuple[bytes, BaseException | None]:
+        """Gives the encoded result, or the failure. After this, stop does nothing."""
         payload = b""
         if failure is None:
             try:
@@ -326,6 +332,11 @@ class Call:
             except Exception as e:  # noqa: BLE001  the result's own methods may raise
                 payload, failure = b"", e
         self.ended = True
+        return payload, failure
+
+    def end(self, value: Any, failure: BaseException | None) -> None:
+        """Sends the tool's result or its failure to the caller."""
+        payload, failure = self.settle(value, failure)
         for asked in tuple(self._host_calls):  # opened by threads that outlive the tool
             asked.abandon()
         if self._scratch is not None:  # before the end is sent: the caller finds it gone

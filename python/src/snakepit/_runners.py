@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
+import functools
 import threading
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Protocol
 
 from snakepit import _context, _interrupt, _tracing, errors
+from snakepit._call import Encoded
 from snakepit._execution import end_child, run_async_tool
 from snakepit._toolloop import call_in_loop
 
@@ -153,4 +156,19 @@ class LoopRunner:
             failure = e
         if call.in_child():
             end_child(failure)
-        self._dispatcher.finish(call, value, failure)
+        if call.has_tempdir():
+            self._finish_in_thread(call, value, failure)
+        else:
+            self._dispatcher.finish(call, value, failure)
+
+    def _finish_in_thread(self, call: Call, value: Any, failure: BaseException | None) -> None:
+        """Removes the call's tempdir and then sends its end, while the loop serves other calls."""
+        # The result is encoded on the loop: other tasks may change it as soon as they run.
+        payload, failure = call.settle(value, failure)
+        finish = functools.partial(self._dispatcher.finish, call, Encoded(payload), failure)
+        context = contextvars.copy_context()  # a record in the log names the call
+        thread = threading.Thread(target=context.run, args=(finish,), name="tempdir", daemon=True)
+        try:
+            thread.start()
+        except RuntimeError:  # the process can't have another thread
+            finish()
