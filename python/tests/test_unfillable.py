@@ -42,6 +42,7 @@ def test_other_tools_work_and_the_log_names_the_one_that_cannot(
         assert tools.call("add", a=1, b=2) == 3
     named = sorted(record.getMessage().partition(":")[0] for record in caplog.records)
     assert named == ["tool 'apply' can't be called", "tool 'peers' can't be called"]
+    assert {record.levelname for record in caplog.records} == {"ERROR"}
 
 
 @pytest.mark.parametrize(

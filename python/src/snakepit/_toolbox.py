@@ -140,7 +140,7 @@ def make_tool(
 
 def _warn_of_hints(signature: _signature.Signature) -> None:
     if signature.unfillable is not None:
-        _logger.warning("tool %r %s", signature.name, signature.unfillable.text())
+        _logger.error("tool %r %s", signature.name, signature.unfillable.text())
     for sentence in signature.ignored:
         _logger.warning("tool %r: %s", signature.name, sentence)
 
