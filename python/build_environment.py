@@ -34,7 +34,15 @@ from typing import Any
 SDK = "snakepit-sdk"
 PINS = "pins.txt"  # in a complete environment
 PROBE = "msgspec"  # the SDK needs it, so every index that can fill an environment has it
+FAILED = "the installation has failed:\n"  # the program's last lines follow
 ABANDONED = 24 * 3600  # seconds after which an incomplete one is removed
+COMPARISONS = {
+    "<": operator.lt,
+    "<=": operator.le,
+    ">": operator.gt,
+    ">=": operator.ge,
+    "!=": operator.ne,
+}
 
 
 @dataclass
@@ -61,8 +69,8 @@ class InstallError(ValueError):
     hint = "check the requirements and the package index; `snakepit setup --upgrade` ignores a lock"
 
 
-class NoIndexError(InstallError):
-    """An installer has failed, and gets no package at all."""
+class CannotBuildError(InstallError):
+    """No environment can be built, whatever its packages: venv fails, or no index gives any."""
 
 
 @dataclass
@@ -168,6 +176,38 @@ def lacking(r: Request) -> list[str] | None:
     return [p for p in needs if ";" not in p and name_of(p) not in have] if SDK in have else None
 
 
+def unmet_versions(r: Request) -> list[str]:
+    """Lists the script's requirements of which this interpreter has another version."""
+    unmet = []
+    for requirement in script_of(Path(r.script)).get("dependencies", []):
+        if ";" in requirement or "@" in requirement:  # a marker or a URL
+            continue
+        with contextlib.suppress(metadata.PackageNotFoundError):
+            have = metadata.version(name_of(requirement))
+            clauses = re.findall(r"([<>=!~]+) *([\w.*+!]+)", requirement)
+            if not all(meets(have, sign, version) for sign, version in clauses):
+                unmet.append(f"{requirement} (it has {have})")
+    return unmet
+
+
+def meets(have: str, sign: str, wanted: str) -> bool:
+    """Compares a version with one clause by their release numbers: 2.0rc1 counts as 2.0."""
+    ours, theirs = release_of(have), release_of(wanted)
+    given = len(theirs)
+    ours, theirs = ours + [0] * (given - len(ours)), theirs + [0] * (len(ours) - given)
+    if wanted.endswith(".*"):
+        ours, theirs = ours[:given], theirs[:given]
+    if sign == "~=":
+        return ours >= theirs and ours[: given - 1] == theirs[: given - 1]
+    return bool(COMPARISONS.get(sign, operator.eq)(ours, theirs))
+
+
+def release_of(version: str) -> list[int]:
+    """Gives the numbers at the start of a version."""
+    numbers = re.match(r"v?(?:\d+!)?(\d+(?:\.\d+)*)", version)
+    return [int(n) for n in numbers[1].split(".")] if numbers else []
+
+
 def digest(*parts: object) -> str:
     """Names content."""
     return hashlib.sha256(repr(parts).encode()).hexdigest()[:16]
@@ -192,7 +232,7 @@ def run(*command: object) -> None:
             if re.match(r"(Downloading|Building|Install\w+) (?!.*\.metadata)", line):
                 say(f"  {line[:100]}")
     if process.returncode:
-        raise InstallError("the installation has failed:\n" + "\n".join(last))
+        raise InstallError(FAILED + "\n".join(last))
 
 
 def installer(uv: str | None, python: Path) -> list[object]:
@@ -202,14 +242,35 @@ def installer(uv: str | None, python: Path) -> list[object]:
     return [python, "-m", "pip", "install", "--no-input", "--progress-bar", "off"]
 
 
-def reaches_index(uv: str | None, python: Path) -> bool:
-    """Tells whether the installer's own settings lead to an index that answers."""
+def reason_of(failure: Exception) -> str:
+    """Gives a program's last lines as one, without the parts of URLs that may be secret."""
+    text = str(failure).removeprefix(FAILED)
+    text = re.sub(r"://(?:\S*@)?(?:([\w.-]+(?::\d+)?)(?=/))?\S*", r"://\1/...", text)
+    text = re.sub(r"(?<=url: )/\S*", "/...", text)  # pip names a URL's path by itself too
+    lines = [line for line in text.splitlines() if line and not line.startswith("[notice]")]
+    return " ".join(lines[-8:]).rstrip(".") or "it gave no reason"
+
+
+def make_venv(r: Request, uv: str | None, folder: Path) -> None:
+    """Makes an empty environment."""
+    try:
+        run(sys.executable, "-m", "venv", *(["--without-pip"] if uv else []), folder)
+    except InstallError as e:
+        if not lacking(r):
+            raise
+        msg = f"`python -m venv` has failed: {reason_of(e)}"
+        raise CannotBuildError(msg) from e
+
+
+def check_index(uv: str | None, python: Path) -> None:
+    """Raises CannotBuildError unless the installer's own settings lead to a working index."""
     once = ["--no-cache"] if uv else ["--no-cache-dir", "--retries", "0"]
     try:
         run(*installer(uv, python), *once, "--no-deps", PROBE)
-    except (InstallError, OSError):
-        return False
-    return True
+    except (InstallError, OSError) as e:
+        name = "uv" if uv else "pip"
+        msg = f"{name} can't install even {PROBE}, which the SDK needs: {reason_of(e)}"
+        raise CannotBuildError(msg) from e
 
 
 def install(r: Request, wanted: Wanted, pins: list[str], folder: Path) -> None:
@@ -227,12 +288,12 @@ def install(r: Request, wanted: Wanted, pins: list[str], folder: Path) -> None:
     what = [*files, "--", *source.glob("*.whl"), *wanted.packages]
     uv = shutil.which("uv") or shutil.which("uv", path=Path(sys.executable).parent)
     say(f"building an environment with {'uv' if uv else 'pip'} and {sys.executable}")
+    make_venv(r, uv, folder)
     try:
-        run(sys.executable, "-m", "venv", *(["--without-pip"] if uv else []), folder)
         run(*installer(uv, python), *what)
-    except InstallError as e:
-        if lacking(r) and not reaches_index(uv, python):
-            raise NoIndexError("no package index can be reached") from e
+    except InstallError:
+        if lacking(r):
+            check_index(uv, python)
         raise
     if r.project:
         (site / "project.pth").write_text(f"{r.project}\n{Path(r.project, 'src')}\n")
@@ -281,11 +342,12 @@ def answer(r: Request) -> dict[str, object]:
         return {}  # the script runs in this interpreter, as it did before its metadata was read
     try:
         return environment(r)
-    except (NoIndexError, OSError) as why:
+    except (CannotBuildError, OSError) as why:
         if lacks is None or not r.source:
             raise
+        missing = ", ".join(lacks + unmet_versions(r))
         warning = (
-            f"{r.script} runs in {sys.executable}, which lacks {', '.join(lacks)}. Its environment "
+            f"{r.script} runs in {sys.executable}, which lacks {missing}. Its environment "
             f"can't be built: {why}. Install what is missing there, or run `snakepit setup`"
         )
         return {"warning": warning}

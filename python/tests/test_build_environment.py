@@ -310,3 +310,47 @@ signal.pause()"""
         process.stdin.close()
         assert json.load(process.stdout) == {"error": "it was interrupted", "hint": ""}
     assert list((tmp_path / "cache").iterdir()) == []
+
+
+def failing(monkeypatch, word, output):
+    def run(*command):
+        if word in command:
+            raise builder.InstallError(builder.FAILED + output)
+
+    monkeypatch.setattr(builder, "run", run)
+
+
+def test_the_fallback_names_missing_packages_and_unmet_versions(ask, write, monkeypatch):
+    failing(monkeypatch, "install", "no route")
+    path = write("a.py", script('dependencies = ["absent", "PyTest>=1,<2", "msgspec>=0.1"]'))
+    lacks = f"which lacks absent, PyTest>=1,<2 (it has {pytest.__version__}). "
+    assert lacks in ask(script=path)["warning"]
+
+
+@pytest.mark.parametrize(
+    ("sign", "met", "unmet"),
+    [
+        ("<", "2.10", "2"),
+        ("<=", "2.4.6.0", "2.4"),
+        (">", "2.4", "2.4.6"),
+        (">=", "2.4.6", "2.10"),
+        ("==", "2.4.*", "2.4"),
+        ("!=", "2.4", "2.*"),
+        ("~=", "2.3", "2.3.0"),
+    ],
+)
+def test_a_version_is_compared_by_its_numbers(sign, met, unmet):
+    assert builder.meets("2.4.6+cpu", sign, met)
+    assert not builder.meets("2.4.6+cpu", sign, unmet)
+
+
+@pytest.mark.parametrize(
+    ("word", "says"), [("install", "uv can't install even"), ("venv", "-m venv` has failed")]
+)
+def test_the_fallback_gives_the_reason_without_credentials(ask, write, monkeypatch, word, says):
+    output = "https://me:secret@index.test/secret/a?key=secret\nwith url: /secret\n401 Unauthorized"
+    failing(monkeypatch, word, output)
+    warning = ask(script=write("a.py", script('dependencies = ["absent"]')))["warning"]
+    assert says in warning
+    assert "https://index.test/... with url: /... 401 Unauthorized. " in warning
+    assert "secret" not in warning
