@@ -1,5 +1,7 @@
 """The hidden error of a host tool in the harness. host/embed tests it with a real host."""
 
+import pytest
+
 from snakepit import Context, errors, tool
 from snakepit.testing import Harness
 
@@ -8,15 +10,21 @@ from snakepit.testing import Harness
 def ask(ctx: Context) -> tuple[bool, str]:
     try:
         return ctx.host.lookup()
-    except errors.ToolFailedError as e:
-        return isinstance(e, errors.InternalError), e.reason
+    except errors.InternalError as e:
+        return isinstance(e, errors.ToolFailedError), e.reason
 
 
-def lookup() -> None:
-    raise errors.InternalError("no text")
+@pytest.mark.parametrize(
+    ("message", "both"),
+    [
+        ("host tool lookup failed: internal error 0123456789ab", True),
+        ("the index is broken", False),
+    ],
+)
+def test_only_a_hidden_error_is_of_both_classes(message: str, *, both: bool) -> None:
+    def lookup() -> None:
+        raise errors.InternalError(message)
 
-
-def test_harness_gives_an_error_of_both_classes() -> None:
     with Harness(ask) as tools:
         tools.host_tool("lookup", lookup)
-        assert tools.call("ask") == (True, "internal")
+        assert tools.call("ask") == (both, "internal")

@@ -36,7 +36,7 @@ from typing_extensions import override
 from snakepit import _hooks, _target, _values, _wire, errors
 from snakepit._call import Call, HostCall, Link
 from snakepit._dispatch import Dispatcher
-from snakepit._hiddenerror import hidden
+from snakepit._hiddenerror import hidden, is_hidden
 from snakepit._memorystate import SessionRecord
 from snakepit._request import Request
 from snakepit._runners import ThreadRunner
@@ -504,7 +504,7 @@ class _HostToolCall:
             self._result = _values.encode(value, strict=True)
         except BaseException as e:  # noqa: BLE001  the test's own function
             error = _wire.as_error(e)
-            self._error = hidden(error) if type(error) is errors.InternalError else error
+            self._error = hidden(error) if is_hidden(error) else error
         self.done = True
         if self._call is not None:
             self._call.notify()
