@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from snakepit import DefinitionError, errors, tool
+from snakepit import Context, DefinitionError, errors, tool
 from snakepit._adapter import collect
 from snakepit.testing import Harness
 
@@ -157,3 +157,12 @@ def streams(n: list[int]) -> Iterator[int]:
 def test_what_cannot_be_batched_is_refused_at_the_start(function, options, message):
     with pytest.raises(DefinitionError, match=message):
         collect(tool(**options)(function))
+
+
+def test_batch_takes_an_optional_context():
+    @tool(batch=2, wait=0)
+    def named(n: list[int], ctx: Context | None = None) -> list[str]:
+        return [ctx.tool] * len(n)
+
+    with Harness(named) as tools:
+        assert tools.call("named", n=1) == "named"

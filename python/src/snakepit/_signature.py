@@ -314,7 +314,7 @@ class _Reader:
             raise DefinitionError(msg)
         if p.kind is p.VAR_KEYWORD:
             self._extra = self._check(p.name, hint)
-        elif _without_none(hint) is Context:
+        elif is_context(hint):
             self._context = self._only_one(self._context, p, "Context")
         elif get_origin(hint) is Input or hint is Input:
             self._input = self._only_one(self._input, p, "Input")
@@ -416,6 +416,11 @@ class _Reader:
 
 def _among(origin: object, kinds: tuple[object, ...]) -> bool:
     return any(origin is kind for kind in kinds)
+
+
+def is_context(hint: Any) -> bool:
+    """Reports whether a parameter with this hint gets the Context."""
+    return _without_none(hint) is Context
 
 
 def _without_none(hint: Any) -> Any:

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 
 from snakepit import _hooks, _signature
 from snakepit._cache import Cache
-from snakepit._context import Context
 from snakepit._resources import Resources
 from snakepit._tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._tothread import to_thread
@@ -22,6 +21,7 @@ from snakepit._tothread import to_thread
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from snakepit._context import Context
     from snakepit._toolloop import ToolLoop
 
 MAX_SLOTS: Final = 1024
@@ -159,7 +159,7 @@ def _is_view(hint: Any) -> bool:
 
 
 def _item(d: Definition, name: str, hint: Any) -> Any:
-    if hint is Context:
+    if _signature.is_context(hint):
         return hint
     if (get_origin(hint) or hint) not in (list, Sequence) and name != "return":
         msg = f"tool {d.name!r}: in a batch {name!r} is a list, with an item for each call"
