@@ -70,7 +70,9 @@ def test_user_code_runs_once_beside_and_around_a_quoted_number(kind: Any) -> Non
 
 @pytest.mark.parametrize("check", [pydantic.BeforeValidator, pydantic.AfterValidator, at.Predicate])
 def test_validator_of_a_number_sees_the_number_once(check: Any) -> None:
-    assert bind(signature_of(Annotated[int, check(noted)] | None), x=FIVE) == {"x": 5}
+    signature = signature_of(Annotated[int, check(noted)] | None)
+    runs.clear()  # a predicate is tried on a sample when the hint is read
+    assert bind(signature, x=FIVE) == {"x": 5}
     assert runs == ["5"]
 
 
@@ -111,6 +113,10 @@ class Model(pydantic.BaseModel, strict=True):
     code: str
 
 
+class Parsed(pydantic.BaseModel):
+    id: pydantic.Json[int]
+
+
 ROW = {"id": FIVE, "code": FIVE, "raw": FIVE}
 
 
@@ -125,6 +131,8 @@ ROW = {"id": FIVE, "code": FIVE, "raw": FIVE}
         (Literal[5], FIVE, 5),
         (decimal.Decimal, FIVE, decimal.Decimal(5)),
         (ipaddress.IPv4Address | int, FIVE, 5),
+        (pydantic.Json[int], FIVE, 5),
+        (Parsed, ROW, Parsed(id="5")),
         (Row, ROW, Row(5, "5", "5")),
         (list[Row] | Row, ROW, Row(5, "5", "5")),
         (list[Row], [ROW], [Row(5, "5", "5")]),

@@ -96,13 +96,13 @@ class Validated(Node):
     def part_at(self, key: object) -> Node | None:
         for name, field in getattr(self.kind, "__pydantic_fields__", {}).items():
             if key in (name, field.alias, field.validation_alias):
-                return self._fields.get(name)
+                return None if _reads_json(field.metadata) else self._fields.get(name)
         return None
 
     @override
     def alternatives(self) -> Iterable[Node]:
         if self._base is not None:
-            return (self._base,)
+            return () if _reads_json(get_args(self.hint)[1:]) else (self._base,)
         is_root = getattr(self.kind, "__pydantic_root_model__", False)
         return self._fields.values() if is_root else ()
 
@@ -211,6 +211,11 @@ def _adapter(hint: Any) -> Any:
         except Exception:  # noqa: BLE001
             msg = f"pydantic can't check {hint!r}: {str(first)[:300]}"
             raise HintError(msg) from None
+
+
+def _reads_json(metadata: Iterable[Any]) -> bool:
+    """Reports whether a hint takes JSON text in the place of its type, as pydantic.Json does."""
+    return any(getattr(m, "__name__", type(m).__name__) == "Json" for m in metadata)
 
 
 def _writes_itself(kind: Any) -> bool:
