@@ -68,12 +68,52 @@ def test_user_code_runs_once_beside_and_around_a_quoted_number(kind: Any) -> Non
         assert len(runs) == 1
 
 
-@pytest.mark.parametrize("check", [pydantic.BeforeValidator, pydantic.AfterValidator, at.Predicate])
+@pytest.mark.parametrize("check", [pydantic.AfterValidator, at.Predicate])
 def test_validator_of_a_number_sees_the_number_once(check: Any) -> None:
     signature = signature_of(Annotated[int, check(noted)] | None)
     runs.clear()  # a predicate is tried on a sample when the hint is read
     assert bind(signature, x=FIVE) == {"x": 5}
     assert runs == ["5"]
+
+
+Parsed = Annotated[int, pydantic.BeforeValidator(lambda text: int(text, 10))]
+
+
+class ParsesItsField(pydantic.BaseModel):
+    id: int
+
+    @pydantic.field_validator("id", mode="before")
+    @classmethod
+    def parse(cls, text: Any) -> Any:
+        return text.strip()
+
+
+class ParsesItsInput(pydantic.BaseModel):
+    id: int
+
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def parse(cls, data: Any) -> Any:
+        return {"id": data["id"].strip()}
+
+
+class HasAParsedField(pydantic.BaseModel):
+    id: Parsed
+
+
+@pytest.mark.parametrize("hint", [Parsed, Parsed | None])
+def test_validator_that_runs_first_gets_the_text(hint: Any) -> None:
+    assert bind(signature_of(hint), x=FIVE) == {"x": 5}
+
+
+@pytest.mark.parametrize("model", [ParsesItsField, ParsesItsInput, HasAParsedField])
+def test_models_validator_that_runs_first_gets_the_text(model: Any) -> None:
+    assert bind(signature_of(model), x={"id": FIVE})["x"].id == 5
+
+
+def test_text_that_a_validator_passes_on_becomes_the_number() -> None:
+    assert bind(signature_of(Annotated[int, pydantic.BeforeValidator(noted)]), x=FIVE) == {"x": 5}
+    assert runs == ["'5'"]
 
 
 def test_user_code_runs_once_for_a_chunk() -> None:

@@ -73,6 +73,7 @@ class Validated(Node):
         self.described = any(getattr(m, "description", None) for m in get_args(hint)[1:])
         self._base = base
         self._raw = raw
+        self.reads_text = base is not None and _reads_text(get_args(hint)[1:])
         self._adapter = _adapter(hint)
         self._validator = self._adapter
         if base is not None:
@@ -96,13 +97,14 @@ class Validated(Node):
     def part_at(self, key: object) -> Node | None:
         for name, field in getattr(self.kind, "__pydantic_fields__", {}).items():
             if key in (name, field.alias, field.validation_alias):
-                return None if _reads_json(field.metadata) else self._fields.get(name)
+                is_raw = _reads_text(field.metadata) or _validates_before(self.kind, name)
+                return None if is_raw else self._fields.get(name)
         return None
 
     @override
     def alternatives(self) -> Iterable[Node]:
         if self._base is not None:
-            return () if _reads_json(get_args(self.hint)[1:]) else (self._base,)
+            return (self._base,)
         is_root = getattr(self.kind, "__pydantic_root_model__", False)
         return self._fields.values() if is_root else ()
 
@@ -213,9 +215,26 @@ def _adapter(hint: Any) -> Any:
             raise HintError(msg) from None
 
 
-def _reads_json(metadata: Iterable[Any]) -> bool:
-    """Reports whether a hint takes JSON text in the place of its type, as pydantic.Json does."""
-    return any(getattr(m, "__name__", type(m).__name__) == "Json" for m in metadata)
+def _reads_text(metadata: Iterable[Any]) -> bool:
+    """Reports whether a hint reads its value as it was sent, and so gets a quoted number's text.
+
+    Such code may parse the text. If it doesn't, pydantic makes the number of it.
+    """
+    readers = ("Json", "BeforeValidator", "WrapValidator", "PlainValidator")
+    return any(getattr(m, "__name__", type(m).__name__) in readers for m in metadata)
+
+
+def _validates_before(model: Any, field: str) -> bool:
+    """Reports the same of a model's validators for a field. A strict model takes no text."""
+    decorators = getattr(model, "__pydantic_decorators__", None)
+    if decorators is None:
+        return False
+    of_fields = decorators.field_validators.values()
+    if any(v.info.mode != "after" and {field, "*"} & set(v.info.fields) for v in of_fields):
+        return True
+    is_strict = getattr(model, "model_config", {}).get("strict", False)
+    of_model = decorators.model_validators.values()
+    return not is_strict and any(v.info.mode != "after" for v in of_model)
 
 
 def _writes_itself(kind: Any) -> bool:

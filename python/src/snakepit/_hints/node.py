@@ -161,6 +161,8 @@ class Node(ABC):
     """The hint has a description that the tool's author wrote into it."""
     user_code: bool = False
     """convert may run code of the tool's author, such as a validator; parts apart."""
+    reads_text: bool = False
+    """It reads its value as that was sent, so a quoted number stays text."""
     sample: Any = NOT_NATIVE
     """Some value of the type, against which bounds are tried."""
 

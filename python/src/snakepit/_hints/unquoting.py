@@ -28,6 +28,8 @@ class Unquoting:
 
     def of(self, node: Node, value: Any, quoted: Quoted) -> Any:
         """Gives the value that is to be checked against a node; value itself if nothing changes."""
+        if node.reads_text:
+            return value
         if not isinstance(quoted, dict):
             return self._text(node, value, quoted)
         known = (id(node), id(quoted))
