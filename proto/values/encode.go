@@ -57,6 +57,7 @@ type encoder struct {
 	buf   *bytes.Buffer
 	out   *msgpack.Encoder
 	depth int
+	hid   bool // it has written an opaque value
 
 	inParts bool
 	parts   [][]byte // what comes before buf

@@ -100,14 +100,21 @@ func (e *encoder) entries(m Map, sorted bool) error {
 		return err
 	}
 	defer e.leave()
-	keys, native := make([]encodedKey, len(m)), true
+	keys, native, hid := make([]encodedKey, len(m)), true, false
 	for i, entry := range m {
 		var buf bytes.Buffer
-		if err := newEncoder(&buf, e.depth).key(entry.Key); err != nil {
+		inner := newEncoder(&buf, e.depth)
+		if err := inner.key(entry.Key); err != nil {
 			return within(err, "key")
 		}
 		keys[i] = encodedKey{buf.Bytes(), entry}
 		native = native && isNativeKey(buf.Bytes()[0])
+		hid = hid || inner.hid
+	}
+	if hid {
+		if err := checkDistinct(keys); err != nil {
+			return err
+		}
 	}
 	if sorted {
 		sort.SliceStable(keys, func(i, j int) bool { return bytes.Compare(keys[i].key, keys[j].key) < 0 })

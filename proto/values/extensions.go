@@ -41,9 +41,11 @@ func (e *encoder) textual(code int8) func(string, error) error {
 // nested writes an extension that holds encoded values.
 func (e *encoder) nested(code int8, write func(*encoder) error) error {
 	var buf bytes.Buffer
-	if err := write(newEncoder(&buf, e.depth)); err != nil {
+	inner := newEncoder(&buf, e.depth)
+	if err := write(inner); err != nil {
 		return err
 	}
+	e.hid = e.hid || inner.hid
 	return e.ext(code, buf.Bytes())
 }
 

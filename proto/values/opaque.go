@@ -8,12 +8,26 @@ import (
 // opaque writes a struct that shows nothing of what it holds as an empty map, as encoding/json
 // does. The first value of each type logs a warning, since its data may have been meant to travel.
 func (e *encoder) opaque(t reflect.Type) error {
+	e.hid = true
 	warned := &formOf(t).warned
 	if !warned.Load() && warned.CompareAndSwap(false, true) {
 		slog.Warn("snakepit: a value without exported data is sent as an empty map", //nolint:sloglint // encoding belongs to no host, so it has no logger
 			"type", t.String(), "hint", `tag its field json:"-", or give the type a MarshalJSON or MarshalText`)
 	}
 	return e.out.EncodeMapLen(0)
+}
+
+// checkDistinct refuses keys that are equal once their opaque parts are left out: a reader would
+// keep one of their entries.
+func checkDistinct(keys []encodedKey) error {
+	seen := make(map[string]bool, len(keys))
+	for _, k := range keys {
+		if seen[string(k.key)] {
+			return faultf("keys of type %T can't be encoded: they differ only in data that isn't exported; give the type a MarshalText", k.entry.Key)
+		}
+		seen[string(k.key)] = true
+	}
+	return nil
 }
 
 // isCode reports whether a value is a function or a channel, or points to one.

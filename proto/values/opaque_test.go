@@ -68,3 +68,23 @@ func TestEachOpaqueTypeIsWarnedOfOnce(t *testing.T) {
 		t.Errorf("%d warnings for two types:\n%s", n, &logged)
 	}
 }
+
+func TestKeysThatDifferOnlyInOpaqueDataAreRefused(t *testing.T) {
+	type secret struct{ n int }
+	type named struct {
+		Name   string
+		Secret secret
+	}
+	for _, m := range []any{
+		map[secret]int{{1}: 1, {2}: 2},
+		map[[1]secret]int{{{1}}: 1, {{2}}: 2},
+		map[named]int{{"a", secret{1}}: 1, {"a", secret{2}}: 2},
+	} {
+		if _, err := values.Encode(m); err == nil || !strings.Contains(err.Error(), "differ only in data that isn't exported") {
+			t.Errorf("%T: %v", m, err)
+		}
+	}
+	if _, err := values.Encode(map[named]int{{"a", secret{1}}: 1, {"b", secret{2}}: 2}); err != nil {
+		t.Errorf("keys that differ in their names: %v", err)
+	}
+}
