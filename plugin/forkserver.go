@@ -146,8 +146,9 @@ func (f *forkserver) start(ctx context.Context) (dir string, err error) {
 		return "", err
 	}
 	f.proc.base.Dir = dir
-	if f.proc.cmd.Dir == "" {
-		f.proc.cmd.Dir = dir
+	f.proc.cmd.Dir, err = workingFolder(f.proc.cmd.Dir, dir)
+	if err != nil {
+		return dir, err
 	}
 	f.proc.cmd.Env = append(f.proc.environ(f.spec), forkserverVariable+"="+forkserverFD)
 	return dir, f.proc.Start(ctx)

@@ -3,6 +3,7 @@ package plugin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -209,15 +210,25 @@ func (l *Launcher) prepare(spec driver.Spec) (*startup, error) {
 		return nil, err
 	}
 	cmd := exec.Command(spec.Command.Path, spec.Command.Args...) //nolint:noctx,gosec // the worker outlives its launch; the command is the operator's
-	cmd.Dir = spec.Command.Dir
-	if cmd.Dir == "" {
-		cmd.Dir = dir
+	cmd.Dir, err = workingFolder(spec.Command.Dir, dir)
+	if err != nil {
+		return nil, errors.Join(err, os.Remove(dir))
 	}
 	log := l.workerLog(spec.Worker)
 	p := newProcess(spec.Worker, cmd, log, l)
 	p.limits = limitsOf(spec.Settings.Limits)
 	p.base = ledger.Record{Pool: spec.Pool, Fingerprint: fingerprint(spec), Dir: dir}
 	return &startup{l: l, spec: spec, dir: dir, logger: log.logger, proc: p}, nil
+}
+
+// workingFolder is where a process runs: in the chosen folder, or else in an empty one that is made
+// inside its own. Its own has the sockets, which a tool that clears its folder must not remove.
+func workingFolder(chosen, own string) (string, error) {
+	if chosen != "" {
+		return chosen, nil
+	}
+	work := filepath.Join(own, "work")
+	return work, os.Mkdir(work, 0o700)
 }
 
 // checkFolder checks that a worker can run in a folder; empty: in its own. The error of the fork

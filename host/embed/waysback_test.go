@@ -30,6 +30,10 @@ class Places(Adapter):
             return os.getcwd()
 
     @tool
+    def listing(self) -> str:
+        return " ".join(os.listdir())
+
+    @tool
     def hold(self, ctx: Context) -> None:
         ctx.progress(0, 0, os.getcwd())
         time.sleep(600)
@@ -88,6 +92,9 @@ func TestPrivateWorkerDirectoryIsOneWorkersAndEndsWithIt(t *testing.T) {
 			cfg.Workers = 2
 			sp := start(t, cfg)
 			held := holding(t, sp)
+			if found := resultOf[string](t, sp, "listing", nil); found != "" {
+				t.Errorf("a new worker's folder has %s", found)
+			}
 			other := resultOf[string](t, sp, "folder", nil)
 			if other == held || isGone(other+"/scratch.txt") || !isGone(held+"/scratch.txt") {
 				t.Errorf("the workers run in %s and %s, and only the second is to have scratch.txt", held, other)
