@@ -30,6 +30,9 @@ func (s *server) call(ctx context.Context, t driver.OfferedTool, r *mcp.CallTool
 			return err
 		})
 	}
+	if errdefs.ReasonOf(err) == errdefs.SessionExpired {
+		err = s.replaceExpired(sessionKey{r.Session, t.Pool}, req.Session, err)
+	}
 	if err != nil {
 		return &mcp.CallToolResult{IsError: true, Content: []mcp.Content{&mcp.TextContent{Text: errdefs.Of(err).Error()}}}
 	}

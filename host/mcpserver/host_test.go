@@ -26,7 +26,7 @@ const (
 	stateless    = "2026-07-28"
 )
 
-// fakeHost notes what it's asked. Its tools give their argument "value", except fail and wait.
+// fakeHost notes what it's asked. Its tools give their argument "value", except fail, expire and wait.
 type fakeHost struct {
 	stopped chan struct{} // gets a value for each cancelled call of wait
 
@@ -95,6 +95,8 @@ func (h *fakeHost) Run(ctx context.Context, r driver.Request, each func(driver.M
 		e := errdefs.New(errdefs.InvalidArguments, "n is too large")
 		e.Hint = "try a smaller one"
 		return e
+	case "expire":
+		return driver.SessionExpired(r.Session)
 	case "wait":
 		_ = each(driver.Message{Progress: &driver.Progress{Done: 1, Total: 2, Message: "waiting"}})
 		<-ctx.Done()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
@@ -103,6 +104,17 @@ func (s *server) sessionOf(client *mcp.ServerSession, pool string) driver.Sessio
 	found, _ := s.sessions.LoadOrStore(sessionKey{client, pool}, "mcp-"+rand.Text())
 	id, _ := found.(string)
 	return driver.SessionID(id)
+}
+
+// replaceExpired lets a client go on when its pool refuses the client's own session as expired. The
+// client hasn't chosen that id, so it can't choose another. It gets the error once.
+func (s *server) replaceExpired(key sessionKey, id driver.SessionID, err error) error {
+	if !s.sessions.CompareAndDelete(key, string(id)) {
+		return err
+	}
+	told := *errdefs.Of(err)
+	told.Hint = "what this client's session held is gone; its next call begins a new session"
+	return &told
 }
 
 // closeSessions ends the host's sessions whose clients have left.

@@ -37,6 +37,26 @@ func TestClientOnStandardInputHasASessionForEachPoolUntilItLeaves(t *testing.T) 
 	}
 }
 
+func TestClientWhoseOwnSessionIsRefusedAsExpiredGetsANewOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		h.offer(offered("a", "one"), offered("a", "expire"))
+		c := overStdio(t, mcpserver.Config{Host: h}, withSessions)
+		own := c.sessionOf(h, "one")
+		c.call("expire", `{"snakepit_session": "named"}`)
+		if got := c.sessionOf(h, "one"); got != own {
+			t.Errorf("another session's expiry has changed its own from %q to %q", own, got)
+		}
+		if !c.call("expire", "{}").IsError {
+			t.Error("the client isn't told that its session has expired")
+		}
+		if got := c.sessionOf(h, "one"); got == own || got == "" {
+			t.Errorf("after the expiry of %q its session is %q", own, got)
+		}
+	})
+}
+
 func TestSessionOverHTTPEndsWithItsClientOrAfterThirtySilentMinutes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
