@@ -316,7 +316,7 @@ func TestCleanupFindsByItsCgroupWhatCarriesNoToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(groups), fmt.Sprintf("/snakepit-%d/", all[0].pid)) {
+	if !strings.Contains(string(groups), fmt.Sprintf("-%d-%s/", all[0].pid, all[0].start)) {
 		t.Skip("no cgroup can be made here")
 	}
 	killAtOnce(t, all)

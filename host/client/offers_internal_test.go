@@ -244,10 +244,7 @@ func (s lateStream) Send(r *snakepitv1.ServeRequest) error {
 }
 
 func TestOutcomeOfAToolThatCloseInterruptedIsNotSent(t *testing.T) {
-	for name, outcome := range map[string]func(context.Context) ([]byte, error){
-		"the context's error": func(ctx context.Context) ([]byte, error) { return nil, ctx.Err() },
-		"a partial result":    func(context.Context) ([]byte, error) { return []byte{1}, nil },
-	} {
+	for name, outcome := range map[string]error{"the context's error": context.Canceled, "a partial result": nil} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, closeClient := context.WithCancel(t.Context())
@@ -258,7 +255,7 @@ func TestOutcomeOfAToolThatCloseInterruptedIsNotSent(t *testing.T) {
 				offers := newOffers(nil, nil, nil)
 				offers.byName["price"] = &offer{tool: snakepit.HostTool{Name: "price", Func: func(ctx context.Context, _ []byte) ([]byte, error) {
 					<-ctx.Done()
-					return outcome(ctx)
+					return []byte{1}, outcome
 				}}}
 				stream.out <- &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Call{Call: &snakepitv1.ServeCall{Id: 1, Tool: "price"}}}
 				var serving sync.WaitGroup

@@ -119,7 +119,11 @@ func checkFrozen(t *testing.T, dir string, deadline int64) {
 		t.Errorf("the frozen worker wrote: %+v, then %+v", before, now)
 	}
 	for who, tk := range before {
-		timed.Within(t, "the last tick of "+who+" came", time.Duration(tk.last-deadline), frozenWithin)
+		late := time.Duration(tk.last - deadline)
+		timed.Within(t, "the last tick of "+who+" came", late, frozenWithin)
+		if late > patience/2 { // far beyond a stall: something other than the lease's end has frozen it
+			t.Errorf("%s ran for %s after the lease", who, late)
+		}
 	}
 }
 
