@@ -8,15 +8,14 @@ MAKEFLAGS += --warn-undefined-variables --no-builtin-rules --no-print-directory
 BIN := $(abspath .bin)
 VENV := $(abspath .venv)
 export PATH := $(BIN):$(PATH)
+# Without paths in what is compiled, the program, the tests and other clones share Go's cache.
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath
 
 GOLANGCI_LINT_VERSION := v2.12.2
 BUF_VERSION := v1.69.0
 PROTOC_GEN_GO_VERSION := v1.36.12
 PROTOC_GEN_GO_GRPC_VERSION := v1.6.2
 
-# How many faults `make chaos` brings about, and from which seed; 0: a new one, which it prints.
-FAULTS ?= 1000
-SEED ?= 0
 # How long each fuzz target runs under `make fuzz`.
 FUZZTIME ?= 60s
 # Not empty: `make bench` installs and measures Ray.
@@ -26,7 +25,7 @@ STEPS := 3
 
 .PHONY: help
 help: ## List the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk 'BEGIN {FS = ":.*## "} {printf "%-16s %s\n", $$1, $$2}'
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk 'BEGIN {FS = ":.*## "} {printf "%-16s %s\n", $$1, $$2}'
 
 ## Using it
 
@@ -71,51 +70,7 @@ include packaging/dist.mk packaging/install.mk
 
 ## Working on it
 
-.PHONY: check
-check: lint test-fast ## What must pass before a commit: lint and fast tests
-
-.PHONY: test
-test: need-go ## Everything that CI runs, with its own set-up
-	@MAKE='$(MAKE)' .ci/slices prepare lint cross generate-check compat test-go test-python integration
-
-.PHONY: prepare
-prepare: ## Build the tools and make the environments that the tests need
-	@$(MAKE) -j2 tools dev prometheus clients
-
-.PHONY: test-fast
-test-fast: need-go dev
-	go test ./...
-	cd python && $(VENV)/bin/python -m pytest
-
-# The rules about the code's shape share no memory, and take minutes with the race detector.
-.PHONY: test-go
-test-go: need-go need-cc ## Go tests, with the race detector
-	go test ./integration/arch
-	go test -race -shuffle=on -timeout 30m $$(go list ./... | grep -v /integration/arch$$)
-
-.PHONY: test-python
-test-python: dev ## Python tests, on 3.11 and on 3.12 and 3.13 where the machine has them
-	@$(VENV)/bin/python --version
-	cd python && $(VENV)/bin/python -m pytest
-	@own=$$($(VENV)/bin/python -c 'import sys; print("%d.%d" % sys.version_info[:2])'); \
-	for version in $$(.ci/python list); do \
-	  [ "$$version" = "$$own" ] || $(MAKE) test-python-$$version; \
-	done
-
-test-python-%: $(abspath .)/.venv-%/.dev
-	cd python && $(abspath .venv-$*)/bin/python -m pytest
-
-# The tests build the program themselves. The rules about the code's shape are among the fast tests.
-.PHONY: integration
-integration: need-go need-cc dev tools-proto prometheus clients ## Black-box tests: real Python workers, the built program
-	go test -race -count=1 -tags integration -timeout 45m $$(go list -tags integration ./integration/... | grep -v /arch$$)
-
-.PHONY: chaos
-chaos: need-go setup ## Kill at random: FAULTS faults from SEED, 50 restarts in a row, 1,000 clusters, three hosts under every fault
-	SNAKEPIT_TEST_RESTARTS=50 go test -v -count=1 -tags integration -timeout 15m -run '^TestAHostKilledInARow' ./integration
-	SNAKEPIT_TEST_SEEDS=1000 go test -count=1 -timeout 60m -run '^TestClusterKeepsItsPromisesUnderFaults$$' ./cluster
-	SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m ./integration/failover
-	go test -v -count=1 -tags integration -timeout 0 ./integration/chaos -seed $(SEED) -faults $(FAULTS) -for 0
+include integration/tests.mk
 
 # The benchmark has an environment of its own, with what draws its chart.
 BENCH_VENV := .venv-bench
@@ -144,14 +99,11 @@ need-cc:
 	@command -v "$$(go env CC)" >/dev/null || { echo "the race detector needs a C compiler: $$(go env CC) isn't there" >&2; exit 1; }
 
 .PHONY: lint
-lint: lint-go lint-proto lint-python ## Every linter, changing nothing
+lint: lint-go lint-proto lint-python lint-js ## Every linter, changing nothing
 
-# The linter's cache holds paths: one that is shared by several checkouts reports
-# what it found in another, where its exclusions don't match.
 .PHONY: lint-go
-lint-go: export GOLANGCI_LINT_CACHE := $(BIN)/lint-cache
 lint-go: need-go tools-go
-	golangci-lint run --allow-serial-runners
+	.ci/lint-go
 	go mod tidy -diff
 
 .PHONY: cross
@@ -171,6 +123,10 @@ lint-python: dev
 	cd python && $(VENV)/bin/ruff format --check && $(VENV)/bin/ruff check && $(VENV)/bin/mypy
 	cd examples && $(VENV)/bin/ruff format --check && $(VENV)/bin/ruff check
 	$(VENV)/bin/ruff format --check $(RUFF_TESTS) && $(VENV)/bin/ruff check $(RUFF_TESTS) --ignore ANN,ARG,D,EM,INP,PLR,PTH,S,T20
+
+.PHONY: lint-js
+lint-js: node-clients
+	$(BIN)/clients/node_modules/.bin/oxlint --deny-warnings --report-unused-disable-directives
 
 .PHONY: fmt
 fmt: need-go tools dev ## Rewrite what a formatter can
@@ -226,37 +182,42 @@ $(abspath .)/.venv-%/.dev: python/pyproject.toml python/requirements-dev.txt
 	@.ci/step "installing what Python's tests need into .venv-$*" .ci/python install .venv-$* -e ./python -r python/requirements-dev.txt
 	@touch $@
 
+# pyarrow stays outside the environments: pandas imports it wherever it can, and its threads keep a
+# forkserver from forking. Only the tests that are marked `arrow` get it.
+$(abspath .)/%/arrow/.ready: $(abspath .)/%/.dev python/requirements-arrow.txt
+	@.ci/step "installing pyarrow beside $*" .ci/python install $* --upgrade --no-deps --target $(@D) -r python/requirements-arrow.txt
+	@touch $@
+
 .PHONY: prometheus
 prometheus:
 	@.ci/prometheus $(BIN)
 
-.PHONY: clients
-clients: $(BIN)/clients/.ready
+# Other programs that the tests run. The linter for JavaScript comes with those of Node.
+.PHONY: clients node-clients system-packages
+clients: $(BIN)/clients/venv/.ready node-clients system-packages
+node-clients: $(BIN)/clients/.ready
 
-$(BIN)/clients/.ready: integration/clients/requirements.txt integration/clients/package-lock.json
-	@.ci/clients $(@D)
+$(BIN)/clients/venv/.ready: integration/clients/requirements.txt
+	@.ci/step "making the environment of Python's clients" .ci/python venv $(@D)
+	@.ci/step "installing them" .ci/python install $(@D) -r $<
 	@touch $@
 
+$(BIN)/clients/.ready: integration/clients/package.json integration/clients/package-lock.json
+	@command -v npm >/dev/null || { echo "the linter for JavaScript and the tests of the page need Node 20 or newer, with npm" >&2; exit 1; }
+	@mkdir -p $(@D) && cp $^ $(@D)
+	@.ci/step "installing Node's clients" npm --prefix $(@D) ci --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel=error
+	@touch $@
+
+# After Prometheus, which uses apt too.
+system-packages: prometheus
+	@.ci/packages chromium:chromium ip:iproute2 systemctl:systemd
+
 .PHONY: tools
-tools: tools-go tools-proto ## Build the pinned tools into .bin
+tools: tools-go tools-proto ## Put the pinned tools into .bin
 .PHONY: tools-go tools-proto
-tools-go: $(BIN)/.golangci-lint-$(GOLANGCI_LINT_VERSION)
-tools-proto: $(BIN)/.buf-$(BUF_VERSION) $(BIN)/.protoc-gen-go-$(PROTOC_GEN_GO_VERSION) $(BIN)/.protoc-gen-go-grpc-$(PROTOC_GEN_GO_GRPC_VERSION)
-
-$(BIN)/.golangci-lint-%:
-	@$(call go-tool,golangci-lint,github.com/golangci/golangci-lint/v2/cmd/golangci-lint,$*)
-$(BIN)/.buf-%:
-	@$(call go-tool,buf,github.com/bufbuild/buf/cmd/buf,$*)
-$(BIN)/.protoc-gen-go-v%:
-	@$(call go-tool,protoc-gen-go,google.golang.org/protobuf/cmd/protoc-gen-go,v$*)
-$(BIN)/.protoc-gen-go-grpc-v%:
-	@$(call go-tool,protoc-gen-go-grpc,google.golang.org/grpc/cmd/protoc-gen-go-grpc,v$*)
-
-# go-tool NAME,PACKAGE,VERSION builds a tool, unless that very version is there. A
-# linter takes minutes to compile, so a stamp carries the version, and not the Makefile's date.
-define go-tool
-if ! go version -m $(BIN)/$(1) 2>/dev/null | grep -qE '^\s+mod\s.*\s$(3)(\s|$$)'; then \
-  .ci/step "building $(1) $(3)" env GOBIN=$(BIN) go install $(2)@$(3); \
-fi; \
-touch $@
-endef
+tools-go: need-go
+	@.ci/tool $(BIN) github.com/golangci/golangci-lint/v2/cmd/golangci-lint $(GOLANGCI_LINT_VERSION)
+tools-proto: need-go
+	@.ci/tool $(BIN) github.com/bufbuild/buf/cmd/buf $(BUF_VERSION)
+	@.ci/tool $(BIN) google.golang.org/protobuf/cmd/protoc-gen-go $(PROTOC_GEN_GO_VERSION)
+	@.ci/tool $(BIN) google.golang.org/grpc/cmd/protoc-gen-go-grpc $(PROTOC_GEN_GO_GRPC_VERSION)

@@ -8,17 +8,17 @@ import (
 	"github.com/snakepit-go/snakepit/plugin/lane/lanetest"
 )
 
-func TestGoWorkerConformsOverASocket(t *testing.T) {
+func TestExampleWorkerConformsOverASocket(t *testing.T) {
 	p := startProcess(t, 4)
 	lanetest.Run(t, lanetest.Peer{Dial: p.local, Slots: 4})
 }
 
-func TestGoWorkerConformsOverGRPC(t *testing.T) {
+func TestExampleWorkerConformsOverGRPC(t *testing.T) {
 	p := startProcess(t, 4)
 	lanetest.Run(t, lanetest.Peer{Dial: p.grpc, Slots: 4})
 }
 
-func TestGoWorkerWithOneSlotConformsOverASocket(t *testing.T) {
+func TestExampleWorkerWithOneSlotConformsOverASocket(t *testing.T) {
 	p := startProcess(t, 1)
 	lanetest.Run(t, lanetest.Peer{Dial: p.local, Slots: 1})
 }

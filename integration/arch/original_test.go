@@ -28,7 +28,7 @@ func TestEachFaultOfTheOriginalIsShownToGoRightHere(t *testing.T) {
 }
 
 // originalFaults finds rows that are missing, and tests that don't exist.
-func originalFaults(page string, tests map[string]bool) []string {
+func originalFaults(page string, tests map[string]int) []string {
 	rows := map[string]string{}
 	for line := range strings.Lines(page) {
 		if cells := strings.Split(line, "|"); len(cells) == 5 {
@@ -54,7 +54,7 @@ func originalIDs() []string {
 }
 
 // proofFaults checks one row's last cell: names of tests in backquotes, or why there is none.
-func proofFaults(id, proof string, tests map[string]bool) []string {
+func proofFaults(id, proof string, tests map[string]int) []string {
 	if why, ok := strings.CutPrefix(proof, "not here: "); ok && why != "" {
 		return nil
 	}
@@ -64,18 +64,18 @@ func proofFaults(id, proof string, tests map[string]bool) []string {
 	}
 	var faults []string
 	for _, name := range named {
-		if !tests[name[1]] {
+		if tests[name[1]] == 0 {
 			faults = append(faults, originalPage+": "+id+": there is no test "+name[1])
 		}
 	}
 	return faults
 }
 
-// testNames are the tests of the repository, in either language.
-func testNames(t *testing.T) map[string]bool {
+// testNames counts the tests of each name in the repository, in either language.
+func testNames(t *testing.T) map[string]int {
 	t.Helper()
 	pattern := regexp.MustCompile(`(?m)^\s*(?:func|(?:async )?def) ((?:Test|Fuzz|Benchmark|test_)\w+)\(`)
-	tests := map[string]bool{}
+	tests := map[string]int{}
 	for _, path := range ourFiles(t) {
 		if !strings.HasSuffix(path, "_test.go") && !strings.HasPrefix(filepath.Base(path), "test_") {
 			continue
@@ -88,7 +88,7 @@ func testNames(t *testing.T) map[string]bool {
 			t.Fatal(err)
 		}
 		for _, m := range pattern.FindAllSubmatch(content, -1) {
-			tests[string(m[1])] = true
+			tests[string(m[1])]++
 		}
 	}
 	return tests

@@ -117,7 +117,7 @@ func expect(t *testing.T, name string, faults []string, want string) {
 
 func TestPlantedFaultsOfTheOriginalsPageAreFound(t *testing.T) {
 	t.Parallel()
-	tests := map[string]bool{"TestA": true, "test_b": true}
+	tests := map[string]int{"TestA": 1, "test_b": 1}
 	expect(t, "a test that's there", proofFaults("M1", "`TestA` `test_b`", tests), "")
 	expect(t, "a test that isn't", proofFaults("M1", "`TestA` `TestC`", tests), "no test TestC")
 	expect(t, "a reason", proofFaults("M1", "not here: there are no atoms", tests), "")

@@ -63,6 +63,7 @@ def test_bytes_are_a_view():
     assert np.shares_memory(np.frombuffer(got, "u1"), np.frombuffer(data, "u1"))
 
 
+@pytest.mark.arrow
 def test_table_is_a_view_unless_it_would_be_unaligned():
     table = pytest.importorskip("pyarrow").table({"n": NUMBERS})
     encoded = _values.encode({"value": table})

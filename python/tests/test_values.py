@@ -260,7 +260,7 @@ def a_generator() -> Any:
         (range(10**9), "range"),
         (ValueError("x"), "ValueError"),
     ],
-    ids=lambda v: str(v)[:20],
+    ids=lambda v: v if isinstance(v, str) else "",
 )
 def test_what_cannot_travel_becomes_a_marker(value: object, kind: str) -> None:
     assert round_trip([1, value]) == [1, Marker(type=kind)]
@@ -387,6 +387,7 @@ def test_foreign_tensor_becomes_an_array() -> None:
     assert same(round_trip(Tensor()), np.array([1.5], dtype=np.float32))
 
 
+@pytest.mark.arrow
 def test_arrow_table_keeps_its_type() -> None:
     pa = pytest.importorskip("pyarrow")
     table = pa.table({"a": [1, 2], "b": ["x", None]})

@@ -1,0 +1,42 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+)
+
+const (
+	slicesFile = "integration/slices.txt"
+	skipsFile  = "integration/skips.txt"
+	// resultsVariable names the folder for results; empty: they aren't kept.
+	resultsVariable = "SNAKEPIT_TEST_RESULTS"
+)
+
+// errRed ends a run whose failures have been printed.
+var errRed = errors.New("tests have failed")
+
+func main() {
+	err := run(context.Background(), os.Args[1:], os.Stdout)
+	if err == nil {
+		return
+	}
+	if !errors.Is(err, errRed) {
+		_, _ = fmt.Fprintln(os.Stderr, "testrun:", err)
+	}
+	os.Exit(1)
+}
+
+func run(ctx context.Context, args []string, out io.Writer) error {
+	switch {
+	case len(args) > 2 && args[0] == "go":
+		return runSlice(ctx, args[1], args[2:], out)
+	case len(args) == 2 && args[0] == "report":
+		return reportOn(args[1], isCI(os.Getenv("CI")), out)
+	}
+	return errors.New("usage: testrun go SLICE ARGUMENT… | testrun report FOLDER")
+}
+
+func isCI(value string) bool { return value != "" && value != "false" && value != "0" }

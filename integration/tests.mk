@@ -1,0 +1,133 @@
+# The tests, in slices. integration/DESIGN.md says what belongs where.
+
+# The slices of `make test` and of `make test-full`. Each is a target; SLICES picks some.
+TEST_SLICES := prepare lint generate-check compat test-arch test-go test-python integration
+FULL_SLICES := prepare cross test-pythons test-slow test-memory failovers installs guides faults releases
+SLICES ?=
+
+# What property tests and the order of tests start from. `make chaos` takes new seeds.
+TEST_SEED ?= 1
+# How many faults `make chaos` brings about, and from which seed; 0: a new one, which it prints.
+FAULTS ?= 1000
+SEED ?= 0
+
+# Runs the tests that integration/slices.txt gives the target. The linter has run vet.
+# By default each program with the race detector sleeps for a second at its end.
+GO_TEST = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun go $@ -vet=off -timeout 30m
+# The rules about the code's shape share no memory, and take minutes with the race detector.
+UNIT_PACKAGES = $$(go list ./... | grep -v /integration/arch$$)
+SLOW_PACKAGES := ./examples/goworker ./examples/kv ./host/boltfile ./plugin ./plugin/lane/...
+# The packages with tests that need the build tag, but for that of the releases.
+BLACK_BOX_PACKAGES = $$(git grep -l --untracked '^//go:build.*integration' -- '*_test.go' | xargs -n1 dirname | sort -u | grep -vx integration/releases | sed 's|^|./|')
+# Most of these tests wait for other processes, so more run at once than there are cores.
+BLACK_BOX = $(GO_TEST) -race -count=1 -tags integration -parallel 4
+
+# pytest ENVIRONMENT,SLICE runs Python's tests. Those of Arrow also run when others have failed.
+SNAKEPIT_TEST_RESULTS ?=
+junit = $(if $(SNAKEPIT_TEST_RESULTS),--junitxml=$(SNAKEPIT_TEST_RESULTS)/$(1).xml)
+pytest = cd python; status=0; $(1)/bin/python --version; \
+  $(1)/bin/python -m pytest -n 3 -m 'not arrow' $(call junit,$(2)) || status=$$?; \
+  PYTHONPATH=$(1)/arrow $(1)/bin/python -m pytest -m arrow $$(grep -l mark.arrow tests/*.py) $(call junit,$(2)+arrow) || status=$$?; \
+  exit $$status
+
+.PHONY: check
+check: lint test-fast ## What must pass before a commit: lint and fast tests
+
+.PHONY: test
+test: need-go ## What CI runs, with its own set-up
+	@MAKE='$(MAKE)' .ci/slices $(or $(SLICES),$(TEST_SLICES))
+
+.PHONY: test-full
+test-full: need-go ## All other tests; SLICES="…" runs some of those below
+	@MAKE='$(MAKE)' .ci/slices $(or $(SLICES),$(FULL_SLICES))
+
+.PHONY: prepare
+prepare: ## Get the tools and make the environments that the tests need
+	@$(MAKE) -j3 tools $(VENV)/arrow/.ready clients
+
+.PHONY: test-fast
+test-fast: need-go dev $(VENV)/.tested
+	$(GO_TEST) ./...
+
+# Go repeats only the tests that a change can affect. Python's are repeated unless only Go files have changed.
+$(VENV)/.tested: $(VENV)/.dev $(wildcard $(shell git ls-files --cached --others --exclude-standard -- ':!*.go' 2>/dev/null))
+	cd python && $(VENV)/bin/python -m pytest -n 3 -m 'not arrow'
+	@touch $@
+
+## The slices of `make test`
+
+.PHONY: test-go
+test-go: need-go need-cc dev ## Go tests, with the race detector
+	$(GO_TEST) -race -shuffle=$(TEST_SEED) $(UNIT_PACKAGES)
+
+.PHONY: test-arch
+test-arch: need-go ## The rules about the code's shape
+	$(GO_TEST) -count=1 ./integration/arch
+
+.PHONY: test-python
+test-python: $(VENV)/arrow/.ready ## Python tests
+	@$(call pytest,$(VENV),$@)
+
+.PHONY: integration
+integration: need-go need-cc dev tools-proto clients ## Black-box tests: real Python workers, the built program
+	$(BLACK_BOX) $(BLACK_BOX_PACKAGES)
+
+## The slices of `make test-full`
+
+.PHONY: test-pythons
+test-pythons: dev ## Python tests on those of 3.11, 3.12 and 3.13 that .venv doesn't have, if the machine does
+	@own=$$($(VENV)/bin/python -c 'import sys; print("%d.%d" % sys.version_info[:2])'); \
+	others=$$(.ci/python list | grep -vx "$$own" || true); \
+	[ -n "$$others" ] || { echo "this machine has no other version of Python than $$own"; exit; }; \
+	$(MAKE) -j2 $$(printf '$(abspath .)/.venv-%s/arrow/.ready ' $$others); \
+	$(MAKE) --keep-going $$(printf 'test-python-%s ' $$others)
+
+test-python-%: $(abspath .)/.venv-%/arrow/.ready
+	@$(call pytest,$(abspath .venv-$*),test-pythons+$*)
+
+.PHONY: test-slow
+test-slow: need-go need-cc dev ## The Go tests that take long, with the race detector
+	$(GO_TEST) -race -shuffle=$(TEST_SEED) $(SLOW_PACKAGES)
+
+.PHONY: test-memory
+test-memory: need-go ## Go tests of memory, to which the race detector would add its own
+	$(GO_TEST) -count=1 ./plugin/shim
+
+.PHONY: failovers
+failovers: need-go need-cc dev system-packages ## Three nodes in network namespaces, under each fault
+	$(BLACK_BOX) ./integration/failover
+
+.PHONY: faults
+faults: need-go need-cc dev system-packages ## Chaos, systemd, and long runs with kills
+	$(BLACK_BOX) -p 1 ./integration ./integration/chaos
+
+.PHONY: installs
+installs: need-go need-cc dev clients ## The ways to install, and environments
+	$(BLACK_BOX) ./integration ./integration/install
+
+.PHONY: guides
+guides: need-go need-cc dev clients ## The manual's pages, the examples, and more foreign clients
+	$(BLACK_BOX) ./integration
+
+.PHONY: releases
+releases: need-go dev tools-proto clients ## Each release's own tests, and the data that it stored
+	$(GO_TEST) -count=1 -tags integration -timeout 60m ./integration/releases
+
+## Beyond both
+
+.PHONY: chaos
+chaos: need-go setup ## With new seeds: property tests, 1,000 clusters, 50 restarts in a row, all failovers, FAULTS faults from SEED
+	go test -shuffle=on $$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u)
+	SNAKEPIT_TEST_RESTARTS=50 go test -v -count=1 -tags integration -timeout 15m -run '^TestAHostKilledInARow' ./integration
+	SNAKEPIT_TEST_SEEDS=1000 SNAKEPIT_TEST_SEED=$$((RANDOM * 1000)) go test -count=1 -timeout 60m -run '^TestClusterKeepsItsPromisesUnderFaults$$' ./cluster
+	SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m ./integration/failover
+	go test -v -count=1 -tags integration -timeout 0 ./integration/chaos -seed $(SEED) -faults $(FAULTS) -for 0
+
+# The tests that give a time to timed.Within. All of those in plugin/shim and failover run.
+TIMED := AtOnce|SecondSignalEnds|SignalDuringTheStart|NothingOutlives|AFlood|Kill.*Quick|EndsWhenIts.*HostIsKilled|StopEndsAWorker|ShutdownWithoutPatience|BothDoorsOffer|AutoMTLSSays|WrongCookie
+
+.PHONY: bench-times
+bench-times: export SNAKEPIT_TEST_TIMES := 1
+bench-times: need-go dev system-packages ## Fail when a time that the manual states is exceeded; needs a quiet machine
+	go test -count=1 -tags integration -p 1 -parallel 1 -timeout 60m -run '$(TIMED)' ./integration ./examples/kv ./host/embed ./plugin
+	go test -count=1 -tags integration -p 1 -parallel 1 -timeout 60m ./plugin/shim ./integration/failover
