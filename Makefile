@@ -99,7 +99,8 @@ need-cc:
 	@command -v "$$(go env CC)" >/dev/null || { echo "the race detector needs a C compiler: $$(go env CC) isn't there" >&2; exit 1; }
 
 .PHONY: lint
-lint: lint-go lint-proto lint-python lint-js ## Every linter, changing nothing
+lint: ## Every linter, changing nothing
+	@$(MAKE) -j2 lint-go lint-python lint-proto lint-js
 
 .PHONY: lint-go
 lint-go: need-go tools-go

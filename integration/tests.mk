@@ -16,17 +16,18 @@ SEED ?= 0
 GO_TEST = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun go $@ -vet=off -timeout 30m
 # The rules about the code's shape share no memory, and take minutes with the race detector.
 UNIT_PACKAGES = $$(go list ./... | grep -v /integration/arch$$)
-SLOW_PACKAGES := ./examples/goworker ./examples/kv ./host/boltfile ./plugin ./plugin/lane/...
+SLOW_PACKAGES := ./cluster ./examples/goworker ./examples/kv ./host/boltfile ./host/embed ./plugin ./plugin/lane/...
 # The packages with tests that need the build tag, but for that of the releases.
 BLACK_BOX_PACKAGES = $$(git grep -l --untracked '^//go:build.*integration' -- '*_test.go' | xargs -n1 dirname | sort -u | grep -vx integration/releases | sed 's|^|./|')
 # Most of these tests wait for other processes, so more run at once than there are cores.
 BLACK_BOX = $(GO_TEST) -race -count=1 -tags integration -parallel 4
 
 # pytest ENVIRONMENT,SLICE runs Python's tests. Those of Arrow also run when others have failed.
-SNAKEPIT_TEST_RESULTS ?=
-junit = $(if $(SNAKEPIT_TEST_RESULTS),--junitxml=$(SNAKEPIT_TEST_RESULTS)/$(1).xml)
-pytest = cd python; status=0; $(1)/bin/python --version; \
-  $(1)/bin/python -m pytest -n 3 -m 'not arrow' $(call junit,$(2)) || status=$$?; \
+# pytest's own folder is too long for the sockets below it.
+TEST_RESULTS ?=
+junit = $(if $(TEST_RESULTS),--junitxml=$(TEST_RESULTS)/$(1).xml)
+pytest = cd python; status=0; tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'rm -rf "$$tmp"' EXIT; $(1)/bin/python --version; \
+  $(1)/bin/python -m pytest --basetemp="$$tmp" -n 3 --dist worksteal -m 'not arrow' $(call junit,$(2)) || status=$$?; \
   PYTHONPATH=$(1)/arrow $(1)/bin/python -m pytest -m arrow $$(grep -l mark.arrow tests/*.py) $(call junit,$(2)+arrow) || status=$$?; \
   exit $$status
 
@@ -50,8 +51,8 @@ test-fast: need-go dev $(VENV)/.tested
 	$(GO_TEST) ./...
 
 # Go repeats only the tests that a change can affect. Python's are repeated unless only Go files have changed.
-$(VENV)/.tested: $(VENV)/.dev $(wildcard $(shell git ls-files --cached --others --exclude-standard -- ':!*.go' 2>/dev/null))
-	cd python && $(VENV)/bin/python -m pytest -n 3 -m 'not arrow'
+$(VENV)/.tested: $(VENV)/arrow/.ready $(wildcard $(shell git ls-files --cached --others --exclude-standard -- ':!*.go' 2>/dev/null))
+	@$(call pytest,$(VENV),test-fast)
 	@touch $@
 
 ## The slices of `make test`

@@ -8,7 +8,7 @@
 // slice that the file doesn't name gets all other tests. integration/skips.txt names the
 // tests that may be skipped; when the variable CI is set, any other skip fails the run.
 //
-// `testrun go` writes its results into the folder that SNAKEPIT_TEST_RESULTS names, as
+// `testrun go` writes its results into the folder that TEST_RESULTS names, as
 // SLICE.json. `testrun report` reads those files, pytest's SLICE.xml or SLICE+PART.xml, and
 // slices.tsv, in which .ci/slices records each slice's name, seconds and exit status.
 package main

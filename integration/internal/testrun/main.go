@@ -12,7 +12,7 @@ const (
 	slicesFile = "integration/slices.txt"
 	skipsFile  = "integration/skips.txt"
 	// resultsVariable names the folder for results; empty: they aren't kept.
-	resultsVariable = "SNAKEPIT_TEST_RESULTS"
+	resultsVariable = "TEST_RESULTS"
 )
 
 // errRed ends a run whose failures have been printed.
