@@ -171,22 +171,25 @@ clean: ## Remove what was built, but for the tools in .bin
 
 ## What the above stand on
 
+# The tests import a small part of these packages, so pip doesn't compile them all in advance.
+# One import compiles the large ones, which several tests would otherwise do at once.
 .PHONY: dev
 dev: $(VENV)/.dev ## Install what the Python linters and tests need into .venv
 
 $(VENV)/.dev: $(VENV)/.ready python/requirements-dev.txt
-	@.ci/step "installing what Python's linters and tests need" .ci/python install $(VENV) -r python/requirements-dev.txt
+	@.ci/step "installing what Python's linters and tests need" .ci/python install $(VENV) --no-compile -r python/requirements-dev.txt
+	@$(VENV)/bin/python -c 'import hypothesis, pandas, polars, pydantic, pytest'
 	@touch $@
 
 $(abspath .)/.venv-%/.dev: python/pyproject.toml python/requirements-dev.txt
 	@.ci/step "making .venv-$*" .ci/python venv .venv-$* $*
-	@.ci/step "installing what Python's tests need into .venv-$*" .ci/python install .venv-$* -e ./python -r python/requirements-dev.txt
+	@.ci/step "installing what Python's tests need into .venv-$*" .ci/python install .venv-$* --no-compile -e ./python -r python/requirements-dev.txt
 	@touch $@
 
 # pyarrow stays outside the environments: pandas imports it wherever it can, and its threads keep a
 # forkserver from forking. Only the tests that are marked `arrow` get it.
 $(abspath .)/%/arrow/.ready: $(abspath .)/%/.dev python/requirements-arrow.txt
-	@.ci/step "installing pyarrow beside $*" .ci/python install $* --upgrade --no-deps --target $(@D) -r python/requirements-arrow.txt
+	@.ci/step "installing pyarrow beside $*" .ci/python install $* --no-compile --upgrade --no-deps --target $(@D) -r python/requirements-arrow.txt
 	@touch $@
 
 .PHONY: prometheus
@@ -200,7 +203,7 @@ node-clients: $(BIN)/clients/.ready
 
 $(BIN)/clients/venv/.ready: integration/clients/requirements.txt
 	@.ci/step "making the environment of Python's clients" .ci/python venv $(@D)
-	@.ci/step "installing them" .ci/python install $(@D) -r $<
+	@.ci/step "installing them" .ci/python install $(@D) --no-compile -r $<
 	@touch $@
 
 $(BIN)/clients/.ready: integration/clients/package.json integration/clients/package-lock.json

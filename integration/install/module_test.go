@@ -78,7 +78,7 @@ func (u *user) useModule(t *testing.T) {
 		"GOPROXY=file://"+proxy+",file://"+filepath.Join(settings[0], "cache", "download")+","+settings[2],
 		// -trimpath shares compiled packages with other module caches, and -modcacherw
 		// lets the test remove its own.
-		"GONOSUMDB="+module, "GOFLAGS=-mod=mod -trimpath -modcacherw -ldflags=-w")
+		"GONOSUMDB="+module, "GOFLAGS=-mod=mod -trimpath -modcacherw -ldflags=-w", "CGO_ENABLED=0")
 }
 
 // release writes the checkout as a module proxy holds it.
