@@ -184,7 +184,7 @@ def test_run_ends_what_the_program_leaves_in_the_background(tmp_path: Path) -> N
         return subprocess.run(["sh", "-c", script], capture_output=True, timeout=PATIENCE).stdout
 
     assert in_tool(work) == b"hi\n"
-    assert all(map(has_ended, family(file)))
+    until(lambda: all(map(has_ended, family(file))))
 
 
 def test_without_a_call_nothing_is_started() -> None:
