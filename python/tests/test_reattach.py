@@ -237,7 +237,9 @@ def test_tools_are_stopped_when_their_host_dies(start: Start, carrier: str, slot
         hosts.kill()
         with open_lane(worker, carrier, 2 * number + 1) as host:
             wait_for(lambda: tool in host.call("saw"))  # noqa: B023  it's called here and now
-            assert host.call("saw")[tool] == ended, tool
+            # acall raises Cancelled itself if the call is stopped before it has begun to wait.
+            early = ["Cancelled True"] if tool == "ask_later" else []
+            assert host.call("saw")[tool] in [ended, *early], tool
 
 
 def test_calls_over_grpc_are_stopped_as_well(start: Start) -> None:
