@@ -45,7 +45,11 @@ func formOf(t reflect.Type) *typeForm {
 	if t.Kind() == reflect.Struct {
 		f.fields = fieldsOf(t)
 	}
-	forms.Store(t, f)
+	// Goroutines that meet a type at once must share one form, or each would warn of it.
+	first, _ := forms.LoadOrStore(t, f)
+	if first, ok := first.(*typeForm); ok {
+		return first
+	}
 	return f
 }
 
