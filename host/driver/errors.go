@@ -15,7 +15,7 @@ func SessionNotFound(id SessionID) error {
 // SessionExpired is the error of a registry for a session whose time to live has passed.
 func SessionExpired(id SessionID) error {
 	e := errdefs.New(errdefs.SessionExpired, "session %q was unused for longer than its time to live", names.Cut(string(id)))
-	e.Hint = "a call without MustExist opens a new session under this id"
+	e.Hint = "go on under a new id; with expired_sessions: reopen, a call without MustExist opens a new session under this one"
 	return e
 }
 

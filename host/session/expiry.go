@@ -112,9 +112,7 @@ func (x *expiry) await(ctx context.Context, r *driver.Request, p *pool.Pool, tk 
 	switch {
 	case errdefs.ReasonOf(x.err) == errdefs.Conflict, errdefs.FromContext(x.err): // another node has it, or another call has given up
 		return nil
-	case p.Config().RefuseExpired:
-		return errExpiredID(r.Session)
-	case r.MustExist:
+	case r.MustExist, p.Config().RefuseExpired:
 		return driver.SessionExpired(r.Session)
 	case x.err != nil:
 		return x.err
@@ -122,13 +120,6 @@ func (x *expiry) await(ctx context.Context, r *driver.Request, p *pool.Pool, tk 
 	hurry := time.AfterFunc(CloseHookWait, x.giveUp)
 	defer hurry.Stop()
 	return x.awaitStep(ctx, x.over, tk)
-}
-
-// errExpiredID is the error of a pool that opens no session under the id of an expired one.
-func errExpiredID(id driver.SessionID) error {
-	e := errdefs.Of(driver.SessionExpired(id))
-	e.Hint = "go on under a new id; with expired_sessions: reopen, the call opens a new session under this one"
-	return e
 }
 
 func (x *expiry) awaitStep(ctx context.Context, done <-chan struct{}, tk *pool.Ticket) error {

@@ -68,7 +68,7 @@ func (t *Turn) lookUp(ctx context.Context, p *pool.Pool) error {
 	case err == nil:
 		return t.takeOver(record, p.Member(record.Home), false)
 	case errdefs.ReasonOf(err) == errdefs.SessionExpired && p.Config().RefuseExpired:
-		return errExpiredID(s.id)
+		return driver.SessionExpired(s.id)
 	case MayOpen(t.req, err):
 		return nil
 	}
