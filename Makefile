@@ -10,6 +10,8 @@ VENV := $(abspath .venv)
 export PATH := $(BIN):$(PATH)
 # Without paths in what is compiled, the program, the tests and other clones share Go's cache.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath
+# Many container images set this. Each of the tests' many workers would then compile the SDK anew.
+unexport PYTHONDONTWRITEBYTECODE
 
 GOLANGCI_LINT_VERSION := v2.12.2
 BUF_VERSION := v1.69.0
