@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/timed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -43,15 +44,19 @@ func TestErrorNamesTheFrameOfAHangOrCrash(t *testing.T) {
 				timeout, verdict = time.Minute, 0
 			}
 			named, missed, latest := 0, 0, -time.Hour
-			for named < rounds(1) {
+			for range rounds(1) {
 				r.freshWorker(t)
 				began := time.Now()
 				err := r.Call(t.Context(), tool, map[string]any{"how": how}, nil, snakepit.Timeout(timeout))
 				latest = max(latest, time.Since(began)-verdict)
 				text, d := fmt.Sprintf("%+v", err), errdefs.Of(err).Diagnosis
-				if strings.Contains(err.Error(), " in here;") && strings.Contains(text, "going to "+how) && d.Memory > 0 && d.RunTime > 0 && d.Stack[0].Function == tool {
+				switch {
+				case strings.Contains(err.Error(), " in here;") && strings.Contains(text, "going to "+how) && d.Memory > 0 && d.RunTime > 0 && d.Stack[0].Function == tool:
 					named++
-				} else if missed++; missed > 5 { // a worker that gets no CPU in time has no stack
+				case verdict > 0 && errdefs.ReasonOf(err) == errdefs.Deadline && !timed.IsJudged():
+					// A worker that gets no CPU in time has no stack. The tests of plugin wait for it.
+					missed++
+				default:
 					t.Fatalf("%s with %s slots: %s", how, slots, text)
 				}
 			}

@@ -125,11 +125,7 @@ chaos: need-go setup ## With new seeds: property tests, 1,000 clusters, 50 resta
 	SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m ./integration/failover
 	go test -v -count=1 -tags integration -timeout 0 ./integration/chaos -seed $(SEED) -faults $(FAULTS) -for 0
 
-# The tests that give a time to timed.Within. All of those in plugin/shim and failover run.
-TIMED := AtOnce|SecondSignalEnds|SignalDuringTheStart|NothingOutlives|AFlood|Kill.*Quick|EndsWhenIts.*HostIsKilled|StopEndsAWorker|ShutdownWithoutPatience|BothDoorsOffer|AutoMTLSSays|WrongCookie
-
 .PHONY: bench-times
 bench-times: export SNAKEPIT_TEST_TIMES := 1
 bench-times: need-go dev system-packages ## Fail when a time that the manual states is exceeded; needs a quiet machine
-	go test -count=1 -tags integration -p 1 -parallel 1 -timeout 60m -run '$(TIMED)' ./integration ./examples/kv ./host/embed ./plugin
-	go test -count=1 -tags integration -p 1 -parallel 1 -timeout 60m ./plugin/shim ./integration/failover
+	go run ./integration/internal/testrun timed -count=1 -tags integration -parallel 1 -timeout 60m

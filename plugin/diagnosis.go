@@ -54,7 +54,7 @@ func (r *running) isAlone() bool {
 // stack asks a live worker where the tool is. A worker with other running calls gets no signal: it
 // may be silent because their threads are busy.
 func (r *running) stack(ctx context.Context) []errdefs.Frame {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), diagnosisTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.w.stackWait)
 	call := r.call.Describe()
 	var dumped []errdefs.Frame
 	var dumping sync.WaitGroup
@@ -92,7 +92,7 @@ func (w *worker) lastLines(most int) []string {
 
 // noteHang keeps the stacks of a worker that is about to be killed.
 func (w *worker) noteHang() {
-	ctx, cancel := context.WithTimeout(context.Background(), diagnosisTime)
+	ctx, cancel := context.WithTimeout(context.Background(), w.stackWait)
 	defer cancel()
 	w.RSS()
 	all := w.dumpStacks(ctx)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/timed"
 )
 
 // learning is an adapter whose import takes long and much memory.
@@ -31,7 +32,7 @@ def forked() -> bool:
 `
 
 // TestCostOfForkedWorkers prints what forking saves. Its bounds are shares of what executing
-// takes at the same time, about a tenth of what forking saves on a quiet machine: others may keep this one busy.
+// takes in the same run. Those of time count only under `make bench-times`.
 func TestCostOfForkedWorkers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes a while")
@@ -57,7 +58,8 @@ func TestCostOfForkedWorkers(t *testing.T) {
 	t.Logf("PSS: %d KiB forked, %d KiB executed: %.2f", pss, exec, float64(pss)/float64(exec))
 	replaced := replace(t, l, h, many[:8])
 	t.Logf("replaced after a SIGKILL: %s", replaced)
-	if slow := median(executed.times); median(forked.times) > slow/4 || took > 10*slow || median(replaced) > slow/2 {
+	slow := median(executed.times)
+	if timed.IsJudged() && (median(forked.times) > slow/4 || took > 10*slow || median(replaced) > slow/2) {
 		t.Error("forking saves too little of what executing takes")
 	}
 	if float64(pss) > 0.3*float64(exec) {

@@ -49,6 +49,7 @@ type worker struct {
 	observer    Observer
 	kept        *kept // nil: its calls end with their host
 	hasStacks   bool
+	stackWait   time.Duration // diagnosisTime, but for tests
 	crashDir    string
 	memory      atomic.Uint64 // the last sample of RSS
 	dumping     chan struct{} // capacity 1: full while the stack file is in use
@@ -86,7 +87,7 @@ func (s *startup) worker(ctx context.Context, desc driver.Description, conn *con
 	w := &worker{
 		id: s.spec.Worker, desc: desc, logger: s.logger, dir: s.dir, proc: s.proc, plugin: s.plugin, pool: s.spec.Pool, observer: s.l.cfg.Observer,
 		stopTimeout: s.stopTimeout(), gpus: s.l.gpus.of(s.spec.Worker), logLevel: s.l.logLevel, conn: conn.conn, stopping: make(chan struct{}), leaving: make(chan struct{}), done: make(chan struct{}),
-		kept: conn.kept, hasStacks: conn.stacks, crashDir: s.l.cfg.CrashDir, dumping: make(chan struct{}, 1),
+		kept: conn.kept, hasStacks: conn.stacks, stackWait: diagnosisTime, crashDir: s.l.cfg.CrashDir, dumping: make(chan struct{}, 1),
 	}
 	w.RSS()
 	if m, ok := s.proc.mark(); ok {

@@ -2,6 +2,7 @@
 // from the module's root.
 //
 //	testrun go SLICE ARGUMENT…   go test with these arguments, for the tests of that slice
+//	testrun timed ARGUMENT…      go test with these arguments, for the tests that use package timed
 //	testrun report FOLDER        what failed, the slowest tests, each skip, and the counts
 //
 // integration/slices.txt names the tests that `make test-full` runs, each with its slice. A

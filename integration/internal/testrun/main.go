@@ -33,10 +33,12 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	switch {
 	case len(args) > 2 && args[0] == "go":
 		return runSlice(ctx, args[1], args[2:], out)
+	case len(args) > 0 && args[0] == "timed":
+		return runTimed(ctx, args[1:], out)
 	case len(args) == 2 && args[0] == "report":
 		return reportOn(args[1], isCI(os.Getenv("CI")), out)
 	}
-	return errors.New("usage: testrun go SLICE ARGUMENT… | testrun report FOLDER")
+	return errors.New("usage: testrun go SLICE ARGUMENT… | testrun timed ARGUMENT… | testrun report FOLDER")
 }
 
 func isCI(value string) bool { return value != "" && value != "false" && value != "0" }

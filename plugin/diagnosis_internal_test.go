@@ -1,0 +1,93 @@
+//go:build linux
+
+package plugin
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// hanging has a tool for each way to hang. Each hangs in a function named here.
+const hanging = `
+import asyncio, ctypes, threading, time
+from snakepit import tool
+
+def here(how):
+    if how == "sleep":
+        print("going to", how, flush=True); time.sleep(600)
+    if how == "loop":
+        print("going to", how, flush=True)
+        while True:
+            pass
+    if how == "deadlock":
+        lock = threading.Lock()
+        with lock:
+            print("going to", how, flush=True); lock.acquire()
+    print("going to", how, flush=True); ctypes.PyDLL(None).sleep(600)
+
+@tool
+def sleep() -> None:
+    here("sleep")
+
+@tool
+def loop() -> None:
+    here("loop")
+
+@tool
+def deadlock() -> None:
+    here("deadlock")
+
+@tool
+def gil() -> None:
+    here("gil")
+
+@tool
+async def awaits() -> None:
+    async def here():
+        print("going to awaits", flush=True); await asyncio.sleep(600)
+
+    await here()
+`
+
+func TestDeadlineNamesTheFrameInWhichItsToolHangs(t *testing.T) {
+	t.Parallel()
+	for _, slots := range []int{1, 2} {
+		t.Run(fmt.Sprint(slots, " slots"), func(t *testing.T) {
+			t.Parallel()
+			h := newTestHost(t, commandOf(t, hanging))
+			l, lines := h.comeBack(t)
+			for _, tool := range []string{"sleep", "loop", "deadlock", "gil", "awaits"} {
+				spec := h.spec(driver.WorkerID("default-" + tool))
+				spec.Settings.Fork, spec.Settings.Slots = true, slots
+				w, err := l.Launch(t.Context(), spec, toolless{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				w.(*worker).stackWait = patience
+				run, err := w.Start(t.Context(), driver.Invocation{ID: "c", Tool: tool, Payload: []byte("\x80")})
+				if err != nil {
+					t.Fatal(err)
+				}
+				lines.await(t, "going to "+tool)
+				overdue, cancel := context.WithDeadline(t.Context(), time.Now())
+				_, err = run.Recv(overdue)
+				cancel()
+				if e := errdefs.Of(err); e.Reason != errdefs.Deadline || !hangsIn(e.Diagnosis, tool, "here") {
+					t.Errorf("%s: %+v", tool, err)
+				}
+				w.(driver.Killer).Kill(err)
+				<-w.Done()
+			}
+		})
+	}
+}
+
+// hangsIn reports whether a diagnosis has the stack from a tool down to a function.
+func hangsIn(d *errdefs.Diagnosis, tool, function string) bool {
+	return d != nil && len(d.Stack) > 1 && d.Stack[0].Function == tool && d.Stack[1].Function == function
+}
