@@ -3,6 +3,7 @@
 import dataclasses
 import decimal
 import ipaddress
+import warnings
 from typing import Annotated, Any, Literal, TypedDict
 
 import annotated_types as at
@@ -29,7 +30,7 @@ def bind(signature: _signature.Signature, **sent: Any) -> dict[str, Any]:
     return signature.bind(_values.decode(payload), payload)[1]
 
 
-class Scaled(pydantic.BaseModel, strict=True):
+class Scaled(pydantic.BaseModel):
     n: list[int]
     id: int = 0
 
@@ -101,12 +102,104 @@ class HasAParsedField(pydantic.BaseModel):
     id: Parsed
 
 
+class StrictAndParses(ParsesItsInput, strict=True):
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def parse(cls, data: Any) -> Any:
+        return {"id": int(data["id"], 10)}
+
+
+class ParsesInItsInit(pydantic.BaseModel):
+    id: int
+
+    def __init__(self, **data: Any) -> None:
+        super().__init__(id=int(data["id"], 10))
+
+
+with warnings.catch_warnings(action="ignore"):
+
+    class ParsesItsFieldAsFormerly(pydantic.BaseModel):
+        id: int
+
+        @pydantic.validator("id", pre=True)
+        def parse(cls, text: Any) -> Any:  # noqa: N805
+            return text.strip()
+
+    class ParsesItsInputAsFormerly(pydantic.BaseModel):
+        id: int
+
+        @pydantic.root_validator(pre=True)
+        def parse(cls, data: Any) -> Any:  # noqa: N805
+            return {"id": data["id"].strip()}
+
+
+class ParsesItsRoot(pydantic.RootModel[int]):
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def parse(cls, text: Any) -> Any:
+        return text.strip()
+
+
+@pytest.mark.parametrize(
+    "model", [ParsesItsRoot, pydantic.RootModel[Parsed], pydantic.RootModel[pydantic.Json[int]]]
+)
+def test_root_models_validator_that_runs_first_gets_the_text(model: Any) -> None:
+    assert bind(signature_of(model), x=FIVE)["x"].root == 5
+
+
+@pytest.mark.parametrize("kind", [pydantic.StrictInt, Literal[5, 6]])
+def test_text_that_is_passed_on_and_refused_is_followed_by_the_number(kind: Any) -> None:
+    model = pydantic.create_model("Exact", __base__=Scaled, id=(kind, ...))
+    got = bind(signature_of(model), x={"n": [2], "id": FIVE})["x"]
+    assert (got.n, got.id) == ([200], 5)
+    listed = Annotated[list[kind], pydantic.BeforeValidator(noted)]
+    assert bind(signature_of(listed), x=[FIVE]) == {"x": [5]}
+
+
+def test_validator_that_needs_a_number_gets_it() -> None:
+    hint = Annotated[int, pydantic.BeforeValidator(abs)]
+    assert bind(signature_of(hint), x=FIVE) == {"x": 5}
+
+
+def test_refusal_of_a_parsed_text_is_what_the_caller_is_told() -> None:
+    with pytest.raises(errors.InvalidArgumentsError, match="greater than 7"):
+        bind(signature_of(Annotated[Parsed, pydantic.Field(gt=7)]), x=FIVE)
+
+
+def test_quoted_numbers_fill_further_arguments() -> None:
+    def plain(a: int, **more: int) -> None: ...
+    def checked(a: int, **more: Marked) -> None: ...
+
+    assert bind(_signature.read("f", plain), a=FIVE, b=FIVE) == {"a": 5, "b": 5}
+    got = bind(_signature.read("f", checked), a=FIVE, b={"n": [], "id": FIVE})
+    assert (got["a"], got["b"].id, runs) == (5, 5, ["mark"])
+
+
+def test_floats_are_not_split_in_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    floats = np.random.default_rng(1).random(5_000, dtype=np.float32).tolist()
+    payload = msgspec.msgpack.encode({"x": floats})
+    assert b"\xdb\x00\x00\x00" in payload
+    monkeypatch.delattr(_values.quoted, "_parts")
+    assert _values.find_quoted(payload) is None
+
+
 @pytest.mark.parametrize("hint", [Parsed, Parsed | None])
 def test_validator_that_runs_first_gets_the_text(hint: Any) -> None:
     assert bind(signature_of(hint), x=FIVE) == {"x": 5}
 
 
-@pytest.mark.parametrize("model", [ParsesItsField, ParsesItsInput, HasAParsedField])
+@pytest.mark.parametrize(
+    "model",
+    [
+        ParsesItsField,
+        ParsesItsInput,
+        HasAParsedField,
+        StrictAndParses,
+        ParsesInItsInit,
+        ParsesItsFieldAsFormerly,
+        ParsesItsInputAsFormerly,
+    ],
+)
 def test_models_validator_that_runs_first_gets_the_text(model: Any) -> None:
     assert bind(signature_of(model), x={"id": FIVE})["x"].id == 5
 
@@ -153,7 +246,7 @@ class Model(pydantic.BaseModel, strict=True):
     code: str
 
 
-class Parsed(pydantic.BaseModel):
+class HasJSON(pydantic.BaseModel):
     id: pydantic.Json[int]
 
 
@@ -172,7 +265,7 @@ ROW = {"id": FIVE, "code": FIVE, "raw": FIVE}
         (decimal.Decimal, FIVE, decimal.Decimal(5)),
         (ipaddress.IPv4Address | int, FIVE, 5),
         (pydantic.Json[int], FIVE, 5),
-        (Parsed, ROW, Parsed(id="5")),
+        (HasJSON, ROW, HasJSON(id="5")),
         (Row, ROW, Row(5, "5", "5")),
         (list[Row] | Row, ROW, Row(5, "5", "5")),
         (list[Row], [ROW], [Row(5, "5", "5")]),

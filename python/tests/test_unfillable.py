@@ -8,6 +8,7 @@ from collections.abc import Callable, Hashable, Sequence
 from typing import Annotated, Any, SupportsInt
 
 import annotated_types as at
+import msgspec
 import numpy as np
 import pydantic
 import pytest
@@ -138,6 +139,57 @@ def test_length_beside_a_validator_holds_for_a_type_whose_values_may_have_one() 
     hint = Annotated[Hashable, at.MaxLen(2), pydantic.AfterValidator(doubled_up_to_10)]
     assert take(hint, "a") == "aa"
     assert "max_length" in refusal(hint, 12345).message
+
+
+def unchanged(value: Any) -> Any:
+    return value
+
+
+@pytest.mark.parametrize(
+    "beside",
+    [
+        pydantic.Field(pattern="(?=a)"),
+        pydantic.AfterValidator(unchanged),
+        pydantic.BeforeValidator(unchanged),
+        pydantic.StringConstraints(to_lower=True),
+    ],
+)
+@pytest.mark.parametrize("order", [1, -1])
+def test_meta_holds_beside_what_only_pydantic_knows(beside: Any, order: int) -> None:
+    hint = Annotated[(str, *[msgspec.Meta(max_length=3), beside][::order])]
+    assert take(hint, "aaa") == "aaa"
+    assert "length <= 3" in refusal(hint, "aaaa").message
+
+
+def test_meta_tests_the_value_at_its_place_among_validators() -> None:
+    bound, doubled = msgspec.Meta(le=5), pydantic.AfterValidator(doubled_up_to_10)
+    assert take(Annotated[int, bound, doubled], 4) == 8
+    assert "<= 5" in refusal(Annotated[int, doubled, bound], 4).message
+
+
+@pytest.mark.parametrize("kind", [dt.datetime, dt.datetime | None])
+@pytest.mark.parametrize(
+    "beside", [(), (pydantic.BeforeValidator(unchanged),), (pydantic.AfterValidator(unchanged),)]
+)
+def test_time_without_a_zone_does_not_pass_a_bound_with_one(kind: Any, beside: Any) -> None:
+    hint = Annotated[(kind, *beside, pydantic.Field(gt=dt.datetime(2030, 1, 1, tzinfo=dt.UTC)))]
+    assert take(hint, "2031-01-01T00:00:00Z").year == 2031
+    assert refusal(hint, "1999-01-01T00:00:00").path == "$.x"
+
+
+@pytest.mark.parametrize("kind", [int, int | None])
+def test_value_of_another_type_does_not_pass_a_bound_behind_a_plain_validator(kind: Any) -> None:
+    hint = Annotated[kind, pydantic.PlainValidator(unchanged), pydantic.Field(gt=10)]
+    assert take(hint, 11) == 11
+    assert "'gt'" in refusal(hint, "5").message
+
+
+@pytest.mark.parametrize("beside", [pydantic.AfterValidator, pydantic.BeforeValidator])
+@pytest.mark.parametrize("field", [{"pattern": "a"}, {"ge": 0}])
+def test_abstract_container_passes_a_constraint_that_is_not_for_it(beside: Any, field: Any) -> None:
+    hint = Annotated[Sequence[int], pydantic.Field(max_length=2, **field), beside(unchanged)]
+    assert take(hint, [1]) == [1]
+    assert "at most 2" in refusal(hint, [1, 2, 3]).message
 
 
 def test_validator_that_pydantic_refuses_is_an_error_at_the_start() -> None:

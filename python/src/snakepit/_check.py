@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import difflib
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -13,16 +13,19 @@ from snakepit._hints import (
     Impossible,
     Misfit,
     Node,
-    Unquoting,
     as_it_is,
     msgspec_knows,
     reaches_user_code,
+    readings,
 )
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from snakepit._values import Quoted
+
+_REFUSALS: Final = (errors.InvalidArgumentsError, TypeError, AttributeError)
+"""The last two come from a validator that takes a text for a number, or a number for a text."""
 
 
 class Checker:
@@ -67,12 +70,21 @@ class Checker:
             text = f"the value is nested too deep at {path}"
             raise errors.InvalidArgumentsError(text, path=path) from None
 
-    def unquoted(self, value: object, quoted: Quoted) -> Any:
-        """Gives the value with numbers in the place of the quoted ones that don't fit as text."""
+    def check_quoted(self, value: object, path: str, quoted: Quoted | None) -> Any:
+        """Is check for a value in which some texts may stand for numbers."""
+        if quoted is None:
+            return self.check(value, path)
+        failures: list[Exception] = []
         try:
-            return Unquoting().of(self.node, value, quoted)
+            for reading in readings(self.node, value, quoted):
+                try:
+                    return self.check(reading, path)
+                except _REFUSALS as e:
+                    failures.append(e)
         except RecursionError:
-            return value  # check says that it's nested too deep
+            return self.check(value, path)  # says that it's nested too deep
+        refusals = [e for e in failures if isinstance(e, errors.InvalidArgumentsError)]
+        raise (refusals or failures)[0]
 
 
 def why_unfillable(checker: Checker) -> str:
@@ -94,10 +106,7 @@ def check(value: object, hint: Checker, path: str, payload: bytes) -> Any:
             return hint.check(value, path)
         except errors.InvalidArgumentsError:
             pass
-    quoted = _values.find_quoted(payload)
-    if quoted is not None:
-        value = hint.unquoted(value, quoted)
-    return hint.check(value, path)
+    return hint.check_quoted(value, path, _values.find_quoted(payload))
 
 
 def suggest(name: str, among: Iterable[str]) -> str:

@@ -11,7 +11,7 @@ import re
 import types
 import typing
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypeAlias, get_args, get_origin
 
 import msgspec
 
@@ -67,6 +67,9 @@ class Unfillable:
         return f"{_UNCALLABLE}its parameter {self.parameter!r} has no default, and {self.why}"
 
 
+_QuotedArguments: TypeAlias = "dict[Any, _values.Quoted] | None"
+
+
 @dataclass(frozen=True, slots=True)
 class Signature:
     """A tool's arguments and result."""
@@ -114,17 +117,18 @@ class Signature:
         Raises:
             InvalidArgumentsError: they don't fit; the error has the path.
         """
-        if self.user_code:
-            given = self._unquoted(given, payload)
+        quoted = _quoted_arguments(payload) if self.user_code else None
         extra = self.extra
         try:
-            named = self._check(given) if extra is None else self._check_extra(given, extra)
+            if extra is not None:
+                named = self._check_extra(given, extra, quoted)
+            else:
+                named = self._check_each(given, quoted) if quoted else self._check(given)
         except errors.InvalidArgumentsError:
             self._refuse_if_unfillable()
-            unquoted = given if self.user_code else self._unquoted(given, payload)
-            if unquoted is given:
+            if self.user_code or not (quoted := _quoted_arguments(payload)):
                 raise
-            return self.bind(unquoted)
+            named = self._check_extra(given, extra, quoted)
         if not self.positional:
             return [], named
         return [named.pop(name) for name in self.positional], named
@@ -133,18 +137,6 @@ class Signature:
         if self.unfillable is not None:
             text, path = f"{self.name} {self.unfillable.text()}", f"$.{self.unfillable.parameter}"
             raise errors.InvalidArgumentsError(text, path=path) from None
-
-    def _unquoted(self, given: object, payload: bytes | memoryview) -> object:
-        """Puts numbers where the hints want them; gives given itself if nothing is quoted."""
-        quoted = _values.find_quoted(payload)
-        if not isinstance(given, dict) or not isinstance(quoted, dict):
-            return given
-        made = dict(given)
-        for name, inner in quoted.items():
-            checker = self.checkers.get(name, self.extra)
-            if checker is not None:
-                made[name] = checker.unquoted(given[name], inner)
-        return made
 
     def _check(self, given: Any) -> dict[str, Any]:
         try:
@@ -157,8 +149,8 @@ class Signature:
                     named[name] = self.checkers[name].check(given[name], f"$.{name}")
         return named
 
-    def _check_each(self, given: object) -> dict[str, Any]:
-        """Checks arguments of which msgspec has refused one, since it may have a form of JSON."""
+    def _check_each(self, given: object, quoted: _QuotedArguments = None) -> dict[str, Any]:
+        """Checks arguments that msgspec refuses: they may have a form of JSON, or be quoted."""
         if not isinstance(given, dict):
             text = f"Expected `object`, got `{errors.qualified_name(type(given))}` at $"
             raise errors.InvalidArgumentsError(text, path="$")
@@ -169,7 +161,10 @@ class Signature:
             if name not in given:
                 text = f"missing argument {name!r} at $.{name}"
                 raise errors.InvalidArgumentsError(text, path=f"$.{name}")
-        made = {name: self.checkers[name].check(v, f"$.{name}") for name, v in given.items()}
+        made = {
+            name: self.checkers[name].check_quoted(value, f"$.{name}", (quoted or {}).get(name))
+            for name, value in given.items()
+        }
         return msgspec.structs.asdict(self.struct(**made))
 
     def _unexpected(self, name: object) -> errors.InvalidArgumentsError:
@@ -179,19 +174,26 @@ class Signature:
         text = f"unexpected argument {name[:64]!r} at {path}"
         return errors.InvalidArgumentsError(text, path=path, hint=suggest(name, self.checkers))
 
-    def _check_extra(self, given: object, extra: Checker) -> dict[str, Any]:
-        if not isinstance(given, dict):
-            return self._check(given)
+    def _check_extra(
+        self, given: object, extra: Checker | None, quoted: _QuotedArguments
+    ) -> dict[str, Any]:
+        if extra is None or not isinstance(given, dict):
+            return self._check_each(given, quoted)
         known: dict[str, Any] = {}
         more: dict[str, Any] = {}
         for name, value in given.items():
             (known if name in self.checkers else more)[name] = value
-        named = self._check(known)
+        named = self._check_each(known, quoted) if quoted else self._check(known)
         for name, value in more.items():
             if type(name) is not str:
                 raise self._unexpected(name)
-            named[name] = extra.check(value, f"$.{name[:64]}")
+            named[name] = extra.check_quoted(value, f"$.{name[:64]}", (quoted or {}).get(name))
         return named
+
+
+def _quoted_arguments(payload: bytes | memoryview) -> _QuotedArguments:
+    quoted = _values.find_quoted(payload)
+    return quoted if isinstance(quoted, dict) else None
 
 
 # Reading a signature.

@@ -20,7 +20,7 @@ from snakepit._hints.node import (
 )
 from snakepit._hints.reader import Reader
 from snakepit._hints.records import describe
-from snakepit._hints.unquoting import Unquoting
+from snakepit._hints.unquoting import readings
 
 __all__ = [
     "MISSING",
@@ -31,10 +31,10 @@ __all__ = [
     "Misfit",
     "Node",
     "Reader",
-    "Unquoting",
     "as_it_is",
     "describe",
     "descriptions",
     "msgspec_knows",
     "reaches_user_code",
+    "readings",
 ]

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import abc
+import datetime
 import inspect
 import math
 import operator
 import re
 import sys
 from collections.abc import Sized
-from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, get_origin
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, get_args, get_origin
 
 import msgspec
 from typing_extensions import override
 
+from snakepit._hints import containers
 from snakepit._hints.node import NOT_NATIVE, Definitions, HintError, Misfit, Node, Schema, Tried
 from snakepit._hints.unions import OneOf
 
@@ -29,6 +32,8 @@ class Rule(msgspec.Struct, frozen=True):
     schema: Schema = {}
     meta: dict[str, Any] | None = None
     """The same as arguments of msgspec.Meta; None when it hasn't any."""
+    bound: Any = None
+    """What a value is compared with."""
 
 
 class Extra(msgspec.Struct):
@@ -174,6 +179,7 @@ def _bound(name: str, keyword: str, sign: str) -> Callable[[Any], Rule]:
             f"{sign} {bound}",
             {keyword: bound} if number else {},
             {name: bound} if number else None,
+            bound,
         )
 
     return make
@@ -235,7 +241,28 @@ _LENGTHS: Final = {
 def is_open(node: Node) -> bool:
     """Reports whether a hint leaves the class of its values open, as Any and Hashable do."""
     kind = _class_of(node)
+    if isinstance(_unannotated(node), containers.Sequence | containers.Map):
+        return False  # of a Sequence a list is made, for example
     return kind in (Any, object) or inspect.isabstract(kind) or getattr(kind, "_is_protocol", False)
+
+
+def is_instance(value: object, node: Node) -> bool:
+    """Reports whether a value has the class that a hint names, or one of a union's."""
+    node = _unannotated(node)
+    if isinstance(node, OneOf):
+        return any(is_instance(value, option) for option in node.alternatives())
+    kind = _class_of(node)
+    if kind is Literal:
+        return value in get_args(node.hint)
+    return node.holds(value) or (type(kind) in (type, abc.ABCMeta) and isinstance(value, kind))
+
+
+def differs_in_zone(value: object, bound: object) -> bool:
+    """Reports whether two times can't be compared only because one of them has no timezone."""
+    for kind in (datetime.datetime, datetime.time):
+        if isinstance(value, kind) and isinstance(bound, kind):
+            return (value.utcoffset() is None) != (bound.utcoffset() is None)
+    return False
 
 
 def _has_no_length(node: Node) -> bool:
@@ -247,10 +274,14 @@ def _has_no_length(node: Node) -> bool:
 
 
 def _class_of(node: Node) -> Any:
-    hint = node.hint
-    if get_origin(hint) is Annotated:
-        return _class_of(next(iter(node.alternatives())))
+    hint = _unannotated(node).hint
     return get_origin(hint) or hint
+
+
+def _unannotated(node: Node) -> Node:
+    while get_origin(node.hint) is Annotated:
+        node = next(iter(node.alternatives()))
+    return node
 
 
 class Constrained(Node):
@@ -298,20 +329,29 @@ class Constrained(Node):
 
     @override
     def convert(self, value: Any, tried: Tried) -> Any:
-        made = self.base.convert(value, tried)
+        return self.verify(self.base.convert(value, tried))
+
+    def verify(self, made: Any) -> Any:
+        """Applies the rules to a value that has the type, and gives it back.
+
+        Raises:
+            Misfit: one doesn't hold.
+        """
         for rule in self._extra.rules:
             try:
                 holds = rule.holds(made)
             except Exception:  # noqa: BLE001  tests are the tool's code
-                holds = self._may_not_apply(rule)
+                holds = self._may_not_apply(rule, made)
             if not holds:
                 name = self.name.removesuffix(" | null")
                 msg = f"Expected `{name}` {rule.says}"
                 raise Misfit(msg)
         return made
 
-    def _may_not_apply(self, rule: Rule) -> bool:
+    def _may_not_apply(self, rule: Rule, made: Any) -> bool:
         """Tells whether a value passes when a rule can't be applied to it."""
+        if differs_in_zone(made, rule.bound):
+            return False
         if isinstance(self.base, OneOf):
             return True  # in a union a bound is for the types that it can be applied to
         is_length = any(keyword in _LENGTHS["str"] for keyword in rule.schema)

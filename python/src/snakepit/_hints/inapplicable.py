@@ -9,35 +9,46 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Any
 
+from snakepit._hints.constraints import differs_in_zone, is_instance, is_open
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from snakepit._hints.node import Node
 
-def validator_of(adapter: Any, *, refuse: bool) -> Any:
+
+def validator_of(adapter: Any, base: Node, *, raw: bool) -> Any:
     """Gives what validates for a TypeAdapter, without that TypeError.
+
+    A value passes a constraint that isn't for its type. It's invalid if the caller could have sent
+    one that the constraint can be applied to: else callers could switch constraints off.
 
     Args:
         adapter: the TypeAdapter.
-        refuse: a value that a constraint can't be applied to is invalid. Otherwise the value goes
-            on to the next constraint or validator.
+        base: the type without its constraints.
+        raw: validators get the value as it was sent, and may pass it on without a type check.
     """
-    schema = _guarded_schema(adapter.core_schema, refuse=refuse)
+
+    def may_pass(value: Any) -> bool:
+        return not is_open(base) and (not raw or is_instance(value, base))
+
+    schema = _guarded_schema(adapter.core_schema, may_pass)
     if schema is adapter.core_schema:
         return adapter
     return sys.modules["pydantic_core"].SchemaValidator(schema)
 
 
-def _guarded_schema(part: Any, *, refuse: bool) -> Any:
+def _guarded_schema(part: Any, may_pass: Callable[[Any], bool]) -> Any:
     """Copies a part of a core schema if it has constraint functions; models share their schemas."""
     if type(part) in (list, tuple):
-        items = [_guarded_schema(item, refuse=refuse) for item in part]
+        items = [_guarded_schema(item, may_pass) for item in part]
         is_same = all(new is old for new, old in zip(items, part, strict=True))
         return part if is_same else type(part)(items)
     if type(part) is not dict:
         return part
     if _is_constraint(part.get("function")) and part.get("type") == "no-info":
-        return part | {"function": _guarded(part["function"], refuse=refuse)}
-    entries = {key: _guarded_schema(item, refuse=refuse) for key, item in part.items()}
+        return part | {"function": _guarded(part["function"], may_pass)}
+    entries = {key: _guarded_schema(item, may_pass) for key, item in part.items()}
     return part if all(entries[key] is part[key] for key in part) else entries
 
 
@@ -46,14 +57,16 @@ def _is_constraint(function: Any) -> bool:
     return callable(plain) and str(getattr(plain, "__module__", "")).startswith("pydantic._")
 
 
-def _guarded(constraint: Callable[..., Any], *, refuse: bool) -> Callable[..., Any]:
+def _guarded(constraint: Callable[..., Any], may_pass: Callable[[Any], bool]) -> Callable[..., Any]:
+    bounds = getattr(constraint, "keywords", {}).values()
+
     def check(value: Any, *handler: Any) -> Any:
         try:
             return constraint(value, *handler)
         except TypeError as e:
             if "apply constraint" not in str(e):
                 raise
-            if refuse:
+            if not may_pass(value) or any(differs_in_zone(value, bound) for bound in bounds):
                 raise ValueError(str(e)) from None
             return value
 

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
-from snakepit._hints.constraints import is_open
 from snakepit._hints.inapplicable import validator_of
 from snakepit._hints.node import (
     Definitions,
@@ -77,7 +76,7 @@ class Validated(Node):
         self._adapter = _adapter(hint)
         self._validator = self._adapter
         if base is not None:
-            self._validator = validator_of(self._adapter, refuse=is_open(base))
+            self._validator = validator_of(self._adapter, base, raw=raw)
         accepted = inspect.signature(self._adapter.validate_python).parameters
         # Results have the names of fields, also of those with an alias.
         self._names = dict.fromkeys({"by_name", "by_alias"} & accepted.keys(), True)
@@ -88,6 +87,8 @@ class Validated(Node):
         for name, field in getattr(self.kind, "__pydantic_fields__", {}).items():
             with contextlib.suppress(HintError):  # pydantic may know what others don't
                 self._fields[name] = read(field.annotation)
+        if getattr(self.kind, "__pydantic_root_model__", False):
+            self.reads_text = self.reads_text_at("root")
 
     @override
     def parts(self) -> Iterable[Node]:
@@ -95,11 +96,22 @@ class Validated(Node):
 
     @override
     def part_at(self, key: object) -> Node | None:
+        return self._fields.get(self._field_at(key))
+
+    @override
+    def reads_text_at(self, key: object) -> bool:
+        name = self._field_at(key)
+        if not name:
+            return False
+        metadata = self.kind.__pydantic_fields__[name].metadata
+        return _reads_text(metadata) or _validates_before(self.kind, name)
+
+    def _field_at(self, key: object) -> str:
+        """Gives the name of the field that a caller's key fills; empty if there is none."""
         for name, field in getattr(self.kind, "__pydantic_fields__", {}).items():
             if key in (name, field.alias, field.validation_alias):
-                is_raw = _reads_text(field.metadata) or _validates_before(self.kind, name)
-                return None if is_raw else self._fields.get(name)
-        return None
+                return str(name)
+        return ""
 
     @override
     def alternatives(self) -> Iterable[Node]:
@@ -182,6 +194,18 @@ class Validated(Node):
         return {"description": self.name}
 
 
+def as_validator(verify: Callable[[Any], Any]) -> Any:
+    """Makes a part of Annotated of a test that pydantic doesn't know; the test raises Misfit."""
+
+    def validate(value: Any) -> Any:
+        try:
+            return verify(value)
+        except Misfit as e:
+            raise ValueError(e.text()) from None
+
+    return sys.modules["pydantic"].AfterValidator(validate)
+
+
 def accepted_metadata(inner: Any, metadata: Iterable[Any]) -> list[Any]:
     """Gives the parts of an Annotated hint without the constraints that pydantic refuses for it.
 
@@ -216,25 +240,21 @@ def _adapter(hint: Any) -> Any:
 
 
 def _reads_text(metadata: Iterable[Any]) -> bool:
-    """Reports whether a hint reads its value as it was sent, and so gets a quoted number's text.
-
-    Such code may parse the text. If it doesn't, pydantic makes the number of it.
-    """
+    """Reports whether a hint reads its value as it was sent, and so may parse a text."""
     readers = ("Json", "BeforeValidator", "WrapValidator", "PlainValidator")
     return any(getattr(m, "__name__", type(m).__name__) in readers for m in metadata)
 
 
 def _validates_before(model: Any, field: str) -> bool:
-    """Reports the same of a model's validators for a field. A strict model takes no text."""
+    """Reports the same of a model's own code for a field, in pydantic's present and former API."""
     decorators = getattr(model, "__pydantic_decorators__", None)
     if decorators is None:
         return False
-    of_fields = decorators.field_validators.values()
-    if any(v.info.mode != "after" and {field, "*"} & set(v.info.fields) for v in of_fields):
-        return True
-    is_strict = getattr(model, "model_config", {}).get("strict", False)
-    of_model = decorators.model_validators.values()
-    return not is_strict and any(v.info.mode != "after" for v in of_model)
+    of_fields = [*decorators.field_validators.values(), *decorators.validators.values()]
+    validators = [v for v in of_fields if {field, "*"} & set(v.info.fields)]
+    validators += [*decorators.model_validators.values(), *decorators.root_validators.values()]
+    has_init = getattr(model, "__pydantic_custom_init__", False)
+    return has_init or any(v.info.mode != "after" for v in validators)
 
 
 def _writes_itself(kind: Any) -> bool:

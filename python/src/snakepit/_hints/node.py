@@ -186,6 +186,10 @@ class Node(ABC):
         """Gives the hint of what a value has under a key or an index; None if it has none."""
         return None
 
+    def reads_text_at(self, key: object) -> bool:  # noqa: ARG002
+        """Reports reads_text of what a value has under a key, where this hint has code for it."""
+        return False
+
     def alternatives(self) -> Iterable[Node]:
         """Gives the hints that check the whole value in this one's place, as a union's do."""
         return ()

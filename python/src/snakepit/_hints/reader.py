@@ -139,14 +139,29 @@ class Reader:
         base = self.read(inner)
         extra = constraints.read_extra(metadata, base, self._ignored.append)
         if extra.pydantic:
+            metadata = [self._for_pydantic(item, base) for item in metadata]
             try:
-                return models.Validated(hint, base, raw=any(map(models.takes_raw, metadata)))
+                raw = any(map(models.takes_raw, metadata))
+                return models.Validated(Annotated[(inner, *metadata)], base, raw=raw)
             except HintError as e:
                 self._ignored.append(str(e))
             if kept := models.accepted_metadata(inner, metadata):
                 raw = any(map(models.takes_raw, kept))
                 return models.Validated(Annotated[(inner, *kept)], base, raw=raw)
         return constraints.Constrained(hint, base, extra) if extra != constraints.Extra() else base
+
+    def _for_pydantic(self, item: Any, base: Node) -> Any:
+        """Makes a validator of a msgspec.Meta with constraints, since pydantic passes over it."""
+        if type(item) is not msgspec.Meta or "pydantic" not in sys.modules:
+            return item
+        extra = constraints.read_extra([item], base, self._ignored.append)
+        if not extra.rules:
+            return item
+        try:
+            return models.as_validator(constraints.Constrained(base.hint, base, extra).verify)
+        except HintError as e:
+            self._ignored.append(str(e))
+            return item
 
     def _union(self, hint: Any) -> Node:
         options = [a for a in get_args(hint) if a is not msgspec.UnsetType]

@@ -1,8 +1,9 @@
 """Puts numbers and bools in the place of their texts, where a hint doesn't take the text.
 
 Validators and ``__post_init__`` may change their input and have effects, so the types in a hint
-decide, and that code runs once, in the check. There are two exceptions: a union whose options
-disagree about a text, and a class that only pydantic can look into. They are tried on a copy.
+decide, and that code runs once, in the check. Where the types can't decide, a copy is tried: for a
+union whose options disagree about a text, for a class that only pydantic can look into, and for a
+validator that runs before the type check, which may parse the text or pass it on.
 """
 
 from __future__ import annotations
@@ -14,13 +15,33 @@ from snakepit._hints.classes import Impossible
 from snakepit._hints.node import Misfit, Node, reaches_user_code
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from snakepit._values import Quoted
 
 
-class Unquoting:
+def readings(node: Node, value: Any, quoted: Quoted) -> Iterator[Any]:
+    """Gives what is to be checked for a value, and maybe another one for when that is refused.
+
+    In the first, a hint that reads its value as it was sent gets the text. In the other it doesn't.
+    """
+    first = _Unquoting(text_for_readers=True)
+    with_text = first.of(node, value, quoted)
+    if not first.met_reader:
+        yield with_text
+        return
+    yield _copied(with_text)
+    with_numbers = _Unquoting(text_for_readers=False).of(node, value, quoted)
+    if not _same(with_text, with_numbers, quoted):
+        yield with_numbers
+
+
+class _Unquoting:
     """One pass over one value. It changes nothing in place."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, text_for_readers: bool) -> None:
+        self.met_reader = False
+        self._text_for_readers = text_for_readers
         # By node and place in the value. Without it the time for nested unions would double with
         # each level.
         self._done: dict[tuple[int, int], Any] = {}
@@ -28,7 +49,8 @@ class Unquoting:
 
     def of(self, node: Node, value: Any, quoted: Quoted) -> Any:
         """Gives the value that is to be checked against a node; value itself if nothing changes."""
-        if node.reads_text:
+        if node.reads_text and self._text_for_readers:
+            self.met_reader = True
             return value
         if not isinstance(quoted, dict):
             return self._text(node, value, quoted)
@@ -56,8 +78,9 @@ class Unquoting:
             return value if fits else _all_numbers(value, quoted)
         parts = {}
         for key, inner in quoted.items():
-            part = node.part_at(key)
-            if part is not None:
+            if self._text_for_readers and node.reads_text_at(key):
+                self.met_reader = True
+            elif (part := node.part_at(key)) is not None:
                 parts[key] = self.of(part, value[key], inner)
         return _replaced(value, parts)
 

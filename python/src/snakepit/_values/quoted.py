@@ -14,7 +14,8 @@ from snakepit._values.read import decoder, hashable
 Quoted: TypeAlias = "bool | int | float | dict[Any, Quoted]"
 """What a text stands for; for a container, the same of its parts by key or index."""
 
-_HEAD: Final = re.compile(rb"\xdb\x00\x00\x00")
+# The length and the first character count too: a float32 that travels as a double ends in zeros.
+_HEAD: Final = re.compile(rb"\xdb\x00\x00\x00[\x01-\xff][-+.0-9tfNI]")
 _ITEMS: Final = Decoder(list[Raw])
 _ENTRIES: Final = Decoder(dict[Any, Raw], ext_hook=decoder.ext_hook)
 _PAIRS: Final = Decoder(list[tuple[Any, Raw]], ext_hook=decoder.ext_hook)
