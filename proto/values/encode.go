@@ -155,9 +155,9 @@ func (e *encoder) container(v any) (done bool, err error) {
 	case Tuple:
 		return true, e.nested(codeTuple, func(e *encoder) error { return e.list(v) })
 	case Set:
-		return true, e.nested(codeSet, func(e *encoder) error { return e.list(v) })
+		return true, e.nested(codeSet, func(e *encoder) error { return e.set(v) })
 	case FrozenSet:
-		return true, e.nested(codeFrozenSet, func(e *encoder) error { return e.list(v) })
+		return true, e.nested(codeFrozenSet, func(e *encoder) error { return e.set(v) })
 	case ByteArray:
 		return true, e.ext(codeByteArray, v)
 	case Map:

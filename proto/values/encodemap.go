@@ -2,9 +2,9 @@ package values
 
 import (
 	"bytes"
+	"math"
 	"reflect"
 	"slices"
-	"sort"
 	"unicode/utf8"
 )
 
@@ -93,6 +93,44 @@ type encodedKey struct {
 	entry Entry
 }
 
+func compareKeys(a, b encodedKey) int { return bytes.Compare(a.key, b.key) }
+
+// checkDistinct refuses keys that travel alike: a reader would keep one of their entries. Not so of
+// two NaNs, which differ for the reader too.
+func checkDistinct(keys []encodedKey) error {
+	if !slices.IsSortedFunc(keys, compareKeys) {
+		keys = slices.SortedFunc(slices.Values(keys), compareKeys)
+	}
+	for i := 1; i < len(keys); i++ {
+		if key := keys[i].entry.Key; compareKeys(keys[i-1], keys[i]) == 0 && !isNaN(key) {
+			return faultf("two keys of type %T travel alike: they differ only in data that isn't exported, their address or their type; "+
+				"use other keys, or give the type a MarshalText", key)
+		}
+	}
+	return nil
+}
+
+func isNaN(key any) bool {
+	v := reflect.ValueOf(key)
+	return v.CanFloat() && math.IsNaN(v.Float())
+}
+
+// set writes the items of a set. Opaque ones may travel alike, as a map's keys may.
+func (e *encoder) set(items []any) error {
+	if err := e.list(items); err != nil || !e.hid {
+		return err
+	}
+	keys := make([]encodedKey, len(items))
+	for i, item := range items {
+		var buf bytes.Buffer
+		if err := newEncoder(&buf, e.depth).encode(item); err != nil {
+			return err
+		}
+		keys[i] = encodedKey{buf.Bytes(), Entry{Key: item}}
+	}
+	return checkDistinct(keys)
+}
+
 // entries writes a map. It uses msgpack's map type if [isNativeKey] holds for every key,
 // otherwise the extension codeMap.
 func (e *encoder) entries(m Map, sorted bool) error {
@@ -111,13 +149,13 @@ func (e *encoder) entries(m Map, sorted bool) error {
 		native = native && isNativeKey(buf.Bytes()[0])
 		hid = hid || inner.hid
 	}
-	if hid {
+	if sorted {
+		slices.SortStableFunc(keys, compareKeys)
+	}
+	if sorted || hid { // a Map may have a key twice on purpose
 		if err := checkDistinct(keys); err != nil {
 			return err
 		}
-	}
-	if sorted {
-		sort.SliceStable(keys, func(i, j int) bool { return bytes.Compare(keys[i].key, keys[j].key) < 0 })
 	}
 	if !native {
 		return e.nested(codeMap, func(e *encoder) error { return e.pairs(keys) })

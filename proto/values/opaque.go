@@ -17,19 +17,6 @@ func (e *encoder) opaque(t reflect.Type) error {
 	return e.out.EncodeMapLen(0)
 }
 
-// checkDistinct refuses keys that are equal once their opaque parts are left out: a reader would
-// keep one of their entries.
-func checkDistinct(keys []encodedKey) error {
-	seen := make(map[string]bool, len(keys))
-	for _, k := range keys {
-		if seen[string(k.key)] {
-			return faultf("keys of type %T can't be encoded: they differ only in data that isn't exported; give the type a MarshalText", k.entry.Key)
-		}
-		seen[string(k.key)] = true
-	}
-	return nil
-}
-
 // isCode reports whether a value is a function or a channel, or points to one.
 func isCode(v any) bool {
 	if v == nil {

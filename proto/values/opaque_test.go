@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"log/slog"
+	"math"
 	"net/url"
 	"os"
 	"reflect"
@@ -69,13 +70,20 @@ func TestEachOpaqueTypeIsWarnedOfOnce(t *testing.T) {
 	}
 }
 
-func TestKeysThatDifferOnlyInOpaqueDataAreRefused(t *testing.T) {
+func TestKeysThatTravelAlikeAreRefused(t *testing.T) {
 	type secret struct{ n int }
 	type named struct {
 		Name   string
 		Secret secret
 	}
+	type partly struct{ Shown, hidden int }
 	for _, m := range []any{
+		map[partly]int{{1, 1}: 1, {1, 2}: 2},
+		map[*int]int{new(1): 1, new(1): 2},
+		map[any]int{1: 1, int64(1): 2},
+		values.Map{{Key: secret{1}}, {Key: "between"}, {Key: secret{2}}},
+		values.Set{secret{1}, secret{2}},
+		values.FrozenSet{secret{1}, secret{2}},
 		map[secret]int{{1}: 1, {2}: 2},
 		map[[1]secret]int{{{1}}: 1, {{2}}: 2},
 		map[named]int{{"a", secret{1}}: 1, {"a", secret{2}}: 2},
@@ -86,5 +94,8 @@ func TestKeysThatDifferOnlyInOpaqueDataAreRefused(t *testing.T) {
 	}
 	if _, err := values.Encode(map[named]int{{"a", secret{1}}: 1, {"b", secret{2}}: 2}); err != nil {
 		t.Errorf("keys that differ in their names: %v", err)
+	}
+	if _, err := values.Encode(map[float64]int{math.NaN(): 1, math.NaN(): 2}); err != nil {
+		t.Errorf("keys that aren't equal to themselves: %v", err)
 	}
 }
