@@ -26,7 +26,7 @@ const (
 	stateless    = "2026-07-28"
 )
 
-// fakeHost notes what it's asked. Its tools give their argument "value", except fail, expire and wait.
+// fakeHost notes what it's asked. Its tools give their argument "value", except fail, expire, pass_on and wait.
 type fakeHost struct {
 	stopped chan struct{} // gets a value for each cancelled call of wait
 
@@ -97,6 +97,8 @@ func (h *fakeHost) Run(ctx context.Context, r driver.Request, each func(driver.M
 		return e
 	case "expire":
 		return driver.SessionExpired(r.Session)
+	case "pass_on":
+		return driver.SessionExpired("another")
 	case "wait":
 		_ = each(driver.Message{Progress: &driver.Progress{Done: 1, Total: 2, Message: "waiting"}})
 		<-ctx.Done()

@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -109,12 +110,19 @@ func (s *server) sessionOf(client *mcp.ServerSession, pool string) driver.Sessio
 // replaceExpired lets a client go on when its pool refuses the client's own session as expired. The
 // client hasn't chosen that id, so it can't choose another. It gets the error once.
 func (s *server) replaceExpired(key sessionKey, id driver.SessionID, err error) error {
-	if !s.sessions.CompareAndDelete(key, string(id)) {
+	if !mayBeAbout(err, id) || !s.sessions.CompareAndDelete(key, string(id)) {
 		return err
 	}
 	told := *errdefs.Of(err)
 	told.Hint = "what this client's session held is gone; its next call begins a new session"
 	return &told
+}
+
+// mayBeAbout reports false for the error of another session, which a tool has passed on. A message
+// has the id behind its token's name, and cuts the two when they are long.
+func mayBeAbout(err error, id driver.SessionID) bool {
+	message := errdefs.Of(err).Message
+	return strings.Contains(message, string(id)) || strings.Contains(message, "…")
 }
 
 // closeSessions ends the host's sessions whose clients have left.

@@ -41,10 +41,11 @@ func TestClientWhoseOwnSessionIsRefusedAsExpiredGetsANewOne(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost()
-		h.offer(offered("a", "one"), offered("a", "expire"))
+		h.offer(offered("a", "one"), offered("a", "expire"), offered("a", "pass_on"))
 		c := overStdio(t, mcpserver.Config{Host: h}, withSessions)
 		own := c.sessionOf(h, "one")
 		c.call("expire", `{"snakepit_session": "named"}`)
+		c.call("pass_on", "{}")
 		if got := c.sessionOf(h, "one"); got != own {
 			t.Errorf("another session's expiry has changed its own from %q to %q", own, got)
 		}
