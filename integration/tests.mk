@@ -2,7 +2,7 @@
 
 # The slices of `make test` and of `make test-full`. Each is a target; SLICES picks some.
 TEST_SLICES := prepare lint generate-check compat test-arch test-go test-python integration
-FULL_SLICES := prepare cross test-pythons test-slow test-memory failovers installs guides faults releases
+FULL_SLICES := prepare cross test-pythons test-slow test-norace failovers installs guides faults releases
 SLICES ?=
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
@@ -51,7 +51,8 @@ prepare: ## Get the tools and make the environments that the tests need
 test-fast: need-go dev $(VENV)/.tested
 	$(GO_TEST) ./...
 
-# Go repeats only the tests that a change can affect. Python's are repeated unless only Go files have changed.
+# Go repeats the tests that a change to its own files can affect. Python's are repeated unless only Go
+# files have changed. What a change to the SDK does to Go's tests shows in `make test`, which repeats all.
 $(VENV)/.tested: $(VENV)/arrow/.ready $(wildcard $(shell git ls-files --cached --others --exclude-standard -- ':!*.go' 2>/dev/null))
 	@$(call pytest,$(VENV),test-fast)
 	@touch $@
@@ -80,7 +81,7 @@ integration: need-go need-cc dev tools-proto clients ## Black-box tests: real Py
 test-pythons: dev ## Python tests on those of 3.11, 3.12 and 3.13 that .venv doesn't have, if the machine does
 	@own=$$($(VENV)/bin/python -c 'import sys; print("%d.%d" % sys.version_info[:2])'); \
 	others=$$(.ci/python list | grep -vx "$$own" || true); \
-	[ -n "$$others" ] || { echo "this machine has no other version of Python than $$own"; exit; }; \
+	[ -n "$$others" ] || { echo "this machine has no other version of Python than $$own"; [ -z "$${CI:-}" ]; exit; }; \
 	$(MAKE) -j2 $$(printf '$(abspath .)/.venv-%s/arrow/.ready ' $$others); \
 	$(MAKE) --keep-going $$(printf 'test-python-%s ' $$others)
 
@@ -91,9 +92,9 @@ test-python-%: $(abspath .)/.venv-%/arrow/.ready
 test-slow: need-go need-cc dev ## The Go tests that take long, with the race detector
 	$(GO_TEST) -race -shuffle=$(TEST_SEED) $(SLOW_PACKAGES)
 
-.PHONY: test-memory
-test-memory: need-go ## Go tests of memory, to which the race detector would add its own
-	$(GO_TEST) -count=1 ./plugin/shim
+.PHONY: test-norace
+test-norace: need-go ## The Go tests that can't have the race detector
+	$(GO_TEST) -count=1 ./cluster ./plugin/shim
 
 .PHONY: failovers
 failovers: need-go need-cc dev system-packages ## Three nodes in network namespaces, under each fault

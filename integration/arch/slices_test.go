@@ -2,6 +2,7 @@ package arch_test
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +14,35 @@ import (
 func TestEachTestThatIsLeftOutHasOneSliceThatRunsIt(t *testing.T) {
 	t.Parallel()
 	report(t, sliceFaults(read(t, "integration/slices.txt"), read(t, "integration/tests.mk"), testNames(t)))
+}
+
+// All other slices build Go's tests with the race detector, and wouldn't even report such a test as skipped.
+func TestEachTestThatExcludesTheRaceDetectorIsInItsSlice(t *testing.T) {
+	t.Parallel()
+	list := read(t, "integration/slices.txt")
+	for _, path := range ourFiles(t) {
+		if source, err := os.ReadFile(path); err == nil && strings.HasSuffix(path, "_test.go") { // git also lists removed files
+			report(t, unlistedWithoutRace(string(source), list))
+		}
+	}
+}
+
+var (
+	withoutRace = regexp.MustCompile(`\A//go:build .*!race`)
+	goTest      = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+)
+
+func unlistedWithoutRace(source, list string) []string {
+	if !withoutRace.MatchString(source) {
+		return nil
+	}
+	var faults []string
+	for _, test := range goTest.FindAllStringSubmatch(source, -1) {
+		if !strings.Contains(list, "test-norace "+test[1]+" ") {
+			faults = append(faults, "nothing runs "+test[1]+": list it under test-norace in integration/slices.txt")
+		}
+	}
+	return faults
 }
 
 var fullSlices = regexp.MustCompile(`(?m)^FULL_SLICES := (.*)$`)
@@ -48,4 +78,7 @@ func TestPlantedFaultsOfSlicesAreFound(t *testing.T) {
 	expect(t, "no slice", sliceFaults("guide TestOnce # slow\n", makefile, tests), "nothing runs TestOnce")
 	expect(t, "renamed", sliceFaults("guides TestGone # slow\n", makefile, tests), "0 tests are named")
 	expect(t, "namesakes", sliceFaults("guides TestTwice # slow\n", makefile, tests), "2 tests are named")
+	const source = "//go:build linux && !race\n\nfunc TestOnce(t *testing.T) {}\n"
+	expect(t, "listed", unlistedWithoutRace(source, "test-norace TestOnce # memory\n"), "")
+	expect(t, "not listed", unlistedWithoutRace(source, "guides TestOnce # slow\n"), "nothing runs TestOnce")
 }
