@@ -335,11 +335,27 @@ def pins_of(r: Request, heading: str) -> list[str]:
     return pins.split() if first == heading else []
 
 
+def warning_of_versions(r: Request) -> dict[str, object]:
+    """Gives the answer for an interpreter that has packages of all the names in a script."""
+    unmet = unmet_versions(r)
+    script = script_of(Path(r.script))
+    try:
+        check_python(script, r.script)
+    except ValueError:
+        unmet.insert(0, f"Python {script['requires-python']} (it is {platform.python_version()})")
+    if not unmet:
+        return {}
+    return {
+        "warning": f"{r.script} runs in {sys.executable}, which lacks {', '.join(unmet)}. "
+        "`snakepit setup` builds an environment that fits"
+    }
+
+
 def answer(r: Request) -> dict[str, object]:
     """Gives the fields of Environment in Go."""
     lacks = lacking(r)
-    if lacks == []:
-        return {}  # the script runs in this interpreter, as it did before its metadata was read
+    if lacks == []:  # the script runs in this interpreter, as it did before its metadata was read
+        return {} if r.named else warning_of_versions(r)
     try:
         return environment(r)
     except (CannotBuildError, OSError) as why:

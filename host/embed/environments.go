@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -72,10 +73,13 @@ func loadWithEnvironments(ctx context.Context, cfg Config, over config.Overrides
 }
 
 // warnOfEnvironment adds a warning for the log. If the log shows none, the lines of progress get
-// it, since they have announced a build.
+// it, since they have announced a build. A program with neither gets it in slog's default logger.
 func (s *settings) warnOfEnvironment(cfg Config, pool, text string) {
 	s.loaded.Warnings = append(s.loaded.Warnings, config.Warning{Key: "pool " + pool, Text: text})
-	if cfg.Logger == nil || !cfg.Logger.IsWarn() {
+	switch {
+	case cfg.Logger == nil && cfg.Slog == nil && cfg.Progress == nil:
+		slog.Default().Warn("snakepit: a script runs without an environment of its own", "pool", pool, "warning", text)
+	case cfg.Logger == nil || !cfg.Logger.IsWarn():
 		_, _ = io.WriteString(cfg.progress(), "warning: "+text+"\n") // progress may be lost
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"archive/zip"
 	"errors"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -53,6 +54,23 @@ func TestScriptWithoutAnIndexRunsInTheInterpreterWithAWarning(t *testing.T) {
 	}
 	if !strings.Contains(logged.String(), "which lacks absent-package>=2. ") {
 		t.Errorf("the log doesn't name what is missing:\n%s", &logged)
+	}
+}
+
+func TestProgramWithoutALoggerIsWarnedOfAScriptsOtherVersion(t *testing.T) {
+	var logged strings.Builder
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
+	cfg := offlineScript(t, t.TempDir())
+	source := "# /// script\n# dependencies = ['msgspec<0.1']\n# ///\nimport snakepit\n@snakepit.tool\ndef f(): ...\n"
+	if err := os.WriteFile(cfg.Adapter, []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := start(t, cfg).Close(); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(logged.String(), "which lacks msgspec<0.1 (it has ") {
+		t.Errorf("the default logger doesn't name what is missing:\n%s", &logged)
 	}
 }
 

@@ -223,6 +223,19 @@ def test_a_script_runs_in_an_interpreter_that_has_its_packages_or_was_named(ask,
     assert ask(script=lacks)["packages"] == ["absent==1.0"]
 
 
+@pytest.mark.parametrize(
+    ("line", "unmet"),
+    [
+        ('dependencies = ["pytest<1"]', "pytest<1 (it has "),
+        (f'requires-python = ">=3.{MINOR + 1}"', f"Python >=3.{MINOR + 1} (it is 3.{MINOR}."),
+    ],
+)
+def test_an_interpreter_with_other_versions_serves_with_a_warning(ask, write, line, unmet):
+    answer = ask(script=write("a.py", script(line)))
+    assert answer.keys() == {"warning"}
+    assert f"which lacks {unmet}" in answer["warning"]
+
+
 def test_a_script_with_a_lock_runs_in_its_environment(ask, write):
     path = write("a.py", script('dependencies = ["pytest"]').replace("\n", "\r\n"), "utf-8-sig")
     locked = ask(script=path, setup=True)

@@ -58,9 +58,9 @@ func (s Spec) Find(ctx context.Context) (Environment, error) {
 	return s.run(ctx, "", io.Discard)
 }
 
-// Ensure is Find that builds a missing environment, and writes lines of progress meanwhile. If a
-// script without a lock reaches no package index, and Python has the SDK, Dir is empty and Warning
-// names what Python lacks.
+// Ensure is Find that builds a missing environment, and writes lines of progress meanwhile. If none
+// can be built for a script without a lock, and Python has the SDK, Dir is empty and Warning names
+// what Python lacks.
 func (s Spec) Ensure(ctx context.Context, progress io.Writer) (Environment, error) {
 	if env, err := s.Find(ctx); !env.Missing {
 		return env, err
