@@ -110,6 +110,9 @@ func (d Doctor) schemas(tools []driver.Tool) {
 	const most = 8
 	var unchecked []string
 	for _, t := range tools {
+		if whyUncallable(t) != "" {
+			continue // its parameter has a hint, for which there is no schema
+		}
 		properties, _ := jsontool.Input(t)["properties"].(jsontool.Schema)
 		for name, p := range properties {
 			s, _ := p.(jsontool.Schema)
