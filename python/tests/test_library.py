@@ -2,9 +2,10 @@
 
 import json
 
+import msgspec
 import pytest
 
-from snakepit import DefinitionError, _references, _target, errors
+from snakepit import DefinitionError, _references, _target, _values, errors
 from snakepit.testing import Harness
 
 
@@ -30,6 +31,16 @@ def test_only_allowed_and_public_names_of_the_module_itself_are_tools():
         assert "Path" not in tools.tools
     with pytest.raises(DefinitionError, match="no public function"):
         library("textwrap", "_*")
+
+
+def test_quoted_number_is_the_number_for_a_numbers_hint(tmp_path, monkeypatch):
+    source = "def show(a: int, b: float | None, c: str, d, e: int | str): return [a, b, c, d, e]"
+    (tmp_path / "quoting.py").write_text(source)
+    monkeypatch.syspath_prepend(tmp_path)
+    show = _target.assemble(_target.find("module:quoting")).tools["show"]
+    payload = msgspec.msgpack.encode(dict.fromkeys("abcde", msgspec.Raw(b"\xdb\0\0\0\x015")))
+    _, named = show.signature.bind(_values.decode(payload), payload)
+    assert named == {"a": 5, "b": 5, "c": "5", "d": "5", "e": "5"}
 
 
 def test_schema_comes_from_a_stub(tmp_path, monkeypatch):

@@ -53,6 +53,20 @@ def test_locked_folder_is_removed_and_a_link_is_not_followed(temporary: Path) ->
     assert (temporary / "outside" / "kept").exists()
 
 
+def test_link_in_the_folders_place_is_removed_and_not_followed(temporary: Path) -> None:
+    (temporary / "outside" / "kept").mkdir(parents=True)
+
+    @tool
+    def replace(ctx: Context) -> str:
+        ctx.tempdir.rmdir()
+        ctx.tempdir.symlink_to(temporary / "outside")
+        return str(ctx.tempdir)
+
+    with Harness(replace) as tools:
+        assert not Path(tools.call("replace")).is_symlink()
+    assert (temporary / "outside" / "kept").exists()
+
+
 @pytest.mark.parametrize("used", [False, True])
 def test_context_that_outlives_its_call_makes_no_folder(*, used: bool) -> None:
     kept: list[Context] = []

@@ -120,6 +120,8 @@ def _remove_tree(folder: Path) -> None:
     for _ in range(_ATTEMPTS):
         with contextlib.suppress(RecursionError):
             shutil.rmtree(folder, ignore_errors=True)
+        with contextlib.suppress(OSError):
+            folder.unlink()  # the tool has put a file or a link in its place
         if not os.path.lexists(folder):
             return
         _make_writable(folder)

@@ -101,8 +101,10 @@ class Signature:
     """Why the tool can't be called; None if it can."""
     ignored: tuple[str, ...]
     """A sentence for each part of a hint that can't be checked."""
-    user_code: bool
-    """The check may run code of the tool's author, so arguments mustn't be checked twice."""
+    searches_first: bool
+    """Quoted numbers are looked for first: the check may run user code, or refuses no text."""
+    numbers: frozenset[str] = frozenset()
+    """The arguments of ``**kwargs`` that get a quoted number as the number, whatever the hint."""
 
     def bind(
         self, given: object, payload: bytes | memoryview = b""
@@ -112,12 +114,12 @@ class Signature:
         Args:
             given: the arguments.
             payload: what they were decoded from. It's searched for quoted numbers: before the check
-                if that runs user code, else only if the arguments don't fit.
+                with searches_first, else only if the arguments don't fit.
 
         Raises:
             InvalidArgumentsError: they don't fit; the error has the path.
         """
-        quoted = _quoted_arguments(payload) if self.user_code else None
+        quoted = _quoted_arguments(payload) if self.searches_first else None
         extra = self.extra
         try:
             if extra is not None:
@@ -126,7 +128,7 @@ class Signature:
                 named = self._check_each(given, quoted) if quoted else self._check(given)
         except errors.InvalidArgumentsError:
             self._refuse_if_unfillable()
-            if self.user_code or not (quoted := _quoted_arguments(payload)):
+            if self.searches_first or not (quoted := _quoted_arguments(payload)):
                 raise
             named = self._check_extra(given, extra, quoted)
         if not self.positional:
@@ -187,7 +189,11 @@ class Signature:
         for name, value in more.items():
             if type(name) is not str:
                 raise self._unexpected(name)
-            named[name] = extra.check_quoted(value, f"$.{name[:64]}", (quoted or {}).get(name))
+            inner = (quoted or {}).get(name)
+            if name in self.numbers and isinstance(inner, int | float):
+                named[name] = inner
+            else:
+                named[name] = extra.check_quoted(value, f"$.{name[:64]}", inner)
         return named
 
 
@@ -306,7 +312,7 @@ class _Reader:
             name=self._tool,
             unfillable=unfillable,
             ignored=tuple(self._ignored),
-            user_code=any(c is not None and c.user_code for c in checkers),
+            searches_first=any(c is not None and c.user_code for c in checkers),
         )
 
     def _take(self, p: inspect.Parameter) -> None:

@@ -196,10 +196,28 @@ def _ending(hook: _hooks.Hook, own: Tool | None, end: Callable[[str], object]) -
     return hook_tool(hook, run_async if is_async else run, is_async=is_async)
 
 
-def unchecked_tool(name: str, about: str, function: Callable[..., Any], schema: object) -> Tool:
-    """Makes a tool whose function takes any arguments by name. The schema only informs."""
-    signature = replace(_unchecked(), input_schema=json.dumps(schema))
+def unchecked_tool(
+    name: str, about: str, function: Callable[..., Any], schema: dict[str, Any]
+) -> Tool:
+    """Makes a tool whose function takes any arguments by name.
+
+    The schema refuses nothing. Where it names a number, a quoted number arrives as the number.
+    """
+    numbers = _numbers_in(schema)
+    signature = replace(
+        _unchecked(), input_schema=json.dumps(schema), numbers=numbers, searches_first=bool(numbers)
+    )
     return Tool(name, about[:1000], False, "interrupt", function, signature)
+
+
+def _numbers_in(schema: dict[str, Any]) -> frozenset[str]:
+    """Names the parameters whose hints take a number or a bool, and no text."""
+    found = set()
+    for name, own in schema.get("properties", {}).items():
+        kinds = {option.get("type") for option in own.get("anyOf", [own])}
+        if kinds & {"integer", "number", "boolean"} and "string" not in kinds:
+            found.add(name)
+    return frozenset(found)
 
 
 @functools.cache
