@@ -475,3 +475,12 @@ def test_dict_changed_by_another_thread_still_encodes() -> None:
     finally:
         stop.set()
         thread.join()
+
+
+def test_map_whose_keys_are_equal_in_python_is_refused() -> None:
+    noon = dt.datetime(2030, 1, 1, 12, tzinfo=dt.UTC)
+    elsewhere = noon.astimezone(dt.timezone(dt.timedelta(hours=1)))
+    pairs = encode([[noon, 1], [elsewhere, 2]])
+    payload = msgspec.msgpack.encode(msgspec.msgpack.Ext(codes.MAP, pairs))
+    with pytest.raises(DecodeError, match="keys that are equal in Python"):
+        decode(payload)

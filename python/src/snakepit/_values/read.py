@@ -238,7 +238,12 @@ def _to_table(data: memoryview) -> Any:
 
 
 def _to_map(data: memoryview) -> dict[Any, Any]:
-    return {hashable(key): value for key, value in _list_of(data)}
+    pairs = _list_of(data)
+    made = {hashable(key): value for key, value in pairs}
+    if len(made) < len(pairs):
+        msg = "a map has keys that are equal in Python, such as times within one microsecond"
+        raise ValueError(msg)
+    return made
 
 
 def hashable(key: Any) -> Any:
