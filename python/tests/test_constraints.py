@@ -4,6 +4,7 @@ import dataclasses
 import datetime as dt
 import re
 from decimal import Decimal
+from pathlib import PurePosixPath
 from typing import Annotated, Any, NotRequired, TypedDict
 
 import annotated_types as at
@@ -56,6 +57,52 @@ def test_constraint_is_checked_and_shown(
     assert schema.items() <= schema_of(hint).items()
 
 
+@pytest.mark.parametrize(
+    ("kind", "constraint", "good", "bad"),
+    [
+        (set[str], at.Predicate(lambda s: s <= {"r", "w"}), ["r"], ["admin"]),
+        (set[str], at.Le({"r", "w"}), ["r"], ["admin"]),
+        (dict[str, int], at.Predicate(lambda d: d["a"] > 0), {"a": 1}, {"a": -1}),
+        (str, at.Predicate(lambda s: {"a": 1, "b": 0}.get(s) > 0), "a", "b"),
+        (Decimal, pydantic.Field(multiple_of=0.01), "1.01", "1.005"),
+        (Decimal, pydantic.Field(ge=0.1), "0.1", "0.09"),
+        (Decimal, pydantic.Field(ge="0.01"), "0.01", "-5"),
+        (float, at.MultipleOf(Decimal("0.5")), 1.5, 1.25),
+        (dt.timedelta, pydantic.Field(le=60), 60, 500),
+        (dt.date, pydantic.Field(gt="2020-01-01"), "2020-01-02", "2019-01-01"),
+        (dt.datetime, at.Ge(dt.date(2020, 1, 1)), "2020-01-01T00:00:00Z", "2019-01-01T00:00:00"),
+    ],
+)
+def test_constraint_that_fails_for_a_sample_or_is_written_in_another_type_holds(
+    kind: Any, constraint: Any, good: object, bad: object, caplog: pytest.LogCaptureFixture
+) -> None:
+    first = pydantic.AfterValidator(lambda value: value)
+    for hint in (
+        Annotated[kind, constraint],
+        Annotated[kind | None, constraint],
+        Annotated[kind, first, constraint],
+    ):
+        take(hint, good)
+        assert refusal(hint, bad).path == "$.x"
+    assert not caplog.text
+
+
+def test_value_for_which_a_predicate_raises_is_refused_also_if_it_may_be_none() -> None:
+    hint = Annotated[dict[str, int] | None, at.Predicate(lambda d: d["a"] > 0)]
+    assert take(hint, None) is None
+    assert refusal(hint, {}).path == "$.x"
+
+
+@pytest.mark.parametrize("constraint", [at.MaxLen(2), pydantic.Field(pattern="csv$")])
+def test_constraint_that_cannot_test_a_value_is_warned_of_once(
+    constraint: Any, caplog: pytest.LogCaptureFixture
+) -> None:
+    signature = signature_of(Annotated[PurePosixPath, constraint])
+    for _ in range(2):
+        assert signature.bind({"x": "abc"})[1] == {"x": PurePosixPath("abc")}
+    assert caplog.text.count("is ignored, since it can't test a value of type pathlib.Pure") == 1
+
+
 def test_constraint_is_checked_wherever_it_stands() -> None:
     positive = Annotated[int, at.Gt(0)]
 
@@ -91,6 +138,7 @@ class Odd(at.BaseMetadata):
     [
         (Annotated[int, Odd()], "Odd can't be checked"),
         (Annotated[int, at.MinLen(2)], r"has no len\(\)"),
+        (Annotated[int, at.Predicate(str.islower)], "doesn't apply to a 'int'"),
         (Annotated[str, at.Gt(2)], "not supported between"),
     ],
 )

@@ -72,7 +72,6 @@ def test_user_code_runs_once_beside_and_around_a_quoted_number(kind: Any) -> Non
 @pytest.mark.parametrize("check", [pydantic.AfterValidator, at.Predicate])
 def test_validator_of_a_number_sees_the_number_once(check: Any) -> None:
     signature = signature_of(Annotated[int, check(noted)] | None)
-    runs.clear()  # a predicate is tried on a sample when the hint is read
     assert bind(signature, x=FIVE) == {"x": 5}
     assert runs == ["5"]
 

@@ -3,24 +3,37 @@
 from __future__ import annotations
 
 import abc
-import datetime
 import inspect
+import logging
 import math
 import operator
 import re
 import sys
 from collections.abc import Sized
+from decimal import Decimal
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, get_args, get_origin
 
 import msgspec
 from typing_extensions import override
 
 from snakepit._hints import containers
-from snakepit._hints.node import NOT_NATIVE, Definitions, HintError, Misfit, Node, Schema, Tried
+from snakepit._hints.bounds import differs_in_zone, in_terms_of
+from snakepit._hints.node import (
+    NOT_NATIVE,
+    Definitions,
+    HintError,
+    Misfit,
+    Node,
+    Schema,
+    Tried,
+    type_name,
+)
 from snakepit._hints.unions import OneOf
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
+
+_logger: Final = logging.getLogger("snakepit")
 
 
 class Rule(msgspec.Struct, frozen=True):
@@ -34,6 +47,8 @@ class Rule(msgspec.Struct, frozen=True):
     """The same as arguments of msgspec.Meta; None when it hasn't any."""
     bound: Any = None
     """What a value is compared with."""
+    is_own_code: bool = False
+    """The tool's author has written the test. Its failure for one value says nothing of others."""
 
 
 class Extra(msgspec.Struct):
@@ -110,7 +125,10 @@ def _try_on_sample(rules: Iterable[Rule], base: Node) -> None:
     """Raises HintError for a rule that can't be applied to a type."""
     if base.sample is NOT_NATIVE:
         return
+    is_container = type(base.sample) is tuple  # the sample stands for sets, lists and maps too
     for rule in rules:
+        if rule.is_own_code or (is_container and isinstance(rule.bound, Sized)):
+            continue
         try:
             rule.holds(base.sample)
         except TypeError as e:
@@ -135,10 +153,8 @@ def _rules_of(item: Any, base: Node) -> list[Rule]:
     name = type(item).__name__
     if name == "Unit":
         return []  # says what is counted, and forbids nothing
-    if name == "Predicate":
-        return [_predicate(item.func)]
-    if name == "Not":
-        return [_predicate(lambda value: not item.func(value), _title(item.func, "not "))]
+    if name in ("Predicate", "Not"):
+        return [_predicate(item.func, negated=name == "Not")]
     if name == "Timezone":
         if base.sample is not NOT_NATIVE:  # the types that have a zone have no sample
             msg = f"a value of `{base.name}` has no timezone"
@@ -156,8 +172,11 @@ def _title(test: Any, prefix: str = "") -> str:
     return "that passes its test" if name == "<lambda>" else f"that is {prefix}{name}"
 
 
-def _predicate(test: Callable[[Any], Any], title: str = "") -> Rule:
-    return Rule(test, title or _title(test))
+def _predicate(test: Callable[[Any], Any], *, negated: bool) -> Rule:
+    is_own_code = not (inspect.isbuiltin(test) or inspect.ismethoddescriptor(test))
+    if negated:
+        return Rule(lambda value: not test(value), _title(test, "not "), is_own_code=is_own_code)
+    return Rule(test, _title(test), is_own_code=is_own_code)
 
 
 def _zone(zone: Any) -> Rule:
@@ -175,7 +194,7 @@ def _bound(name: str, keyword: str, sign: str) -> Callable[[Any], Rule]:
     def make(bound: Any) -> Rule:
         number = type(bound) in (int, float)
         return Rule(
-            lambda value: compare(value, bound),
+            lambda value: compare(value, in_terms_of(value, bound)),
             f"{sign} {bound}",
             {keyword: bound} if number else {},
             {name: bound} if number else None,
@@ -187,14 +206,17 @@ def _bound(name: str, keyword: str, sign: str) -> Callable[[Any], Rule]:
 
 def _multiple_of(step: Any) -> Rule:
     def holds(value: Any) -> bool:
-        if type(value) is float or type(step) is float:
-            times = value / step
+        own = in_terms_of(value, step)
+        if type(value) is float or type(own) is float:
+            times = value / own
             return math.isfinite(times) and math.isclose(times, round(times), rel_tol=1e-12)
-        return bool(value % step == 0)
+        return not value % own
 
     # msgspec takes 0.3 for no multiple of 0.1.
     meta = {"multiple_of": step} if type(step) is int else None
-    return Rule(holds, f"that's a multiple of {step}", {"multipleOf": step}, meta)
+    shown = float(step) if isinstance(step, Decimal) else step
+    schema = {"multipleOf": shown} if isinstance(shown, int | float) else {}
+    return Rule(holds, f"that's a multiple of {step}", schema, meta)
 
 
 def _length(name: str, sign: str) -> Callable[[int], Rule]:
@@ -257,12 +279,19 @@ def is_instance(value: object, node: Node) -> bool:
     return node.holds(value) or (type(kind) in (type, abc.ABCMeta) and isinstance(value, kind))
 
 
-def differs_in_zone(value: object, bound: object) -> bool:
-    """Reports whether two times can't be compared only because one of them has no timezone."""
-    for kind in (datetime.datetime, datetime.time):
-        if isinstance(value, kind) and isinstance(bound, kind):
-            return (value.utcoffset() is None) != (bound.utcoffset() is None)
-    return False
+def warning_of_skips(base: Node) -> Callable[[object], None]:
+    """Gives what is called for a value that passes a constraint untested. It warns of the first."""
+    # In a union a bound is for the types that it can be applied to.
+    is_due = not isinstance(_unannotated(base), OneOf)
+
+    def warn(value: object) -> None:
+        nonlocal is_due
+        if is_due:
+            is_due = False
+            text = "a constraint on `%s` is ignored, since it can't test a value of type %s"
+            _logger.warning(text, base.name, type_name(type(value)))
+
+    return warn
 
 
 def _has_no_length(node: Node) -> bool:
@@ -305,6 +334,7 @@ class Constrained(Node):
         # A rule that msgspec can't check may be a predicate.
         self.user_code = any(rule.meta is None for rule in extra.rules)
         self._extra = extra
+        self._warn_of_skip = warning_of_skips(base)
         _try_on_sample(extra.rules, base)
 
     @override
@@ -342,6 +372,8 @@ class Constrained(Node):
                 holds = rule.holds(made)
             except Exception:  # noqa: BLE001  tests are the tool's code
                 holds = self._may_not_apply(rule, made)
+                if holds:
+                    self._warn_of_skip(made)
             if not holds:
                 name = self.name.removesuffix(" | null")
                 msg = f"Expected `{name}` {rule.says}"
@@ -352,8 +384,9 @@ class Constrained(Node):
         """Tells whether a value passes when a rule can't be applied to it."""
         if differs_in_zone(made, rule.bound):
             return False
-        if isinstance(self.base, OneOf):
-            return True  # in a union a bound is for the types that it can be applied to
+        if isinstance(self.base, OneOf):  # a bound is for the types that it can be applied to
+            types = [option for option in self.base.options if option.name != "null"]
+            return made is None or len(types) > 1 or not rule.is_own_code
         is_length = any(keyword in _LENGTHS["str"] for keyword in rule.schema)
         return is_length and _has_no_length(self.base)
 

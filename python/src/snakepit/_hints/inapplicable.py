@@ -7,14 +7,17 @@ function raises TypeError for a value that it can't be applied to, which ends th
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._hints.constraints import differs_in_zone, is_instance, is_open
+from snakepit._hints.bounds import differs_in_zone, in_terms_of
+from snakepit._hints.constraints import is_instance, is_open, warning_of_skips
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._hints.node import Node
+
+_BOUNDS: Final = ("gt", "ge", "lt", "le", "multiple_of")
 
 
 def validator_of(adapter: Any, base: Node, *, raw: bool) -> Any:
@@ -28,9 +31,13 @@ def validator_of(adapter: Any, base: Node, *, raw: bool) -> Any:
         base: the type without its constraints.
         raw: validators get the value as it was sent, and may pass it on without a type check.
     """
+    warn_of_skip = warning_of_skips(base)
 
     def may_pass(value: Any) -> bool:
-        return not is_open(base) and (not raw or is_instance(value, base))
+        if is_open(base) or (raw and not is_instance(value, base)):
+            return False
+        warn_of_skip(value)
+        return True
 
     schema = _guarded_schema(adapter.core_schema, may_pass)
     if schema is adapter.core_schema:
@@ -58,15 +65,16 @@ def _is_constraint(function: Any) -> bool:
 
 
 def _guarded(constraint: Callable[..., Any], may_pass: Callable[[Any], bool]) -> Callable[..., Any]:
-    bounds = getattr(constraint, "keywords", {}).values()
+    bounds = getattr(constraint, "keywords", {})  # a functools.partial has them
 
     def check(value: Any, *handler: Any) -> Any:
+        fitted = {name: in_terms_of(value, b) for name, b in bounds.items() if name in _BOUNDS}
         try:
-            return constraint(value, *handler)
+            return constraint(value, *handler, **fitted)
         except TypeError as e:
             if "apply constraint" not in str(e):
                 raise
-            if not may_pass(value) or any(differs_in_zone(value, bound) for bound in bounds):
+            if any(differs_in_zone(value, b) for b in fitted.values()) or not may_pass(value):
                 raise ValueError(str(e)) from None
             return value
 

@@ -1,0 +1,37 @@
+"""Compares values with bounds that are written in another type, such as 0.01 for a Decimal."""
+
+from __future__ import annotations
+
+import datetime as dt
+from decimal import Decimal
+from typing import Any, Final
+
+import msgspec
+
+_READ_FROM_TEXT: Final = (int, float, dt.date, dt.datetime, dt.time, dt.timedelta)
+
+
+def in_terms_of(value: object, bound: Any) -> Any:
+    """Gives a bound in a value's type, as pydantic reads it; the bound itself if it has no such."""
+    kind = type(bound)
+    try:
+        if isinstance(value, Decimal) and kind in (float, str):
+            return Decimal(str(bound))
+        if isinstance(value, dt.timedelta) and kind in (int, float):
+            return dt.timedelta(seconds=bound)
+        if isinstance(value, dt.datetime) and kind is dt.date:
+            return dt.datetime.combine(bound, dt.time(), value.tzinfo)
+        if kind is str and type(value) in _READ_FROM_TEXT:
+            return msgspec.convert(bound, type(value), strict=False)
+    except (ArithmeticError, ValueError, msgspec.ValidationError):
+        pass
+    return float(bound) if kind is Decimal and type(value) is float else bound
+
+
+def differs_in_zone(value: object, bound: object) -> bool:
+    """Reports whether two times can't be compared only because one of them has no timezone."""
+    bound = in_terms_of(value, bound)
+    for kind in (dt.datetime, dt.time):
+        if isinstance(value, kind) and isinstance(bound, kind):
+            return (value.utcoffset() is None) != (bound.utcoffset() is None)
+    return False
