@@ -64,11 +64,12 @@ func TestDeadlineNamesTheFrameInWhichItsToolHangs(t *testing.T) {
 			for _, tool := range []string{"sleep", "loop", "deadlock", "gil", "awaits"} {
 				spec := h.spec(driver.WorkerID("default-" + tool))
 				spec.Settings.Fork, spec.Settings.Slots = true, slots
-				w, err := l.Launch(t.Context(), spec, toolless{})
-				if err != nil {
-					t.Fatal(err)
+				launched, err := l.Launch(t.Context(), spec, toolless{})
+				w, ok := launched.(*worker)
+				if !ok {
+					t.Fatalf("%T, %v", launched, err)
 				}
-				w.(*worker).stackWait = patience
+				w.stackWait = patience
 				run, err := w.Start(t.Context(), driver.Invocation{ID: "c", Tool: tool, Payload: []byte("\x80")})
 				if err != nil {
 					t.Fatal(err)
@@ -80,7 +81,7 @@ func TestDeadlineNamesTheFrameInWhichItsToolHangs(t *testing.T) {
 				if e := errdefs.Of(err); e.Reason != errdefs.Deadline || !hangsIn(e.Diagnosis, tool, "here") {
 					t.Errorf("%s: %+v", tool, err)
 				}
-				w.(driver.Killer).Kill(err)
+				w.Kill(err)
 				<-w.Done()
 			}
 		})
