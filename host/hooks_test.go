@@ -439,6 +439,7 @@ func TestReservedNamesOfAnAdapterAreRefused(t *testing.T) {
 		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "snakepit.session.open"}})
 	}, func(r *rig) {
 		e := r.wantReason(r.Ready(r.Context()), errdefs.StartFailed)
+		synctest.Wait() // Ready tells of the first worker, and the others may still be stopping
 		if len(r.launcher.Live()) > 0 {
 			r.Errorf("it lives on: %v", (*errdefs.Error)(e))
 		}
