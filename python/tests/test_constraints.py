@@ -65,6 +65,9 @@ def test_constraint_is_checked_and_shown(
         (dict[str, int], at.Predicate(lambda d: d["a"] > 0), {"a": 1}, {"a": -1}),
         (str, at.Predicate(lambda s: {"a": 1, "b": 0}.get(s) > 0), "a", "b"),
         (Decimal, pydantic.Field(multiple_of=0.01), "1.01", "1.005"),
+        (Decimal, pydantic.Field(multiple_of=0.01), "1.01", "1000000000000000000000000000.005"),
+        (Decimal, pydantic.Field(ge=0), "1", "NaN"),
+        (dt.datetime, at.Gt("2020-01-01"), "2021-01-01T00:00:00", "2019-01-01T00:00:00"),
         (Decimal, pydantic.Field(ge=0.1), "0.1", "0.09"),
         (Decimal, pydantic.Field(ge="0.01"), "0.01", "-5"),
         (float, at.MultipleOf(Decimal("0.5")), 1.5, 1.25),
@@ -94,10 +97,11 @@ def test_value_for_which_a_predicate_raises_is_refused_also_if_it_may_be_none() 
 
 
 @pytest.mark.parametrize("constraint", [at.MaxLen(2), pydantic.Field(pattern="csv$")])
+@pytest.mark.parametrize("kind", [PurePosixPath, PurePosixPath | None])
 def test_constraint_that_cannot_test_a_value_is_warned_of_once(
-    constraint: Any, caplog: pytest.LogCaptureFixture
+    kind: Any, constraint: Any, caplog: pytest.LogCaptureFixture
 ) -> None:
-    signature = signature_of(Annotated[PurePosixPath, constraint])
+    signature = signature_of(Annotated[kind, constraint])
     for _ in range(2):
         assert signature.bind({"x": "abc"})[1] == {"x": PurePosixPath("abc")}
     assert caplog.text.count("is ignored, since it can't test a value of type pathlib.Pure") == 1
@@ -148,6 +152,20 @@ def test_constraint_that_cannot_be_checked_is_ignored_with_a_warning(
     value = hint.__origin__("7")
     assert take(hint, value) == value
     assert re.search(f"tool 'f'.*the hint of 'x' is ignored.*{why}", caplog.text)
+    assert "ignores a part of the hint of 'x'" in signature_of(hint).input_schema
+
+
+def test_constraint_for_what_a_validator_makes_is_not_said_to_be_ignored() -> None:
+    hint = Annotated[str, pydantic.AfterValidator(int), at.Gt(0)]
+    assert "greater than 0" in refusal(hint, "0").message
+    assert not signature_of(hint).ignored
+
+
+@pytest.mark.parametrize("kind", [pydantic.AnyUrl, pydantic.HttpUrl])
+def test_constraints_of_a_url_hold(kind: Any) -> None:
+    hint = Annotated[kind, pydantic.UrlConstraints(allowed_schemes=["https"])]
+    assert take(hint, "https://example.com").scheme == "https"
+    assert "scheme" in refusal(hint, "http://example.com").message
 
 
 def test_union_that_crashes_msgspec_is_kept_from_it() -> None:

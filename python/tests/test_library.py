@@ -34,13 +34,17 @@ def test_only_allowed_and_public_names_of_the_module_itself_are_tools():
 
 
 def test_quoted_number_is_the_number_for_a_numbers_hint(tmp_path, monkeypatch):
-    source = "def show(a: int, b: float | None, c: str, d, e: int | str): return [a, b, c, d, e]"
+    source = """
+from typing import Annotated, Union
+def show(a: int, b: float | None, c: str, d, e: int | str, f: Union[int, float, None],
+         g: Annotated[int, "n"]): ...
+"""
     (tmp_path / "quoting.py").write_text(source)
     monkeypatch.syspath_prepend(tmp_path)
     show = _target.assemble(_target.find("module:quoting")).tools["show"]
-    payload = msgspec.msgpack.encode(dict.fromkeys("abcde", msgspec.Raw(b"\xdb\0\0\0\x015")))
+    payload = msgspec.msgpack.encode(dict.fromkeys("abcdefg", msgspec.Raw(b"\xdb\0\0\0\x015")))
     _, named = show.signature.bind(_values.decode(payload), payload)
-    assert named == {"a": 5, "b": 5, "c": "5", "d": "5", "e": "5"}
+    assert named == {"a": 5, "b": 5, "c": "5", "d": "5", "e": "5", "f": 5, "g": 5}
 
 
 def test_schema_comes_from_a_stub(tmp_path, monkeypatch):

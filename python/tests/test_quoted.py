@@ -160,9 +160,12 @@ def test_validator_that_needs_a_number_gets_it() -> None:
     assert bind(signature_of(hint), x=FIVE) == {"x": 5}
 
 
-def test_refusal_of_a_parsed_text_is_what_the_caller_is_told() -> None:
-    with pytest.raises(errors.InvalidArgumentsError, match="greater than 7"):
-        bind(signature_of(Annotated[Parsed, pydantic.Field(gt=7)]), x=FIVE)
+def test_parsed_text_that_is_beyond_a_bound_is_not_followed_by_the_number() -> None:
+    cents = pydantic.BeforeValidator(lambda v: int(v) * 100 if isinstance(v, str) else v)
+    price = Annotated[int, cents, pydantic.Field(le=100)]
+    for hint in price, price | None, price | list[int]:
+        with pytest.raises(errors.InvalidArgumentsError, match=r"\$\.x"):
+            bind(signature_of(hint), x=FIVE)
 
 
 def test_quoted_numbers_fill_further_arguments() -> None:

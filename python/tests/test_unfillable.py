@@ -13,7 +13,7 @@ import numpy as np
 import pydantic
 import pytest
 
-from hinted import refusal, signature_of, take
+from hinted import refusal, schema_of, signature_of, take
 from snakepit import Adapter, DefinitionError, Input, errors, tool
 from snakepit.testing import Harness
 
@@ -87,6 +87,9 @@ class Order:
         (Annotated[int, pydantic.Field(pattern="a")], 5, 5),
         (Annotated[int, pydantic.Field(discriminator="a")], 5, 5),
         (Annotated[dt.time, at.Len(3)], dt.time(1), dt.time(1)),
+        (at.IsNotNan[list[float]], [1.0], [1.0]),
+        (Annotated[list[str], at.Gt("a")], ["a"], ["a"]),
+        (Annotated[str | None, at.Gt(0)], "a", "a"),
         (Order, {"count": 5, "sockets": []}, Order(5, [])),
         (any, "a", "a"),
         (np.array, [1], [1]),
@@ -151,6 +154,7 @@ def unchanged(value: Any) -> Any:
         pydantic.Field(pattern="(?=a)"),
         pydantic.AfterValidator(unchanged),
         pydantic.BeforeValidator(unchanged),
+        pydantic.PlainValidator(unchanged),
         pydantic.StringConstraints(to_lower=True),
     ],
 )
@@ -161,10 +165,23 @@ def test_meta_holds_beside_what_only_pydantic_knows(beside: Any, order: int) -> 
     assert "length <= 3" in refusal(hint, "aaaa").message
 
 
-def test_meta_tests_the_value_at_its_place_among_validators() -> None:
-    bound, doubled = msgspec.Meta(le=5), pydantic.AfterValidator(doubled_up_to_10)
-    assert take(Annotated[int, bound, doubled], 4) == 8
-    assert "<= 5" in refusal(Annotated[int, doubled, bound], 4).message
+@pytest.mark.parametrize("order", [1, -1])
+def test_meta_tests_the_value_before_a_validator_changes_it(order: int) -> None:
+    hint = Annotated[
+        (str, *[msgspec.Meta(pattern="^[0-4]+$"), pydantic.AfterValidator(int)][::order])
+    ]
+    assert take(hint, "12") == 12
+    assert "matching regex" in refusal(hint, "15").message
+
+
+def test_meta_changes_nothing_about_pydantics_constraints() -> None:
+    meta = msgspec.Meta(max_length=9)
+    name = Annotated[str, meta, pydantic.StringConstraints(strip_whitespace=True, min_length=1)]
+    assert "at least 1" in refusal(name, "   ").message
+    coded = Annotated[bytes, meta, pydantic.EncodedBytes(encoder=pydantic.Base64Encoder)]
+    assert take(coded, b"YWJj") == b"abc"
+    small = Annotated[int, msgspec.Meta(ge=0), pydantic.Field(strict=True, lt=9)]
+    assert schema_of(small)["exclusiveMaximum"] == 9
 
 
 @pytest.mark.parametrize("kind", [dt.datetime, dt.datetime | None])
@@ -182,6 +199,8 @@ def test_value_of_another_type_does_not_pass_a_bound_behind_a_plain_validator(ki
     hint = Annotated[kind, pydantic.PlainValidator(unchanged), pydantic.Field(gt=10)]
     assert take(hint, 11) == 11
     assert "'gt'" in refusal(hint, "5").message
+    hint = Annotated[kind, pydantic.PlainValidator(unchanged), msgspec.Meta(gt=10)]
+    assert "> 10" in refusal(hint, "5").message
 
 
 @pytest.mark.parametrize("beside", [pydantic.AfterValidator, pydantic.BeforeValidator])

@@ -18,15 +18,21 @@ func TestParameterThatNoCallerCanFillIsNotSaidToTakeAnything(t *testing.T) {
 	}
 }
 
-func TestOnlyAToolThatCannotBeCalledIsNamed(t *testing.T) {
+func TestOnlyToolsWithFaultyHintsAreNamed(t *testing.T) {
 	t.Parallel()
 	var found []Finding
-	Doctor{Report: func(f Finding) { found = append(found, f) }}.uncallable([]driver.Tool{
+	Doctor{Report: func(f Finding) { found = append(found, f) }}.hints([]driver.Tool{
 		{Name: "add", InputSchema: `{"type": "object", "$comment": "adds"}`},
 		{Name: "bare"},
 		{Name: "apply", InputSchema: `{"$comment": "can't be called: its parameter 'f' has no default"}`},
+		{Name: "sum", InputSchema: `{"$comment": "ignores a part of the hint of 'xs'"}`},
 	})
-	if len(found) != 1 || found[0].Status != Warning || !strings.HasPrefix(found[0].Found, "apply can't be called: its parameter 'f'") {
-		t.Errorf("found %+v", found)
+	if len(found) != 2 {
+		t.Fatalf("found %+v", found)
+	}
+	for i, want := range []string{"apply can't be called: its parameter 'f'", "sum ignores a part of the hint of 'xs'"} {
+		if found[i].Status != Warning || !strings.HasPrefix(found[i].Found, want) {
+			t.Errorf("found %+v, want %q", found[i], want)
+		}
 	}
 }

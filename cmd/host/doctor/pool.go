@@ -46,7 +46,7 @@ func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
 		d.okf("adapter", "%s", found)
 	}
 	d.schemas(worker.Tools)
-	d.uncallable(worker.Tools)
+	d.hints(worker.Tools)
 }
 
 func failedPart(err error) string {
@@ -110,7 +110,7 @@ func (d Doctor) schemas(tools []driver.Tool) {
 	const most = 8
 	var unchecked []string
 	for _, t := range tools {
-		if whyUncallable(t) != "" {
+		if strings.HasPrefix(commentOf(t), uncallablePrefix) {
 			continue // its parameter has a hint, for which there is no schema
 		}
 		properties, _ := jsontool.Input(t)["properties"].(jsontool.Schema)

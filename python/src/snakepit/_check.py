@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import difflib
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
@@ -23,9 +23,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from snakepit._values import Quoted
-
-_REFUSALS: Final = (errors.InvalidArgumentsError, TypeError, AttributeError)
-"""The last two come from a validator that takes a text for a number, or a number for a text."""
 
 
 class Checker:
@@ -63,9 +60,7 @@ class Checker:
             text = f"Unexpected text that isn't UTF-8 at {path}"
             raise errors.InvalidArgumentsError(text, path=path) from None
         except Misfit as e:
-            path += e.path
-            text = f"{e.text()} at {path}"
-            raise errors.InvalidArgumentsError(text, path=path) from None
+            raise _refusal(e, path) from None
         except RecursionError:
             text = f"the value is nested too deep at {path}"
             raise errors.InvalidArgumentsError(text, path=path) from None
@@ -74,17 +69,27 @@ class Checker:
         """Is check for a value in which some texts may stand for numbers."""
         if quoted is None:
             return self.check(value, path)
-        failures: list[Exception] = []
+        failure: Exception | None = None
         try:
             for reading in readings(self.node, value, quoted):
                 try:
-                    return self.check(reading, path)
-                except _REFUSALS as e:
-                    failures.append(e)
-        except RecursionError:
-            return self.check(value, path)  # says that it's nested too deep
-        refusals = [e for e in failures if isinstance(e, errors.InvalidArgumentsError)]
-        raise (refusals or failures)[0]
+                    return self.node.convert(reading, {})
+                except Misfit as e:
+                    failure = _refusal(e, path)
+                    if not e.of_type:  # the text was understood, and the number may mean another
+                        break
+                except (TypeError, AttributeError) as e:  # a validator has met the other type
+                    failure = failure or e
+        except (RecursionError, UnicodeEncodeError):
+            failure = None
+        if failure is None:
+            return self.check(value, path)  # says what is wrong
+        raise failure
+
+
+def _refusal(misfit: Misfit, path: str) -> errors.InvalidArgumentsError:
+    path += misfit.path
+    return errors.InvalidArgumentsError(f"{misfit.text()} at {path}", path=path)
 
 
 def why_unfillable(checker: Checker) -> str:

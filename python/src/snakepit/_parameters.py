@@ -31,6 +31,7 @@ _TYPES: Final[dict[str, dict[str, str]]] = {
     "list": {"type": "array"},
     "dict": {"type": "object"},
     "none": {"type": "null"},
+    "nonetype": {"type": "null"},
 }
 _ANYTHING: Final = inspect.signature(lambda *args, **_named: args)
 
@@ -102,7 +103,9 @@ def _property(p: Parameter) -> dict[str, Any]:
     schema: dict[str, Any] = {}
     if p.annotation is not p.empty:
         text = inspect.formatannotation(p.annotation).strip("'")
-        union = re.sub(r"^Optional\[(.*)\]$", r"\1 | None", text)
+        union = re.sub(r"^(?:typing\.)?Annotated\[(\w+),.*\]$", r"\1", text)
+        union = re.sub(r"^Optional\[(.*)\]$", r"\1 | None", union)
+        union = re.sub(r"^Union\[([\w, ]+)\]$", lambda m: m[1].replace(", ", " | "), union)
         options = [_TYPES.get(part.partition("[")[0].lower()) for part in union.split(" | ")]
         schema = {"description": text[:200]}
         if all(options):

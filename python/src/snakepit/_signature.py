@@ -51,8 +51,9 @@ _asdict: Final = msgspec.structs.asdict
 _convert: Final = msgspec.convert
 _SIMPLE: Final = (bool, int, float, str, type(None))
 _MAX_SCHEMA: Final = 256 << 10
-# `snakepit doctor` looks for this at the start of the $comment of an input schema.
+# `snakepit doctor` looks for these at the start of the $comment of an input schema.
 _UNCALLABLE: Final = "can't be called: "
+_PARTLY_CHECKED: Final = "ignores a part of the hint of "
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,8 +102,8 @@ class Signature:
     """Why the tool can't be called; None if it can."""
     ignored: tuple[str, ...]
     """A sentence for each part of a hint that can't be checked."""
-    searches_first: bool
-    """Quoted numbers are looked for first: the check may run user code, or refuses no text."""
+    user_code: bool
+    """The check may run code of the tool's author, so arguments mustn't be checked twice."""
     numbers: frozenset[str] = frozenset()
     """The arguments of ``**kwargs`` that get a quoted number as the number, whatever the hint."""
 
@@ -114,12 +115,13 @@ class Signature:
         Args:
             given: the arguments.
             payload: what they were decoded from. It's searched for quoted numbers: before the check
-                with searches_first, else only if the arguments don't fit.
+                if that runs user code, else only if the arguments don't fit.
 
         Raises:
             InvalidArgumentsError: they don't fit; the error has the path.
         """
-        quoted = _quoted_arguments(payload) if self.searches_first else None
+        searches_first = self.user_code or (self.numbers and self._has_text_for_a_number(given))
+        quoted = _quoted_arguments(payload) if searches_first else None
         extra = self.extra
         try:
             if extra is not None:
@@ -128,12 +130,15 @@ class Signature:
                 named = self._check_each(given, quoted) if quoted else self._check(given)
         except errors.InvalidArgumentsError:
             self._refuse_if_unfillable()
-            if self.searches_first or not (quoted := _quoted_arguments(payload)):
+            if searches_first or not (quoted := _quoted_arguments(payload)):
                 raise
             named = self._check_extra(given, extra, quoted)
         if not self.positional:
             return [], named
         return [named.pop(name) for name in self.positional], named
+
+    def _has_text_for_a_number(self, given: object) -> bool:
+        return isinstance(given, dict) and any(type(given.get(n)) is str for n in self.numbers)
 
     def _refuse_if_unfillable(self) -> None:
         if self.unfillable is not None:
@@ -282,6 +287,7 @@ class _Reader:
         self._hints = hints_of(name, function, owner)
         self._reader = Reader()
         self._ignored: list[str] = []
+        self._partly_checked: dict[str, None] = {}  # the parameters, in their order
         self._context = self._input = ""
         self._item = self._check("", Any)
         self._extra: Checker | None = None
@@ -312,7 +318,7 @@ class _Reader:
             name=self._tool,
             unfillable=unfillable,
             ignored=tuple(self._ignored),
-            searches_first=any(c is not None and c.user_code for c in checkers),
+            user_code=any(c is not None and c.user_code for c in checkers),
         )
 
     def _take(self, p: inspect.Parameter) -> None:
@@ -354,6 +360,7 @@ class _Reader:
             raise DefinitionError(msg) from e
         for why in self._reader.take_ignored():
             self._ignored.append(f"a part of the hint of {parameter!r} is ignored: {why}")
+            self._partly_checked[parameter] = None
         return checker
 
     def _unfillable(self) -> Unfillable | None:
@@ -399,6 +406,8 @@ class _Reader:
             schema["additionalProperties"] = self._extra.node.schema(defs) or True
         if unfillable is not None:
             schema["$comment"] = unfillable.text()
+        elif self._partly_checked:
+            schema["$comment"] = _PARTLY_CHECKED + ", ".join(map(repr, self._partly_checked))
         return _written(schema, defs) or '{"type": "object"}'
 
     def _output_schema(self, hint: Any) -> str:

@@ -203,10 +203,7 @@ def unchecked_tool(
 
     The schema refuses nothing. Where it names a number, a quoted number arrives as the number.
     """
-    numbers = _numbers_in(schema)
-    signature = replace(
-        _unchecked(), input_schema=json.dumps(schema), numbers=numbers, searches_first=bool(numbers)
-    )
+    signature = replace(_unchecked(), input_schema=json.dumps(schema), numbers=_numbers_in(schema))
     return Tool(name, about[:1000], False, "interrupt", function, signature)
 
 

@@ -19,6 +19,8 @@ def in_terms_of(value: object, bound: Any) -> Any:
             return Decimal(str(bound))
         if isinstance(value, dt.timedelta) and kind in (int, float):
             return dt.timedelta(seconds=bound)
+        if isinstance(value, dt.datetime) and kind is str and len(bound) == len("2000-01-01"):
+            return in_terms_of(value, dt.date.fromisoformat(bound))
         if isinstance(value, dt.datetime) and kind is dt.date:
             return dt.datetime.combine(bound, dt.time(), value.tzinfo)
         if kind is str and type(value) in _READ_FROM_TEXT:

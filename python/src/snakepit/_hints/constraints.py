@@ -9,6 +9,7 @@ import math
 import operator
 import re
 import sys
+from collections.abc import Set as AbstractSet
 from collections.abc import Sized
 from decimal import Decimal
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, get_args, get_origin
@@ -127,7 +128,9 @@ def _try_on_sample(rules: Iterable[Rule], base: Node) -> None:
         return
     is_container = type(base.sample) is tuple  # the sample stands for sets, lists and maps too
     for rule in rules:
-        if rule.is_own_code or (is_container and isinstance(rule.bound, Sized)):
+        if rule.is_own_code or (
+            is_container and isinstance(rule.bound, AbstractSet | list | tuple)
+        ):
             continue
         try:
             rule.holds(base.sample)
@@ -173,7 +176,8 @@ def _title(test: Any, prefix: str = "") -> str:
 
 
 def _predicate(test: Callable[[Any], Any], *, negated: bool) -> Rule:
-    is_own_code = not (inspect.isbuiltin(test) or inspect.ismethoddescriptor(test))
+    inner = getattr(test, "func", test) if type(test).__name__ == "Not" else test
+    is_own_code = not (inspect.isbuiltin(inner) or inspect.ismethoddescriptor(inner))
     if negated:
         return Rule(lambda value: not test(value), _title(test, "not "), is_own_code=is_own_code)
     return Rule(test, _title(test), is_own_code=is_own_code)
@@ -282,16 +286,31 @@ def is_instance(value: object, node: Node) -> bool:
 def warning_of_skips(base: Node) -> Callable[[object], None]:
     """Gives what is called for a value that passes a constraint untested. It warns of the first."""
     # In a union a bound is for the types that it can be applied to.
-    is_due = not isinstance(_unannotated(base), OneOf)
+    is_due = len(_types_of(base)) == 1
 
     def warn(value: object) -> None:
         nonlocal is_due
-        if is_due:
+        if is_due and value is not None:
             is_due = False
             text = "a constraint on `%s` is ignored, since it can't test a value of type %s"
             _logger.warning(text, base.name, type_name(type(value)))
 
     return warn
+
+
+def _types_of(node: Node) -> list[Node]:
+    """Gives the options of a union but for None; of any other hint, that hint."""
+    node = _unannotated(node)
+    return [o for o in node.options if o.name != "null"] if isinstance(node, OneOf) else [node]
+
+
+def _can_test(rule: Rule, node: Node) -> bool:
+    """Reports whether a rule is known to apply to a type."""
+    try:
+        _try_on_sample([rule], node)
+    except HintError:
+        return False
+    return rule.is_own_code or node.sample is not NOT_NATIVE
 
 
 def _has_no_length(node: Node) -> bool:
@@ -368,15 +387,17 @@ class Constrained(Node):
             Misfit: one doesn't hold.
         """
         for rule in self._extra.rules:
+            raised = ""
             try:
                 holds = rule.holds(made)
-            except Exception:  # noqa: BLE001  tests are the tool's code
-                holds = self._may_not_apply(rule, made)
+            except Exception as e:  # noqa: BLE001  tests are the tool's code
+                holds = not isinstance(e, ArithmeticError) and self._may_not_apply(rule, made)
+                raised = f"; the test has raised {type(e).__name__}" if rule.is_own_code else ""
                 if holds:
                     self._warn_of_skip(made)
             if not holds:
                 name = self.name.removesuffix(" | null")
-                msg = f"Expected `{name}` {rule.says}"
+                msg = f"Expected `{name}` {rule.says}{raised}"
                 raise Misfit(msg)
         return made
 
@@ -385,8 +406,8 @@ class Constrained(Node):
         if differs_in_zone(made, rule.bound):
             return False
         if isinstance(self.base, OneOf):  # a bound is for the types that it can be applied to
-            types = [option for option in self.base.options if option.name != "null"]
-            return made is None or len(types) > 1 or not rule.is_own_code
+            types = _types_of(self.base)
+            return made is None or len(types) != 1 or not _can_test(rule, types[0])
         is_length = any(keyword in _LENGTHS["str"] for keyword in rule.schema)
         return is_length and _has_no_length(self.base)
 

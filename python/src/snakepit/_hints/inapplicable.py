@@ -71,6 +71,8 @@ def _guarded(constraint: Callable[..., Any], may_pass: Callable[[Any], bool]) ->
         fitted = {name: in_terms_of(value, b) for name, b in bounds.items() if name in _BOUNDS}
         try:
             return constraint(value, *handler, **fitted)
+        except ArithmeticError:  # a Decimal that is NaN, or too large for its precision
+            raise ValueError("the number can't be tested") from None
         except TypeError as e:
             if "apply constraint" not in str(e):
                 raise

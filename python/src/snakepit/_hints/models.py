@@ -46,6 +46,7 @@ _RAW: Final = (
     "Json",
     "EncodedBytes",
     "Discriminator",
+    "UrlConstraints",  # pydantic tests only a URL that it has read itself
 )
 
 
@@ -194,8 +195,12 @@ class Validated(Node):
         return {"description": self.name}
 
 
-def as_validator(verify: Callable[[Any], Any]) -> Any:
-    """Makes a part of Annotated of a test that pydantic doesn't know; the test raises Misfit."""
+def with_test(metadata: list[Any], verify: Callable[[Any], Any]) -> list[Any]:
+    """Adds a test, which raises Misfit, to the parts of an Annotated hint.
+
+    It comes before the first validator that may change a value which has its type. Any earlier, it
+    would part pydantic's own constraints from that type.
+    """
 
     def validate(value: Any) -> Any:
         try:
@@ -203,7 +208,13 @@ def as_validator(verify: Callable[[Any], Any]) -> Any:
         except Misfit as e:
             raise ValueError(e.text()) from None
 
-    return sys.modules["pydantic"].AfterValidator(validate)
+    place = len(metadata)
+    for i, item in reversed(list(enumerate(metadata))):
+        if type(item).__name__ == "PlainValidator":  # it replaces all that comes before it
+            break
+        if type(item).__name__ == "AfterValidator":
+            place = i
+    return [*metadata[:place], sys.modules["pydantic"].AfterValidator(validate), *metadata[place:]]
 
 
 def accepted_metadata(inner: Any, metadata: Iterable[Any]) -> list[Any]:
@@ -267,10 +278,15 @@ def _has_serializer(field: Any) -> bool:
     return any("Serializer" in type(m).__name__ for m in field.metadata)
 
 
+_OF_TYPE: Final = ("_type", "_parsing", "literal_error", "enum", "is_instance_of")
+"""The ends of pydantic's names for the errors of a value that has another type."""
+
+
 def _misfit(e: Any, value: Any) -> Misfit:
     first, *more = e.errors(include_url=False, include_context=False, include_input=False)
     others = f", and {len(more)} more" if more else ""
     misfit = Misfit(first["msg"][:500] + others)
+    misfit.of_type = all(error["type"].endswith(_OF_TYPE) for error in (first, *more))
     for part in reversed(_place(first["loc"], value, missing=first["type"] == "missing")):
         misfit = misfit.in_item(part) if isinstance(part, int) else misfit.in_field(str(part))
     return misfit

@@ -37,6 +37,8 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
         self.path = path
         self.depth = 0
         self.keys: list[str] = []
+        self.of_type = False
+        """pydantic has refused the value for its type alone, not for a bound or in a validator."""
 
     def in_item(self, index: int) -> Misfit:
         """Says that the value is an item of a list."""
@@ -62,6 +64,7 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
         made = Misfit(self.what, self.path)
         made.depth = self.depth
         made.keys = list(self.keys)
+        made.of_type = self.of_type
         return made
 
     def text(self) -> str:

@@ -137,9 +137,13 @@ class Reader:
     def _annotated(self, hint: Any) -> Node:
         inner, *metadata = get_args(hint)
         base = self.read(inner)
-        extra = constraints.read_extra(metadata, base, self._ignored.append)
+        unfit: list[str] = []
+        extra = constraints.read_extra(metadata, base, unfit.append)
+        # A validator may make a value of another type, to which the constraint does apply.
+        if not any(type(item).__name__.endswith("Validator") for item in metadata):
+            self._ignored += unfit
         if extra.pydantic:
-            metadata = [self._for_pydantic(item, base) for item in metadata]
+            metadata = self._for_pydantic(metadata, base)
             try:
                 raw = any(map(models.takes_raw, metadata))
                 return models.Validated(Annotated[(inner, *metadata)], base, raw=raw)
@@ -150,18 +154,19 @@ class Reader:
                 return models.Validated(Annotated[(inner, *kept)], base, raw=raw)
         return constraints.Constrained(hint, base, extra) if extra != constraints.Extra() else base
 
-    def _for_pydantic(self, item: Any, base: Node) -> Any:
-        """Makes a validator of a msgspec.Meta with constraints, since pydantic passes over it."""
-        if type(item) is not msgspec.Meta or "pydantic" not in sys.modules:
-            return item
-        extra = constraints.read_extra([item], base, self._ignored.append)
-        if not extra.rules:
-            return item
-        try:
-            return models.as_validator(constraints.Constrained(base.hint, base, extra).verify)
-        except HintError as e:
-            self._ignored.append(str(e))
-            return item
+    def _for_pydantic(self, metadata: list[Any], base: Node) -> list[Any]:
+        """Adds a validator for the constraints of each msgspec.Meta, which pydantic passes over."""
+        for meta in [item for item in metadata if type(item) is msgspec.Meta]:
+            extra = constraints.read_extra([meta], base, self._ignored.append)
+            if not extra.rules or "pydantic" not in sys.modules:
+                continue
+            try:
+                verify = constraints.Constrained(base.hint, base, extra).verify
+            except HintError as e:
+                self._ignored.append(str(e))
+            else:
+                metadata = models.with_test(metadata, verify)
+        return metadata
 
     def _union(self, hint: Any) -> Node:
         options = [a for a in get_args(hint) if a is not msgspec.UnsetType]

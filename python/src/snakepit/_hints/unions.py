@@ -67,13 +67,16 @@ class OneOf(Node):
             raise tried[known][1].copy()
         plain = without_numpy(value)
         nearest: Misfit | None = None
+        of_type = False
         for option in sorted(self.options, key=lambda o: not o.holds(plain)):
             try:
                 return option.convert(value, tried)
             except Misfit as e:
+                of_type = of_type or e.of_type
                 if nearest is None or e.depth > nearest.depth:
                     nearest = e
         failure = self._failure(value, nearest)
+        failure.of_type = of_type
         if isinstance(value, collections.abc.Mapping | list | tuple):
             tried[known] = (value, failure.copy())  # the value is kept so that its id stays its own
         raise failure

@@ -25,6 +25,7 @@ _MAP_HEADS: Final = frozenset((*range(0x80, 0x90), 0xDE, 0xDF))
 _EXT_HEADS: Final = frozenset((*range(0xC7, 0xCA), *range(0xD4, 0xD9)))
 _SMALL_MAP_HEADS: Final = range(0x80, 0x90)
 _BIN_32: Final = 0xC6
+_STR_32: Final = 0xDB
 _EXT_32: Final = 0xC9
 _EXT_32_CODE: Final = slice(5, 6)
 _LARGE: Final = 1 << 16
@@ -54,10 +55,10 @@ def _find(data: memoryview) -> Quoted | None:
 
 
 def _is_buffer(data: memoryview) -> bool:
-    """Reports whether a large value is bytes, an array or another extension without parts."""
+    """Reports whether a large value is bytes, text, an array or another extension without parts."""
     if data[0] == _EXT_32:
         return int.from_bytes(data[_EXT_32_CODE], signed=True) not in (codes.TUPLE, codes.MAP)
-    return data[0] == _BIN_32
+    return data[0] in (_BIN_32, _STR_32)
 
 
 def _parts(data: memoryview) -> dict[Any, Raw]:
