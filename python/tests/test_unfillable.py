@@ -165,13 +165,19 @@ def test_meta_holds_beside_what_only_pydantic_knows(beside: Any, order: int) -> 
     assert "length <= 3" in refusal(hint, "aaaa").message
 
 
-@pytest.mark.parametrize("order", [1, -1])
-def test_meta_tests_the_value_before_a_validator_changes_it(order: int) -> None:
-    hint = Annotated[
-        (str, *[msgspec.Meta(pattern="^[0-4]+$"), pydantic.AfterValidator(int)][::order])
-    ]
+def test_meta_tests_the_value_at_its_place_among_validators() -> None:
+    small, lower = msgspec.Meta(pattern="^[a-z]+$"), pydantic.AfterValidator(str.lower)
+    assert "matching regex" in refusal(Annotated[str, small, lower], "AB").message
+    assert take(Annotated[str, lower, small], "AB") == "ab"
+    assert "matching regex" in refusal(Annotated[str, lower, small], "A1").message
+
+
+def test_meta_that_cannot_test_what_a_validator_made_is_ignored_with_a_warning(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    hint = Annotated[str, pydantic.AfterValidator(int), msgspec.Meta(pattern="^[0-9]+$")]
     assert take(hint, "12") == 12
-    assert "matching regex" in refusal(hint, "15").message
+    assert "can't test a value of type int" in caplog.text
 
 
 def test_meta_changes_nothing_about_pydantics_constraints() -> None:

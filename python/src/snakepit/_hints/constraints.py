@@ -380,8 +380,12 @@ class Constrained(Node):
     def convert(self, value: Any, tried: Tried) -> Any:
         return self.verify(self.base.convert(value, tried))
 
-    def verify(self, made: Any) -> Any:
+    def verify(self, made: Any, *, changed: bool = False) -> Any:
         """Applies the rules to a value that has the type, and gives it back.
+
+        Args:
+            made: the value.
+            changed: a validator may have made a value of another type, which no rule is meant for.
 
         Raises:
             Misfit: one doesn't hold.
@@ -391,7 +395,8 @@ class Constrained(Node):
             try:
                 holds = rule.holds(made)
             except Exception as e:  # noqa: BLE001  tests are the tool's code
-                holds = not isinstance(e, ArithmeticError) and self._may_not_apply(rule, made)
+                is_other = changed and not is_instance(made, self.base)
+                holds = is_other or self._may_not_apply(rule, made, e)
                 raised = f"; the test has raised {type(e).__name__}" if rule.is_own_code else ""
                 if holds:
                     self._warn_of_skip(made)
@@ -401,9 +406,9 @@ class Constrained(Node):
                 raise Misfit(msg)
         return made
 
-    def _may_not_apply(self, rule: Rule, made: Any) -> bool:
+    def _may_not_apply(self, rule: Rule, made: Any, raised: Exception) -> bool:
         """Tells whether a value passes when a rule can't be applied to it."""
-        if differs_in_zone(made, rule.bound):
+        if isinstance(raised, ArithmeticError) or differs_in_zone(made, rule.bound):
             return False
         if isinstance(self.base, OneOf):  # a bound is for the types that it can be applied to
             types = _types_of(self.base)

@@ -195,25 +195,25 @@ class Validated(Node):
         return {"description": self.name}
 
 
-def with_test(metadata: list[Any], verify: Callable[[Any], Any]) -> list[Any]:
-    """Adds a test, which raises Misfit, to the parts of an Annotated hint.
+def with_test(metadata: list[Any], item: object, verify: Callable[..., Any]) -> list[Any]:
+    """Adds Constrained.verify to the parts of an Annotated hint, for an item that pydantic ignores.
 
-    It comes before the first validator that may change a value which has its type. Any earlier, it
-    would part pydantic's own constraints from that type.
+    It stands before the next validator that may change the value. At the item's own place it would
+    part pydantic's constraints from their type, and a PlainValidator would replace it.
     """
+    kinds = [type(part).__name__ for part in metadata]
+    start = max(
+        i for i, part in enumerate(metadata) if part is item or kinds[i] == "PlainValidator"
+    )
+    place = next((i for i in range(start, len(kinds)) if kinds[i] == "AfterValidator"), len(kinds))
+    changed = "AfterValidator" in kinds[:place]
 
     def validate(value: Any) -> Any:
         try:
-            return verify(value)
+            return verify(value, changed=changed)
         except Misfit as e:
             raise ValueError(e.text()) from None
 
-    place = len(metadata)
-    for i, item in reversed(list(enumerate(metadata))):
-        if type(item).__name__ == "PlainValidator":  # it replaces all that comes before it
-            break
-        if type(item).__name__ == "AfterValidator":
-            place = i
     return [*metadata[:place], sys.modules["pydantic"].AfterValidator(validate), *metadata[place:]]
 
 

@@ -165,7 +165,7 @@ class Reader:
             except HintError as e:
                 self._ignored.append(str(e))
             else:
-                metadata = models.with_test(metadata, verify)
+                metadata = models.with_test(metadata, meta, verify)
         return metadata
 
     def _union(self, hint: Any) -> Node:
