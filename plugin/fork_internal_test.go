@@ -165,7 +165,11 @@ func intOf(t *testing.T, v any) int64 {
 // forkserverOf is the process that workers of an instance are forked from.
 func forkserverOf(t *testing.T, w driver.Worker) driver.Process {
 	t.Helper()
-	id, err := proc.Identify(int(intOf(t, looks(t, w)["forkserver"])))
+	said := looks(t, w)
+	if said["forked"] != true {
+		t.Fatal("the worker wasn't forked")
+	}
+	id, err := proc.Identify(int(intOf(t, said["forkserver"])))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -273,6 +273,11 @@ func (p *hostProcess) died() {
 func (h testHost) comeBack(t *testing.T) (*Launcher, *logLines) {
 	t.Helper()
 	lines := newLogLines()
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the launcher's log:\n%s", lines)
+		}
+	})
 	l, records, err := h.launcher(hclog.New(&hclog.LoggerOptions{Output: lines, Level: hclog.Debug}))
 	if err != nil {
 		t.Fatal(err)
