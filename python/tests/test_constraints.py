@@ -3,6 +3,7 @@
 import dataclasses
 import datetime as dt
 import re
+from collections.abc import Iterable
 from decimal import Decimal
 from pathlib import PurePosixPath
 from typing import Annotated, Any, NotRequired, TypedDict
@@ -47,6 +48,9 @@ from hinted import refusal, schema_of, signature_of, take
         (Annotated[int | None, at.Gt(0)], None, 0, {"exclusiveMinimum": 0}),
         (Annotated[int, at.Gt(0)] | None, None, 0, {}),
         (Annotated[np.ndarray, at.MinLen(2)], [1, 2], [1], {}),
+        (Annotated[np.ndarray, at.Gt(0)], [1, 2], [1, 0], {}),
+        (Annotated[Iterable[int], at.MaxLen(1)], [1], [1, 2], {}),
+        (Annotated[list[int] | None, at.MaxLen(1)], [1], [1, 2], {}),
     ],
 )
 def test_constraint_is_checked_and_shown(
@@ -98,10 +102,14 @@ def test_value_for_which_a_predicate_raises_is_refused_also_if_it_may_be_none() 
 
 @pytest.mark.parametrize("constraint", [at.MaxLen(2), pydantic.Field(pattern="csv$")])
 @pytest.mark.parametrize("kind", [PurePosixPath, PurePosixPath | None])
-def test_constraint_that_cannot_test_a_value_is_warned_of_once(
+def test_constraint_that_cannot_test_a_value_is_warned_of(
     kind: Any, constraint: Any, caplog: pytest.LogCaptureFixture
 ) -> None:
-    signature = signature_of(Annotated[kind, constraint])
+    assert take(Annotated[kind, constraint], "abc") == PurePosixPath("abc")
+    assert "tool 'f': a part of the hint of 'x' is ignored" in caplog.text
+    caplog.clear()
+    # Behind a validator it shows only with a value, and is said once.
+    signature = signature_of(Annotated[kind, pydantic.AfterValidator(lambda v: v), constraint])
     for _ in range(2):
         assert signature.bind({"x": "abc"})[1] == {"x": PurePosixPath("abc")}
     assert caplog.text.count("is ignored, since it can't test a value of type pathlib.Pure") == 1

@@ -194,10 +194,13 @@ def test_meta_changes_nothing_about_pydantics_constraints() -> None:
 @pytest.mark.parametrize(
     "beside", [(), (pydantic.BeforeValidator(unchanged),), (pydantic.AfterValidator(unchanged),)]
 )
-def test_time_without_a_zone_does_not_pass_a_bound_with_one(kind: Any, beside: Any) -> None:
-    hint = Annotated[(kind, *beside, pydantic.Field(gt=dt.datetime(2030, 1, 1, tzinfo=dt.UTC)))]
-    assert take(hint, "2031-01-01T00:00:00Z").year == 2031
-    assert refusal(hint, "1999-01-01T00:00:00").path == "$.x"
+@pytest.mark.parametrize(("zone", "end"), [(dt.UTC, ""), (None, "Z")])
+def test_times_of_which_one_has_no_zone_are_compared_by_their_clocks(
+    kind: Any, beside: Any, zone: Any, end: str
+) -> None:
+    hint = Annotated[(kind, *beside, pydantic.Field(gt=dt.datetime(2030, 1, 1, tzinfo=zone)))]
+    assert take(hint, f"2031-01-01T00:00:00{end}").year == 2031
+    assert refusal(hint, f"1999-01-01T00:00:00{end}").path == "$.x"
 
 
 @pytest.mark.parametrize("kind", [int, int | None])

@@ -12,7 +12,19 @@ _READ_FROM_TEXT: Final = (int, float, dt.date, dt.datetime, dt.time, dt.timedelt
 
 
 def in_terms_of(value: object, bound: Any) -> Any:
-    """Gives a bound in a value's type, as pydantic reads it; the bound itself if it has no such."""
+    """Gives a bound as pydantic compares it with a value; the bound itself if it has no such form.
+
+    If only one of two times has a timezone, what their clocks show is compared.
+    """
+    bound = _in_type_of(value, bound)
+    for kind in (dt.datetime, dt.time):
+        if isinstance(value, kind) and isinstance(bound, kind):
+            is_alike = (value.utcoffset() is None) == (bound.utcoffset() is None)
+            return bound if is_alike else bound.replace(tzinfo=value.tzinfo)
+    return bound
+
+
+def _in_type_of(value: object, bound: Any) -> Any:
     kind = type(bound)
     try:
         if isinstance(value, Decimal) and kind in (float, str):
@@ -20,20 +32,11 @@ def in_terms_of(value: object, bound: Any) -> Any:
         if isinstance(value, dt.timedelta) and kind in (int, float):
             return dt.timedelta(seconds=bound)
         if isinstance(value, dt.datetime) and kind is str and len(bound) == len("2000-01-01"):
-            return in_terms_of(value, dt.date.fromisoformat(bound))
+            return dt.datetime.fromisoformat(bound)
         if isinstance(value, dt.datetime) and kind is dt.date:
-            return dt.datetime.combine(bound, dt.time(), value.tzinfo)
+            return dt.datetime.combine(bound, dt.time())
         if kind is str and type(value) in _READ_FROM_TEXT:
             return msgspec.convert(bound, type(value), strict=False)
     except (ArithmeticError, ValueError, msgspec.ValidationError):
         pass
     return float(bound) if kind is Decimal and type(value) is float else bound
-
-
-def differs_in_zone(value: object, bound: object) -> bool:
-    """Reports whether two times can't be compared only because one of them has no timezone."""
-    bound = in_terms_of(value, bound)
-    for kind in (dt.datetime, dt.time):
-        if isinstance(value, kind) and isinstance(bound, kind):
-            return (value.utcoffset() is None) != (bound.utcoffset() is None)
-    return False

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import abc
+import enum
 import inspect
 import logging
 import math
@@ -18,7 +19,7 @@ import msgspec
 from typing_extensions import override
 
 from snakepit._hints import containers
-from snakepit._hints.bounds import differs_in_zone, in_terms_of
+from snakepit._hints.bounds import in_terms_of
 from snakepit._hints.node import (
     NOT_NATIVE,
     Definitions,
@@ -115,11 +116,37 @@ def _read_one(item: Any, base: Node, extra: Extra) -> None:
     elif _is_pydantic(item) or hasattr(kind, "__get_pydantic_core_schema__"):
         extra.exact = False
         extra.pydantic = True
+        if getattr(item, "pattern", None) is not None:
+            _refuse_unless_text(base)
     elif known is not None and isinstance(item, known.BaseMetadata):
         extra.exact = False
         rules = _rules_of(item, base)
-        _try_on_sample(rules, base)
+        if len(types := _types_of(base)) == 1:
+            _try_on_sample(rules, types[0])
+            _refuse_length_of_unsized(rules, types[0])
         extra.rules += rules
+
+
+def _refuse_unless_text(base: Node) -> None:
+    """Raises HintError for a pattern on a type whose values are never text."""
+    types = _types_of(base)
+    kind = _class_of(types[0]) if len(types) == 1 else None
+    if not isinstance(kind, type) or is_open(types[0]):
+        return
+    if not issubclass(kind, str | bytes | bytearray | enum.Enum):
+        msg = f"a pattern can't test a value of `{base.name}`"
+        raise HintError(msg)
+
+
+def _refuse_length_of_unsized(rules: Iterable[Rule], node: Node) -> None:
+    """Raises HintError for a length on a class that has none."""
+    if any(map(_is_length, rules)) and _class_of(node) is not Literal and _has_no_length(node):
+        msg = f"a value of `{node.name}` has no length"
+        raise HintError(msg)
+
+
+def _is_length(rule: Rule) -> bool:
+    return any(keyword in _LENGTHS["str"] for keyword in rule.schema)
 
 
 def _try_on_sample(rules: Iterable[Rule], base: Node) -> None:
@@ -283,17 +310,17 @@ def is_instance(value: object, node: Node) -> bool:
     return node.holds(value) or (type(kind) in (type, abc.ABCMeta) and isinstance(value, kind))
 
 
-def warning_of_skips(base: Node) -> Callable[[object], None]:
+def warning_of_skips(base: Node) -> Callable[[object, str], None]:
     """Gives what is called for a value that passes a constraint untested. It warns of the first."""
     # In a union a bound is for the types that it can be applied to.
     is_due = len(_types_of(base)) == 1
 
-    def warn(value: object) -> None:
+    def warn(value: object, which: str) -> None:
         nonlocal is_due
         if is_due and value is not None:
             is_due = False
-            text = "a constraint on `%s` is ignored, since it can't test a value of type %s"
-            _logger.warning(text, base.name, type_name(type(value)))
+            text = "a constraint on `%s` is ignored, since it can't test a value of type %s (%s)"
+            _logger.warning(text, base.name, type_name(type(value)), which)
 
     return warn
 
@@ -318,6 +345,8 @@ def _has_no_length(node: Node) -> bool:
     kind = _class_of(node)
     if kind is Literal:
         return True  # as in a union, a length is for the values that have one
+    if isinstance(_unannotated(node), containers.Sequence | containers.Map):
+        return False  # of an Iterable a list is made, for example
     return isinstance(kind, type) and not is_open(node) and not issubclass(kind, Sized)
 
 
@@ -394,12 +423,14 @@ class Constrained(Node):
             raised = ""
             try:
                 holds = rule.holds(made)
+                if type(holds) is not bool:  # an array has been tested item by item, for example
+                    holds = bool(holds.all() if hasattr(holds, "all") else holds)
             except Exception as e:  # noqa: BLE001  tests are the tool's code
                 is_other = changed and not is_instance(made, self.base)
                 holds = is_other or self._may_not_apply(rule, made, e)
                 raised = f"; the test has raised {type(e).__name__}" if rule.is_own_code else ""
                 if holds:
-                    self._warn_of_skip(made)
+                    self._warn_of_skip(made, rule.says)
             if not holds:
                 name = self.name.removesuffix(" | null")
                 msg = f"Expected `{name}` {rule.says}{raised}"
@@ -408,13 +439,12 @@ class Constrained(Node):
 
     def _may_not_apply(self, rule: Rule, made: Any, raised: Exception) -> bool:
         """Tells whether a value passes when a rule can't be applied to it."""
-        if isinstance(raised, ArithmeticError) or differs_in_zone(made, rule.bound):
+        if isinstance(raised, ArithmeticError):
             return False
         if isinstance(self.base, OneOf):  # a bound is for the types that it can be applied to
             types = _types_of(self.base)
             return made is None or len(types) != 1 or not _can_test(rule, types[0])
-        is_length = any(keyword in _LENGTHS["str"] for keyword in rule.schema)
-        return is_length and _has_no_length(self.base)
+        return _is_length(rule) and _has_no_length(self.base)
 
     @override
     def holds(self, value: object) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._hints.bounds import differs_in_zone, in_terms_of
+from snakepit._hints.bounds import in_terms_of
 from snakepit._hints.constraints import is_instance, is_open, warning_of_skips
 
 if TYPE_CHECKING:
@@ -33,10 +33,10 @@ def validator_of(adapter: Any, base: Node, *, raw: bool) -> Any:
     """
     warn_of_skip = warning_of_skips(base)
 
-    def may_pass(value: Any) -> bool:
+    def may_pass(value: Any, why: str) -> bool:
         if is_open(base) or (raw and not is_instance(value, base)):
             return False
-        warn_of_skip(value)
+        warn_of_skip(value, why)
         return True
 
     schema = _guarded_schema(adapter.core_schema, may_pass)
@@ -45,7 +45,7 @@ def validator_of(adapter: Any, base: Node, *, raw: bool) -> Any:
     return sys.modules["pydantic_core"].SchemaValidator(schema)
 
 
-def _guarded_schema(part: Any, may_pass: Callable[[Any], bool]) -> Any:
+def _guarded_schema(part: Any, may_pass: Callable[[Any, str], bool]) -> Any:
     """Copies a part of a core schema if it has constraint functions; models share their schemas."""
     if type(part) in (list, tuple):
         items = [_guarded_schema(item, may_pass) for item in part]
@@ -64,7 +64,9 @@ def _is_constraint(function: Any) -> bool:
     return callable(plain) and str(getattr(plain, "__module__", "")).startswith("pydantic._")
 
 
-def _guarded(constraint: Callable[..., Any], may_pass: Callable[[Any], bool]) -> Callable[..., Any]:
+def _guarded(
+    constraint: Callable[..., Any], may_pass: Callable[[Any, str], bool]
+) -> Callable[..., Any]:
     bounds = getattr(constraint, "keywords", {})  # a functools.partial has them
 
     def check(value: Any, *handler: Any) -> Any:
@@ -76,7 +78,7 @@ def _guarded(constraint: Callable[..., Any], may_pass: Callable[[Any], bool]) ->
         except TypeError as e:
             if "apply constraint" not in str(e):
                 raise
-            if any(differs_in_zone(value, b) for b in fitted.values()) or not may_pass(value):
+            if not may_pass(value, str(e).partition(" to supplied value")[0]):
                 raise ValueError(str(e)) from None
             return value
 
