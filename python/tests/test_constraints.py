@@ -151,6 +151,7 @@ class Odd(at.BaseMetadata):
         (Annotated[int, Odd()], "Odd can't be checked"),
         (Annotated[int, at.MinLen(2)], r"has no len\(\)"),
         (Annotated[int, at.Predicate(str.islower)], "doesn't apply to a 'int'"),
+        (Annotated[float, pydantic.Field(decimal_places=1)], "decimal_places can't test"),
         (Annotated[str, at.Gt(2)], "not supported between"),
     ],
 )

@@ -4,7 +4,7 @@ import dataclasses
 import datetime as dt
 import json
 import socket
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Annotated, Any, SupportsInt
 
 import annotated_types as at
@@ -90,6 +90,7 @@ class Order:
         (at.IsNotNan[list[float]], [1.0], [1.0]),
         (Annotated[list[str], at.Gt("a")], ["a"], ["a"]),
         (Annotated[str | None, at.Gt(0)], "a", "a"),
+        (Annotated[list[int] | None, at.Predicate(lambda v: v > 0)], [1], [1]),
         (Order, {"count": 5, "sockets": []}, Order(5, [])),
         (any, "a", "a"),
         (np.array, [1], [1]),
@@ -172,12 +173,18 @@ def test_meta_tests_the_value_at_its_place_among_validators() -> None:
     assert "matching regex" in refusal(Annotated[str, lower, small], "A1").message
 
 
-def test_meta_that_cannot_test_what_a_validator_made_is_ignored_with_a_warning(
-    caplog: pytest.LogCaptureFixture,
-) -> None:
-    hint = Annotated[str, pydantic.AfterValidator(int), msgspec.Meta(pattern="^[0-9]+$")]
-    assert take(hint, "12") == 12
-    assert "can't test a value of type int" in caplog.text
+def test_meta_behind_a_validator_may_be_meant_for_the_value_as_sent() -> None:
+    share = Annotated[float, pydantic.AfterValidator(lambda v: v / 100), msgspec.Meta(ge=1)]
+    assert take(share, 50) == 0.5
+    assert ">= 1" in refusal(share, 0).message
+    digits = Annotated[str, pydantic.AfterValidator(int), msgspec.Meta(pattern="^[0-9]+$")]
+    assert take(digits, "12") == 12
+    assert "matching regex" in refusal(digits, "-1").message
+
+
+def test_meta_does_not_refuse_the_iterator_that_pydantic_makes() -> None:
+    hint = Annotated[Iterable[int], pydantic.BeforeValidator(unchanged), msgspec.Meta(max_length=3)]
+    assert list(take(hint, [1])) == [1]
 
 
 def test_meta_changes_nothing_about_pydantics_constraints() -> None:

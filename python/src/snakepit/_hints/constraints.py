@@ -10,8 +10,8 @@ import math
 import operator
 import re
 import sys
+from collections.abc import Iterator, Sized
 from collections.abc import Set as AbstractSet
-from collections.abc import Sized
 from decimal import Decimal
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, get_args, get_origin
 
@@ -116,8 +116,9 @@ def _read_one(item: Any, base: Node, extra: Extra) -> None:
     elif _is_pydantic(item) or hasattr(kind, "__get_pydantic_core_schema__"):
         extra.exact = False
         extra.pydantic = True
-        if getattr(item, "pattern", None) is not None:
-            _refuse_unless_text(base)
+        for name, kinds in _ONLY_FOR.items():
+            if getattr(item, name, None) is not None:
+                _refuse_unless(kinds, name, base)
     elif known is not None and isinstance(item, known.BaseMetadata):
         extra.exact = False
         rules = _rules_of(item, base)
@@ -127,14 +128,20 @@ def _read_one(item: Any, base: Node, extra: Extra) -> None:
         extra.rules += rules
 
 
-def _refuse_unless_text(base: Node) -> None:
-    """Raises HintError for a pattern on a type whose values are never text."""
+_ONLY_FOR: Final[dict[str, tuple[type, ...]]] = {
+    "pattern": (str, bytes, bytearray, enum.Enum),
+    "max_digits": (Decimal,),
+    "decimal_places": (Decimal,),
+}
+"""The classes whose values a constraint of pydantic may be able to test."""
+
+
+def _refuse_unless(kinds: tuple[type, ...], constraint: str, base: Node) -> None:
+    """Raises HintError for a constraint on a type whose values are never of its kinds."""
     types = _types_of(base)
     kind = _class_of(types[0]) if len(types) == 1 else None
-    if not isinstance(kind, type) or is_open(types[0]):
-        return
-    if not issubclass(kind, str | bytes | bytearray | enum.Enum):
-        msg = f"a pattern can't test a value of `{base.name}`"
+    if isinstance(kind, type) and not is_open(types[0]) and not issubclass(kind, kinds):
+        msg = f"{constraint} can't test a value of `{base.name}`"
         raise HintError(msg)
 
 
@@ -337,7 +344,7 @@ def _can_test(rule: Rule, node: Node) -> bool:
         _try_on_sample([rule], node)
     except HintError:
         return False
-    return rule.is_own_code or node.sample is not NOT_NATIVE
+    return node.sample is not NOT_NATIVE
 
 
 def _has_no_length(node: Node) -> bool:
@@ -409,12 +416,8 @@ class Constrained(Node):
     def convert(self, value: Any, tried: Tried) -> Any:
         return self.verify(self.base.convert(value, tried))
 
-    def verify(self, made: Any, *, changed: bool = False) -> Any:
+    def verify(self, made: Any) -> Any:
         """Applies the rules to a value that has the type, and gives it back.
-
-        Args:
-            made: the value.
-            changed: a validator may have made a value of another type, which no rule is meant for.
 
         Raises:
             Misfit: one doesn't hold.
@@ -426,8 +429,7 @@ class Constrained(Node):
                 if type(holds) is not bool:  # an array has been tested item by item, for example
                     holds = bool(holds.all() if hasattr(holds, "all") else holds)
             except Exception as e:  # noqa: BLE001  tests are the tool's code
-                is_other = changed and not is_instance(made, self.base)
-                holds = is_other or self._may_not_apply(rule, made, e)
+                holds = self._may_not_apply(rule, made, e)
                 raised = f"; the test has raised {type(e).__name__}" if rule.is_own_code else ""
                 if holds:
                     self._warn_of_skip(made, rule.says)
@@ -443,7 +445,13 @@ class Constrained(Node):
             return False
         if isinstance(self.base, OneOf):  # a bound is for the types that it can be applied to
             types = _types_of(self.base)
-            return made is None or len(types) != 1 or not _can_test(rule, types[0])
+            if made is None or len(types) != 1:
+                return True
+            if rule.is_own_code:
+                return isinstance(raised, TypeError)
+            return not _can_test(rule, types[0])
+        if isinstance(made, Iterator):  # what pydantic makes for an Iterable
+            return True
         return _is_length(rule) and _has_no_length(self.base)
 
     @override

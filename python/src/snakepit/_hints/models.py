@@ -195,28 +195,6 @@ class Validated(Node):
         return {"description": self.name}
 
 
-def with_test(metadata: list[Any], item: object, verify: Callable[..., Any]) -> list[Any]:
-    """Adds Constrained.verify to the parts of an Annotated hint, for an item that pydantic ignores.
-
-    It stands before the next validator that may change the value. At the item's own place it would
-    part pydantic's constraints from their type, and a PlainValidator would replace it.
-    """
-    kinds = [type(part).__name__ for part in metadata]
-    start = max(
-        i for i, part in enumerate(metadata) if part is item or kinds[i] == "PlainValidator"
-    )
-    place = next((i for i in range(start, len(kinds)) if kinds[i] == "AfterValidator"), len(kinds))
-    changed = "AfterValidator" in kinds[:place]
-
-    def validate(value: Any) -> Any:
-        try:
-            return verify(value, changed=changed)
-        except Misfit as e:
-            raise ValueError(e.text()) from None
-
-    return [*metadata[:place], sys.modules["pydantic"].AfterValidator(validate), *metadata[place:]]
-
-
 def accepted_metadata(inner: Any, metadata: Iterable[Any]) -> list[Any]:
     """Gives the parts of an Annotated hint without the constraints that pydantic refuses for it.
 

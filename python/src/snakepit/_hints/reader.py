@@ -24,6 +24,7 @@ from snakepit._hints import (
     containers,
     fields,
     frames,
+    metatest,
     models,
     records,
 )
@@ -161,11 +162,11 @@ class Reader:
             if not extra.rules or "pydantic" not in sys.modules:
                 continue
             try:
-                verify = constraints.Constrained(base.hint, base, extra).verify
+                rules = constraints.Constrained(base.hint, base, extra)
             except HintError as e:
                 self._ignored.append(str(e))
             else:
-                metadata = models.with_test(metadata, meta, verify)
+                metadata = metatest.with_test(metadata, meta, rules)
         return metadata
 
     def _union(self, hint: Any) -> Node:
