@@ -169,7 +169,7 @@ func TestNodeThatStartsWithoutAMajorityServesWhatItCan(t *testing.T) {
 	if out := p.run(t, "call", "--host", alone.Address, "plus", "x=1"); out.code != 0 || strings.TrimSpace(out.stdout) != "2" {
 		t.Errorf("a call without a session: %d %s%s", out.code, out.stdout, out.stderr)
 	}
-	out := p.run(t, "call", "--host", alone.Address, "--session", "s", "--timeout", "1s", "read")
+	out := p.run(t, "call", "--host", alone.Address, "--session", "s", "read")
 	if out.code != 1 || !strings.Contains(out.stderr, "no_quorum") {
 		t.Errorf("one with a session: %d %s%s", out.code, out.stdout, out.stderr)
 	}
