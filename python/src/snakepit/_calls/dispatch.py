@@ -277,7 +277,8 @@ class Dispatcher:
     def _batch_has_room(self, tool: Tool) -> bool:
         """Reports whether a batch that still gathers will take a further waiting call of a tool.
 
-        The lock is held.
+        The lock is held, and a slot is free. So only the few calls that gathering batches will take
+        are waiting, and counting them is quick.
         """
         if not tool.batch:
             return False
