@@ -13,7 +13,10 @@ func (h *Host) newCallIDs() *callids.Table {
 		Node: h.cfg.Node, ResultTTL: h.cfg.ResultTTL, ResultMemory: h.cfg.ResultMemory, ResumeWait: h.cfg.ResumeWait,
 		FetchTimeout: h.cfg.StreamTimeout, DeadlineMargin: toolTimeoutMargin, AdoptWait: adoptWait,
 	}
-	engine := callids.Engine{Go: h.work.Go, Stopping: h.stopping, Leaving: h.leaving.Load, HasPoolTool: h.hasPoolTool, Resume: h.takeResumed}
+	engine := callids.Engine{
+		Go: h.work.Go, Stopping: h.stopping, UntilStopping: h.untilStopping,
+		Leaving: h.leaving.Load, HasPoolTool: h.hasPoolTool, Resume: h.takeResumed,
+	}
 	return callids.New(cfg, engine, h.sessions)
 }
 

@@ -72,10 +72,9 @@ func (h *Host) servePeer(ctx context.Context, inv driver.Invocation) ([]byte, er
 		return nil, err
 	}
 	defer h.gate.leave()
-	bounded, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	h.work.Go(func() { h.endWhenStopping(bounded, cancel) })
-	ctx, done := until(bounded, inv.Deadline)
+	ctx, cancel := h.untilStopping(ctx)
+	defer cancel()
+	ctx, done := until(ctx, inv.Deadline)
 	defer done()
 	if pool.LineageOf(ctx) == nil {
 		ctx = pool.WithLineage(ctx, pool.SessionLineage(inv.Session))
@@ -107,13 +106,17 @@ func until(ctx context.Context, deadline time.Time) (context.Context, context.Ca
 	return context.WithDeadline(ctx, deadline)
 }
 
-// endWhenStopping cancels ctx when the host ends its running calls.
-func (h *Host) endWhenStopping(ctx context.Context, cancel context.CancelCauseFunc) {
-	select {
-	case <-h.stopping:
-		cancel(driver.Draining())
-	case <-ctx.Done():
-	}
+// untilStopping returns a context that also ends when the host ends its running calls.
+func (h *Host) untilStopping(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	h.work.Go(func() {
+		select {
+		case <-h.stopping:
+			cancel(driver.Draining())
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() { cancel(nil) }
 }
 
 // markFenced turns the error of a forwarded call into fenced when its worker was killed

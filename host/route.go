@@ -3,11 +3,11 @@ package host
 import (
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
@@ -20,11 +20,9 @@ type routes struct {
 	owners         *session.Owners
 	nodes          driver.NodeRegistry // nil: a node serves while it offers tools
 	peers          driver.Peers
-	nextOffer      atomic.Uint64 // rotates among nodes that offer the same tool
-	forwardedCalls atomic.Uint64 // calls that other nodes have started
-
-	mu            sync.Mutex    // guards ownersChanged
-	ownersChanged chan struct{} // closed and replaced when this node's sessions have changed
+	nextOffer      atomic.Uint64  // rotates among nodes that offer the same tool
+	forwardedCalls atomic.Uint64  // calls that other nodes have started
+	ownersChanged  callids.Signal // this node has got or lost sessions
 }
 
 // newRoutes returns nil when there's only this node.
@@ -33,7 +31,7 @@ func newRoutes(h *Host, o *session.Owners) *routes {
 		return nil
 	}
 	nodes, _ := h.cfg.Registry.(driver.NodeRegistry)
-	return &routes{host: h, owners: o, nodes: nodes, peers: h.cfg.Peers, ownersChanged: make(chan struct{})}
+	return &routes{host: h, owners: o, nodes: nodes, peers: h.cfg.Peers}
 }
 
 // serves reports whether another node may own sessions.
@@ -229,7 +227,7 @@ func (r *routes) pause(ctx context.Context, c *Call) bool {
 	select {
 	case <-t.C:
 		return true
-	case <-r.changed():
+	case <-r.ownersChanged.Next():
 		return true
 	case <-ctx.Done():
 	case <-r.host.stopping:
@@ -237,23 +235,11 @@ func (r *routes) pause(ctx context.Context, c *Call) bool {
 	return false
 }
 
-// changed is closed when this node's sessions change next.
-func (r *routes) changed() <-chan struct{} {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.ownersChanged
-}
-
 // wake makes all calls that wait for an owner look again.
 func (r *routes) wake() {
-	if r == nil {
-		return
+	if r != nil {
+		r.ownersChanged.Fire()
 	}
-	r.mu.Lock()
-	old := r.ownersChanged
-	r.ownersChanged = make(chan struct{})
-	r.mu.Unlock()
-	close(old)
 }
 
 // noNodeError is the error of a call whose time was over before a node took it. Its last

@@ -7,7 +7,8 @@
 //
 // A [Table] has the ids of one host. It keeps what the calls give in package results, and runs
 // calls through an [Engine]. A [Locator] finds the node of a cluster that has an id. [Resumables]
-// counts the calls that a host may leave to the next one.
+// counts the calls that a host may leave to the next one. A [Signal] wakes the waits for an event,
+// both in a Table and in the host's routing.
 //
 // # Concurrency
 //

@@ -15,6 +15,8 @@ type Engine struct {
 	Go func(func())
 	// Stopping is closed when running calls must end.
 	Stopping <-chan struct{}
+	// UntilStopping returns a context that also ends, with the cause draining, when Stopping is closed.
+	UntilStopping func(context.Context) (context.Context, context.CancelFunc)
 	// Leaving reports whether the host leaves its workers to the next host.
 	Leaving func() bool
 	// HasPoolTool reports whether a request means a tool of one of this host's pools.

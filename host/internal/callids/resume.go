@@ -36,7 +36,7 @@ func (t *Table) Resume(kept pool.Kept) {
 		}
 	}
 	t.horizon.addWorker(kept.Since)
-	t.callsListed.fire()
+	t.callsListed.Fire()
 }
 
 // addEnded adds a call whose end its worker keeps until expiry. It's fetched for its first reader.

@@ -76,13 +76,13 @@ func (t *Table) AwaitResumed(ctx context.Context, id driver.SessionID) error {
 
 // OwnersChanged wakes the waits for sessions, after this node has got or lost some, or its lease has
 // returned. It doesn't block.
-func (t *Table) OwnersChanged() { t.ownersChanged.fire() }
+func (t *Table) OwnersChanged() { t.ownersChanged.Fire() }
 
 // AwaitSession returns a session once this node may run its calls and its home is settled. It
 // returns nil after Config.AdoptWait, when ctx ends, when the host stops, or once giveUp returns true.
 func (t *Table) AwaitSession(ctx context.Context, id driver.SessionID, giveUp func() bool) *session.Entry {
 	for end := time.Now().Add(t.cfg.AdoptWait); ; {
-		changed := t.ownersChanged.next() // taken before the lookup, so that no change is missed
+		changed := t.ownersChanged.Next() // taken before the lookup, so that no change is missed
 		if s := t.ownSession(ctx, id); s != nil {
 			return s
 		}

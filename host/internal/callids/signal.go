@@ -2,14 +2,14 @@ package callids
 
 import "sync"
 
-// signal wakes all goroutines that wait for a kind of event. The zero value is ready for use.
-type signal struct {
+// Signal wakes all goroutines that wait for a kind of event. The zero value is ready for use.
+type Signal struct {
 	mu    sync.Mutex
 	fired chan struct{} // nil: no goroutine waits
 }
 
-// next returns a channel that is closed at the next event.
-func (s *signal) next() <-chan struct{} {
+// Next returns a channel that is closed at the next event.
+func (s *Signal) Next() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.fired == nil {
@@ -18,7 +18,8 @@ func (s *signal) next() <-chan struct{} {
 	return s.fired
 }
 
-func (s *signal) fire() {
+// Fire closes the channels that Next has returned so far. It doesn't block.
+func (s *Signal) Fire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.fired != nil {

@@ -37,8 +37,8 @@ type Table struct {
 	running runningCalls
 
 	settled       chan struct{} // closed when no worker of an earlier host can list further calls
-	callsListed   signal        // a worker has listed its calls
-	ownersChanged signal        // this node has got or lost sessions
+	callsListed   Signal        // a worker has listed its calls
+	ownersChanged Signal        // this node has got or lost sessions
 }
 
 // New makes an empty table. Lookups of unknown ids wait until [Table.Settle] is called.
@@ -63,7 +63,7 @@ func (t *Table) Has(ctx context.Context, id string) (bool, error) {
 // find returns the entry of an id, or nil once no worker can list a call with that id any more.
 func (t *Table) find(ctx context.Context, id string) (*results.Entry, error) {
 	for !t.isSettled() {
-		listed := t.callsListed.next() // taken before the lookup, so that no listing is missed
+		listed := t.callsListed.Next() // taken before the lookup, so that no listing is missed
 		if e := t.results.Find(id); e != nil {
 			return e, nil
 		}
@@ -79,7 +79,7 @@ func (t *Table) find(ctx context.Context, id string) (*results.Entry, error) {
 
 // record puts what recv gives into an entry, until the call ends.
 func (t *Table) record(ctx context.Context, e *results.Entry, recv func(context.Context) (driver.Message, error)) {
-	putting, cancel := t.untilStopping(ctx)
+	putting, cancel := t.engine.UntilStopping(ctx)
 	defer cancel()
 	for {
 		m, err := recv(ctx)
@@ -101,17 +101,4 @@ func end(e *results.Entry, result []byte, err error) {
 		e.Forget()
 	}
 	e.End(result, err)
-}
-
-// untilStopping returns a context that also ends when the host ends its running calls.
-func (t *Table) untilStopping(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	t.engine.Go(func() {
-		select {
-		case <-t.engine.Stopping:
-			cancel(driver.Draining())
-		case <-ctx.Done():
-		}
-	})
-	return ctx, func() { cancel(nil) }
 }

@@ -40,7 +40,7 @@ func inBubble(t *testing.T, test func(*rig)) {
 		p := pool.New(pool.Config{Name: "ml"}.WithDefaults(time.Minute), pool.Env{Log: hclog.NewNullLogger()})
 		sessions := session.New(session.Engine{Pool: func(string) *pool.Pool { return p }}, driver.NewMemoryRegistry(10), nil, 10, 0, hclog.NewNullLogger())
 		cfg := callids.Config{ResultTTL: time.Hour, ResultMemory: 1 << 20, ResumeWait: time.Minute, AdoptWait: time.Second}
-		engine := callids.Engine{Go: work.Go, HasPoolTool: func(context.Context, driver.Request) bool { return true }}
+		engine := callids.Engine{Go: work.Go, UntilStopping: context.WithCancel, HasPoolTool: func(context.Context, driver.Request) bool { return true }}
 		r := &rig{T: t, sessions: sessions}
 		engine.Leaving = func() bool { return r.leaving }
 		r.Table = callids.New(cfg, engine, sessions)
