@@ -53,7 +53,7 @@ func Target(environ []string) (string, error) {
 	}
 	if found.Elsewhere && found.Expected {
 		e := found.NotElsewhere(p)
-		e.Hint = "name that one if you mean it: by its socket, or with SNAKEPIT_HOST or SNAKEPIT_DATA_DIR"
+		e.Hint = "if you mean that host, name it by its socket, or with SNAKEPIT_HOST or SNAKEPIT_DATA_DIR"
 		return "", e
 	}
 	return SocketTarget(found.Host.Socket), nil
@@ -67,7 +67,7 @@ func lookup(environ []string) func(string) string {
 	}
 }
 
-// Locate reads where the host of a configuration file keeps its state; an empty file is none.
+// Locate reads where the host of a configuration file keeps its state. If file is "", no file is read.
 func Locate(src config.Sources, file string) (*config.Config, error) {
 	if file != "" {
 		path, err := userfile.Expand(file, src.Home)
