@@ -38,8 +38,8 @@ func checkArguments(v any) error {
 	return checkMasks(args)
 }
 
-// ArgumentsJSON is an adapter's arguments as a JSON object of texts; empty where there are
-// none. Equal arguments give equal texts.
+// ArgumentsJSON returns an adapter's arguments as a JSON object of texts, or "" if there are no arguments.
+// Equal arguments give equal texts.
 func ArgumentsJSON(args map[string]string) string {
 	if len(args) == 0 {
 		return ""

@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// draft is settings in the making, with where each came from.
+// draft holds the values of the knobs while they are assembled, and the origin of each value.
 type draft struct {
 	table   *table
 	values  Settings
@@ -27,7 +27,8 @@ func (r *reader) newDraft(pool string) *draft {
 	return d
 }
 
-// lay lays what a source says of a pool, or of all, over what was there.
+// lay applies the entries of one kind of source that are for a pool. If pool is empty, lay applies the
+// entries that all pools share.
 func (d *draft) lay(entries []entry, kind OriginKind, pool string) {
 	for _, e := range entries {
 		if e.origin.Kind == kind && e.pool == pool {
@@ -37,13 +38,13 @@ func (d *draft) lay(entries []entry, kind OriginKind, pool string) {
 	}
 }
 
-// isSet reports whether somebody has set a knob.
+// isSet reports whether a source has set a knob. A derived value doesn't count.
 func (d *draft) isSet(knob string) bool {
 	o, ok := d.origins[knob]
 	return ok && o.Kind != Derived
 }
 
-// derive sets a knob that nobody has set.
+// derive sets a knob to a value that follows from the knob from, unless a source has set the knob.
 func (d *draft) derive(knob string, value any, from string) {
 	if d.isSet(knob) {
 		return
@@ -55,7 +56,7 @@ func (d *draft) derive(knob string, value any, from string) {
 // defaultPool is the name of the one pool of the single-pool form.
 const defaultPool = "default"
 
-// assemble brings both forms into one.
+// assemble makes a Config of the entries, whether they are in the single-pool or the multi-pool form.
 func (r *reader) assemble() *Config {
 	shared := r.newDraft("")
 	c := &Config{File: r.src.File, Multi: len(r.pools) > 0, Warnings: r.odd}
@@ -77,7 +78,8 @@ func (r *reader) assemble() *Config {
 		rules.judge(shared, declared{}, asTheOnlyPool)
 	}
 	rules.judgeHost(shared)
-	c.Settings, c.origins = shared.values, shared.origins
+	c.Settings = shared.values
+	c.origins = shared.origins
 	return c
 }
 

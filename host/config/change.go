@@ -8,20 +8,20 @@ import (
 
 // Change is a knob whose value differs between two configurations.
 type Change struct {
-	Pool     string // empty: the host's
+	Pool     string // empty for a knob of the host
 	Knob     string // or "pools", where a pool is new or gone
 	Old, New string
 	Effect   Effect // what it takes for the new value to hold
 }
 
-// Reload is what came of a configuration that was read again while its host runs.
+// Reload is the outcome of reading a running host's configuration again.
 type Reload struct {
-	Changes  []Change // those that need a restart were left as they are
+	Changes  []Change // a change that needs a restart is listed, but wasn't applied
 	Warnings []Warning
-	Failures []*errdefs.Error // of pools whose new workers can't start: the old ones serve on
+	Failures []*errdefs.Error // of pools whose new workers can't start; their old workers keep serving
 }
 
-// Changes are the knobs that differ. A pool that only one of them has is one
+// Changes returns the knobs that differ between c and next. A pool that only c or only next has counts as one
 // change, which needs a restart.
 func (c *Config) Changes(next *Config) []Change {
 	found := changes("", c.Values(), next.Values())
@@ -55,7 +55,8 @@ func changes(pool string, old, now []Value) []Change {
 	return found
 }
 
-// WithWorkersOf is the configuration with what a pool's workers are as another has it.
+// WithWorkersOf returns a copy of c in which a pool's knobs with the effect ByWorkers have their values from
+// other. It returns c if either configuration lacks the pool.
 func (c *Config) WithWorkersOf(other *Config, pool string) *Config {
 	i, j := c.index(pool), other.index(pool)
 	if i < 0 || j < 0 {
@@ -71,7 +72,8 @@ func (c *Config) WithWorkersOf(other *Config, pool string) *Config {
 	return &mixed
 }
 
-// WithPoolOf is the configuration with a pool as another has it.
+// WithPoolOf returns a copy of c in which a pool is replaced by the same pool of other. It returns c if
+// either configuration lacks the pool.
 func (c *Config) WithPoolOf(other *Config, pool string) *Config {
 	i, j := c.index(pool), other.index(pool)
 	if i < 0 || j < 0 {

@@ -13,14 +13,14 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// What Linux takes at most: of one variable with its name, and of all with the pointers to them
-// if the stack's limit is the usual one.
+// These are Linux's limits, in bytes. maxVariable bounds one variable with its name. maxVariables bounds all
+// variables with the pointers to them, if the stack has its usual limit.
 const (
 	maxVariable  = 128 << 10
 	maxVariables = 2 << 20
 )
 
-// checkEnv refuses variables that can't be, or that are ours.
+// checkEnv refuses variables that no process can have, reserved variables, and masked secrets.
 func checkEnv(v any) error {
 	env, _ := v.(map[string]string)
 	if err := checkEnvSize(env); err != nil {
@@ -37,7 +37,7 @@ func checkEnv(v any) error {
 	return checkMasks(env)
 }
 
-// checkEnvSize refuses more than a process can have.
+// checkEnvSize refuses variables that are too large for a process, alone or together.
 func checkEnvSize(env map[string]string) error {
 	const sign, end, pointer = 1, 1, 8
 	all := 0
@@ -54,7 +54,7 @@ func checkEnvSize(env map[string]string) error {
 	return nil
 }
 
-// checkInherited takes names of variables with * in them and ! before them.
+// checkInherited accepts names of variables. A name may contain * and may begin with !.
 func checkInherited(v any) error {
 	patterns, _ := v.([]string)
 	for _, p := range patterns {
@@ -70,7 +70,7 @@ func checkInherited(v any) error {
 	return nil
 }
 
-// checkCallers refuses names that no caller can have: those on the wire are UTF-8.
+// checkCallers refuses names that aren't UTF-8, because a caller's name on the wire always is.
 func checkCallers(v any) error {
 	weights, _ := v.(map[string]int)
 	for _, name := range slices.Sorted(maps.Keys(weights)) {
@@ -81,8 +81,8 @@ func checkCallers(v any) error {
 	return nil
 }
 
-// IsReserved reports whether an environment variable belongs to the host's talk
-// with its workers: nobody else may set it, and as configuration it's ignored.
+// IsReserved reports whether the host itself sets an environment variable for its workers. The knob env must
+// not set such a variable, and Load doesn't read it as a knob.
 func IsReserved(name string) bool {
 	for _, prefix := range []string{"SNAKEPIT_WORKER_", "SNAKEPIT_PLUGIN", "SNAKEPIT_PYTHON_RUNTIME_"} {
 		if strings.HasPrefix(name, prefix) {
@@ -122,12 +122,12 @@ func WithPort(address string) string {
 	return net.JoinHostPort(strings.Trim(address, "[]"), ClusterPort)
 }
 
-// bareIPv6 reports whether all colons of an address are those of an IPv6 one.
+// bareIPv6 reports whether all colons in an address belong to an IPv6 address, so that it has no port.
 func bareIPv6(address string) bool {
 	return strings.HasSuffix(address, "]") || net.ParseIP(address) != nil
 }
 
-// checkAddress takes HOST or HOST:PORT; nothing is no address.
+// checkAddress accepts HOST, HOST:PORT, and the empty text, which means no address.
 func checkAddress(v any) error {
 	address, _ := v.(string)
 	if address == "" {

@@ -9,12 +9,12 @@ import (
 
 const envPrefix = "SNAKEPIT_"
 
-// Lookup finds variables in KEY=value pairs.
+// Lookup returns a function that finds a variable among KEY=value pairs.
 func Lookup(environ []string) func(string) (string, bool) {
 	all := make(map[string]string, len(environ))
 	for _, pair := range environ {
 		if name, value, ok := strings.Cut(pair, "="); ok {
-			all[name] = value // the last one counts
+			all[name] = value // of several pairs with one name, the last pair counts
 		}
 	}
 	return func(name string) (string, bool) {
@@ -51,9 +51,9 @@ func upper(text string) string {
 	return before + "did you mean " + envPrefix + strings.ToUpper(name)
 }
 
-// isForeign reports whether a variable with our prefix is no knob: the host's own
-// talk with its workers and its successor, the tests', snakepit_bridge's, and those that Kubernetes
-// sets for a service called snakepit.
+// isForeign reports whether a variable begins with SNAKEPIT_ but isn't a knob. Such variables are those that
+// name a client's host, file or token, those that the host sets for its workers and its successor, those of
+// tests and of snakepit_bridge, and those that Kubernetes sets for a service called snakepit.
 func isForeign(name string) bool {
 	switch name {
 	case envPrefix + "CONFIG", envPrefix + "HOST", envPrefix + "TOKEN", envPrefix + "HANDED_OVER":

@@ -36,7 +36,7 @@ func (r *reader) expand(text string) (string, error) {
 	}
 }
 
-// variable is what stands for the inside of ${…}.
+// variable returns the value of ${inner}. closed says that the closing brace was found.
 func (r *reader) variable(inner string, closed bool) (string, error) {
 	name, otherwise, hasDefault := strings.Cut(inner, ":-")
 	if !closed || !isVariable(name) {

@@ -11,8 +11,8 @@ import (
 
 // Fault is one thing that's wrong.
 type Fault struct {
-	Origin Origin // where it stands
-	Key    string // what it's about: "pools.ml.pool_size"; empty: the whole
+	Origin Origin // where the wrong value stands
+	Key    string // the knob, such as "pools.ml.pool_size"; empty if the fault isn't about one key
 	Text   string
 }
 
@@ -34,7 +34,7 @@ type Faults []Fault
 // faultsError is the cause of what [Load] returns.
 type faultsError struct{ all Faults }
 
-// Error is a line for each.
+// Error returns one line for each fault.
 func (e *faultsError) Error() string {
 	lines := make([]string, 0, len(e.all))
 	for _, fault := range e.all {
@@ -43,8 +43,7 @@ func (e *faultsError) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// FaultsIn are the things that are wrong, as an error of Load has them; none: it isn't
-// one of Load's.
+// FaultsIn returns the faults in an error of [Load]. It returns nil for an error without faults.
 func FaultsIn(err error) Faults {
 	var e *faultsError
 	if errors.As(err, &e) {
@@ -53,7 +52,7 @@ func FaultsIn(err error) Faults {
 	return nil
 }
 
-// asError is nothing, or one invalid_config that names everything.
+// asError returns one invalid_config that names all faults, or nil if there are no faults.
 func asError(all Faults) error {
 	if len(all) == 0 {
 		return nil
@@ -69,7 +68,8 @@ func asError(all Faults) error {
 	return e
 }
 
-// maxFaults is how many are kept: a file that isn't a configuration has a fault a line.
+// maxFaults bounds the number of faults, and of warnings, that a reader keeps. A file that isn't a
+// configuration has a fault in every line.
 const maxFaults = 100
 
 func (r *reader) fault(at Origin, key, format string, args ...any) {
@@ -85,7 +85,7 @@ func (r *reader) fault(at Origin, key, format string, args ...any) {
 	r.faults = append(r.faults, Fault{at, key, text})
 }
 
-// warn notes what is odd about what stands there.
+// warn notes a warning about the value at an origin.
 func (r *reader) warn(at Origin, key, format string, args ...any) {
 	if len(r.odd) < maxFaults {
 		r.odd = append(r.odd, Warning{at, key, fmt.Sprintf(format, args...)})

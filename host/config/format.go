@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// format is a value as --set would have it.
+// format writes a value in the form that --set takes.
 func (k Knob) format(v any) string {
 	for _, w := range k.Words {
 		if w.Value == v && k.Kind != Choice {

@@ -8,8 +8,8 @@ type former struct {
 	why  string // what there is instead, or why there's nothing
 }
 
-// gone are the names of the Elixir project that mean nothing here. An unknown one
-// in a file is told why; `config migrate` leaves it as a comment.
+// gone returns the names of the Elixir project that mean nothing here. The error for such a name in a file
+// gives the reason, and `config migrate` leaves the name as a comment.
 func gone() []former {
 	return []former{
 		{"pooling_enabled", "a host always has its pools; leave it out"},
@@ -82,10 +82,10 @@ func gone() []former {
 	}
 }
 
-// formerName begins what is said of a name that has no counterpart.
+// formerName begins the message about a name that has no counterpart.
 const formerName = "it's a name of the Elixir project, without a counterpart: "
 
-// whyGone says what came of a name of the Elixir project; empty: it isn't one.
+// whyGone returns the message about a name that gone lists, or "" for any other name.
 func whyGone(name string) string {
 	for _, f := range gone() {
 		whole := strings.TrimSuffix(f.name, "_")

@@ -11,7 +11,8 @@ import (
 // homeFunc puts the home folder in the place of a path's ~.
 type homeFunc func(path, home string) (string, error)
 
-// homePath gives a value whose paths may begin with ~ in full.
+// homePath replaces a leading ~ by the home folder if the knob's value is a path. It returns any other value
+// unchanged.
 func (r *reader) homePath(k *Knob, value any, at Origin) (any, error) {
 	path, ok := value.(string)
 	if k.home == nil || !ok {
@@ -33,8 +34,8 @@ func (r *reader) homePath(k *Knob, value any, at Origin) (any, error) {
 // execPrefix begins an adapter that is a command line.
 const execPrefix = "exec:"
 
-// adapterHome is the homeFunc of an adapter: FILE.py:CLASS, or exec:PROGRAM with its
-// arguments, which are the program's own business.
+// adapterHome is the homeFunc of the knob adapter, which is FILE.py:CLASS or exec:PROGRAM. The arguments of a
+// PROGRAM stay as they are.
 func adapterHome(adapter, home string) (string, error) {
 	line, ok := strings.CutPrefix(adapter, execPrefix)
 	if !ok {

@@ -29,7 +29,7 @@ const (
 	ValueMap Kind = "map to values" // each is text or JSON
 )
 
-// withArticle is the kind in a sentence.
+// withArticle returns the kind as a sentence names it, such as "an integer".
 func (k Kind) withArticle() string {
 	switch k {
 	case Int:
@@ -60,7 +60,7 @@ type Effect string
 // The effects.
 const (
 	Live      Effect = "at once"
-	ByWorkers Effect = "new workers" // the running ones are replaced one after the other
+	ByWorkers Effect = "new workers" // the running workers are replaced one after the other
 	ByRestart Effect = "restart"     // of the host
 )
 
@@ -72,7 +72,7 @@ type Knob struct {
 	Default string
 	Min     string // in the form of Default; empty: none
 	Max     string
-	Words   []Word   // that stand for a value outside the range
+	Words   []Word   // each stands for a value outside the range
 	Choices []string // for a Choice
 	Scope   Scope
 	Layer   string // what it governs
@@ -80,13 +80,13 @@ type Knob struct {
 	Text    string // one sentence
 	Secret  bool   // it's never shown
 
-	check func(v any) error // what the range can't say; nil: nothing
-	home  homeFunc          // of a path: puts the home folder in the place of ~; nil: it's no path
+	check func(v any) error // checks what the range can't express; may be nil
+	home  homeFunc          // replaces ~ by the home folder; nil unless the value is a path
 	slot
 }
 
-// Alias is another name of a knob, with the unit of a number that brings none:
-// the names of the Elixir project, whose times are mostly milliseconds.
+// Alias is another name of a knob. Under that name, a number without a unit is read in Unit. Most aliases are
+// names of the Elixir project, whose times are mostly in milliseconds.
 type Alias struct {
 	Name string
 	Unit Unit
@@ -95,7 +95,7 @@ type Alias struct {
 // Unit is what a bare number counts.
 type Unit string
 
-// The units. The knob's own is a second, a byte or one.
+// The units. Own is the knob's own unit: seconds for a time, bytes for a size, and none for a count.
 const (
 	Own          Unit = ""
 	Milliseconds Unit = "ms"
@@ -108,7 +108,7 @@ type Word struct {
 	Value any
 }
 
-// Range is what the knob takes, for people.
+// Range describes for people which values the knob takes.
 func (k Knob) Range() string {
 	text := "any"
 	switch {
@@ -130,7 +130,7 @@ func (k Knob) Read(text string) (any, error) { return k.readIn(text, Own) }
 
 // readIn reads a value whose bare number has a unit.
 func (k Knob) readIn(text string, unit Unit) (any, error) {
-	if !k.isText() && inQuotes(text) { // of SNAKEPIT_POOL_SIZE="4" in a file that no shell reads
+	if !k.isText() && inQuotes(text) { // SNAKEPIT_POOL_SIZE="4" keeps its quotes in a file that no shell reads
 		text = strings.Trim(strings.TrimSpace(text), quotes)
 	}
 	for _, w := range k.Words {
@@ -159,8 +159,8 @@ func (k Knob) isText() bool {
 	return k.Kind == Text || k.Kind == Texts || k.Kind == TextMap || k.Kind == ValueMap
 }
 
-// choice is the choice that a text names in any case, with dashes or underscores; else
-// the text itself.
+// choice returns the choice that a text names, in any case and with dashes or underscores. If the text names
+// no choice, it's returned unchanged.
 func (k Knob) choice(text string) string {
 	for _, c := range k.Choices {
 		if strings.EqualFold(c, strings.ReplaceAll(strings.TrimSpace(text), "-", "_")) {
@@ -170,7 +170,7 @@ func (k Knob) choice(text string) string {
 	return text
 }
 
-// allow checks a value against the range, the choices and what else there is.
+// allow checks a value against the knob's choices, range and check, and refuses a masked secret.
 func (k Knob) allow(v any, text string) error {
 	if k.Kind == Choice && !slices.Contains(k.Choices, text) {
 		err := fmt.Errorf("%q is none of %s", clip(text), k.Range())
@@ -212,7 +212,7 @@ func (k Knob) outside(n float64) bool {
 	return tooSmall || tooLarge || math.IsNaN(n)
 }
 
-// isMap reports whether a value is a map.
+// isMap reports whether the knob's value is a map.
 func (k Knob) isMap() bool { return k.Kind == Counts || k.Kind == TextMap || k.Kind == ValueMap }
 
 // elements is the kind of what a list or a map holds.

@@ -16,8 +16,8 @@ type Sources struct {
 	Home    string   // what ~ stands for where Environ has no HOME; empty: a path with ~ is an error then
 	Flags   []Flag   // of the command line, or of a Go program
 	Pools   []Named  // the multi-pool form of a Go program
-	// Overrides are what is set for all hosts of a cluster. They lie over all the others;
-	// what this host can't take of them is a warning.
+	// Overrides are the values that are set for all hosts of a cluster. They win over all other sources. An
+	// override that this host can't take causes a warning.
 	Overrides Overrides
 }
 
@@ -25,7 +25,7 @@ type Sources struct {
 type Flag struct {
 	Name string // the flag's or option's own name, for messages: "--set", "--workers", "Workers"
 	Pair string // knob=value, or pools.NAME.knob=value
-	One  bool   // it's for the single-pool form alone
+	One  bool   // the flag is allowed only in the single-pool form
 }
 
 // Named is a pool that a Go program names.
@@ -36,11 +36,11 @@ type Named struct {
 
 // Config is a checked configuration.
 type Config struct {
-	Settings           // of the host; a pool's knobs have here what is shared
-	File     string    // where it's from; empty: no file
-	Pools    []Pool    // none: nobody named an adapter
+	Settings           // the host's knobs, and the values that all pools share
+	File     string    // the configuration's file; empty if there is none
+	Pools    []Pool    // empty if no source names an adapter
 	Warnings []Warning // what is odd but not wrong
-	Multi    bool      // the pools were named, each with settings of its own
+	Multi    bool      // the pools were named, each with knobs of its own
 
 	origins map[string]Origin
 }
@@ -60,7 +60,7 @@ type Warning Fault
 // String is the warning with where it stands.
 func (w Warning) String() string { return Fault(w).String() }
 
-// knob is what it's about.
+// knob returns the name of the knob that the warning is about.
 func (w Warning) knob() string { return w.Key[strings.LastIndexByte(w.Key, '.')+1:] }
 
 // Origin says where the value of a host's or shared knob comes from.
@@ -97,8 +97,8 @@ type reader struct {
 	text   []byte // the file in UTF-8
 
 	entries []entry       // from the weakest to the strongest
-	flagged map[place]any // the maps in entries that are of flags, which come one name at a time
-	over    []entry       // overrides of the pool, which are stronger than all those
+	flagged map[place]any // the maps in entries that flags have set; later flags add to these maps
+	over    []entry       // overrides of the pool, which are stronger than all entries
 	pools   []declared
 }
 
@@ -131,7 +131,8 @@ func (p declared) key(knob string, multi bool) string {
 // maxPools bounds what one file may ask for.
 const maxPools = 1000
 
-// declare notes a pool's name, and reports whether it can be one.
+// declare notes a pool's name. It notes a fault instead, and returns false, if the name is invalid or taken,
+// or if there are too many pools.
 func (r *reader) declare(name string, at Origin) bool {
 	twice := slices.IndexFunc(r.pools, func(d declared) bool { return d.name == name })
 	switch {
@@ -148,7 +149,7 @@ func (r *reader) declare(name string, at Origin) bool {
 	return false
 }
 
-// put notes a value, unless it's the host's and stands with a pool.
+// put notes a knob's value. It refuses a knob of the host that stands with a pool.
 func (r *reader) put(k *Knob, pool string, value any, at Origin) {
 	if pool != "" && k.Scope == OfHost {
 		r.fault(at, k.Name, "it's the host's: set it at the top, not with a pool")
@@ -199,8 +200,8 @@ func keyOf(pool, name string) string {
 	return "pools." + pool + "." + name
 }
 
-// readFlags reads the pairs of the command line, or of a Go program: those that are
-// shared, then those of its pools.
+// readFlags reads the knob=value pairs of the command line or of a Go program. It reads Sources.Flags first,
+// and then the flags of Sources.Pools.
 func (r *reader) readFlags() {
 	for _, f := range r.src.Flags {
 		r.readPair(f, "")
@@ -249,8 +250,8 @@ func (r *reader) readPair(f Flag, pool string) {
 	r.put(k, pool, v, at)
 }
 
-// splitPool splits NAME.knob and NAME.knob.key. A pool's name may have dots too: the longest one
-// counts that leaves a knob.
+// splitPool splits NAME.knob and NAME.knob.key. A pool's name may have dots too. If several names fit, the
+// longest name that is followed by a knob counts.
 func (r *reader) splitPool(text string) (pool, knob string, ok bool) {
 	for _, d := range r.pools {
 		rest, is := strings.CutPrefix(text, d.name+".")

@@ -61,11 +61,13 @@ func parsePairs(text string) (map[string]string, error) {
 	if strings.TrimSpace(text) == "" {
 		return m, nil
 	}
-	last, quote := "", "" // quote was opened by a value before, and not closed
+	last, quote := "", "" // quote is a quote that the value of the name last has opened and not closed
 	for part := range strings.SplitSeq(text, ",") {
 		key, value, ok := strings.Cut(strings.TrimSpace(part), "=")
+		closesQuote := quote != "" && strings.HasSuffix(part, quote)
+		continuesValue := !ok && last != ""
 		switch why := wrongText(value); {
-		case quote != "" && strings.HasSuffix(part, quote), !ok && last != "":
+		case closesQuote, continuesValue:
 			return nil, fmt.Errorf("a comma ends the value of %s, and what follows is no name=value", clip(last))
 		case !ok || key == "":
 			return nil, errors.New("want name=value, or several with commas between them")
@@ -80,7 +82,7 @@ func parsePairs(text string) (map[string]string, error) {
 	return m, nil
 }
 
-// openQuote is the quote that begins a value and doesn't end it; empty: there is none.
+// openQuote returns the quote that a value begins with but doesn't end with, or "" if there is none.
 func openQuote(value string) string {
 	for _, quote := range []string{`"`, "'"} {
 		if strings.HasPrefix(value, quote) && (len(value) == 1 || !strings.HasSuffix(value, quote)) {
@@ -126,7 +128,7 @@ func parsePlainObject(text string) (map[string]string, error) {
 	return m, nil
 }
 
-// plainJSON is a JSON string's text, and any other value as it is.
+// plainJSON returns the text of a JSON string, and any other value as compact JSON.
 func plainJSON(raw json.RawMessage) string {
 	var text string
 	if raw[0] == '"' && json.Unmarshal(raw, &text) == nil {
@@ -155,8 +157,8 @@ func (k Knob) readElement(name, text string) (any, error) {
 	return one, k.allow(one, "")
 }
 
-// element finds the map in whose name another stands: env.NAME. It's for names that are no
-// knob's.
+// element splits a name like env.NAME into a knob whose value is a map, and a key of that map. ok is false
+// for any other name.
 func (t *table) element(name string) (k *Knob, key string, ok bool) {
 	name, key, dotted := strings.Cut(name, ".")
 	f, known := t.find(name)

@@ -9,13 +9,13 @@ import (
 	"github.com/snakepit-go/snakepit/host/config/exs"
 )
 
-// Migration is what became of an Elixir project's settings.
+// Migration is the translation of an Elixir project's configuration.
 type Migration struct {
 	YAML     string    // a configuration that loads; what has no counterpart is in it as a comment
 	Problems []Problem // what couldn't be translated, by line
 }
 
-// Problem is a setting that couldn't be translated.
+// Problem is a part of the script that couldn't be translated.
 type Problem struct {
 	Line int
 	Text string
@@ -24,10 +24,10 @@ type Problem struct {
 // MaxScript is how large a script may be, in bytes.
 const MaxScript = exs.MaxScript
 
-// appName is the application whose settings are read.
+// appName is the application whose knobs are read.
 const appName = "snakepit"
 
-// Migrate translates the settings of an Elixir configuration script, FILE.exs.
+// Migrate translates the knobs of an Elixir configuration script, FILE.exs.
 func Migrate(file string, script []byte) Migration {
 	read := exs.Read(script, appName)
 	m := &migrator{table: newTable()}
@@ -50,7 +50,7 @@ func Migrate(file string, script []byte) Migration {
 	return Migration{text, m.problems}
 }
 
-// migrator turns settings into sections.
+// migrator turns a script's knobs into sections.
 type migrator struct {
 	table    *table
 	problems []Problem
@@ -60,7 +60,8 @@ func (m *migrator) problem(line int, format string, args ...any) {
 	m.problems = append(m.problems, Problem{line, fmt.Sprintf(format, args...)})
 }
 
-// prove loads what was made: an error in it would be ours, and is told as one.
+// prove loads the generated YAML. A fault in the YAML is a mistake of the migrator, and is reported as a
+// problem of the result.
 func (m *migrator) prove(text string) {
 	_, err := Load(Sources{File: "migrated.yaml", YAML: []byte(text), Home: "/"})
 	for _, f := range FaultsIn(err) {
@@ -76,7 +77,7 @@ type section struct {
 	comments []string
 }
 
-// sections sorts the settings into the top and the pools.
+// sections sorts a script's knobs into the top and the pools.
 func (m *migrator) sections(settings []exs.Pair) (top *section, pools []*section) {
 	settings = merged(settings)
 	top = &section{set: map[string]string{}}
@@ -103,7 +104,8 @@ func (m *migrator) sections(settings []exs.Pair) (top *section, pools []*section
 	return top, pools
 }
 
-// overlay lays pool_config over the top, where pool_size and the adapter go first.
+// overlay adds the knobs of pool_config, own, to the top section s. They replace the knobs of s, except for
+// pool_size and adapter.
 func (s *section) overlay(own *section) {
 	for name, text := range own.set {
 		topGoesFirst := name == "pool_size" || name == "adapter"
@@ -114,8 +116,8 @@ func (s *section) overlay(own *section) {
 	s.comments = append(s.comments, own.comments...)
 }
 
-// merged lets a later setting of a name take the place of the earlier one, as
-// Elixir does; keyword lists are merged key by key.
+// merged replaces an earlier value of a name by the later value, as Elixir does. Keyword lists are merged key
+// by key.
 func merged(settings []exs.Pair) []exs.Pair {
 	var all []exs.Pair
 	for _, p := range settings {
@@ -164,7 +166,7 @@ func (m *migrator) pools(v exs.Value) []*section {
 	return all
 }
 
-// translate puts one setting into a section.
+// translate puts one knob of the script into a section.
 func (m *migrator) translate(s *section, p exs.Pair, prefix string) {
 	name := prefix + p.Key
 	f, known := m.table.named[name]
@@ -173,13 +175,14 @@ func (m *migrator) translate(s *section, p exs.Pair, prefix string) {
 		why = whyGone(name)
 	}
 	isMap := known && (f.knob.Kind == TextMap || f.knob.Kind == Counts)
+	mayBeGroup := why == "" || slices.Contains(groups(), name)
 	switch {
 	case p.Value.Kind == exs.Unread:
 		s.comment(p.Line, name, "it couldn't be read")
 	case p.Value.Kind == exs.Nil:
 	case name == "adapter_args":
 		m.adapter(s, p)
-	case p.Value.Kind == exs.Map && !isMap && (why == "" || slices.Contains(groups(), name)):
+	case p.Value.Kind == exs.Map && !isMap && mayBeGroup:
 		for _, inner := range p.Value.Pairs {
 			m.translate(s, inner, name+"_")
 		}
@@ -211,7 +214,8 @@ func (m *migrator) knob(s *section, p exs.Pair, f found) {
 	s.set[f.knob.Name] = text
 }
 
-// elixirUnit is the unit of a name that is ours too, where it's another there.
+// elixirUnit returns the Elixir project's unit for a name that both projects use with different units. For
+// any other name it returns Own.
 func elixirUnit(name string) Unit {
 	if name == "queue_timeout" || name == "stream_timeout" {
 		return Milliseconds
@@ -259,7 +263,7 @@ func (s *section) yaml(indent string) string {
 	return b.String()
 }
 
-// commentable is text that stays on its line.
+// commentable shortens a text, and replaces the characters that a YAML comment of one line can't hold.
 func commentable(text string) string {
 	return strings.Map(func(r rune) rune {
 		isC1Control := r >= 0x80 && r < 0xa0

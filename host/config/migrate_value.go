@@ -12,7 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config/exs"
 )
 
-// yamlOf is an Elixir value as the knob's YAML.
+// yamlOf translates an Elixir value to the knob's YAML.
 func (f found) yamlOf(v exs.Value) (string, error) {
 	if v.Kind == exs.Env {
 		return f.fromEnv(v)
@@ -37,7 +37,7 @@ func (f found) yamlOf(v exs.Value) (string, error) {
 	return f.knob.yaml(value), nil
 }
 
-// fromEnv is ${NAME:-default}, with the unit that the number had.
+// fromEnv translates System.get_env to ${NAME:-default}, followed by the unit that the number had.
 func (f found) fromEnv(v exs.Value) (string, error) {
 	if !isVariable(v.Text) || strings.ContainsAny(v.Default, "}\n") {
 		return "", fmt.Errorf("System.get_env(%q, %q) can't be written as ${NAME:-default}", clip(v.Text), clip(v.Default))
@@ -55,7 +55,7 @@ func (f found) fromEnv(v exs.Value) (string, error) {
 	return strconv.Quote("${" + v.Text + ":-" + v.Default + "}" + unit), nil
 }
 
-// scalarOf is a plain value as text: {30, :minutes} is "30 minutes".
+// scalarOf returns a plain value as text. For example, {30, :minutes} becomes "30 minutes".
 func scalarOf(v exs.Value) (string, error) {
 	switch v.Kind {
 	case exs.Bool, exs.Number, exs.Text, exs.Atom:
@@ -91,7 +91,7 @@ func (f found) list(items []exs.Value) (string, error) {
 	return f.knob.yaml(value), nil
 }
 
-// mapping is a map, a keyword list, or a list of pairs: [{"K", "v"}].
+// mapping translates a map, a keyword list, or a list of pairs such as [{"K", "v"}].
 func (f found) mapping(v exs.Value) (string, error) {
 	m := map[string]string{}
 	pairs := v.Pairs

@@ -9,8 +9,8 @@ import (
 	"unicode"
 )
 
-// plainNumber is a number, with or without a unit, as strconv reads it: without spaces
-// around it and without underscores between digits. A no-break space becomes a plain one.
+// plainNumber prepares a number, with or without a unit, for strconv. It removes the spaces around the number
+// and the underscores between digits. A no-break space becomes a plain space.
 func plainNumber(text string) string {
 	text = strings.TrimSpace(strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) {
@@ -23,7 +23,8 @@ func plainNumber(text string) string {
 	}
 	var b strings.Builder
 	for i := range len(text) {
-		if text[i] != '_' || i == 0 || i == len(text)-1 || !isDigit(text[i-1]) || !isDigit(text[i+1]) {
+		betweenDigits := i > 0 && i < len(text)-1 && isDigit(text[i-1]) && isDigit(text[i+1])
+		if text[i] != '_' || !betweenDigits {
 			b.WriteByte(text[i])
 		}
 	}
@@ -49,8 +50,9 @@ func parseInt(text string) (int, error) {
 	return 0, notA(wholeNumber, text)
 }
 
-// thousands is a whole number whose digits stand in threes. A comma can't part decimals in it, as it
-// could in a length of time. A point could: some programs write every number with decimals.
+// thousands matches a whole number whose digits stand in groups of three. In a whole number, unlike in a
+// length of time, a comma can't begin decimals. A point isn't accepted between the groups, because some
+// programs write every number with decimals.
 func thousands() *regexp.Regexp {
 	return regexp.MustCompile(`^[+-]?[1-9]\d{0,2}(?:(?:,\d{3})+|(?: \d{3})+|(?:['\x{2019}]\d{3})+)$`)
 }
@@ -82,11 +84,14 @@ func parseNumber(text string) (float64, error) {
 	return n, nil
 }
 
-// notA says that a text is no such value, and how to write one.
+// notA returns the error for a text that isn't a value of a kind. Where it can, the error says how to write
+// such a value.
 func notA(kind, text string, forms ...string) error {
 	parts := commaNumber().FindStringSubmatch(plainNumber(text))
-	switch before, after, point := strings.Cut(plainNumber(text), "."); {
-	case kind == wholeNumber && point && len(after) == 3 && strings.Trim(before+after, "0123456789") == "":
+	before, after, hasPoint := strings.Cut(plainNumber(text), ".")
+	mayBeThousands := hasPoint && len(after) == 3 && strings.Trim(before+after, "0123456789") == ""
+	switch {
+	case kind == wholeNumber && mayBeThousands:
 		return fmt.Errorf("%q is no %s; the point may part thousands or decimals: write %s%s without it", clip(text), kind, before, after)
 	case kind == wholeNumber:
 		return fmt.Errorf("%q is no %s", clip(text), kind)
@@ -100,7 +105,7 @@ func notA(kind, text string, forms ...string) error {
 	return fmt.Errorf("%q is no %s", clip(text), kind)
 }
 
-// commaNumber is a number with one comma, and maybe a unit.
+// commaNumber matches a number with one comma, which a unit may follow.
 func commaNumber() *regexp.Regexp {
 	return regexp.MustCompile(`^([+-]?\d{1,18}),(\d{1,18})( ?[A-Za-z%]{0,12})$`)
 }

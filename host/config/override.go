@@ -18,16 +18,16 @@ type Override struct {
 	Pool, Knob string
 	Value      string // as it's set
 	Own        string // what the host's own configuration has
-	From       Origin // where that is from
-	Holds      bool   // the host takes it
-	Note       string // why it doesn't, or takes it in part; empty: nothing is wrong
+	From       Origin // where Own comes from
+	Holds      bool   // the host uses Value
+	Note       string // why the host doesn't use Value, or only in part; empty if nothing is wrong
 }
 
-// CanOverride reports whether a knob may be set for all hosts: one of a pool whose new
-// value holds at once. What workers are is each host's own business, where their code is.
+// CanOverride reports whether a knob may be set for all hosts. It must be a pool's knob whose new value holds
+// at once. Knobs that describe the workers stay with each host, which has their code.
 func (k Knob) CanOverride() bool { return k.Scope == OfPool && k.Effect == Live }
 
-// Overridable are the names of those knobs.
+// Overridable returns the names of the knobs that may be set for all hosts.
 func Overridable() (names []string) {
 	for _, k := range Knobs() {
 		if k.CanOverride() {
@@ -37,9 +37,9 @@ func Overridable() (names []string) {
 	return names
 }
 
-// ReadOverrides checks knobs that are to be set for a pool on all hosts, which may have
-// any of their names, and gives them by the table's names, with values as the table
-// writes them. The error, invalid_config, names everything that's wrong.
+// ReadOverrides checks knobs that are to be set for a pool on all hosts. A knob may be given by any of its
+// names. The result has the table's names, and values as the table writes them. The error, invalid_config,
+// names everything that's wrong.
 func ReadOverrides(pool string, knobs map[string]string) (map[string]string, error) {
 	r := &reader{table: newTable()}
 	read := map[string]string{}
@@ -59,8 +59,8 @@ func ReadOverrides(pool string, knobs map[string]string) (map[string]string, err
 	return read, overrideError(r.faults)
 }
 
-// Canonical is the table's name of a knob, which may be given by any. The error,
-// invalid_config, says which one was meant.
+// Canonical returns the table's name of a knob that is given by any of its names. For an unknown name the
+// error, invalid_config, suggests the knob that may be meant.
 func Canonical(name string) (string, error) {
 	t := newTable()
 	f, ok := t.find(name)
@@ -70,7 +70,7 @@ func Canonical(name string) (string, error) {
 	return f.knob.Name, nil
 }
 
-// Overridden is a knob of the pool that is set for all hosts to a value.
+// Overridden describes how this host treats a knob of the pool that is set to value for all hosts.
 func (p Pool) Overridden(knob, value string) Override {
 	i := slices.IndexFunc(p.overrides, func(o Override) bool { return o.Knob == knob })
 	switch {
@@ -78,13 +78,15 @@ func (p Pool) Overridden(knob, value string) Override {
 		return Override{Pool: p.Name, Knob: knob, Value: value, Own: p.yamlOf(knob), From: p.Origin(knob), Note: "it isn't applied yet"}
 	case p.overrides[i].Value != value:
 		o := p.overrides[i]
-		o.Value, o.Holds, o.Note = value, false, "it isn't applied yet"
+		o.Value = value
+		o.Holds = false
+		o.Note = "it isn't applied yet"
 		return o
 	}
 	return p.overrides[i]
 }
 
-// overrideError is nothing, or one error that also says what could be set.
+// overrideError is asError with a hint that lists the knobs that may be set for all hosts.
 func overrideError(faults Faults) error {
 	err := asError(faults)
 	if err == nil {
@@ -95,7 +97,7 @@ func overrideError(faults Faults) error {
 	return e
 }
 
-// readOverride reads one knob, or says why it can't be.
+// readOverride reads one override. If the override is refused, why gives the reason.
 func (r *reader) readOverride(pool, name, text string) (e entry, why string) {
 	f, ok := r.table.find(name)
 	switch {
@@ -113,8 +115,8 @@ func (r *reader) readOverride(pool, name, text string) (e entry, why string) {
 	return entry{f.knob, v, pool, overridden()}, ""
 }
 
-// override lays what is set for all hosts over the pools. What this host can't take
-// is left as its own configuration has it, with a warning: the others may be able to.
+// override applies Sources.Overrides to the pools. If this host can't take an override, the host keeps its
+// own value and warns, because other hosts may be able to take the override.
 func (r *reader) override(c *Config) {
 	for i, p := range r.pools {
 		if knobs := r.src.Overrides[p.name]; len(knobs) > 0 {
@@ -123,13 +125,13 @@ func (r *reader) override(c *Config) {
 	}
 }
 
-// overridden is a pool with as much of its overrides as goes with the rest.
+// overridden returns the pool own with those overrides applied that fit its other knobs.
 func (r *reader) overridden(c *Config, p declared, own Pool, knobs map[string]string) Pool {
 	var wanted []entry
 	refused := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(knobs)) {
 		e, why := r.readOverride(p.name, name, knobs[name])
-		if why != "" { // it's of a program that knows more, or less
+		if why != "" { // another version of the program may have set the override
 			refused[name] = why
 			continue
 		}
@@ -150,7 +152,7 @@ func (r *reader) overridden(c *Config, p declared, own Pool, knobs map[string]st
 	return t.pool
 }
 
-// trial is a pool with some overrides over it.
+// trial is a pool with some overrides applied, and what the rules say about the result.
 type trial struct {
 	pool     Pool
 	warnings []Warning
@@ -166,8 +168,8 @@ func (r *reader) try(p declared, multi bool, over []entry) trial {
 	return trial{Pool{Name: p.name, Settings: d.values, origins: d.origins}, judged.Warnings, t.faults}
 }
 
-// fitting takes all overrides, or else as many as go with each other and with what
-// the host itself configures, and says why the rest don't.
+// fitting applies all wanted overrides if they cause no fault. Otherwise it applies as many as fit each other
+// and the host's own configuration, and adds the reasons for the others to refused.
 func (r *reader) fitting(p declared, multi bool, wanted []entry, refused map[string]string) trial {
 	best := r.try(p, multi, wanted)
 	if len(best.faults) == 0 {
@@ -175,7 +177,7 @@ func (r *reader) fitting(p declared, multi bool, wanted []entry, refused map[str
 	}
 	best = r.try(p, multi, nil)
 	var taken []entry
-	for grown := true; grown; { // some go only where others went before
+	for grown := true; grown; { // some overrides fit only once others are applied
 		grown = false
 		for _, e := range wanted {
 			if slices.ContainsFunc(taken, func(t entry) bool { return t.knob == e.knob }) {
@@ -187,16 +189,20 @@ func (r *reader) fitting(p declared, multi bool, wanted []entry, refused map[str
 				continue
 			}
 			delete(refused, e.knob.Name)
-			best, taken, grown = t, append(taken, e), true
+			best = t
+			taken = append(taken, e)
+			grown = true
 		}
 	}
 	return best
 }
 
-// noted are the overrides with what there's to say of each.
+// noted returns an Override for each of the knobs, with its Note.
 func (t *trial) noted(own Pool, knobs, refused map[string]string, callTimeout time.Duration) (all []Override) {
 	notes := maps.Clone(refused)
-	if _, no := refused["queue_timeout"]; !no && t.pool.Origin("queue_timeout").Kind == FromOverride && t.pool.Settings.QueueTimeout >= callTimeout {
+	_, queueTimeoutRefused := refused["queue_timeout"]
+	queueTimeoutOverridden := !queueTimeoutRefused && t.pool.Origin("queue_timeout").Kind == FromOverride
+	if queueTimeoutOverridden && t.pool.Settings.QueueTimeout >= callTimeout {
 		notes["queue_timeout"] = "it never comes to its end: call_timeout, around it, is " + formatDuration(callTimeout)
 	}
 	for _, w := range t.warnings {
@@ -205,15 +211,15 @@ func (t *trial) noted(own Pool, knobs, refused map[string]string, callTimeout ti
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(knobs)) {
-		_, no := refused[name]
+		_, isRefused := refused[name]
 		all = append(all, Override{
-			Pool: own.Name, Knob: name, Value: knobs[name], Own: own.yamlOf(name), From: own.Origin(name), Holds: !no, Note: notes[name],
+			Pool: own.Name, Knob: name, Value: knobs[name], Own: own.yamlOf(name), From: own.Origin(name), Holds: !isRefused, Note: notes[name],
 		})
 	}
 	return all
 }
 
-// yamlOf is a knob's value as a file would have it; empty: there's no such knob.
+// yamlOf returns a knob's value as a file would have it, or "" if the pool has no such knob.
 func (p Pool) yamlOf(knob string) string {
 	for _, v := range p.Values() {
 		if v.Knob.Name == knob {
@@ -223,5 +229,5 @@ func (p Pool) yamlOf(knob string) string {
 	return ""
 }
 
-// overridden is where an override's value is from.
+// overridden returns the origin that every override has.
 func overridden() Origin { return Origin{Kind: FromOverride, Name: string(FromOverride)} }

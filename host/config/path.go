@@ -2,7 +2,7 @@ package config
 
 import "path/filepath"
 
-// Folder is where the file's relative paths begin; empty: there's no file.
+// Folder returns the folder at which the file's relative paths begin, or "" if there is no file.
 func (c *Config) Folder() string {
 	if c.File == "" {
 		return ""
@@ -10,14 +10,14 @@ func (c *Config) Folder() string {
 	return filepath.Dir(c.File)
 }
 
-// DataDirectory is the knob data_dir, made whole where it's from the file; empty:
-// nobody has set it.
+// DataDirectory returns the knob data_dir, or "" if it isn't set. A relative path that comes from the file is
+// joined to [Config.Folder].
 func (c *Config) DataDirectory() string { return c.whole("data_dir", c.DataDir) }
 
-// SocketPath is the knob socket, in the same way.
+// SocketPath returns the knob socket. It treats a relative path as [Config.DataDirectory] does.
 func (c *Config) SocketPath() string { return c.whole("socket", c.Socket) }
 
-// BackupDirectory is the knob backup_dir, in the same way.
+// BackupDirectory returns the knob backup_dir. It treats a relative path as [Config.DataDirectory] does.
 func (c *Config) BackupDirectory() string { return c.whole("backup_dir", c.BackupDir) }
 
 func (c *Config) whole(knob, path string) string {

@@ -32,10 +32,10 @@ func profileNames() []string {
 	return names
 }
 
-// applyProfile sets the deadlines that nobody has set.
+// applyProfile takes from the timeout profile each deadline that no source has set.
 func (d *draft) applyProfile() {
 	i := slices.IndexFunc(profiles(), func(p profile) bool { return p.name == d.values.TimeoutProfile })
-	if i <= 0 { // the first is what the defaults are
+	if i <= 0 { // the first profile equals the defaults
 		return
 	}
 	p := profiles()[i]

@@ -2,7 +2,7 @@ package config
 
 import "time"
 
-// rules are what knobs must be beside each other.
+// rules checks that the knobs fit each other, and derives the values that follow from other knobs.
 type rules struct {
 	reader *reader
 	config *Config
@@ -14,7 +14,7 @@ func (r *rules) judge(d *draft, p declared, multi bool) {
 	if p.name != "" && d.values.Adapter == "" {
 		r.reader.fault(p.origin, key("adapter"), "the pool has no adapter")
 	}
-	if err := checkEnvSize(d.values.Env); err != nil { // what the sources add up to
+	if err := checkEnvSize(d.values.Env); err != nil { // env is merged from all sources by now
 		r.fault(d, key, "env", "%v", err)
 	}
 	r.judgeSize(d, key)
@@ -64,7 +64,7 @@ func (r *rules) fault(d *draft, key func(string) string, knob, format string, ar
 	r.reader.fault(d.origins[knob], key(knob), format, args...)
 }
 
-// judgeFixed is about knobs that mean nothing where the size is fixed.
+// judgeFixed reports knobs that have no effect in a pool of a fixed size.
 func (r *rules) judgeFixed(d *draft, key func(string) string) {
 	if d.values.MinSize >= 0 && d.isSet("min_size") {
 		r.fault(d, key, "min_size", "the pool's size is fixed: set max_size too, or pool_size instead")
@@ -101,7 +101,8 @@ func (r *rules) judgeSlots(d *draft, key func(string) string) {
 	}
 }
 
-// judgeTimes sees to it that what is inside ends before what is around it.
+// judgeTimes checks that each inner timeout ends before the timeout around it. Where it can, it derives a
+// value that fits.
 func (r *rules) judgeTimes(d *draft, key func(string) string) {
 	s := &d.values
 	if s.QueueTimeout >= s.CallTimeout && d.isSet("call_timeout") {
@@ -120,7 +121,7 @@ func (r *rules) judgeTimes(d *draft, key func(string) string) {
 	}
 }
 
-// inner warns where both were set by hand and the inner one never gets to its end.
+// inner warns if sources have set both knobs, and the timeout inside isn't shorter than the timeout around.
 func (r *rules) inner(d *draft, key func(string) string, inside, around string) {
 	value := func(knob string) time.Duration {
 		v, _ := d.table.named[knob].knob.get(&d.values).(time.Duration)
@@ -169,7 +170,7 @@ func (r *rules) judgeHost(d *draft) {
 	}
 }
 
-// judgeCluster refuses what means something for a node of a cluster alone.
+// judgeCluster refuses the knobs of a cluster's node if cluster_listen isn't set.
 func (r *rules) judgeCluster(d *draft) {
 	s := &d.values
 	if s.ClusterListen == "" {
@@ -185,7 +186,7 @@ func (r *rules) judgeCluster(d *draft) {
 	}
 }
 
-// judgeSocket opens the socket to its group, and refuses what means something for it alone.
+// judgeSocket derives socket_mode from socket_group. It refuses both knobs if socket isn't set.
 func (r *rules) judgeSocket(d *draft) {
 	s := &d.values
 	if s.Socket == "" {

@@ -34,7 +34,7 @@ func object(properties map[string]any) map[string]any {
 	return map[string]any{"type": "object", "properties": properties, "additionalProperties": false}
 }
 
-// properties are knobs by all their names, and groups of them.
+// properties returns the schemas of the wanted knobs under all their names, and those of their groups.
 func properties(want func(Knob) bool) map[string]any {
 	all := map[string]any{}
 	for _, k := range Knobs() {
@@ -84,7 +84,7 @@ func (u Unit) word(k Kind) string {
 	return "ones"
 }
 
-// schema is a knob's own. Ranges that a text may break are left to the parser.
+// schema returns the schema of one knob. The range of a value that is given as text is left to the parser.
 func (k Knob) schema() map[string]any {
 	s := map[string]any{"description": k.Text}
 	if k.Default != "" {
@@ -128,7 +128,7 @@ func (k Knob) schemas() []any {
 		return []any{map[string]any{"type": "boolean"}}
 	case Choice:
 		forms := []any{map[string]any{"enum": k.Choices}}
-		if strings.Trim(k.Choices[0], "0123456789") == "" { // which YAML takes for numbers
+		if strings.Trim(k.Choices[0], "0123456789") == "" { // YAML reads such choices as numbers
 			forms = append(forms, map[string]any{"type": "integer"})
 		}
 		return forms
@@ -147,7 +147,7 @@ func (k Knob) schemas() []any {
 	return []any{map[string]any{"type": []string{"string", "number"}}}
 }
 
-// ranged is a number within the knob's bounds.
+// ranged returns the schema of a number within the knob's bounds.
 func (k Knob) ranged(kind Kind) map[string]any {
 	s := map[string]any{"type": "number"}
 	if kind == Int {
@@ -161,7 +161,7 @@ func (k Knob) ranged(kind Kind) map[string]any {
 	return s
 }
 
-// groups are the names that, as maps, hold knobs whose names begin with theirs.
+// groups returns the prefixes that may be written as a map: retry: {jitter: …} means retry_jitter.
 func groups() []string {
 	return []string{"heartbeat", "crash_barrier", "retry", "breaker", "circuit_breaker", "limit", "python_thread_limits", "session"}
 }

@@ -12,7 +12,8 @@ import (
 // masked stands in the place of a secret where a configuration is shown.
 const masked = "********"
 
-// hide masks what is a secret, or may be: the values of variables and arguments that are called so.
+// hide masks the value of a secret knob. In a map it masks each value whose name suggests a secret, each JSON
+// argument with such a name inside, and the passwords in URLs.
 func hide(k Knob, v any) any {
 	if k.Secret && v != "" {
 		return masked
@@ -23,7 +24,7 @@ func hide(k Knob, v any) any {
 	}
 	shown := maps.Clone(named)
 	for name, value := range named {
-		if isSecret(name) || k.Kind == ValueMap && hasSecret(value) {
+		if isSecret(name) || (k.Kind == ValueMap && hasSecret(value)) {
 			shown[name] = masked
 			continue
 		}
@@ -40,7 +41,8 @@ func (c *Config) Secrets(environ []string) []string {
 		name, value, _ := strings.Cut(entry, "=")
 		inherited[name] = value
 	}
-	all, sources := []string{c.JoinToken}, []map[string]string{inherited}
+	all := []string{c.JoinToken}
+	sources := []map[string]string{inherited}
 	for _, p := range c.Pools {
 		sources = append(sources, p.Settings.Env, p.Settings.AdapterArgs)
 	}
@@ -66,7 +68,7 @@ func isSecret(name string) bool {
 	return false
 }
 
-// hidePassword masks the password in a URL, as DATABASE_URL has one.
+// hidePassword masks the password in a URL, such as the value of DATABASE_URL.
 func hidePassword(value string) string {
 	scheme, rest, found := strings.Cut(value, "://")
 	user, password, has := strings.Cut(rest, ":")
@@ -82,8 +84,14 @@ const passwordMask = ":" + masked + "@"
 
 // hasSecret reports whether a value is JSON in which a name suggests a secret.
 func hasSecret(value string) bool {
+	if !strings.ContainsRune(value, '{') {
+		return false
+	}
 	var v any
-	return strings.ContainsRune(value, '{') && json.Unmarshal([]byte(value), &v) == nil && hasSecretName(v)
+	if err := json.Unmarshal([]byte(value), &v); err != nil {
+		return false
+	}
+	return hasSecretName(v)
 }
 
 func hasSecretName(v any) bool {
@@ -115,7 +123,8 @@ func checkMask(secret string) error {
 	return errors.New("the asterisks only hide the secret, as `snakepit config show` prints it; write the secret itself, or ${NAME} in a file to take it from a variable, or delete the entry")
 }
 
-// checkMasks does so for variables and arguments that hold secrets by their names.
+// checkMasks refuses a mask as the value of a variable or argument whose name suggests a secret, and as the
+// password in a URL.
 func checkMasks(env map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		secret := env[name]

@@ -36,7 +36,7 @@ type Settings struct {
 	Cgroups         string
 
 	// Of the host: its cluster.
-	ClusterListen    string // empty: it's no node of one
+	ClusterListen    string // empty: the host isn't a node of a cluster
 	ClusterAdvertise string
 	Join             []string
 	JoinToken        string
@@ -150,13 +150,13 @@ type Settings struct {
 
 // slot is a knob's place in Settings.
 type slot struct {
-	set func(*Settings, any) // lays a value over what was there
-	put func(*Settings, any) // puts it in its place
+	set func(*Settings, any) // replaces the value; a map is merged into the existing map
+	put func(*Settings, any) // replaces the value, even a map
 	get func(*Settings) any
-	add func(to, more any) // of a map: adds entries to one that is nobody else's
+	add func(to, more any) // for maps only: copies more into to, which must not be shared
 }
 
-// in is the place of a value.
+// in returns the slot of a field whose value is replaced as a whole.
 func in[T any](field func(*Settings) *T) slot {
 	put := func(s *Settings, v any) {
 		if v, ok := v.(T); ok {
@@ -166,7 +166,7 @@ func in[T any](field func(*Settings) *T) slot {
 	return slot{set: put, put: put, get: func(s *Settings) any { return *field(s) }}
 }
 
-// over is the place of a map: what is set lies over what was there, key by key.
+// over returns the slot of a map. Its set merges new entries into the existing map, key by key.
 func over[T any](field func(*Settings) *map[string]T) slot {
 	s := in(field)
 	s.set = func(s *Settings, v any) {

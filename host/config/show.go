@@ -21,7 +21,7 @@ type Value struct {
 	raw string // the YAML with its secrets
 }
 
-// Values are the host's knobs, and those of pools too where no pool is named.
+// Values returns the host's knobs. If there is no pool, it also returns the knobs that belong to pools.
 func (c *Config) Values() []Value {
 	return values(&c.Settings, c.origins, func(k Knob) bool { return k.Scope == OfHost || len(c.Pools) == 0 })
 }
@@ -91,21 +91,30 @@ func flow[T any](m map[string]T, write func(T) string) string {
 	return "{" + strings.Join(parts, ", ") + "}"
 }
 
-// quoted writes a text so that YAML reads it as one, and as nothing else.
+// quoted writes a text so that YAML reads it as a string, and not as another type.
 func quoted(text string) string {
-	plain := text != "" && strings.Trim(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:-") == "" &&
-		!strings.ContainsAny(text[:1], "0123456789.-:") && !strings.HasSuffix(text, ":") && !slices.Contains(reservedWords(), strings.ToLower(text))
-	if plain {
-		return text
+	if needsQuotes(text) {
+		return strconv.Quote(strings.ReplaceAll(text, "$", "$$"))
 	}
-	return strconv.Quote(strings.ReplaceAll(text, "$", "$$"))
+	return text
+}
+
+func needsQuotes(text string) bool {
+	const harmless = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:-"
+	if text == "" || strings.Trim(text, harmless) != "" {
+		return true
+	}
+	if strings.ContainsAny(text[:1], "0123456789.-:") || strings.HasSuffix(text, ":") {
+		return true
+	}
+	return slices.Contains(reservedWords(), strings.ToLower(text))
 }
 
 func reservedWords() []string {
 	return []string{"null", "true", "false", "yes", "no", "on", "off", "y", "n"}
 }
 
-// YAML is the whole configuration as a file, each value with where it's from.
+// YAML returns the whole configuration as a file. A comment after each value gives its origin.
 func (c *Config) YAML() string {
 	var b strings.Builder
 	write := func(indent string, all []Value) {

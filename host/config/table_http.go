@@ -51,10 +51,11 @@ func httpKnobs() []Knob {
 	}
 }
 
-// HTTPAddress is the knob http_listen as HOST:PORT; empty: it isn't set.
+// HTTPAddress returns the knob http_listen as HOST:PORT, or "" if the knob isn't set.
 func (c *Config) HTTPAddress() string { return onLoopback(c.HTTPListen) }
 
-// HTTPFiles are the knobs http_tls_cert, http_tls_key and http_client_ca, as SocketPath is.
+// HTTPFiles returns the knobs http_tls_cert, http_tls_key and http_client_ca. It treats a relative path as
+// [Config.DataDirectory] does.
 func (c *Config) HTTPFiles() (cert, key, clientCA string) {
 	return c.whole("http_tls_cert", c.HTTPTLSCert), c.whole("http_tls_key", c.HTTPTLSKey), c.whole("http_client_ca", c.HTTPClientCA)
 }

@@ -58,7 +58,7 @@ func (t *table) isGroup(name string) bool {
 	return false
 }
 
-// unknown says that there's no such knob, and what was meant.
+// unknown returns the message for a name that isn't a knob, with a hint at what may be meant.
 func (t *table) unknown(name string, others ...string) string {
 	if why := whyGone(canonical(name)); why != "" {
 		return why
@@ -69,7 +69,8 @@ func (t *table) unknown(name string, others ...string) string {
 	if bare := withoutPrefix(canonical(name)); bare != canonical(name) && t.isName(bare) {
 		return "no knob is called " + clip(name) + ": in a file it's " + bare
 	}
-	if name = strings.TrimSpace(name); canonical(name) == "snakepit" {
+	name = strings.TrimSpace(name)
+	if canonical(name) == "snakepit" {
 		return "no knob is called snakepit: write its knobs at the top, without it"
 	}
 	if t.isGroup(canonical(name)) {
@@ -97,7 +98,7 @@ func (t *table) names(others []string) iter.Seq[string] {
 	}
 }
 
-// value is what the knob is when nobody sets it; a test reads every default.
+// value returns the knob's default. It ignores errors, because a test reads every default.
 func (k Knob) value() any {
 	if k.Default == "" && (k.Kind == Text || k.Kind == Choice) {
 		return ""
@@ -106,7 +107,7 @@ func (k Knob) value() any {
 	return v
 }
 
-// defaults are the settings when nothing is set.
+// defaults returns the default of every knob.
 func (t *table) defaults() Settings {
 	var s Settings
 	for _, k := range t.knobs {
@@ -115,5 +116,5 @@ func (t *table) defaults() Settings {
 	return s
 }
 
-// Defaults are the settings when nothing is set.
+// Defaults returns the default of every knob.
 func Defaults() Settings { return newTable().defaults() }

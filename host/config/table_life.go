@@ -96,7 +96,7 @@ func limitKnobs() []Knob {
 	}
 }
 
-// socketModes are other spellings of them.
+// socketModes returns the other spellings of the choices of socket_mode, such as 660 and 0o660.
 func socketModes() []Word {
 	var all []Word
 	for _, digits := range []string{"600", "660", "666"} {

@@ -55,14 +55,14 @@ func cutMeasure(text string) (number, unit, rest string) {
 		i++
 	}
 	unit = strings.TrimLeft(text[i:], " ")
-	end := strings.IndexFunc(unit, func(r rune) bool { return r == ' ' || r == '.' || '0' <= r && r <= '9' })
+	end := strings.IndexAny(unit, " .0123456789")
 	if end < 0 {
 		end = len(unit)
 	}
 	return text[:i], unit[:end], strings.TrimLeft(unit[end:], " ")
 }
 
-// unitOf is the length of a unit; zero: it's none.
+// unitOf returns the length of a unit of time, or zero if the word isn't such a unit.
 func unitOf(word string) time.Duration {
 	if word == "M" {
 		return 0
@@ -91,8 +91,7 @@ func scaled(n float64, unit time.Duration, text string) (time.Duration, error) {
 	return 0, fmt.Errorf("%q is no length of time", clip(text))
 }
 
-// ParseBytes reads 1048576, 64KiB, 256 MiB, 1.5GiB, 512M or 512MB.
-// ParseBytes reads a size as a knob takes it: 16MiB, or a number of bytes.
+// ParseBytes reads a size as the knobs do: 1048576, 64KiB, 256 MiB, 1.5GiB, 512M or 512MB.
 func ParseBytes(text string) (int64, error) { return parseBytes(text) }
 
 func parseBytes(text string) (int64, error) {

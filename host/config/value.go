@@ -55,7 +55,7 @@ func parseBool(text string) (bool, error) {
 	return false, fmt.Errorf("%q is neither true nor false", clip(text))
 }
 
-// parseList reads "a, b"; nothing is an empty list.
+// parseList reads "a, b". An empty text is an empty list.
 func parseList[T any](text string, read func(string) (T, error)) ([]T, error) {
 	list := []T{}
 	if strings.TrimSpace(text) == "" {
@@ -71,8 +71,8 @@ func parseList[T any](text string, read func(string) (T, error)) ([]T, error) {
 	return list, nil
 }
 
-// plainText refuses what a text has by mistake: control characters, and quotes around the
-// whole of it, which a program passed on that doesn't know them. A folder would be called so.
+// plainText refuses control characters, and quotes around the whole text. Such quotes were passed on by a
+// program that doesn't remove them, and would become part of a folder's name.
 func plainText(text string) error {
 	why := wrongText(text)
 	if why == "" && inQuotes(text) {
@@ -84,7 +84,7 @@ func plainText(text string) error {
 	return fmt.Errorf("%q %s", clip(text), why)
 }
 
-// quotes are straight and typographic ones.
+// quotes has the straight and the typographic quotation marks.
 const quotes = "\"'\u201c\u201d\u201e\u2018\u2019\u201a\u00ab\u00bb"
 
 // inQuotes reports whether a text begins and ends with a quote.
@@ -95,7 +95,7 @@ func inQuotes(text string) bool {
 	return len(text) > size && strings.ContainsRune(quotes, first) && strings.ContainsRune(quotes, last)
 }
 
-// wrongText says which control character a text has; empty: none.
+// wrongText describes a control character in a text. It returns "" if the text has none.
 func wrongText(text string) string {
 	if strings.HasSuffix(text, "\r") {
 		return "ends with a carriage return: it's from a file with the line ends of Windows, which must be saved with those of Unix"
@@ -106,7 +106,7 @@ func wrongText(text string) string {
 	return ""
 }
 
-// numbers are the numbers in a value, to be held against the range.
+// numbers returns the numbers in a value, which are then checked against the knob's range.
 func numbers(v any) []float64 {
 	switch v := v.(type) {
 	case int:

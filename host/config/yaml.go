@@ -50,7 +50,7 @@ func (r *reader) readFile() {
 	r.readLegacy(legacy)
 }
 
-// document parses the file and gives its mapping; nil where there's none.
+// document parses the file and returns its top mapping, or nil if the file is empty or wrong.
 func (r *reader) document() *yaml.Node {
 	whole := Origin{Kind: FromFile, Name: r.src.File}
 	if len(r.src.YAML) > MaxFile {
@@ -66,7 +66,7 @@ func (r *reader) document() *yaml.Node {
 	dec := yaml.NewDecoder(bytes.NewReader(text))
 	var doc, more yaml.Node
 	if err := dec.Decode(&doc); err != nil {
-		if !errors.Is(err, io.EOF) { // nothing but comments
+		if !errors.Is(err, io.EOF) { // io.EOF means that the file has only comments
 			r.syntax(whole, err)
 		}
 		return nil
@@ -120,7 +120,7 @@ func resolve(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// once keeps a key's value, and refuses a second one.
+// once returns a key's value. It notes a fault if the key has had a value before.
 func (r *reader) once(before, key, value *yaml.Node) *yaml.Node {
 	if before != nil {
 		r.fault(r.at(key), key.Value, "it's given twice; the first is at line %d", before.Line)
@@ -128,7 +128,7 @@ func (r *reader) once(before, key, value *yaml.Node) *yaml.Node {
 	return value
 }
 
-// keys are what has been set in one place, by knob.
+// keys holds the knobs that one section of the file has set, by their names in the table.
 type keys map[string]setKey
 
 type setKey struct {
@@ -137,12 +137,14 @@ type setKey struct {
 	value any
 }
 
-// readKnob reads one key of the top or of a pool. What is a map under a name that
-// only begins knobs' names is a group of them.
+// readKnob reads one key of the top or of a pool. If the key names a group and its value is a map, each entry
+// of the map is read as the knob GROUP_ENTRY.
 func (r *reader) readKnob(key, value *yaml.Node, prefix, pool string, seen keys) {
 	name := prefix + key.Value
 	f, known := r.table.find(name)
-	if value.Kind == yaml.MappingNode && (!known || !f.knob.isMap()) && prefix == "" && r.table.isGroup(canonical(name)) {
+	takesMap := known && f.knob.isMap()
+	mayBeGroup := value.Kind == yaml.MappingNode && !takesMap && prefix == ""
+	if mayBeGroup && r.table.isGroup(canonical(name)) {
 		for k, v := range r.pairs(value, name) {
 			r.readKnob(k, v, name+"_", pool, seen)
 		}
@@ -173,13 +175,15 @@ func (r *reader) readKnob(key, value *yaml.Node, prefix, pool string, seen keys)
 // warnOctal says how a number with a leading zero is read: for some programs it's octal.
 func (r *reader) warnOctal(k *Knob, n *yaml.Node, key string) {
 	digits := strings.TrimLeft(n.Value, "0")
-	if k.Kind == Int && n.Kind == yaml.ScalarNode && digits != "" && digits != n.Value && strings.Trim(digits, "01234567") == "" {
+	hasLeadingZero := digits != "" && digits != n.Value
+	looksOctal := hasLeadingZero && strings.Trim(digits, "01234567") == ""
+	if k.Kind == Int && n.Kind == yaml.ScalarNode && looksOctal {
 		r.warn(r.at(n), key, "%s is read as %s, and not as an octal number; write it without the zero", clip(n.Value), clip(digits))
 	}
 }
 
-// twice refuses a knob that is set again in the same place, unless other names of
-// it say the same.
+// twice refuses a knob that is set again in the same section, unless it's set to the same value under another
+// of its names.
 func (r *reader) twice(first setKey, k *Knob, name string, v any, at Origin) {
 	switch {
 	case first.name == name:

@@ -14,14 +14,15 @@ import (
 // undecodable notes where the file isn't text.
 func (r *reader) undecodable(whole Origin, err error) {
 	text := err.Error()
-	if e := (*userfile.EncodingError)(nil); errors.As(err, &e) {
-		whole.Line, text = e.Line, fmt.Sprintf("column %d: %s", e.Column, e.Text)
+	if e, ok := errors.AsType[*userfile.EncodingError](err); ok {
+		whole.Line = e.Line
+		text = fmt.Sprintf("column %d: %s", e.Column, e.Text)
 	}
 	r.fault(whole, "", "%s", text)
 }
 
-// syntax notes what the parser says, with the line that it names. It names none for the
-// first line, and sometimes the one before or after the cause.
+// syntax notes an error of the YAML parser as a fault with a line. The parser names no line for an error in
+// the first line, and sometimes names the line before or after the cause.
 func (r *reader) syntax(whole Origin, err error) {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
 	whole.Line = 1
@@ -48,7 +49,7 @@ func (r *reader) syntax(whole Origin, err error) {
 	r.fault(whole, "", "not YAML: %s", text)
 }
 
-// tabIn is the column of a tab in a line's indentation; 0: there's none.
+// tabIn returns the column of a tab in a line's indentation, or 0 if there is none.
 func tabIn(line []byte) int {
 	rest := bytes.TrimLeft(line, " ")
 	if !bytes.HasPrefix(rest, []byte{'\t'}) {
@@ -57,8 +58,8 @@ func tabIn(line []byte) int {
 	return len(line) - len(rest) + 1
 }
 
-// strange names a character in a line that looks like another one and isn't YAML's, as
-// word processors and web pages write them; empty: there's none.
+// strange describes a character in a line that looks like YAML's syntax but isn't, as word processors and web
+// pages write them. It returns "" if the line has no such character.
 func (r *reader) strange(line int) string {
 	text := lineOf(r.text, line)
 	if i := bytes.Index(text, []byte(" #")); i >= 0 {
@@ -70,7 +71,9 @@ func (r *reader) strange(line int) string {
 	inText, column := false, 0
 	for _, c := range string(text) {
 		column++
-		inText = inText != (c == '"')
+		if c == '"' {
+			inText = !inText
+		}
 		switch {
 		case inText && c >= ' ': // a text may have any character
 		case c > unicode.MaxASCII && unicode.IsSpace(c):
@@ -84,7 +87,7 @@ func (r *reader) strange(line int) string {
 	return ""
 }
 
-// lineOf is a line of a text, from 1; empty: there's no such line.
+// lineOf returns a line of a text, counted from 1. The result is empty if there is no such line.
 func lineOf(text []byte, line int) []byte {
 	for n := 1; n < line; n++ {
 		i := bytes.IndexByte(text, '\n')

@@ -49,7 +49,7 @@ func (r *reader) readPool(n *yaml.Node) {
 	}
 }
 
-// nameOf finds a pool's name; nil: it has none. A second one is a fault.
+// nameOf returns the nodes of a pool's name, or nil if the pool has no name. A second name is a fault.
 func (r *reader) nameOf(pool *yaml.Node) (key, value *yaml.Node) {
 	for i := 0; i+1 < len(pool.Content); i += 2 {
 		k := pool.Content[i]
@@ -85,8 +85,8 @@ func isAbsent(n *yaml.Node) bool {
 	return n.Kind == yaml.ScalarNode && n.Tag == "!!null"
 }
 
-// readLegacy reads pool_config, the older single-pool form: its knobs lie over
-// those at the top, but for pool_size and the adapter, where the top's go first.
+// readLegacy reads pool_config, the older single-pool form. Its knobs win over the knobs at the top, except
+// for pool_size and adapter.
 func (r *reader) readLegacy(n *yaml.Node) {
 	if isAbsent(n) {
 		return
@@ -96,11 +96,11 @@ func (r *reader) readLegacy(n *yaml.Node) {
 	own := slices.Clone(r.entries[top:])
 	r.entries = r.entries[:top]
 	for _, e := range own {
-		first := e.knob.Name == "pool_size" || e.knob.Name == "adapter"
-		if first && slices.ContainsFunc(r.entries[:top], func(t entry) bool { return t.knob == e.knob }) {
+		topGoesFirst := e.knob.Name == "pool_size" || e.knob.Name == "adapter"
+		if topGoesFirst && slices.ContainsFunc(r.entries[:top], func(t entry) bool { return t.knob == e.knob }) {
 			continue
 		}
-		if first {
+		if topGoesFirst {
 			e.pool = ""
 		}
 		r.entries = append(r.entries, e)

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// typo says what a line has in the place of `name: value`; empty: nothing, or the name is no
-// knob's, so that it may be meant as text.
+// typo returns advice for a line that has name=value or name:value in place of `name: value`. It returns ""
+// for any other line, and also if the name isn't a knob, because the line may then be meant as text.
 func (r *reader) typo(line int) string {
-	parts := setting().FindSubmatch(lineOf(r.text, line))
+	parts := mistypedKnob().FindSubmatch(lineOf(r.text, line))
 	if parts == nil {
 		return ""
 	}
@@ -23,8 +23,8 @@ func (r *reader) typo(line int) string {
 	return "write `" + clip(name) + ": …`, with a space after the colon"
 }
 
-// setting is a line like name=value, or name:value without a space.
-func setting() *regexp.Regexp {
+// mistypedKnob matches a line like name=value, or name:value without a space.
+func mistypedKnob() *regexp.Regexp {
 	return regexp.MustCompile(`^[\s{-]*(?:export\s+)?["']?([A-Za-z][A-Za-z0-9_-]{0,63})["']?(\s*=|:[^\s:/\\])`)
 }
 
@@ -43,7 +43,7 @@ func (t *table) isName(word string) bool {
 	return false
 }
 
-// withoutPrefix is the name of a knob that was written as a variable is.
+// withoutPrefix removes snakepit_ from the name of a knob that was written like its variable.
 func withoutPrefix(name string) string {
 	return strings.TrimPrefix(name, strings.ToLower(envPrefix))
 }

@@ -88,7 +88,8 @@ func (r *reader) readMap(k *Knob, n *yaml.Node) (any, error) {
 		if c, _ := utf8.DecodeRuneInString(text); c > unicode.MaxASCII && inQuotes(text) {
 			r.warn(r.at(key), k.Name, "the typographic quotes belong to the value of %s; if they shouldn't, write straight ones", clip(key.Value))
 		}
-		texts[key.Value], lines[key.Value] = text, key.Line
+		texts[key.Value] = text
+		lines[key.Value] = key.Line
 	}
 	if k.Kind == Counts {
 		return counts, k.allow(counts, "a value")
@@ -98,7 +99,8 @@ func (r *reader) readMap(k *Knob, n *yaml.Node) (any, error) {
 
 // element reads a value of a map.
 func (r *reader) element(k *Knob, n *yaml.Node) (string, error) {
-	if n = resolve(n); k.Kind == ValueMap && n.Kind != yaml.ScalarNode {
+	n = resolve(n)
+	if k.Kind == ValueMap && n.Kind != yaml.ScalarNode {
 		return r.json(n)
 	}
 	return r.scalar(n)

@@ -7,6 +7,6 @@
 //
 // # Errors
 //
-// [Read] never fails: what it can't make sense of are [Problem] values. Its work is
-// bounded by the length of the script.
+// [Read] never fails: it reports what it can't read as [Problem] values. Its work is bounded by the length of
+// the script.
 package exs

@@ -8,13 +8,15 @@ import (
 
 func isLetter(text string) bool {
 	r, _ := utf8.DecodeRuneInString(text)
-	return r == '_' || r != utf8.RuneError && unicode.IsLetter(r)
+	return r == '_' || unicode.IsLetter(r)
 }
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 // wordLength is the length of the name that a text begins with; a ? or ! may end it.
 func wordLength(text string) int {
 	for i, r := range text {
-		if r == '_' || r == '@' || r != utf8.RuneError && (unicode.IsLetter(r) || unicode.IsDigit(r)) {
+		if r == '_' || r == '@' || unicode.IsLetter(r) || unicode.IsDigit(r) {
 			continue
 		}
 		if i > 0 && (r == '?' || r == '!') {
@@ -25,13 +27,14 @@ func wordLength(text string) int {
 	return len(text)
 }
 
-// numberLength takes digits of any base, underscores, a fraction and an exponent.
+// numberLength returns the length of the number that a text begins with. A number may have digits of any
+// base, underscores, a fraction and an exponent.
 func numberLength(text string) int {
 	for i := range len(text) {
 		c := text[i]
 		switch {
-		case c >= '0' && c <= '9' || c == '_' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z':
-		case c == '.' && i+1 < len(text) && text[i+1] >= '0' && text[i+1] <= '9':
+		case isDigit(c), c == '_', c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z':
+		case c == '.' && i+1 < len(text) && isDigit(text[i+1]):
 		case (c == '-' || c == '+') && (text[i-1] == 'e' || text[i-1] == 'E') && strings.Contains(text[:i], "."):
 		default:
 			return i
@@ -40,7 +43,8 @@ func numberLength(text string) int {
 	return len(text)
 }
 
-// signLength knows the signs of more than one character that matter.
+// signLength returns the length of the sign that a text begins with. Of the signs with several characters, it
+// knows only those that matter to the parser.
 func signLength(text string) int {
 	for _, s := range []string{"%{", "=>", "->", "||", "&&", "|>", "<>", "++", "--", "==", "!=", ".."} {
 		if strings.HasPrefix(text, s) {

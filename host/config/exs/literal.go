@@ -9,7 +9,7 @@ import (
 // inBrackets is a value for the parameter inside of the parser's methods.
 const inBrackets = true
 
-// value reads a literal. What isn't one is reported and gone over.
+// value reads a literal. Any other expression is reported as a problem, and skipped.
 func (p *parser) value(inside bool) Value {
 	start := p.pos
 	line := p.peek().line
@@ -23,13 +23,12 @@ func (p *parser) value(inside bool) Value {
 	p.pos = start
 	p.problem(line, "%q isn't read: it's no literal", p.source(line))
 	p.skip(func(t, before token) bool {
-		return t.kind == sign && slices.Contains([]string{",", ")", "]", "}"}, t.text) ||
-			!inside && t.kind == newline && !continues(before) && !continues(p.afterNewlines())
+		return endsItem(t) || (!inside && p.endsStatement(t, before))
 	})
 	return Value{Kind: Unread, Line: line}
 }
 
-// atEnd reports whether nothing follows that would make more of a literal.
+// atEnd reports whether the expression ends here, so that the literal before is the whole value.
 func (p *parser) atEnd(inside bool) bool {
 	i := p.pos
 	for inside && p.tokens[i].kind == newline {
@@ -39,7 +38,12 @@ func (p *parser) atEnd(inside bool) bool {
 	if t.kind == newline {
 		return !continues(p.afterNewlines())
 	}
-	return t.kind == end || t.kind == sign && slices.Contains([]string{",", ")", "]", "}"}, t.text)
+	return t.kind == end || endsItem(t)
+}
+
+// endsItem reports whether a token is a comma or a closing bracket.
+func endsItem(t token) bool {
+	return t.kind == sign && slices.Contains([]string{",", ")", "]", "}"}, t.text)
 }
 
 func (p *parser) literal() (Value, bool) {
@@ -92,7 +96,7 @@ func (p *parser) env() (Value, bool) {
 	var got []string
 	for _, w := range want {
 		t := p.next()
-		if t.kind != w.kind || w.text != "" && t.text != w.text {
+		if t.kind != w.kind || (w.text != "" && t.text != w.text) {
 			return Value{}, false
 		}
 		got = append(got, t.text)
@@ -142,7 +146,8 @@ func (p *parser) mapping() (Value, bool) {
 		}
 		k := p.next()
 		p.lineEnds()
-		if k.kind != text && k.kind != atom || !p.accept("=>") {
+		isName := k.kind == text || k.kind == atom
+		if !isName || !p.accept("=>") {
 			return v, false
 		}
 		p.lineEnds()
@@ -164,11 +169,12 @@ func numberOf(text, sign string) (Value, bool) {
 		return Value{Kind: Number, Text: strconv.FormatInt(n, 10)}, true
 	}
 	_, err := strconv.ParseFloat(text, 64)
-	return Value{Kind: Number, Text: text}, err == nil && strings.Contains(text, ".") && !strings.ContainsAny(text, "xX")
+	isDecimalFraction := err == nil && strings.Contains(text, ".") && !strings.ContainsAny(text, "xX")
+	return Value{Kind: Number, Text: text}, isDecimalFraction
 }
 
-// octal reports whether Go would read as octal what Elixir doesn't.
+// octal reports whether a number has a leading zero. Go reads such a number as octal, and Elixir doesn't.
 func octal(text string) bool {
 	digits := strings.TrimPrefix(text, "-")
-	return len(digits) > 1 && digits[0] == '0' && digits[1] >= '0' && digits[1] <= '9'
+	return len(digits) > 1 && digits[0] == '0' && isDigit(digits[1])
 }

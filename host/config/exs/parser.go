@@ -11,7 +11,7 @@ const (
 	MaxScript = 1 << 20
 	// maxDepth bounds how deep values may lie in each other.
 	maxDepth = 32
-	// maxProblems is how many are kept.
+	// maxProblems bounds the number of problems that a Script keeps.
 	maxProblems = 1000
 )
 
@@ -96,7 +96,8 @@ func (p *parser) statement() {
 	switch {
 	case t.kind == newline:
 		p.next()
-	case t.kind == word && (t.text == "import" && p.ahead(1).text == "Config" || t.text == "use" && p.ahead(1).text == "Mix"):
+	case t.kind == word && t.text == "import" && p.ahead(1).text == "Config",
+		t.kind == word && t.text == "use" && p.ahead(1).text == "Mix":
 		p.skipStatement()
 	case t.kind == word && t.text == "config" && p.configures():
 		p.config()
@@ -160,9 +161,12 @@ func (p *parser) config() {
 
 // skipStatement goes to the end of a statement, over blocks and brackets.
 func (p *parser) skipStatement() {
-	p.skip(func(t token, before token) bool {
-		return t.kind == newline && !continues(before) && !continues(p.afterNewlines())
-	})
+	p.skip(p.endsStatement)
+}
+
+// endsStatement reports whether the current token t is a line end that no expression continues over.
+func (p *parser) endsStatement(t, before token) bool {
+	return t.kind == newline && !continues(before) && !continues(p.afterNewlines())
 }
 
 // afterNewlines is the first token of the next line.
@@ -180,7 +184,7 @@ func continues(t token) bool {
 	return t.kind == sign && slices.Contains([]string{",", "|", "||", "&&", "|>", "<>", "++", "--", "=", "==", "=>", "->", "+", "*", "/", "."}, t.text)
 }
 
-// skip goes on until stop says so, outside all brackets and blocks.
+// skip advances until stop returns true for a token outside all brackets and blocks.
 func (p *parser) skip(stop func(t, before token) bool) {
 	depth, before := 0, token{}
 	for t := p.peek(); t.kind != end; t = p.peek() {
@@ -199,9 +203,10 @@ func (p *parser) skip(stop func(t, before token) bool) {
 
 // pairs reads key: value, … up to the closing sign, or to the statement's end.
 func (p *parser) pairs(closing string, inside bool) []Pair {
+	inside = inside || closing != ""
 	var all []Pair
 	for {
-		if closing != "" || inside {
+		if inside {
 			p.lineEnds()
 		}
 		k := p.peek()
@@ -210,8 +215,8 @@ func (p *parser) pairs(closing string, inside bool) []Pair {
 		}
 		p.next()
 		p.lineEnds()
-		all = append(all, Pair{k.text, k.line, p.value(closing != "" || inside)})
-		if !p.comma(closing != "" || inside) {
+		all = append(all, Pair{k.text, k.line, p.value(inside)})
+		if !p.comma(inside) {
 			return all
 		}
 	}

@@ -36,7 +36,7 @@ type scanner struct {
 
 var errUnclosed = errors.New("a quote that's never closed")
 
-// scan gives all tokens; the last is an end. An error is about the last line.
+// scan returns all tokens. The last token has the kind end, and an error is about that token's line.
 func scan(src string) ([]token, error) {
 	s := &scanner{rest: src, line: 1}
 	var all []token
@@ -113,11 +113,16 @@ func (s *scanner) take(n int) string {
 func (s *scanner) word() token {
 	at := s.line
 	name := s.take(wordLength(s.rest))
-	if strings.HasPrefix(s.rest, ":") && !strings.HasPrefix(s.rest, "::") && (len(s.rest) == 1 || strings.ContainsRune(" \t\r\n", rune(s.rest[1]))) {
+	if s.rest == ":" || s.atKeyColon() {
 		s.take(1)
 		return token{key, name, at}
 	}
 	return token{word, name, at}
+}
+
+// atKeyColon reports whether a colon and white space come next.
+func (s *scanner) atKeyColon() bool {
+	return len(s.rest) > 1 && s.rest[0] == ':' && strings.ContainsRune(" \t\r\n", rune(s.rest[1]))
 }
 
 func (s *scanner) atom() (token, error) {
@@ -133,7 +138,8 @@ func (s *scanner) atom() (token, error) {
 	return t, err
 }
 
-// quote reads a text in quotes. In double ones it may be a key, and #{…} makes it foreign.
+// quote reads a text in quotes. A text in double quotes may be a key. Single quotes or #{…} make the token
+// foreign.
 func (s *scanner) quote(q byte) (token, error) {
 	t := token{text, "", s.line}
 	if q == '\'' {
@@ -159,7 +165,7 @@ func (s *scanner) quote(q byte) (token, error) {
 	}
 	s.take(1)
 	t.text = b.String()
-	if t.kind == text && len(s.rest) > 1 && s.rest[0] == ':' && strings.ContainsRune(" \t\r\n", rune(s.rest[1])) {
+	if t.kind == text && s.atKeyColon() {
 		s.take(1)
 		t.kind = key
 	}
