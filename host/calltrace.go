@@ -16,7 +16,8 @@ import (
 func (c *Call) startSpan(ctx context.Context) {
 	c.req.Metadata = tracing.Inject(ctx, c.req.Metadata)
 	enters := !c.isForwarded && pool.LineageOf(ctx) == nil
-	if c.span = c.host.cfg.Tracer.Start(ctx, c.req.Metadata, c.req.Tool, enters); c.span != nil {
+	c.span = c.host.cfg.Tracer.Start(ctx, c.req.Metadata, c.req.Tool, enters)
+	if c.span != nil {
 		c.req.Metadata = c.span.Inject(c.req.Metadata)
 	}
 }

@@ -19,7 +19,7 @@ func WriteFile(path string, write func(io.Writer) error) (size int64, err error)
 	}
 	defer func() {
 		if err != nil {
-			_ = os.Remove(f.Name()) // it's of no use, and says so by its name
+			_ = os.Remove(f.Name()) // if the file stays, its name shows that it's unfinished
 		}
 	}()
 	c := &countingWriter{to: f}
@@ -45,12 +45,12 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// syncFolder makes a new name in a folder last.
+// syncFolder makes a new name in a folder durable.
 func syncFolder(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
 		return err
 	}
-	_ = d.Sync() // some systems can't; the file itself is on disk
+	_ = d.Sync() // some systems can't sync a folder; the file itself is on disk
 	return d.Close()
 }

@@ -36,8 +36,8 @@ type Schedule struct {
 	err error
 }
 
-// Run writes backups until ctx ends. The first is due an Interval after the newest in the folder,
-// so restarts neither put it off nor push older backups out.
+// Run writes backups until ctx ends. The first backup is due an Interval after the newest backup in the
+// folder, so restarts neither delay a backup nor push older backups out.
 func (s *Schedule) Run(ctx context.Context) {
 	due := time.NewTimer(s.untilFirst())
 	defer due.Stop()
@@ -60,7 +60,7 @@ func (s *Schedule) Run(ctx context.Context) {
 	}
 }
 
-// Err says why the latest backup has failed; nil: it hasn't, or the Schedule is nil.
+// Err says why the latest backup has failed. It returns nil if that backup hasn't failed, or if s is nil.
 func (s *Schedule) Err() error {
 	if s == nil {
 		return nil
@@ -70,9 +70,10 @@ func (s *Schedule) Err() error {
 	return s.err
 }
 
-// untilFirst ignores backups from the future, which a wrong clock has left.
+// untilFirst returns the time until the first backup is due. It ignores backups from the future, which a
+// wrong clock has left.
 func (s *Schedule) untilFirst() (wait time.Duration) {
-	entries, _ := os.ReadDir(s.Dir) // backUp reports what is wrong with it
+	entries, _ := os.ReadDir(s.Dir) // backUp reports what is wrong with the folder
 	for _, e := range entries {
 		if at, ours := s.timeOf(e.Name()); ours && time.Since(at) >= 0 {
 			wait = max(wait, s.Interval-time.Since(at))
@@ -97,8 +98,8 @@ func (s *Schedule) backUp(ctx context.Context) error {
 	return nil
 }
 
-// prune removes this node's backups beyond Keep, never the latest, and what a killed host has
-// left unfinished.
+// prune removes this node's backups beyond Keep, and the files that a killed host has left unfinished. It
+// never removes latest.
 func (s *Schedule) prune(latest string) error {
 	entries, err := os.ReadDir(s.Dir)
 	kept := 1

@@ -41,14 +41,16 @@ type LeftOut struct {
 }
 
 // Of plans the fewest moves that spread the sessions of a pool evenly over those nodes that
-// have the pool. An empty name: those of each pool. It moves sessions from the node with
+// have the pool. An empty name stands for every pool. Of moves sessions from the node with
 // the most to the node with the fewest, one at a time, as long as that makes them more
 // even.
 func Of(records []driver.Session, pool string, nodes []NodeRoom) Balance {
 	pools := map[string]bool{}
 	for _, n := range nodes {
 		for name := range n.Pools {
-			pools[name] = pools[name] || pool == "" || pool == name
+			if pool == "" || pool == name {
+				pools[name] = true
+			}
 		}
 	}
 	by := map[string][]driver.Session{}
@@ -58,9 +60,7 @@ func Of(records []driver.Session, pool string, nodes []NodeRoom) Balance {
 	var b Balance
 	taken := map[driver.Owner]uint32{} // room that the plan has used; all pools of a node share it
 	for _, name := range slices.Sorted(maps.Keys(pools)) {
-		if pools[name] {
-			newNodeLoads(name, nodes, by[name], taken).level(&b)
-		}
+		newNodeLoads(name, nodes, by[name], taken).level(&b)
 	}
 	return b
 }
@@ -118,15 +118,16 @@ func (l *nodeLoads) level(b *Balance) {
 		}
 		moved := from.movable[0]
 		from.movable = from.movable[1:]
-		from.count, to.count = from.count-1, to.count+1
+		from.count--
+		to.count++
 		l.taken[to.owner]++
 		b.Shifts = append(b.Shifts, Shift{Session: moved.ID, Pool: l.pool, From: from.owner, To: to.owner})
 	}
 	b.Kept = append(b.Kept, l.kept()...)
 }
 
-// heaviest returns the first of the nodes with the greatest weight, among those that count;
-// nil: none counts.
+// heaviest returns the first of the nodes with the greatest weight, among the nodes for which weigh returns
+// counts. It returns nil if no node counts.
 func (l *nodeLoads) heaviest(weigh func(*nodeLoad) (weight int, counts bool)) (best *nodeLoad) {
 	most := 0
 	for _, load := range l.loads {

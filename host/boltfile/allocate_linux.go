@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// allocate gives a file the blocks between two offsets, and makes it that long. What is
-// there stays. Some file systems can't: there the file grows by zeros.
+// allocate reserves a file's blocks between two offsets, and extends the file to the offset to. The file's
+// content stays. On a file system without fallocate, zeros are appended instead.
 func allocate(file *os.File, from, to int64) error {
 	for {
 		err := unix.Fallocate(int(file.Fd()), 0, from, to-from)

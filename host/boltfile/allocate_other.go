@@ -4,5 +4,5 @@ package boltfile
 
 import "os"
 
-// allocate makes a file to bytes long by zeros, which take room on most disks.
+// allocate appends zeros to a file up to the offset to. Zeros take room on most disks.
 func allocate(file *os.File, _, to int64) error { return fill(file, to) }

@@ -11,7 +11,7 @@ import (
 // ErrTorn says that a file is damaged, so that bbolt must not open it.
 var ErrTorn = errors.New("the file is torn")
 
-// ErrLocked says that another process has the file open, or another part of this one.
+// ErrLocked says that another process, or another part of this process, has the file open.
 var ErrLocked = errors.New("the file is in use by a live process")
 
 // lockWait is how long Check waits for a writer that is about to close the file.

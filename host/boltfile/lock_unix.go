@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inheritable: a lock taken here is the lock that bbolt takes on the same
-// descriptor, so the file never stands unlocked between the check and its use.
+// inheritable is true because a lock that is taken here is the lock that bbolt takes on the same descriptor.
+// So the file is never unlocked between the check and its use.
 const inheritable = true
 
 func tryLock(f *os.File, mode lockMode) (bool, error) {

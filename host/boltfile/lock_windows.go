@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// inheritable: a second lock of the same range is refused here, even by its owner,
-// and an open file can't be renamed; so the check's lock ends before bbolt's begins.
+// inheritable is false because Windows refuses a second lock of the same range, even to its owner, and can't
+// rename an open file. So the check's lock ends before bbolt's lock begins.
 const inheritable = false
 
 // lockOffset is the byte that bbolt locks.

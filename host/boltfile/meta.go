@@ -7,9 +7,9 @@ import (
 	"io"
 )
 
-// The format of a bbolt file, version 2, in the byte order of the machine that wrote
-// it. Each page starts with a header; pages 0 and 1 hold a meta each, of which the
-// newer valid one counts; what it doesn't lead to is free.
+// These constants describe a bbolt file of version 2, which has the byte order of the machine that wrote it.
+// Each page starts with a header. Pages 0 and 1 each hold a meta, and the newer valid meta counts. A page
+// that this meta doesn't lead to is free.
 const (
 	magic       = 0xED0CDAED
 	version     = 2
@@ -42,9 +42,11 @@ func readMeta(r io.ReaderAt, size int64) (meta, error) {
 		}
 		return first, err
 	}
-	// The page size is in the damaged meta too, so the other may be at several places.
+	// The page size is in the damaged meta too, so the second meta may be at several places.
 	for at := int64(1024); at <= maxPageSize && at < size-1024; at *= 2 {
-		if second, ok, err := metaAt(r, at); err != nil || ok && int64(second.pageSize) == at {
+		second, ok, err := metaAt(r, at)
+		found := ok && int64(second.pageSize) == at
+		if found || err != nil {
 			return second, err
 		}
 	}

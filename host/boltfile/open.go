@@ -37,7 +37,7 @@ func Open(path string, opts *bolt.Options) (db *bolt.DB, aside string, err error
 }
 
 // openLocked opens and locks the file at path. While it waits for the lock, another
-// process may have set the file aside; then it opens the new one.
+// process may have set the file aside; then openLocked opens the new file.
 func openLocked(path string, opts *bolt.Options) (*os.File, error) {
 	for {
 		f, err := openRegular(path, os.O_RDWR|os.O_CREATE)
@@ -72,7 +72,7 @@ func stillNamed(f *os.File, path string) (bool, error) {
 }
 
 // replace sets a torn file aside, under its lock if the system allows that, and makes a
-// new one. It always returns a file to close.
+// new file. It always returns a file to close.
 func replace(torn *os.File, opts *bolt.Options) (f *os.File, aside string, err error) {
 	if !inheritable {
 		err = torn.Close()

@@ -83,7 +83,8 @@ func (p page) free() ([]uint64, error) {
 	list := p.body[headerSize:]
 	count := uint64(p.count)
 	if count == 0xFFFF && len(list) >= 8 { // more than fits: the first entry is the count
-		count, list = binary.NativeEndian.Uint64(list), list[8:]
+		count = binary.NativeEndian.Uint64(list)
+		list = list[8:]
 	}
 	if count > uint64(len(list)/8) {
 		return nil, torn("the freelist names %d pages and has no room for them", count)

@@ -6,9 +6,9 @@ import (
 	"syscall"
 )
 
-// Refused reports whether err says that the disk has refused a write which it may take later:
-// it's full, read-only, or fails. The file is as good as before. Other errors are of a file that
-// is damaged or closed, or of the caller.
+// Refused reports whether err says that the disk has refused a write which it may take later, because the
+// disk is full, read-only or failing. The file is then as good as before. Any other error comes from a
+// damaged or closed file, or from the caller.
 func Refused(err error) bool {
 	if err == nil || errors.Is(err, ErrTorn) {
 		return false

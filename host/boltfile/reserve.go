@@ -15,8 +15,8 @@ type Reserve struct {
 	allocated int64 // every block before this offset is the file's
 }
 
-// NewReserve is a reserve of room bytes in a file that bbolt has open. There is none before
-// Keep.
+// NewReserve makes a reserve of room bytes in a file that bbolt has open. Nothing is reserved until Keep is
+// called.
 func NewReserve(file *os.File, room int64) *Reserve { return &Reserve{file: file, room: room} }
 
 // Keep makes sure that bbolt can write the reserve's room without another block of the disk. It
@@ -50,10 +50,10 @@ func (r *Reserve) Keep() error {
 	return nil
 }
 
-// Settle must follow a write of bbolt's that failed, before the next one. A system takes what
-// it couldn't write for written, while the disk has an older state. bbolt reads the newer one
-// from memory, and would overwrite pages that the older one needs. Settle writes the two pages
-// again that lead to all others. Until it succeeds, bbolt mustn't write.
+// Settle must be called after a failed write of bbolt's, and before the next write. The operating system
+// treats the pages that it couldn't write as written, while the disk has an older state. bbolt reads the
+// newer state from memory, and would overwrite pages that the older state needs. So Settle writes the two
+// meta pages again, which lead to all other pages. Until Settle succeeds, bbolt must not write.
 func Settle(file *os.File) error {
 	st, err := file.Stat()
 	if err != nil {

@@ -192,9 +192,10 @@ func rowsOf(p page, in span) ([]element, error) {
 		if err != nil {
 			return nil, err
 		}
-		if i > 0 && bytes.Compare(rows[i-1].key, row.key) >= 0 ||
-			i == 0 && in.first != nil && !bytes.Equal(row.key, in.first) ||
-			in.high != nil && bytes.Compare(row.key, in.high) >= 0 {
+		notRising := i > 0 && bytes.Compare(rows[i-1].key, row.key) >= 0
+		wrongFirst := i == 0 && in.first != nil && !bytes.Equal(row.key, in.first)
+		tooHigh := in.high != nil && bytes.Compare(row.key, in.high) >= 0
+		if notRising || wrongFirst || tooHigh {
 			return nil, torn("page %d has a key out of order", p.id)
 		}
 		rows[i] = row

@@ -9,9 +9,8 @@ import (
 )
 
 const (
-	// oneKill is how close together SIGKILLs are that have one cause: the shim's end,
-	// a kernel short of memory, an operator. They count as one failure, however many
-	// workers they end.
+	// oneKill is the time within which SIGKILLs are taken to have one cause, such as the shim's end, a kernel
+	// short of memory or an operator. They count as one failure, however many workers they end.
 	oneKill = 250 * time.Millisecond
 	// probeRetry is the longest RetryAfter of calls that are refused while probes run.
 	probeRetry = time.Second
@@ -20,7 +19,7 @@ const (
 // Breaker is the circuit breaker of one pool.
 type Breaker struct {
 	pool   string
-	config func() Config // it may change at any time
+	config func() Config // its result may change at any time
 	tell   func(State, string)
 
 	quiet atomic.Bool // closed, with no failure since the last success
@@ -31,15 +30,15 @@ type Breaker struct {
 	failures int
 	newest   error     // the newest failure; not nil unless it's closed and quiet
 	starts   int       // failures that were starts
-	lastKill time.Time // the newest SIGKILL's
-	retryAt  time.Time // open: until then no call; half open: until then no further probes
+	lastKill time.Time // time of the newest SIGKILL that counted as a failure
+	retryAt  time.Time // until then Open admits no call, and HalfOpen no new round of probes
 	round    uint64    // grows when probes are let through anew; a probe's number
 	probes   int       // of this round, under way or passed
 	passed   int       // probes that ended well
 }
 
-// New makes a closed breaker for the pool of that name. tell hears of each change of
-// state, with a reason; it mustn't block.
+// New makes a closed breaker for the pool of that name. The breaker calls tell at each change of state, with
+// a reason. tell must not block.
 func New(pool string, config func() Config, tell func(s State, why string)) *Breaker {
 	b := &Breaker{pool: pool, config: config, tell: tell, state: Closed}
 	b.quiet.Store(true)
@@ -82,9 +81,11 @@ func (b *Breaker) admitSlowly(now time.Time) (probe uint64, first bool, err erro
 	// It's time for the first probe, or for another one because those under way have
 	// taken longer than Reset.
 	first = b.state == Open
-	b.state, b.retryAt = HalfOpen, now.Add(conf.Reset)
+	b.state = HalfOpen
+	b.retryAt = now.Add(conf.Reset)
 	b.round++
-	b.probes, b.passed = 1, 0
+	b.probes = 1
+	b.passed = 0
 	return b.round, first, nil
 }
 
@@ -109,8 +110,8 @@ func (b *Breaker) Refuses(now time.Time, probe uint64) error {
 	return nil
 }
 
-// GiveBack makes room for another probe: this one says nothing about the workers. Zero:
-// the call was no probe.
+// GiveBack ends a probe that says nothing about the workers, and so makes room for another probe. It does
+// nothing if probe is zero, which marks a call that wasn't a probe.
 func (b *Breaker) GiveBack(probe uint64) {
 	if probe == 0 {
 		return
@@ -122,7 +123,7 @@ func (b *Breaker) GiveBack(probe uint64) {
 	}
 }
 
-// Succeeded notes that a worker has answered a call, be it with an error of the tool.
+// Succeeded notes that a worker has answered a call. An error of the tool counts as an answer.
 func (b *Breaker) Succeeded(probe uint64) {
 	if b.quiet.Load() {
 		return
@@ -158,15 +159,18 @@ func (b *Breaker) forget() {
 	b.quiet.Store(true)
 }
 
-// Crashed counts a worker that crashed or hung. killed: by a SIGKILL that the host didn't
-// send.
+// Crashed counts a worker that crashed or hung. killed says that the worker ended by a SIGKILL that the host
+// didn't send.
 func (b *Breaker) Crashed(now time.Time, why error, killed bool) {
 	b.mu.Lock()
-	same := killed && now.Sub(b.lastKill) < oneKill
-	opened := !same && b.fail(now, why, ofARunningWorker)
-	if killed && !same {
+	if killed && now.Sub(b.lastKill) < oneKill {
+		b.mu.Unlock()
+		return
+	}
+	if killed {
 		b.lastKill = now
 	}
+	opened := b.fail(now, why, ofARunningWorker)
 	b.mu.Unlock()
 	if opened {
 		b.tell(Open, why.Error())
@@ -222,8 +226,10 @@ func (b *Breaker) Started() {
 }
 
 func (b *Breaker) startedLocked() (closed bool) {
-	b.failures, b.starts = b.failures-b.starts, 0
-	if closed = b.state == Open && b.failures < b.config().Threshold; closed {
+	b.failures -= b.starts
+	b.starts = 0
+	closed = b.state == Open && b.failures < b.config().Threshold
+	if closed {
 		b.state = Closed
 		b.shut.Store(false)
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Config is when a breaker opens, and for how long.
+// Config says when a breaker opens, and for how long.
 type Config struct {
 	Threshold int           // crashes in a row, without a success between them, that open it; zero: 5; negative: no breaker
 	Reset     time.Duration // how long it stays open; zero: 30 s
@@ -20,7 +20,7 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// State is whether a breaker lets calls through.
+// State says whether a breaker lets calls through.
 type State string
 
 // The states of a breaker.

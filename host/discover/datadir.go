@@ -13,14 +13,14 @@ import (
 // Place is where a host keeps its state.
 type Place struct {
 	Dir   string // its data directory
-	Named bool   // somebody named it; else it's the default
+	Named bool   // a data directory or an instance was named; otherwise Dir is the default
 }
 
 // ErrNoHome says that there's no default data directory.
 var ErrNoHome = errors.New("there is no home folder (HOME isn't set)")
 
-// PlaceOf is where the host of a configuration keeps its state. dataDir and instance override the
-// configuration; empty: they don't. Errors: [ErrNoHome]; those of [InstanceDir].
+// PlaceOf returns where the host of a configuration keeps its state. dataDir and instance override the
+// configuration unless they are empty. Errors: [ErrNoHome]; those of [InstanceDir].
 func PlaceOf(c *config.Config, dataDir, instance string, getenv func(string) string) (Place, error) {
 	base, err := BaseDir(c, dataDir, getenv)
 	if err != nil {
@@ -28,7 +28,8 @@ func PlaceOf(c *config.Config, dataDir, instance string, getenv func(string) str
 	}
 	instance = cmp.Or(instance, c.Instance)
 	dir, err := InstanceDir(base, instance)
-	return Place{Dir: dir, Named: dataDir != "" || instance != "" || c.DataDirectory() != ""}, err
+	named := dataDir != "" || instance != "" || c.DataDirectory() != ""
+	return Place{Dir: dir, Named: named}, err
 }
 
 // BaseDir is the data directory before any instance: dataDir, else the knob data_dir, else below

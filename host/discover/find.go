@@ -14,7 +14,7 @@ import (
 // Found is what [Find] has found.
 type Found struct {
 	Host      Host
-	Elsewhere bool   // it isn't the host of the place, but the only one that runs
+	Elsewhere bool   // Host isn't the host of the place, but the only host that runs
 	Expected  bool   // a host has run at the place before, and may be about to come back
 	Others    []Host // with an error: the hosts that run, of which none was chosen
 }
@@ -30,8 +30,8 @@ func hadHost(dir string) bool {
 	return err == nil
 }
 
-// Find finds the running host of a place. If nobody named the place and no host runs there, it's
-// the only host that this user runs on this machine. A host that it returns may have ended.
+// Find finds the running host of a place. If the place isn't Named and no host runs there, Find returns the
+// only host that this user runs on this machine. A host that Find returns may have ended.
 //
 // Errors: host_unreachable, if there is none or there are several.
 func Find(p Place, getenv func(string) string) (Found, error) {
@@ -57,5 +57,5 @@ func Find(p Place, getenv func(string) string) (Found, error) {
 	case err != nil:
 		return Found{}, errdefs.New(errdefs.HostUnreachable, "no host can be found: %v", err)
 	}
-	return own, nil // it has ended, or is about to listen: dialling it says so
+	return own, nil // the host has ended, or is about to listen; the caller finds out by dialling
 }

@@ -50,7 +50,7 @@ func isInstanceName(name string) bool {
 // Instances lists the instances of a data directory.
 func Instances(dir string) []string {
 	var names []string
-	entries, _ := os.ReadDir(filepath.Join(dir, InstancesFolder)) // none: there are no instances
+	entries, _ := os.ReadDir(filepath.Join(dir, InstancesFolder)) // without the folder there are no instances
 	for _, e := range entries {
 		if e.IsDir() && isInstanceName(e.Name()) {
 			names = append(names, e.Name())

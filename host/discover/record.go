@@ -30,8 +30,8 @@ type Record struct {
 	Start        uint64 `json:"start,omitempty"`
 	Boot         string `json:"boot,omitempty"`
 	PIDNamespace string `json:"pid_namespace,omitempty"`
-	// DataDir is the data directory that the record was written for. A copy of it has the
-	// record too.
+	// DataDir is the data directory that the record was written for. A copy of that directory has the record
+	// too.
 	DataDir string `json:"data_dir,omitempty"`
 	// OwnProcess says that the process is this host and nothing else, and stops it at SIGTERM.
 	// It's false for a host inside another program.

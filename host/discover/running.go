@@ -34,16 +34,16 @@ func (h Host) String() string {
 	return text
 }
 
-// Running lists the hosts with a socket that this user runs on this machine, by data directory.
-// Where a user has no runtime directory, the run folder is in the data directory, and only the
-// host of the default one is found.
+// Running lists the hosts with a socket that this user runs on this machine, by data directory. Where a user
+// has no runtime directory, the run folder is in the data directory, and only the host of the default data
+// directory is found.
 func Running(getenv func(string) string) []Host {
 	var all []Host
 	for _, base := range runBases(getenv) {
 		if st, err := os.Lstat(base); err != nil || !IsPrivate(st) {
 			continue
 		}
-		entries, _ := os.ReadDir(base) // none: there are no hosts
+		entries, _ := os.ReadDir(base) // a folder that can't be read lists no hosts
 		for _, e := range entries {
 			if h, ok := hostIn(filepath.Join(base, e.Name())); ok {
 				all = append(all, h)
@@ -92,7 +92,7 @@ func hostIn(run string) (h Host, ok bool) {
 }
 
 func readText(dir, file string) string {
-	b, _ := os.ReadFile(filepath.Join(dir, file)) // none: empty
+	b, _ := os.ReadFile(filepath.Join(dir, file)) // a file that can't be read counts as empty
 	return strings.TrimSpace(string(b))
 }
 
@@ -109,7 +109,7 @@ func answers(socket string) bool {
 	return errors.Is(err, syscall.EAGAIN) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// list is "a; b and 3 more".
+// list joins the names of at most eight hosts, as in "a; b; and 3 more".
 func list(hosts []Host) string {
 	const most = 8
 	var parts []string

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// StateDir is the data directory to use for dir, an absolute path. Earlier versions took the ~ of
-// ~/state for a folder's name: a host goes on with the folder that they made, until it's
-// moved to the user's home. in are the folders in which it may lie; "." is the current one.
+// StateDir returns the data directory to use for dir, an absolute path. Earlier versions took the ~ of
+// ~/state for a folder's name. A host goes on with the folder that such a version made, until that folder is
+// moved to the user's home. in lists the folders in which the folder ~ may lie; "." is the current folder.
 func StateDir(dir, home string, in ...string) string {
 	below, isBelow := strings.CutPrefix(dir, home+string(filepath.Separator))
 	if _, err := os.Stat(dir); err == nil || home == "" || !isBelow {

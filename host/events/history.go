@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Kept is how many events a History remembers. Beside them it keeps as many of the events that come
-// with calls, so that a flood of these doesn't push out the death of a worker.
+// Kept is how many events a History remembers. The events that come with calls are kept apart, also up to
+// Kept, so that a flood of them doesn't push out the death of a worker.
 const Kept = 1000
 
 // History remembers the latest events. Readers have a position in it and no buffer, so a slow
@@ -85,7 +85,9 @@ func (h *History) Recent() []Event {
 // after returns the events after a position, and advances it. A new reader's position is -1.
 func (h *History) after(position *int) (list []Event, added <-chan struct{}) {
 	found, last, added := h.find(*position)
-	if missed := last - *position - len(found); *position >= 0 && missed > 0 {
+	isNewReader := *position < 0
+	missed := last - *position - len(found)
+	if missed > 0 && !isNewReader {
 		list = append(list, Event{Kind: Missed, At: time.Now(), Fields: map[string]string{"count": strconv.Itoa(missed)}})
 	}
 	slices.SortFunc(found, byNumber)

@@ -7,10 +7,10 @@ type Entry[T any] struct {
 	Class  Class
 	Flow   Flow
 	Weight int  // the flow's share of the turns beside other flows'; at least 1
-	First  bool // it goes before all others of its flow, and the flow's turn is next if no other entry is in it
+	First  bool // the entry goes to the front of its flow; if the flow was empty, its turn is next
 
-	queue *Queue[T]     // the latest that it was in
-	flow  *flowQueue[T] // likewise
+	queue *Queue[T]     // the queue that the entry was last in
+	flow  *flowQueue[T] // the flow that the entry was last in
 	link  Link[*Entry[T]]
 }
 
@@ -30,7 +30,8 @@ const (
 	noClass Class = -1
 )
 
-// ClassOf is the class of a call: above zero its priority is high, below zero low.
+// ClassOf returns the class of a call. Unless the call is nested, a priority above zero is High, and a
+// priority below zero is Low.
 func ClassOf(priority int, nested bool) Class {
 	switch {
 	case nested:
@@ -72,7 +73,7 @@ func FlowOf(caller, session string) Flow {
 // MaxWeight is the largest weight of a flow.
 const MaxWeight = 100
 
-// Weight is the flow's weight; weights has those of callers that don't weigh 1.
+// Weight returns the flow's weight. weights has the weights of callers; any other flow weighs 1.
 func (f Flow) Weight(weights map[string]int) int {
 	if len(weights) == 0 || f.kind != flowCaller {
 		return 1

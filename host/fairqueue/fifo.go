@@ -14,7 +14,7 @@ type Link[T any] struct {
 	in         *Fifo[T] // nil: in none
 }
 
-// Next is the link behind l; nil: l is the last.
+// Next returns the link behind l, or nil if l is the last link.
 func (l *Link[T]) Next() *Link[T] { return l.next }
 
 // Listed reports whether l is in a list.
@@ -30,7 +30,7 @@ func (l *Link[T]) Leave() {
 // Len is the number of elements.
 func (f *Fifo[T]) Len() int { return f.count }
 
-// Push puts l at the end; it mustn't be in a list.
+// Push puts l at the end. l must not be in a list.
 func (f *Fifo[T]) Push(l *Link[T]) {
 	l.in, l.prev, l.next = f, f.Tail, nil
 	if f.Tail == nil {
@@ -42,7 +42,7 @@ func (f *Fifo[T]) Push(l *Link[T]) {
 	f.count++
 }
 
-// PushFront puts l before all others; it mustn't be in a list.
+// PushFront puts l before all others. l must not be in a list.
 func (f *Fifo[T]) PushFront(l *Link[T]) {
 	l.in, l.prev, l.next = f, nil, f.Head
 	if f.Head == nil {
@@ -54,7 +54,7 @@ func (f *Fifo[T]) PushFront(l *Link[T]) {
 	f.count++
 }
 
-// Pop takes the first element out; nil: the list is empty.
+// Pop removes and returns the first link. It returns nil if the list is empty.
 func (f *Fifo[T]) Pop() *Link[T] {
 	l := f.Head
 	if l != nil {

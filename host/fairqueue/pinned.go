@@ -3,16 +3,16 @@ package fairqueue
 // Pinned is the queue of the entries that only one worker can serve, and that worker's
 // choice between them and the queue that all workers share. A nil *Pinned is empty.
 //
-// Entries of one class take turns: as many pinned ones as their flows weigh together, then
-// as many shared ones as theirs weigh for each worker. So in a pool of one worker all
-// flows get equal shares, and in a larger one neither queue waits for more than a
-// round of the other. Of two classes the higher is served, but the lower one after
-// yieldAtMost entries in a row.
+// Within a class, the two queues take turns. The pinned queue gets as many entries as its flows weigh
+// together. The shared queue then gets as many as its flows weigh, divided by the number of workers. So in a
+// pool of one worker all flows get equal shares, and in a larger pool neither queue waits for more than a
+// round of the other. Of two classes the higher class is served, but after yieldAtMost entries in a row the
+// lower class gets a turn.
 type Pinned[T any] struct {
 	Queue[T]
 
 	pinnedLeft int // pinned entries that are left of this turn
-	sharedLeft int // shared entries that are left of it
+	sharedLeft int // shared entries that are left of this turn
 	passed     int // above 0: shared entries passed over because of their class; below 0: pinned ones
 }
 
@@ -42,7 +42,8 @@ func (p *Pinned[T]) Preferred(shared *Queue[T], workers int) bool {
 	}
 	if p.pinnedLeft == 0 && p.sharedLeft == 0 {
 		workers = max(workers, 1)
-		p.pinnedLeft, p.sharedLeft = p.weight(own), (shared.weight(other)+workers-1)/workers
+		p.pinnedLeft = p.weight(own)
+		p.sharedLeft = (shared.weight(other) + workers - 1) / workers // rounded up
 	}
 	if p.pinnedLeft > 0 {
 		p.pinnedLeft--
@@ -52,8 +53,8 @@ func (p *Pinned[T]) Preferred(shared *Queue[T], workers int) bool {
 	return false
 }
 
-// byClass chooses the higher class, unless the lower one has been passed over yieldAtMost
-// times. pinned: the higher one is that of the pinned entry.
+// byClass reports whether the pinned entry is next. It chooses the higher class, unless the lower class has
+// been passed over yieldAtMost times. pinned says that the pinned entry has the higher class.
 func (p *Pinned[T]) byClass(pinned bool) bool {
 	step := -1
 	if pinned {
@@ -62,7 +63,8 @@ func (p *Pinned[T]) byClass(pinned bool) bool {
 	if p.passed*step < 0 {
 		p.passed = 0 // the other queue was served last
 	}
-	if p.passed += step; p.passed*step > yieldAtMost {
+	p.passed += step
+	if p.passed*step > yieldAtMost {
 		p.passed = 0
 		return !pinned
 	}

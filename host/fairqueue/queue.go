@@ -1,8 +1,7 @@
 package fairqueue
 
-// yieldAtMost is how many entries of higher classes are served before one of a lower
-// class that waits, so that no class starves. Nested calls are bound by it as well: a
-// host tool may call for ever.
+// yieldAtMost is how many entries of higher classes are served before a waiting entry of a lower class, so
+// that no class starves. The bound also holds for nested calls, because a host tool may make calls for ever.
 const yieldAtMost = 16
 
 // Queue holds entries until they are served. Its zero value is an empty queue.
@@ -22,8 +21,7 @@ func (q *Queue[T]) Push(e *Entry[T]) {
 	q.count++
 }
 
-// Pop takes out the entry that is next, and gives its value; the zero value: the queue
-// is empty.
+// Pop removes the entry that is next, and returns its value. It returns the zero value if the queue is empty.
 func (q *Queue[T]) Pop() (value T) {
 	c := q.next()
 	if c == noClass {
@@ -42,9 +40,8 @@ func (q *Queue[T]) Pop() (value T) {
 // Nested reports whether an entry of class Nested waits.
 func (q *Queue[T]) Nested() bool { return q.rounds[Nested].turns.count > 0 }
 
-// next is the class whose turn it is; noClass: the queue is empty. Where several classes
-// have been passed over yieldAtMost times the lowest is next, so that the bound is exact
-// for each.
+// next returns the class whose turn it is, or noClass if the queue is empty. If several classes have been
+// passed over yieldAtMost times, the lowest class is next, so that the bound is exact for each.
 func (q *Queue[T]) next() Class {
 	if q.count == 0 {
 		return noClass
@@ -71,5 +68,5 @@ func (q *Queue[T]) remove(e *Entry[T]) bool {
 	return true
 }
 
-// weight is that of all flows of a class together.
+// weight returns the sum of the weights of a class's flows.
 func (q *Queue[T]) weight(c Class) int { return q.rounds[c].weight }

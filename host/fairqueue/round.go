@@ -7,7 +7,7 @@ type flowQueue[T any] struct {
 	entries Fifo[*Entry[T]]
 	place   Link[*flowQueue[T]] // in its round
 	weight  int                 // entries that are served each time the flow has its turn
-	left    int                 // of those, in the present turn
+	left    int                 // entries that the flow may still have served in the present turn
 }
 
 // round is a deficit round robin over the flows of one class. Every entry costs one, so
@@ -35,9 +35,11 @@ func (r *round[T]) join(e *Entry[T], spare *[]*flowQueue[T]) {
 	}
 	if e.Weight != f.weight { // the configuration has changed
 		r.weight += e.Weight - f.weight
-		f.weight, f.left = e.Weight, min(f.left, e.Weight)
+		f.weight = e.Weight
+		f.left = min(f.left, e.Weight)
 	}
-	e.flow, e.link.Value = f, e
+	e.flow = f
+	e.link.Value = e
 	if e.First {
 		f.entries.PushFront(&e.link)
 	} else {
@@ -45,7 +47,7 @@ func (r *round[T]) join(e *Entry[T], spare *[]*flowQueue[T]) {
 	}
 }
 
-// begin makes the flow of its first entry.
+// begin makes the flow whose first entry is e, and gives the flow a place in the round.
 func (r *round[T]) begin(e *Entry[T], spare *[]*flowQueue[T]) *flowQueue[T] {
 	var f *flowQueue[T]
 	if n := len(*spare); n > 0 {
@@ -69,7 +71,7 @@ func (r *round[T]) begin(e *Entry[T], spare *[]*flowQueue[T]) *flowQueue[T] {
 	return f
 }
 
-// take removes the first entry of the flow that has the turn; there must be one.
+// take removes the first entry of the flow that has the turn. The round must not be empty.
 func (r *round[T]) take(spare *[]*flowQueue[T]) *Entry[T] {
 	f := r.turns.Head.Value
 	e := f.entries.Pop().Value

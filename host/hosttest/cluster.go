@@ -68,7 +68,7 @@ func (c *Cluster) Move(ctx context.Context, id driver.SessionID, to *Node) (driv
 	return c.move(ctx, id, 0, to)
 }
 
-// move changes the owner of a session that is at epoch at; zero: at any.
+// move changes the owner of a session whose epoch is at. If at is zero, any epoch will do.
 func (c *Cluster) move(ctx context.Context, id driver.SessionID, at uint64, to *Node) (driver.Session, error) {
 	record, from, err := c.give(ctx, id, at, to)
 	if err != nil {
@@ -93,7 +93,8 @@ func (c *Cluster) give(ctx context.Context, id driver.SessionID, at uint64, to *
 		return driver.Session{}, nil, err
 	}
 	from = c.nodes[c.owners[id].Node]
-	c.owners[id], record.Owner = to.self, to.self
+	c.owners[id] = to.self
+	record.Owner = to.self
 	if from != nil && from != to {
 		from.changes = append(from.changes, driver.OwnerChange{Session: record, Owner: record.Owner})
 	}

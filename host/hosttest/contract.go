@@ -76,7 +76,10 @@ func workerSaysWhatItOffers(b *fixture) {
 		b.Errorf("description %+v lacks slots, pid or adapter", d)
 	}
 	for _, t := range d.Tools {
-		if t.Stream != (t.Name == "count") || (t.InputStream != "") != (t.Name == "total") {
+		wantStream := t.Name == "count"
+		wantInput := t.Name == "total"
+		hasInput := t.InputStream != ""
+		if t.Stream != wantStream || hasInput != wantInput {
 			b.Errorf("tool %s: stream %t, input stream %q", t.Name, t.Stream, t.InputStream)
 		}
 	}

@@ -2,7 +2,6 @@ package hosttest
 
 import (
 	"context"
-	"slices"
 
 	"github.com/vmihailenco/msgpack/v5"
 
@@ -15,18 +14,25 @@ func ContractTools() []Tool {
 	tool := func(name string, run func(context.Context, *Call) ([]byte, error)) Tool {
 		return Tool{Tool: driver.Tool{Name: name}, Run: run}
 	}
-	tools := []Tool{
+	return []Tool{
 		tool("echo", func(_ context.Context, c *Call) ([]byte, error) { return argument(c.Payload, "value") }),
-		tool("wait", func(ctx context.Context, _ *Call) ([]byte, error) { <-ctx.Done(); return nil, context.Cause(ctx) }),
+		tool("wait", waitForCancel),
 		tool("ask", func(ctx context.Context, c *Call) ([]byte, error) { return c.Host(ctx, "answer", c.Payload) }),
-		tool("count", count),
-		tool("total", total),
+		{Tool: driver.Tool{Name: "count", Stream: true}, Run: count},
+		{Tool: driver.Tool{Name: "total", InputStream: "numbers"}, Run: total},
 		tool("fail", fail),
-		tool("die", func(_ context.Context, c *Call) ([]byte, error) { c.Worker.Crash(); return nil, nil }),
+		tool("die", crashWorker),
 	}
-	tools[slices.IndexFunc(tools, func(t Tool) bool { return t.Name == "count" })].Stream = true
-	tools[slices.IndexFunc(tools, func(t Tool) bool { return t.Name == "total" })].InputStream = "numbers"
-	return tools
+}
+
+func waitForCancel(ctx context.Context, _ *Call) ([]byte, error) {
+	<-ctx.Done()
+	return nil, context.Cause(ctx)
+}
+
+func crashWorker(_ context.Context, c *Call) ([]byte, error) {
+	c.Worker.Crash()
+	return nil, nil
 }
 
 func count(ctx context.Context, c *Call) ([]byte, error) {

@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// firstPID is below those of the fake workers.
+// firstPID is the base of the fake workers' pids: launch n gets the pid firstPID+n.
 const firstPID = 1000
 
 // Launcher launches workers in memory. It implements driver.Launcher and
@@ -24,8 +24,8 @@ type Launcher struct {
 	Hooks map[string]func(ctx context.Context, call *Call) ([]byte, error)
 	// Affinity is what the adapter asks for; empty: nothing.
 	Affinity driver.Affinity
-	// Lease reports whether the host has a lease. Without one no call of a session
-	// starts and no worker is pinned. Nil: it always has.
+	// Lease reports whether the host has a lease. Without a lease no call of a session starts and no worker is
+	// pinned. If Lease is nil, the host always has a lease.
 	Lease func() bool
 	Deaf  bool // workers ignore the cancel of a call that waits in them for a slot
 	// OnLaunch runs at launch n, counted from 1. It may block, and its error fails the
@@ -50,7 +50,7 @@ type Launcher struct {
 	count   int
 	workers []*Worker
 
-	survivors map[driver.WorkerID]*Worker // of the launcher before
+	survivors map[driver.WorkerID]*Worker // the workers that Inherit has taken from the last launcher
 	forsaken  []driver.WorkerID
 }
 
@@ -102,7 +102,7 @@ func (l *Launcher) Live() []*Worker {
 	return slices.DeleteFunc(l.Workers(), func(w *Worker) bool { return !w.alive() })
 }
 
-// Worker returns the worker with an id; nil: there is none.
+// Worker returns the worker with an id, or nil if there is none.
 func (l *Launcher) Worker(id driver.WorkerID) *Worker {
 	for _, w := range l.Workers() {
 		if w.Spec.Worker == id {

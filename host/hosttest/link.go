@@ -84,7 +84,7 @@ func (w *link) state() (closed bool, delay time.Duration, cut, flows <-chan stru
 	return w.unreachable, w.delay, w.cut, w.passing
 }
 
-// pass waits until a message has passed. It returns false if it's lost.
+// pass waits until a message has passed. It returns false if the message is lost.
 func (w *link) pass(ctx context.Context, cut <-chan struct{}) bool {
 	_, delay, _, flows := w.state()
 	if delay > 0 {
@@ -130,7 +130,8 @@ func (n *Node) reach(ctx context.Context, id string) (*Node, *host.Host, <-chan 
 		return nil, nil, nil, unreachable(id, hasNotRun)
 	}
 	closed, _, cut, _ := to.link.state()
-	if mine, _, _, _ := n.link.state(); closed || mine {
+	closedHere, _, _, _ := n.link.state()
+	if closed || closedHere {
 		return nil, nil, nil, unreachable(id, hasNotRun)
 	}
 	if !n.link.pass(ctx, cut) || !to.link.pass(ctx, cut) {
@@ -139,8 +140,8 @@ func (n *Node) reach(ctx context.Context, id string) (*Node, *host.Host, <-chan 
 	return to, engine, cut, nil
 }
 
-// orContextEnd returns err; if ctx has ended, the reason for that, with MayHaveRun of
-// err.
+// orContextEnd returns err while ctx hasn't ended. Afterwards it returns the cause of ctx, with the
+// MayHaveRun of err.
 func orContextEnd(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return err
@@ -157,7 +158,7 @@ func detached(ctx context.Context) (context.Context, context.CancelCauseFunc) {
 }
 
 // valueless is a context without values.
-type valueless struct{ context.Context } //nolint:containedctx // it's one itself
+type valueless struct{ context.Context } //nolint:containedctx // valueless is itself a context
 
 // Value implements context.Context.
 func (valueless) Value(any) any { return nil }

@@ -15,7 +15,7 @@ import (
 // driver.StateRegistry and driver.ToolRegistry. [Node.Peers] is its driver.Peers. It has a
 // lease until a test ends it.
 type Node struct {
-	*driver.MemoryRegistry // the same for all: what has no owner
+	*driver.MemoryRegistry // shared by all nodes; it keeps the records without their owners
 
 	// OnOwner is called for each session that the node gets or loses, one after the
 	// other. Set it before the first session is opened. May be nil.
@@ -43,8 +43,8 @@ type Node struct {
 	stale     map[driver.SessionID]staleOwner
 }
 
-// staleOwner is what a node that lags behind believes to be a session's owner. With
-// epoch zero it doesn't know the session.
+// staleOwner is what a node that lags behind believes to be a session's owner. If epoch is zero, the node
+// doesn't know the session.
 type staleOwner struct {
 	owner driver.Owner
 	epoch uint64
@@ -70,7 +70,7 @@ func (n *Node) notify() {
 	}
 }
 
-// Serve sets the engine of the node; nil: none, and other nodes can't reach it.
+// Serve sets the engine of the node. If h is nil, other nodes can't reach the node.
 func (n *Node) Serve(h *host.Host) {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
@@ -89,7 +89,8 @@ func (n *Node) SetLease(holds bool) {
 func (n *Node) SetReady(ready bool) {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
-	n.holds, n.notReady = ready, !ready
+	n.holds = ready
+	n.notReady = !ready
 }
 
 // checkReady fails before the registry has caught up. The caller holds the cluster's
@@ -122,7 +123,9 @@ func (n *Node) SetDraining(draining bool) {
 func (n *Node) Register() driver.Owner {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
-	n.self, n.holds, n.down = n.cluster.register(n.id), true, false
+	n.self = n.cluster.register(n.id)
+	n.holds = true
+	n.down = false
 	return n.self
 }
 
@@ -155,7 +158,7 @@ func (n *Node) CatchUp() {
 	n.stale = nil
 }
 
-// up returns the node that is up under an incarnation; nil: there is none.
+// up returns the node that is up under an incarnation, or nil if there is none.
 func (c *Cluster) up(as driver.Owner) *Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -76,7 +76,8 @@ func (n *Node) OpenSession(ctx context.Context, s driver.Session) (driver.Sessio
 	record, err := c.sessions.OpenSession(ctx, s)
 	opened := err == nil && missing != nil
 	if opened {
-		c.owners[s.ID], record.Owner = n.self, n.self
+		c.owners[s.ID] = n.self
+		record.Owner = n.self
 		n.changes = append(n.changes, driver.OwnerChange{Session: record, Owner: n.self, Mine: true})
 	}
 	record.Owner = c.owners[s.ID]

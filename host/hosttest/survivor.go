@@ -15,8 +15,7 @@ var (
 	_ driver.Leaver     = (*Worker)(nil)
 )
 
-// Inherit makes the workers that were left by another launcher's host survivors of this
-// one. Call it before the host runs.
+// Inherit makes the workers that the host of last has left the survivors of l. Call it before l's host runs.
 func (l *Launcher) Inherit(last *Launcher) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

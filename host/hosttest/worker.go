@@ -31,7 +31,7 @@ type Worker struct {
 	most    int
 	stopped bool
 	pins    int
-	left    bool // it was left to another host, and is dead for this one
+	left    bool // the worker was left to another host, and is dead for this host
 }
 
 func newWorker(l *Launcher, spec driver.Spec, serve driver.ToolServer, pid int) *Worker {
@@ -211,7 +211,7 @@ func (w *Worker) crash() error {
 	return &e
 }
 
-// leave ends a call and gives its slot to the next one that waits. It reports whether
+// leave ends a call and gives its slot to the next call that waits. It reports whether
 // the worker is alive.
 func (w *Worker) leave(r *running) bool {
 	w.mu.Lock()

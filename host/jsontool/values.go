@@ -15,7 +15,8 @@ import (
 
 // Arguments turns a JSON object into a call's payload. An empty text, or null, means no arguments.
 func Arguments(text []byte) ([]byte, error) {
-	if text = bytes.TrimSpace(text); len(text) == 0 || string(text) == "null" {
+	text = bytes.TrimSpace(text)
+	if len(text) == 0 || string(text) == "null" {
 		text = []byte("{}")
 	}
 	payload, err := values.FromJSON(text)
@@ -51,7 +52,8 @@ func File(payload []byte) (content []byte, mediaType string) {
 	if !ok {
 		return nil, ""
 	}
-	if mediaType = http.DetectContentType(content); strings.HasPrefix(mediaType, "text/") {
+	mediaType = http.DetectContentType(content)
+	if strings.HasPrefix(mediaType, "text/") {
 		mediaType = "application/octet-stream"
 	}
 	return content, mediaType

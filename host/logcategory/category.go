@@ -5,10 +5,11 @@ import "strings"
 // Names lists the categories.
 const Names = "host, pool, worker, shim, rpc, cluster, raft, telemetry"
 
-// Of is the category of a name: its own, a logger's, or one of the Elixir project; empty: it has
-// none.
+// Of returns the category for a name, or "" if there is none. The name may be that of a category, of a
+// logger, or of a category of the Elixir project.
 func Of(name string) string {
-	switch name = strings.ToLower(name); name {
+	name = strings.ToLower(name)
+	switch name {
 	case "host", "pool", "worker", "shim", "rpc", "cluster", "raft", "telemetry":
 		return name
 	case "backups", "general", "startup", "shutdown":

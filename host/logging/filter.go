@@ -20,7 +20,7 @@ type filter struct {
 }
 
 func (f *filter) Log(level hclog.Level, message string, pairs ...any) {
-	_, hasSinks := f.Logger.(hclog.InterceptLogger) // they have levels of their own
+	_, hasSinks := f.Logger.(hclog.InterceptLogger) // sinks have levels of their own
 	if !hasSinks && level < f.GetLevel() {
 		return
 	}

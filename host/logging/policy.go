@@ -39,7 +39,8 @@ func NewPolicy() *Policy {
 	return p
 }
 
-// Set replaces the categories that are shown (none: all), and the texts that are hidden.
+// Set replaces the categories that are shown, and the texts that are hidden. If categories is empty, all
+// categories are shown.
 func (p *Policy) Set(categories, secrets []string) {
 	var shown []string
 	for _, name := range categories {

@@ -35,7 +35,7 @@ type slogLogger struct {
 	handler slog.Handler // it has the implied attributes
 	implied []any        // the same as hclog's arguments
 	name    string
-	least   *atomic.Int32 // the hclog.Level of SetLevel, for all loggers made of one; NoLevel: the handler decides alone
+	least   *atomic.Int32 // the hclog.Level of SetLevel, shared with derived loggers; NoLevel: the handler decides alone
 }
 
 var _ hclog.Logger = (*slogLogger)(nil)
@@ -54,7 +54,10 @@ func (l *slogLogger) IsWarn() bool  { return l.enabled(hclog.Warn) }
 func (l *slogLogger) IsError() bool { return l.enabled(hclog.Error) }
 
 func (l *slogLogger) enabled(level hclog.Level) bool {
-	return level != hclog.Off && level >= hclog.Level(l.least.Load()) && l.handler.Enabled(context.Background(), slogLevel(level))
+	if level == hclog.Off || level < hclog.Level(l.least.Load()) {
+		return false
+	}
+	return l.handler.Enabled(context.Background(), slogLevel(level))
 }
 
 // write must be called by an exported method directly, because caller skips a fixed number of frames.
@@ -70,10 +73,11 @@ func (l *slogLogger) write(level hclog.Level, msg string, args []any) {
 	_ = l.handler.Handle(context.Background(), r) // there is nowhere to report it, as in slog itself
 }
 
-// caller is the line that logs: the first one outside of this file, hclog and log.
+// caller returns the line that logs, which is the first frame outside of this file, hclog and log.
 func caller() uintptr {
 	var pcs [8]uintptr
-	for _, pc := range pcs[:runtime.Callers(4, pcs[:])] { // without Callers, caller, write and the exported method
+	n := runtime.Callers(4, pcs[:]) // skips Callers, caller, write and the exported method
+	for _, pc := range pcs[:n] {
 		f, _ := runtime.CallersFrames([]uintptr{pc}).Next()
 		if !strings.HasPrefix(f.Function, "github.com/hashicorp/go-hclog.") && !strings.HasPrefix(f.Function, "log.") {
 			return pc
@@ -139,7 +143,7 @@ func (l *slogLogger) StandardLogger(opts *hclog.StandardLoggerOptions) *log.Logg
 	return log.New(l.StandardWriter(opts), "", 0)
 }
 
-// StandardWriter uses hclog's own, which finds levels in lines like "[WARN] text".
+// StandardWriter uses hclog's writer, which finds levels in lines like "[WARN] text".
 func (l *slogLogger) StandardWriter(opts *hclog.StandardLoggerOptions) io.Writer {
 	if opts == nil {
 		opts = &hclog.StandardLoggerOptions{}

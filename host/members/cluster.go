@@ -4,7 +4,7 @@ import "time"
 
 // Cluster is a cluster as one node sees it, Self.
 type Cluster struct {
-	ID      string // empty: it has none yet
+	ID      string // empty: the cluster has no id yet
 	Self    string // id of the node that describes the cluster
 	Leader  string // id of the leader; empty: unknown
 	Term    uint64
@@ -15,7 +15,7 @@ type Cluster struct {
 	// Generation is the generation of epochs. It grows whenever a log is lost. A
 	// restore of an older backup must exceed it.
 	Generation uint64
-	Tokens     int    // with which a node can still join
+	Tokens     int    // number of tokens with which a node can still join
 	Lease      Lease  // of Self
 	Nodes      []Node // by name
 	// ClientsWithoutRole are the names of clients that have connected with a certificate
@@ -57,7 +57,7 @@ type Node struct {
 	Voter       bool
 	Leader      bool
 	Incarnation uint64
-	Sessions    uint64         // that it owns
+	Sessions    uint64         // number of sessions that the node owns
 	Answers     bool           // it has answered Self
 	Applied     uint64         // zero: unknown
 	Renewed     *time.Duration // time since its lease was renewed, as the leader knows it; nil: unknown
@@ -65,7 +65,7 @@ type Node struct {
 	Rules       uint32         // the newest version of the registry's rules that it knows
 	Machine     string         // the same for all nodes of one machine
 	Unverified  int            // processes of its workers whose end hasn't been seen
-	Disk        Disk           // with its registry
+	Disk        Disk           // the disk that has its registry
 	LeaseHeld   bool           // known only for nodes that have answered
 	LeaseLength time.Duration  // how long its leases last; zero: unknown
 	Timing      string         // its knob timing; empty: unknown
@@ -85,8 +85,8 @@ type Warning struct {
 	Hint string // what to do
 }
 
-// Label is the node's name for people, which another node may have too; its id if it
-// has no name.
+// Label returns the node's name for people, which another node may have too. For a node without a name it
+// returns the id.
 func (n Node) Label() string {
 	if n.Name != "" {
 		return n.Name

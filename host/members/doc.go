@@ -1,6 +1,6 @@
-// Package members describes a cluster for its operator: the nodes, the state of each,
-// what is wrong, and what to do about it. [Cluster.Judge] derives the last two from the
-// others, as a pure function.
+// Package members describes a cluster for its operator: the nodes, the state of each, what is wrong, and what
+// to do about it. [Cluster.Judge] is a pure function that derives the warnings and the advice from the nodes'
+// states.
 //
 // host/rpc collects the facts from the nodes. Programs get them over the wire.
 //

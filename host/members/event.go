@@ -13,7 +13,7 @@ import (
 type Event struct {
 	At       time.Time // when Self learned of it
 	Kind     string    // one of the constants below
-	Node     string    // name of the node that it's about; where sessions came from; who led before
+	Node     string    // name of the node that the event is about, that sessions came from, or that led before
 	NodeID   string
 	To       string // name of the node that got sessions, or leads now
 	ToID     string

@@ -9,7 +9,9 @@ func (c *Cluster) Hear(answers map[string]*Cluster) {
 		n := &c.Nodes[i]
 		a, answered := answers[n.ID]
 		if n.ID == c.Self {
-			n.Answers, n.Applied, n.LeaseHeld = true, c.Applied, c.Lease.Held
+			n.Answers = true
+			n.Applied = c.Applied
+			n.LeaseHeld = c.Lease.Held
 			continue
 		}
 		n.Answers = answered
@@ -21,7 +23,9 @@ func (c *Cluster) Hear(answers map[string]*Cluster) {
 		c.ClientsWithoutRole = append(c.ClientsWithoutRole, a.ClientsWithoutRole...)
 		switch {
 		case a.Leader == n.ID && (a.Term > term || !leads):
-			c.Leader, term, leads = n.ID, a.Term, true
+			c.Leader = n.ID
+			term = a.Term
+			leads = true
 		case c.Leader == n.ID && a.Leader != n.ID:
 			c.Leader = "" // the node says that it doesn't lead any more
 		}
@@ -32,8 +36,11 @@ func (c *Cluster) Hear(answers map[string]*Cluster) {
 // applyAnswer takes what a node says about itself.
 func applyAnswer(n *Node, a *Cluster) {
 	own, _ := a.Node(n.ID)
-	n.Applied, n.LeaseHeld = a.Applied, a.Lease.Held
-	n.Version, n.Disk, n.Timing = own.Version, own.Disk, own.Timing
+	n.Applied = a.Applied
+	n.LeaseHeld = a.Lease.Held
+	n.Version = own.Version
+	n.Disk = own.Disk
+	n.Timing = own.Timing
 	if own.Rules > 0 {
 		n.Rules = own.Rules
 	}

@@ -18,16 +18,23 @@ func (c *Cluster) Judge() {
 	c.Warnings = c.warnings(v)
 	switch {
 	case v.answering < v.majority():
-		c.State, c.Summary, c.Advice = NoQuorum, "NO QUORUM: "+c.failureSummary(v), c.recoveryAdvice(v)
-		c.Warnings = slices.DeleteFunc(c.Warnings, func(w Warning) bool { return w.Kind == NoSpare || v.lost(w.Node) }) // the advice has it
+		c.State = NoQuorum
+		c.Summary = "NO QUORUM: " + c.failureSummary(v)
+		c.Advice = c.recoveryAdvice(v)
+		// Advice already says what these warnings would say.
+		c.Warnings = slices.DeleteFunc(c.Warnings, func(w Warning) bool { return w.Kind == NoSpare || v.lost(w.Node) })
 	case !c.hasLeader():
-		c.State, c.Summary, c.Advice = NoLeader, "NO LEADER: "+c.failureSummary(v), "look again in two seconds; if it stays so, look at the network between them"
+		c.State = NoLeader
+		c.Summary = "NO LEADER: " + c.failureSummary(v)
+		c.Advice = "look again in two seconds; if it stays so, look at the network between them"
 	case len(c.Warnings) > 0:
-		c.State, c.Summary = Degraded, c.workingSummary(v)
+		c.State = Degraded
+		c.Summary = c.workingSummary(v)
 	default:
-		c.State, c.Summary = OK, c.workingSummary(v)
+		c.State = OK
+		c.Summary = c.workingSummary(v)
 	}
-	c.Warnings = append(c.Warnings, c.aboutClients()...) // they don't make it work any worse
+	c.Warnings = append(c.Warnings, c.aboutClients()...) // these warnings don't make the cluster Degraded
 }
 
 // rank sorts nodes that have left last.

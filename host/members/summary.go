@@ -9,7 +9,8 @@ import (
 
 // workingSummary is the summary of a cluster that has a leader.
 func (c *Cluster) workingSummary(v voting) string {
-	all, up := c.members(), 0
+	all := c.members()
+	up := 0
 	for _, n := range all {
 		if n.Answers && n.serves() {
 			up++

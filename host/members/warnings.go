@@ -19,8 +19,8 @@ const (
 	DiskLow     = "disk_low"    // the disk with its registry is almost full
 	DiskSlow    = "disk_slow"   // writes to it hang
 	Unverified  = "unverified"  // processes that may still run
-	TwoNodes    = "two_nodes"   // the cluster can't lose the one that votes
-	EvenVoters  = "even_voters" // an even number of voters survives no more losses than one less
+	TwoNodes    = "two_nodes"   // the cluster can't lose the only node that votes
+	EvenVoters  = "even_voters" // an even number of voters survives no more losses than one voter fewer
 	VersionMix  = "version_mix" // an upgrade isn't finished
 	TimingMix   = "timing_mix"  // a change of the knob timing isn't finished
 	OneMachine  = "one_machine" // one machine runs the majority
@@ -139,7 +139,7 @@ func (c *Cluster) aboutTimings() []Warning {
 	return []Warning{{TimingMix, "", "timings differ: " + text, "set the same `timing` on all nodes, and run `snakepit upgrade` on one after the other"}}
 }
 
-// differences says which members have which value; empty: all that are known have the same.
+// differences says which members have which value. It returns "" if all known values are the same.
 func (c *Cluster) differences(verb string, value func(Node) string) string {
 	by := map[string][]string{}
 	for _, n := range c.members() {
@@ -157,17 +157,19 @@ func (c *Cluster) differences(verb string, value func(Node) string) string {
 	return strings.Join(parts, ", ")
 }
 
-// aboutClients warns of clients that could administer the cluster although nobody may have
-// meant them to.
+// aboutClients warns of clients whose certificates have no role. Such clients can administer the cluster,
+// which the operator may not have intended.
 func (c *Cluster) aboutClients() []Warning {
 	names := slices.Clone(c.ClientsWithoutRole)
 	slices.Sort(names)
-	if names = slices.Compact(names); len(names) == 0 {
+	names = slices.Compact(names)
+	if len(names) == 0 {
 		return nil
 	}
 	more := ""
 	if len(names) > maxClientsNamed {
-		names, more = names[:maxClientsNamed], " and others"
+		names = names[:maxClientsNamed]
+		more = " and others"
 	}
 	return []Warning{{
 		NoRole, "", "certificates without a role let these clients do everything, also administer the cluster: " + strings.Join(names, ", ") + more,

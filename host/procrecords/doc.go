@@ -1,5 +1,5 @@
 // Package procrecords keeps the registry's records of worker processes up to date, for
-// those that come after this host: its next start, and its neighbours.
+// this host's next start and for its neighbours.
 //
 // [Records.Claim] and [Records.Release] note a change and return at once, so no start, stop
 // or call waits for a registry that hangs. Changes wait in a map with one entry a worker,

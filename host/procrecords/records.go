@@ -16,7 +16,7 @@ const (
 	// ReadRetry is how soon a registry without a majority is asked again.
 	ReadRetry = 250 * time.Millisecond
 
-	writeRetry   = 2 * time.Second // how soon it's written to again
+	writeRetry   = 2 * time.Second // how soon a write is repeated that has lacked a majority
 	writeTimeout = 5 * time.Second // for one record
 	flushTimeout = 2 * time.Second // for what is left when the host ends
 	maxPending   = 65_536
@@ -34,7 +34,7 @@ type Records struct {
 	pending map[driver.WorkerID]change
 }
 
-// change is a claim, or without a record a release.
+// change is a claim of record. If record is nil, the change is a release.
 type change struct {
 	record *driver.ProcessRecord
 }
@@ -61,8 +61,8 @@ func (r *Records) Claim(worker driver.WorkerID, pool string, process driver.Proc
 	r.note(worker, change{&driver.ProcessRecord{Worker: worker, Pool: pool, Node: r.node, Process: process, Machine: r.machine}})
 }
 
-// Release notes that a worker's process is gone. It doesn't block. It's written even when
-// the claim never was, since an earlier start of this host may have claimed the worker.
+// Release notes that a worker's process is gone. It doesn't block. The release is written even if this host
+// never wrote the claim, since an earlier start of this host may have claimed the worker.
 func (r *Records) Release(worker driver.WorkerID) {
 	if r.registry != nil {
 		r.note(worker, change{})
@@ -87,9 +87,9 @@ func (r *Records) note(worker driver.WorkerID, c change) {
 	}
 }
 
-// Run writes changes as they come, until ctx ends. A change that the registry refuses is
-// written again with the next one. If only a majority was missing, it's written again after
-// writeRetry. reattached are the workers of an earlier host that have a seat here.
+// Run writes changes as they come, until ctx ends. A change that the registry refuses is written again with
+// the next change. If only a majority was missing, the change is written again after writeRetry. reattached
+// are the workers of an earlier host that have a seat here.
 func (r *Records) Run(ctx context.Context, reattached []driver.WorkerID) {
 	for errdefs.ReasonOf(r.releaseEarlier(ctx, reattached)) == errdefs.NoQuorum {
 		select {
@@ -124,9 +124,9 @@ func lacksMajority(err error) bool {
 	return false
 }
 
-// releaseEarlier releases the records of this host's earlier starts, but for reattached
-// workers: those processes are dead, or their launcher ends them. It comes before the first
-// claim is written.
+// releaseEarlier releases the records of this host's earlier starts, except those of reattached workers. The
+// processes of the released records are dead, or their launcher ends them. Run calls releaseEarlier before it
+// writes the first claim.
 func (r *Records) releaseEarlier(ctx context.Context, reattached []driver.WorkerID) error {
 	if r.registry == nil {
 		return nil
@@ -168,8 +168,8 @@ func (r *Records) Flush(ctx context.Context) {
 	r.writeAll(ctx)
 }
 
-// writeAll writes the pending changes. One that is refused holds no other up. Without a
-// majority the rest isn't tried: lacking says so. Neither is it when ctx has ended.
+// writeAll writes the pending changes. A refused change doesn't hold up the others. writeAll stops early if
+// ctx has ended, or if the registry lacks a majority, which lacking then reports.
 func (r *Records) writeAll(ctx context.Context) (lacking bool) {
 	batch := r.take()
 	for worker, c := range batch {
@@ -179,7 +179,8 @@ func (r *Records) writeAll(ctx context.Context) (lacking bool) {
 			continue
 		}
 		r.log.Warn("process isn't recorded", "worker", worker, "pending", len(batch), "error", err)
-		if lacking = lacksMajority(err); lacking || ctx.Err() != nil {
+		lacking = lacksMajority(err)
+		if lacking || ctx.Err() != nil {
 			break
 		}
 	}
@@ -205,8 +206,7 @@ func (r *Records) take() map[driver.WorkerID]change {
 	return batch
 }
 
-// putBack keeps the changes that couldn't be written, unless there's a newer one of the
-// worker.
+// putBack keeps each change that couldn't be written, unless its worker has a newer change.
 func (r *Records) putBack(batch map[driver.WorkerID]change) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Calls counts the calls of a pool: each once, by what its caller was told. A call that was
-// tried on three workers is one call here, and one at each of their [Runs].
+// Calls counts each call of a pool once, by what its caller was told. A call that was tried on three workers
+// counts once here, and once in the [Runs] of each worker.
 //
 // In [Totals], Received is always the sum of OK, Open and all Errors.
 type Calls struct {
@@ -69,8 +69,8 @@ func (c *Calls) Start(waited time.Duration) {
 // Retry counts a start after a call's first.
 func (c *Calls) Retry() { c.retried.Add(1) }
 
-// End counts the end of a call. arrived, began and now are times on one clock; began is the
-// first start, zero: there was none.
+// End counts the end of a call. arrived, began and now are times on one clock. began is the time of the first
+// start, or zero if the call never started.
 func (c *Calls) End(arrived, began, now time.Duration, err error) {
 	if began != 0 {
 		c.run.Observe(now - began)
@@ -134,7 +134,7 @@ func (r *Runs) Fail(reason errdefs.Reason) {
 	r.lastError.Store(&reason)
 }
 
-// Errors is the number of runs that ended with an error, and the newest one's reason.
+// Errors is the number of runs that ended with an error, and the newest error's reason.
 func (r *Runs) Errors() (n uint64, last errdefs.Reason) {
 	if newest := r.lastError.Load(); newest != nil {
 		last = *newest

@@ -11,7 +11,7 @@ import (
 type Histogram struct {
 	Buckets []Bucket      // those that aren't empty, the shortest times first
 	Sum     time.Duration // of all times
-	Max     time.Duration // the longest; of a difference, an upper bound of it
+	Max     time.Duration // the longest time; in a result of Since, an upper bound of the longest time
 }
 
 // Bucket counts the times between two bounds.
@@ -29,7 +29,7 @@ func (h Histogram) Count() uint64 {
 	return n
 }
 
-// Mean is the average; zero: there are no times.
+// Mean returns the average time, or zero if there are no times.
 func (h Histogram) Mean() time.Duration {
 	n := h.Count()
 	if n == 0 {
@@ -38,8 +38,8 @@ func (h Histogram) Mean() time.Duration {
 	return h.Sum / time.Duration(n) //nolint:gosec // a count of things that took time
 }
 
-// Quantile is the time that the part q of all times doesn't exceed, such as 0.99 for p99;
-// zero: there are no times. It's off by an eighth at most, the width of a bucket.
+// Quantile returns the time that the part q of all times doesn't exceed, such as 0.99 for p99. It returns
+// zero if there are no times. The result is off by at most an eighth, the width of a bucket.
 func (h Histogram) Quantile(q float64) time.Duration {
 	n := h.Count()
 	rank := min(max(q, 0)*float64(n), float64(n))
@@ -73,8 +73,8 @@ func (h Histogram) Since(earlier Histogram) Histogram {
 	return d
 }
 
-// The buckets: one a microsecond up to eight, then eight for each doubling, up to
-// 2^32 µs, which is 71 minutes. Longer times are in the last one.
+// Up to 8 µs there is one bucket for each microsecond. Then there are eight buckets for each doubling, up to
+// 2^32 µs, which is 71 minutes. Longer times are in the last bucket.
 const (
 	subBits     = 3
 	subBuckets  = 1 << subBits

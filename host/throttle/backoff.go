@@ -8,7 +8,7 @@ import (
 const (
 	backoffBase  = 10 * time.Millisecond
 	backoffMax   = 10 * time.Second
-	backoffDecay = 10 * time.Second // of a worker's life halve the number of earlier failures
+	backoffDecay = 10 * time.Second // each such span of a worker's life halves the number of earlier failures
 	startWeight  = 5                // a failed start counts as much as this many deaths
 	maxFailures  = 16
 )
@@ -27,7 +27,7 @@ func (b *Backoff) Died(lived time.Duration) {
 	b.add(1)
 }
 
-// Served notes the death of a worker on which a call had ended well: the next one starts at once.
+// Served notes the death of a worker on which a call had ended well: the next worker starts at once.
 func (b *Backoff) Served() { b.failures = 0 }
 
 // FailedToStart counts a start that failed.

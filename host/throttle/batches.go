@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Batches lets a pool's workers start in batches. The next batch begins once every worker
-// of the last one has started or has shown that it can't, and a delay has passed.
+// Batches lets a pool's workers start in batches. The next batch begins once every worker of the last batch
+// has started or has shown that it can't, and a delay has passed.
 type Batches struct {
 	turn chan struct{} // holds a token while a start waits to be admitted; the others wait to put theirs
 	idle chan struct{} // holds a token once the last start of a batch has ended
 
 	mu       sync.Mutex // guards all below, for memory only
-	admitted int        // to this batch
+	admitted int        // starts that were admitted to this batch
 	running  int
 	ended    time.Time // when running became zero
 }
@@ -23,9 +23,9 @@ func NewBatches() *Batches {
 	return &Batches{turn: make(chan struct{}, 1), idle: make(chan struct{}, 1)}
 }
 
-// Enter waits until a worker may start, or fails with ctx's error. Leave ends the start.
-// size gives the size of a batch, zero: there are no batches, and the delay; it's asked
-// again after each wait, since they may have changed.
+// Enter waits until a worker may start, or fails with ctx's error. Leave ends the start. size returns the
+// size of a batch and the delay between batches; a size of zero means no batches. Enter calls size again
+// after each wait, since both values may have changed.
 func (b *Batches) Enter(ctx context.Context, size func() (int, time.Duration)) error {
 	select {
 	case b.turn <- struct{}{}:
@@ -44,13 +44,14 @@ func (b *Batches) Enter(ctx context.Context, size func() (int, time.Duration)) e
 	}
 }
 
-// admit begins a start, or says how long it takes until the next batch may begin; negative:
+// admit begins a start, or returns the time until the next batch may begin. A negative pause means that
 // workers of the last batch are still starting.
 func (b *Batches) admit(size int, delay time.Duration) (pause time.Duration, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.running == 0 {
-		if pause = delay - time.Since(b.ended); pause <= 0 {
+		pause = delay - time.Since(b.ended)
+		if pause <= 0 {
 			b.admitted = 0
 		}
 	} else {
@@ -67,11 +68,13 @@ func (b *Batches) admit(size int, delay time.Duration) (pause time.Duration, ok 
 // await waits for a pause, or for the end of a batch when pause isn't positive. It reports
 // false when ctx ends first.
 func (b *Batches) await(ctx context.Context, pause time.Duration) bool {
-	idle, over := b.idle, (<-chan time.Time)(nil)
+	idle := b.idle
+	var over <-chan time.Time
 	if pause > 0 {
 		t := time.NewTimer(pause)
 		defer t.Stop()
-		idle, over = nil, t.C
+		idle = nil
+		over = t.C
 	}
 	select {
 	case <-idle:

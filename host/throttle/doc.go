@@ -1,8 +1,8 @@
 // Package throttle bounds how many workers start at once, and how soon one follows another.
 //
-// A [Limit] is a host's, and its pools take turns there; [Batches] are a pool's; a [Backoff]
-// is a seat's. Together they keep a pool whose workers crash or can't start from taking the
-// machine from the others.
+// A host has one [Limit], at which its pools take turns. Each pool has its [Batches], and each seat has a
+// [Backoff]. Together they keep a pool whose workers crash or can't start from taking the machine from the
+// other pools.
 //
 // This package isn't meant for use outside this module. Its names are kept, and none are added.
 //

@@ -8,13 +8,13 @@ import (
 )
 
 // Limit bounds how many workers start at once on a host. Pools that wait take turns, so
-// that a pool whose workers never start costs another one the time of one start at most.
+// that a pool whose workers never start costs another pool the time of one start at most.
 type Limit struct {
 	limit int
 
 	mu      sync.Mutex // guards all below, and every Line, for memory only
 	running int
-	lines   fairqueue.Fifo[*Line] // that have a start waiting; the head is next
+	lines   fairqueue.Fifo[*Line] // the lines in which a start waits; the head is next
 }
 
 // NewLimit allows that many starts at once.
@@ -48,7 +48,7 @@ func (s *Limit) Enter(ctx context.Context, l *Line) error {
 	}
 }
 
-// arrive begins a start, or queues it; nil: it has begun.
+// arrive begins a start and returns nil, or queues the start and returns its place in l.
 func (s *Limit) arrive(l *Line) *fairqueue.Link[chan struct{}] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,7 +64,7 @@ func (s *Limit) arrive(l *Line) *fairqueue.Link[chan struct{}] {
 	return w
 }
 
-// giveUp takes w out of its line. If its turn came in the same moment, that is passed on.
+// giveUp takes w out of its line. If w's turn came in the same moment, the next start gets the turn.
 func (s *Limit) giveUp(l *Line, w *fairqueue.Link[chan struct{}]) {
 	s.mu.Lock()
 	waited := l.waiting.Remove(w)
@@ -77,7 +77,7 @@ func (s *Limit) giveUp(l *Line, w *fairqueue.Link[chan struct{}]) {
 	}
 }
 
-// Leave ends a start, and lets the next one begin.
+// Leave ends a start, and lets the next start begin.
 func (s *Limit) Leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
