@@ -18,7 +18,7 @@ import (
 type addressBook struct {
 	machine *fsm.Machine
 	self    string   // this node
-	own     string   // where it is
+	own     string   // this node's address
 	seeds   []string // of members, from the configuration
 
 	mu         sync.Mutex // guards all below
@@ -78,13 +78,13 @@ func (b *addressBook) address(id string) string {
 	return ""
 }
 
-// nodeAt finds the node at an address; empty: it isn't known. An address outlives its node:
-// the registry keeps the rows of nodes that have left, and introductions are never erased.
-// So only the members of Raft's configuration count, which are the nodes that Raft dials.
+// nodeAt returns the id of the node at an address, or "" if no node is known there. An address
+// outlives its node: the registry keeps the rows of nodes that have left, and introductions are never
+// erased. So only the members of Raft's configuration count, which are the nodes that Raft dials.
 func (b *addressBook) nodeAt(address string, configured []raft.Server) string {
 	found := ""
 	if address == b.own {
-		found = b.self // unless another member was here: its messages must not reach this node
+		found = b.self // another member at this address comes first: its messages must not reach this node
 	}
 	for _, s := range configured {
 		id := string(s.ID)
@@ -117,7 +117,7 @@ func (b *addressBook) introduction(id string, row *fsm.Member) (address string, 
 	return said.address, true
 }
 
-// all lists the addresses at which other nodes may be, those of members first.
+// all lists the addresses at which other nodes may be, the addresses of members first.
 func (b *addressBook) all(configured []raft.Server) []string {
 	var all []string
 	add := func(address string) {

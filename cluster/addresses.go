@@ -12,8 +12,8 @@ func (n *Node) Addresses() map[string]string {
 	return all
 }
 
-// API says where clients reach a member. It's empty for an unknown node, and for one that
-// clients don't reach.
+// API says where clients reach a member. The result is empty for a node that is unknown or has left,
+// and for a node that clients don't reach.
 func (n *Node) API(id string) string {
 	if row := n.machine.Member(id); row != nil && row.Status != StatusLeft {
 		return row.API

@@ -5,14 +5,14 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// What the registry holds, under the names that programs know.
+// These aliases offer what the registry holds under the names that programs know.
 type (
 	// Event is a change that people who look after a cluster want to know of.
 	Event = fsm.Event
 
 	// Member is a node as the registry has it.
 	Member = fsm.Member
-	// Status is how a node is.
+	// Status is the state of a node, such as up or down.
 	Status = fsm.Status
 	// Owner answers for a session: one incarnation of one node. The zero value is a host
 	// that is no node.
@@ -21,14 +21,14 @@ type (
 	OwnerChange = driver.OwnerChange
 	// MovedSession is a session that lives, or lived, with an owner.
 	MovedSession = fsm.MovedSession
-	// Value is what a key of a session's state has. It never changes.
+	// Value is the value of one key of a session's state. A Value never changes.
 	Value = driver.StateValue
 	// Change changes one key of a session's state.
 	Change = driver.StateChange
 )
 
-// The statuses. Only a node that is up gets sessions. A node that is draining or pausing
-// keeps those that it has.
+// The statuses. Only a node that is up gets sessions. A node that is draining or pausing keeps the
+// sessions that it has.
 const (
 	StatusUp       = fsm.StatusUp
 	StatusDraining = fsm.StatusDraining

@@ -17,10 +17,10 @@ import (
 const (
 	// backupMagic begins every backup.
 	backupMagic = "snakepit registry backup\n"
-	// backupFormat is the version of what follows it: a line of JSON, and the records
-	// of a snapshot.
+	// backupFormat is the version of what follows backupMagic: a line of JSON, and the records of a
+	// snapshot.
 	backupFormat = 1
-	// maxBackupHeader bounds that line, in bytes.
+	// maxBackupHeader bounds the line of JSON, in bytes.
 	maxBackupHeader = 4096
 )
 
@@ -28,20 +28,20 @@ const (
 type backupHeader struct {
 	Format     int    `json:"format"`
 	Cluster    string `json:"cluster"`
-	Node       string `json:"node"`       // that wrote it
+	Node       string `json:"node"`       // the node that wrote the backup
 	Generation uint64 `json:"generation"` // of epochs
-	Index      uint64 `json:"index"`      // of the last entry in it
-	Rules      uint32 `json:"rules"`      // the version that is needed to read it
+	Index      uint64 `json:"index"`      // of the last entry in the backup
+	Rules      uint32 `json:"rules"`      // the version of the rules that is needed to read the backup
 	Sessions   int    `json:"sessions"`
 	Size       int64  `json:"size"`   // of the records, in bytes
 	SHA256     string `json:"sha256"` // of the records
 }
 
-// Backup writes the registry as it is at one moment, with all that any node acknowledged
-// before the call: sessions with their state, and what else the nodes share. [Restore]
-// reads it. Any node can write it while there is a majority. It blocks until it's written;
-// ctx bounds that. A backup has the state of sessions, and needs the same protection as the
-// registry's own files. Errors: no_quorum, deadline, cancelled, those of w.
+// Backup writes the registry as it is at one moment, with all that any node acknowledged before the
+// call: sessions with their state, and what else the nodes share. [Restore] reads it. Any node can
+// write a backup while there is a majority. Backup blocks until the backup is written; ctx bounds that
+// wait. A backup has the state of sessions, and needs the same protection as the registry's own files.
+// Errors: no_quorum, deadline, cancelled, those of w.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	if err := n.check(ctx); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (w contextWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-// readBackup reads a registry, and makes sure that the backup is whole. It refuses one whose
+// readBackup reads a registry, and makes sure that the backup is whole. It refuses a backup whose
 // records have more than limit bytes.
 func readBackup(from io.Reader, limit int64) (*fsm.Snapshot, backupHeader, error) {
 	r := bufio.NewReaderSize(from, 64<<10)
@@ -104,8 +104,8 @@ func readBackup(from io.Reader, limit int64) (*fsm.Snapshot, backupHeader, error
 	}
 	sum := newHashingStream(io.LimitReader(r, header.Size))
 	s, err := fsm.ReadSnapshot(sum)
-	if _, failed := io.Copy(io.Discard, sum); failed != nil {
-		return nil, header, errdefs.Wrap(errdefs.Internal, failed, "the backup can't be read")
+	if _, readErr := io.Copy(io.Discard, sum); readErr != nil {
+		return nil, header, errdefs.Wrap(errdefs.Internal, readErr, "the backup can't be read")
 	}
 	switch {
 	case sum.size < header.Size:

@@ -23,9 +23,9 @@ func (p *peers) sendClusterID(ctx context.Context, method string, request, respo
 	return next(ctx, method, request, response, conn, o...)
 }
 
-// checkClusterID refuses questions from nodes of another cluster, such as one that this
-// cluster was recovered from: its nodes still know this node's address. Join and Introduce
-// pass, since they name the cluster in their request.
+// checkClusterID refuses questions from nodes of another cluster, such as the cluster that this
+// cluster was recovered from, whose nodes still know this node's address. Join and Introduce pass,
+// since they name the cluster in their request.
 func (m *membership) checkClusterID(ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	if info.FullMethod == snakepitv1.Node_Join_FullMethodName || info.FullMethod == snakepitv1.Node_Introduce_FullMethodName {
 		return next(ctx, request)

@@ -21,7 +21,7 @@ const (
 // Raft itself takes a snapshot after 512 entries, when 30 to 60 s have passed.
 func (n *Node) compactLog() {
 	select {
-	case <-n.ready: // before, there is nothing that a snapshot could have
+	case <-n.ready: // until the node is ready, a snapshot would have nothing to hold
 	case <-n.ending:
 		return
 	}
@@ -37,8 +37,8 @@ func (n *Node) compactLog() {
 	}
 }
 
-// compactOnce tells Raft how many entries to leave in the log, and takes a snapshot if it's
-// time for one.
+// compactOnce tells Raft how many entries to leave in the log, and takes a snapshot if a snapshot is
+// due.
 func (n *Node) compactOnce() error {
 	first, err := n.disk.watchdog.FirstIndex()
 	if err != nil {

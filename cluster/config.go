@@ -13,26 +13,26 @@ import (
 
 // Config says where a node keeps its registry. Only Dir must be set.
 type Config struct {
-	// Dir has the registry's files; it's made when it isn't there. It belongs to
-	// one node: the caller sees to it that no other process uses it.
+	// Dir has the registry's files, and is made if it isn't there. Dir belongs to one node: the caller
+	// makes sure that no other process uses it.
 	Dir         string
 	Node        string       // the host's name in logs and errors; empty: "local"
 	MaxSessions int          // open at once; zero: 10,000; at most 1,000,000
-	Logger      hclog.Logger // nil: silent
+	Logger      hclog.Logger // nil: nothing is logged
 
-	// Transport lets other nodes join; nil: this is the only one, and listens nowhere.
+	// Transport lets other nodes join. If it's nil, this node is the only node, and listens nowhere.
 	Transport *Transport
-	// Join names a cluster to become a member of where there's no registry yet; nil:
-	// a new one begins. It's looked at again when no member can be found where it was.
+	// Join names the cluster that this node joins if it has no registry yet. If Join is nil, the node
+	// begins a new cluster. The node uses Join again when it finds no member at its known address.
 	Join *Join
-	// Token is what a new node must show to join here, unless it shows a token that was
-	// added to the registry; empty: new nodes need none.
+	// Token is what a new node must show to join here, unless it shows a token that was added to the
+	// registry. If Token is empty, new nodes need no token.
 	Token   string
-	API     string           // where clients reach this host, for the others; empty: nowhere
+	API     string           // where clients reach this host, as other nodes are told; empty: nowhere
 	Machine driver.MachineID // where this host runs; nodes of one machine may adopt each other's workers
 	Process driver.Process   // this host's own
-	// Pools says for how many more sessions each pool has room; nil: for none. A node
-	// without room is given no session of a node that is down. It mustn't block.
+	// Pools says for how many more sessions each pool has room. If Pools is nil, no pool has room. A
+	// node without room is given no session of a node that is down. Pools mustn't block.
 	Pools func() map[string]uint32
 	// OnLease is told of each change of the node's lease, in order. It mustn't block,
 	// nor call the node.
@@ -43,35 +43,36 @@ type Config struct {
 	// OnEvents is told what has happened to the cluster since this node's start, from one
 	// goroutine; changes in quick succession come together. It mustn't close the node.
 	OnEvents func([]Event)
-	// RehomeAfter is how long the sessions of this node wait for it when it's down,
-	// before others get them; at most 24 h.
+	// RehomeAfter is how long the sessions of this node wait for the node while it's down, before
+	// other nodes get them. It's at most 24 h.
 	RehomeAfter time.Duration
-	// OnOverrides is told what pools are configured as on all nodes, knobs by pool, at
-	// the start where there is any, and when it has changed, from one goroutine. It
-	// mustn't close the node.
+	// OnOverrides is told the knobs that are set for pools on all nodes, by pool. It's called from one
+	// goroutine: at the start if any knobs are set, and whenever they have changed. It mustn't close
+	// the node.
 	OnOverrides func(map[string]map[string]string)
 	// OnDisk is told why the registry takes no new sessions, as [Node.DiskTrouble] has it, and
 	// nil when it takes them again. It mustn't block.
 	OnDisk func(trouble error)
-	// MaxRules is up to which version of the registry's rules this node goes along;
-	// zero: all that the program knows. It's for trying out an upgrade.
+	// MaxRules is the highest version of the registry's rules that this node accepts. Zero stands for
+	// the highest version that the program knows. MaxRules is for trying out an upgrade.
 	MaxRules uint32
-	// Timing says how soon others are missed, for the network between the nodes and the
-	// machines that they run on. "lan" is the default; "slow" waits three times as long, for
-	// machines that stall; "wan" six times. All nodes of a cluster should have the same. It can be
-	// changed on one after the other, once all know version 4 of the registry's rules.
+	// Timing says how soon other nodes are missed, for the network between the nodes and the machines
+	// that they run on. "lan" is the default; "slow" waits three times as long, for machines that
+	// stall; "wan" six times. All nodes of a cluster should have the same timing. It can be changed on
+	// one node after the other, once all nodes know version 4 of the registry's rules.
 	Timing string
 	// StallAllowance is by how much this node's lease may grow after its process has stood
 	// still; at most 10 s. Zero: it never grows.
 	StallAllowance time.Duration
-	// RemoveAfter is how long another node is down before this one removes it, while it leads and
-	// three voters are ready. Zero: never.
+	// RemoveAfter is how long another node is down before this node removes it, provided that this
+	// node leads and three voters are ready. Zero: never.
 	RemoveAfter time.Duration
 	// Background has Open return while a node of several has no leader yet:
 	// see [Node.Ready].
 	Background bool
 	// Gone reports whether a process of this machine has verifiably ended. A start of this node
-	// needn't wait then until the lease of its last start has ended. nil: that's never known.
+	// needn't wait then until the lease of its last start has ended. If Gone is nil, no process is
+	// ever known to have ended.
 	Gone func(driver.Process) bool
 	// Clock stamps leases; nil: CLOCK_BOOTTIME where there is one.
 	Clock Clock

@@ -17,7 +17,7 @@ import (
 // network.
 const contactAge = 250 * time.Millisecond
 
-// contact is when a node was last heard over a connection.
+// contact records when a node was last heard over a connection.
 type contact struct {
 	began time.Time     // what heard counts from, since atomic.Int64 holds no time.Time
 	heard atomic.Int64  // in nanoseconds; zero: never
@@ -89,22 +89,25 @@ func (p *peers) contactOf(to peer) (*grpc.ClientConn, <-chan struct{}, error) {
 	return nil, c.contact.probe, nil
 }
 
-// probeContact asks a node for a sign of life. A connection over which none comes is used
-// by no further call, since the network may be whole again long before TCP notices. Calls
-// that run over it go on.
+// probeContact asks a node for a sign of life. A connection over which no sign comes is used by no
+// further call, since the network may be whole again long before TCP notices. Calls that already run
+// over the connection go on.
 func (p *peers) probeContact(to peer, c *connection, probe chan struct{}) {
 	ctx, cancel := context.WithTimeout(context.Background(), p.within)
 	defer cancel()
 	wasUp := c.GetState() == connectivity.Ready
 	heard := c.contact.heard.Load()
 	_, err := snakepitv1.NewNodeClient(c).Introduce(ctx, &snakepitv1.IntroduceRequest{})
-	if r := errdefs.ReasonOf(errdefs.FromStatus(err)); err != nil && r != errdefs.HostUnreachable && r != errdefs.Deadline {
+	reason := errdefs.ReasonOf(errdefs.FromStatus(err))
+	refused := err != nil && reason != errdefs.HostUnreachable && reason != errdefs.Deadline
+	if refused {
 		c.contact.note() // a refusal is a sign too
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c.contact.probe = nil
-	if wasUp && c.contact.heard.Load() == heard && p.conns[to] == c {
+	fellSilent := wasUp && c.contact.heard.Load() == heard
+	if fellSilent && p.conns[to] == c {
 		delete(p.conns, to)
 		p.silent = append(p.silent, c)
 	}

@@ -92,8 +92,8 @@ func (d *disk) close() error {
 	return open.close()
 }
 
-// openIdentity reads the node's identity, or makes it. known says that there was one, and
-// so a log.
+// openIdentity reads the node's identity, or makes it. known is true if the node had an identity
+// before, and so must have a log too.
 func (d *disk) openIdentity() (known bool, err error) {
 	if err := d.makeDir(); err != nil {
 		return false, err
@@ -117,8 +117,8 @@ func (d *disk) openIdentity() (known bool, err error) {
 	return false, d.identity.write(d.dir)
 }
 
-// makeDir makes the directory, and checks whether it can be written: raft's own error for
-// that has lost its cause.
+// makeDir makes the directory, and checks whether it can be written: Raft's own error for an
+// unwritable directory doesn't carry the cause.
 func (d *disk) makeDir() error {
 	if err := os.MkdirAll(d.dir, 0o700); err != nil {
 		return err
@@ -138,7 +138,8 @@ func (d *disk) probe() error {
 	return os.Remove(probe)
 }
 
-// raiseGeneration begins a new generation of epochs, once. It's durable when it returns.
+// raiseGeneration begins a new generation of epochs, at most once for each opening of the disk. The
+// new generation is durable when raiseGeneration returns.
 func (d *disk) raiseGeneration() error {
 	if d.raised {
 		return nil
@@ -151,7 +152,7 @@ func (d *disk) raiseGeneration() error {
 	return nil
 }
 
-// noteGeneration keeps a generation that is higher than the one known. That happens when
+// noteGeneration keeps a generation that is higher than the identity's generation. That happens when
 // the identity came from an old copy.
 func (d *disk) noteGeneration(generation uint64) error {
 	return d.change(func(id *identity) { id.Generation = max(id.Generation, generation) })
@@ -166,11 +167,12 @@ func (d *disk) register(cluster string, member bool, as start) error {
 	})
 }
 
-// asMember, as the parameter member of recordCluster, records that others may count on the node's log.
+// asMember, as the parameter member of recordCluster, records that other nodes may count on the node's
+// log.
 const asMember = true
 
-// recordCluster records which cluster the node belongs to, and, once, that others may count
-// on its log. It's durable when it returns.
+// recordCluster records which cluster the node belongs to. If member is true, it also records for good
+// that other nodes may count on the node's log. The record is durable when recordCluster returns.
 func (d *disk) recordCluster(cluster string, member bool) error {
 	return d.change(func(id *identity) { recordCluster(id, cluster, member) })
 }
@@ -204,7 +206,7 @@ func (d *disk) currentIdentity() identity {
 	return d.identity
 }
 
-// memberLost refuses to go on without a log that others count on: a vote that was given and
+// memberLost refuses to go on without a log that other nodes count on: a vote that was given and
 // forgotten could be given twice.
 func (d *disk) memberLost(damage error) error {
 	e := errdefs.Wrap(errdefs.Internal, damage, "%s is lost, and this node is a member of cluster %s", d.path(logFile), d.identity.Cluster)

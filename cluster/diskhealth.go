@@ -22,8 +22,8 @@ type diskHealth struct {
 	changed chan struct{} // capacity 1; gets a signal at each change, and is nil if nobody waits for that
 
 	mu      sync.Mutex
-	short   error // why there's no reserve for the log; nil: there is
-	refusal error // why the last write failed; nil: it didn't
+	short   error // why there's no reserve for the log; nil: the reserve is there
+	refusal error // why the last write failed; nil: the write succeeded
 }
 
 // refuse notes that a write has failed.
@@ -34,7 +34,8 @@ func (h *diskHealth) refuse(why error) {
 	h.signal()
 }
 
-// note notes that a write has succeeded, and whether there's a reserve for the next ones.
+// note records that a write has succeeded. short says why there's no reserve for the next writes, and
+// is nil if the reserve is there.
 func (h *diskHealth) note(short error) {
 	h.mu.Lock()
 	wasTroubled := h.short != nil || h.refusal != nil
@@ -99,16 +100,19 @@ func (n *Node) watchDisk() {
 		select {
 		case <-n.disk.health.changed:
 		case <-again:
-			// health has a refusal. Any other error is of a damaged file, which no room mends.
+			// makeRoom records a lack of room in health. Any other error comes from a damaged file,
+			// which more room doesn't mend.
 			if err := n.disk.bolt.makeRoom(); err != nil && !boltfile.Refused(err) {
 				n.disk.fail(diskError("write", err))
 			}
 		case <-n.ending:
 			return
 		}
-		if now := n.DiskTrouble(); (now != nil) != troubled {
-			troubled = now != nil
-			n.tellDisk(now)
+		trouble := n.DiskTrouble()
+		wasTroubled := troubled
+		troubled = trouble != nil
+		if troubled != wasTroubled {
+			n.tellDisk(trouble)
 		}
 	}
 }

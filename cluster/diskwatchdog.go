@@ -29,7 +29,7 @@ type diskWatchdog struct {
 	times  *writeTimes
 
 	mu      sync.Mutex // guards all below
-	writing int        // writes under way; a change of term may come beside one of entries
+	writing int        // writes under way; the term may be written while entries are
 	since   time.Time  // when the first of them began
 }
 
@@ -65,7 +65,7 @@ func (w *diskWatchdog) end() {
 // hangs reports whether the write under way takes too long.
 func (w *diskWatchdog) hangs() bool { return w.waiting() > w.bound }
 
-// unfit reports whether another node should lead rather than this one.
+// unfit reports whether another node should lead rather than this node.
 func (w *diskWatchdog) unfit() bool { return w.waiting() > w.times.bound || w.times.unfit() }
 
 func (w *diskWatchdog) write(do func() error) error {
@@ -73,7 +73,7 @@ func (w *diskWatchdog) write(do func() error) error {
 	defer w.end()
 	late := time.AfterFunc(w.bound, func() {
 		if w.health != nil && w.health.refused() != nil {
-			return // it doesn't hang, but refuses, and the log has that
+			return // the disk doesn't hang but refuses to write, which is logged elsewhere
 		}
 		w.log.Error("the disk hangs: a write to the registry's log isn't done", "after", w.bound)
 	})

@@ -1,21 +1,19 @@
-// Package cluster keeps the registry of sessions and processes on disk, in a Raft
-// log, so that it outlives the host. [Open] gives a [Node], which implements
-// driver.Registry and driver.ProcessRegistry. Without a [Transport] it's a cluster of
-// one node, which listens nowhere. With one, other nodes join it ([Join]). Each node has
-// a [Lease], without which it must serve no session. When a node is dead, its sessions are
-// given to others. What the registry holds, and how it changes, is package fsm. What a node
-// does while it leads is package leader.
+// Package cluster keeps the registry of sessions and processes on disk, in a Raft log, so that it
+// outlives the host. [Open] gives a [Node], which implements driver.Registry and
+// driver.ProcessRegistry. Without a [Transport] it's a cluster of one node, which listens nowhere.
+// With a Transport, other nodes join it ([Join]). Each node has a [Lease], without which it must serve
+// no session. When a node is dead, its sessions are given to other nodes. What the registry holds, and
+// how it changes, is package fsm. What a node does while it leads is package leader.
 //
 // This package isn't meant for use outside this module. Its names are kept, and none are added.
 //
 // # Concurrency
 //
-// A [Node] is safe for concurrent use. It owns all goroutines, Raft's included,
-// and [Node.Done] is closed after the last one has ended. Writes that come while
-// another is on its way to the disk share the next entry and its fsync. No lock is
-// held across a channel, a timer or I/O, but for the lock of node.json, which is held
-// while that is written. Callbacks of [Config] come from its goroutines, and mustn't
-// block.
+// A [Node] is safe for concurrent use. It owns all goroutines, Raft's included, and [Node.Done] is
+// closed after the last one has ended. Writes that come while another write is on its way to the disk
+// share the next entry and its fsync. No lock is held across a channel, a timer or I/O, but for the
+// lock of node.json, which is held while that is written. Callbacks of [Config] come from the node's
+// goroutines, and mustn't block.
 //
 // # Errors
 //
@@ -33,8 +31,7 @@
 // outcome_unknown or the error that ended the node, the change may be there or not. The same
 // holds for a write that never returned. No command is run twice.
 //
-// Reads are of what this node has applied. A node reads its own writes at once;
-// [Node.Consistent] waits for those of other nodes. A node reads nothing before it has caught
-// up. Epochs never repeat and grow with each change of owner, even when a damaged log had to
-// be set aside.
+// A read shows what this node has applied. A node reads its own writes at once; [Node.Consistent]
+// waits for the writes of other nodes. A node reads nothing before it has caught up. Epochs never
+// repeat and grow with each change of owner, even when a damaged log had to be set aside.
 package cluster

@@ -10,8 +10,8 @@ import (
 const (
 	// eventPause is how long events are collected, so that a burst is told at once.
 	eventPause = 500 * time.Millisecond
-	// fateWait is how long a change of the leader isn't told until it's known what became of
-	// the former one. A lost leader is down by then.
+	// fateWait is how long tellEvents holds back a change of the leader, at most, to learn what became
+	// of the former leader. A lost leader is down by then.
 	fateWait = 3 * leaseTTL
 )
 
@@ -42,16 +42,20 @@ func (m *membership) tellEvents(ctx context.Context) {
 	}
 }
 
-// formerLeader is the node that led until now. The zero value: none that this start of the
-// node knew.
+// formerLeader is the node that led until now. The zero value means that this start of the node knew
+// no leader.
 type formerLeader struct {
 	id  string
 	row *fsm.Member // as it was while it led; nil: unknown
 }
 
-// leaderChange says that leader leads now, once it's known what became of the one before.
+// leaderChange returns the event that leader leads now. It first waits until it's known what became of
+// the former leader.
 func (m *membership) leaderChange(ctx context.Context, last formerLeader, leader string) Event {
-	e := Event{Kind: fsm.LeaderChanged, Node: last.id, To: leader, Planned: last.id != "" && m.awaitEnd(ctx, last)}
+	e := Event{Kind: fsm.LeaderChanged, Node: last.id, To: leader}
+	if last.id != "" {
+		e.Planned = m.awaitEnd(ctx, last)
+	}
 	if row := m.n.machine.Member(last.id); row != nil {
 		e.Name = row.Name
 	}
@@ -61,8 +65,8 @@ func (m *membership) leaderChange(ctx context.Context, last formerLeader, leader
 	return e
 }
 
-// awaitEnd reports whether a former leader ends in order. Such a node hands the leadership
-// over first, and then gives its lease back. A lost one, and one that goes on, don't.
+// awaitEnd reports whether a former leader ends in order. Such a node hands the leadership over first,
+// and then gives its lease back. A leader that is lost, or that goes on running, doesn't do that.
 func (m *membership) awaitEnd(ctx context.Context, last formerLeader) bool {
 	limit := time.NewTimer(m.n.timing.scale(fateWait))
 	defer limit.Stop()

@@ -13,8 +13,8 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// forwardWait bounds one attempt to have a leader apply an entry. After it the same entry
-// is sent again, and applied once.
+// forwardWait bounds one attempt to have a leader apply an entry. After that time the same entry is
+// sent again, and applied once.
 const forwardWait = time.Second
 
 // applyOrForward has an entry applied, here or by the leader. The whole entry is forwarded,
@@ -41,7 +41,8 @@ func (m *membership) applyOrForward(data []byte) ([]fsm.Outcome, uint64, error) 
 	return outcomes, response.GetIndex(), nil
 }
 
-// forwardError gives Raft's own errors back, so that the proposer sends the entry again.
+// forwardError turns the error of a forwarded entry into one of Raft's own errors, so that the
+// proposer sends the entry again. A final error stays as it is.
 func forwardError(err error) error {
 	if errdefs.ReasonOf(err) == errdefs.NotLeader {
 		return raft.ErrNotLeader
@@ -69,8 +70,8 @@ func (n *Node) checkEntry(data []byte) error {
 	return nil
 }
 
-// checkRules refuses a command that some node may not know. SetFeatureLevel passes, since
-// it raises that level.
+// checkRules refuses a command that some node may not know. SetFeatureLevel passes, since it raises
+// the level of rules that all nodes know.
 func (n *Node) checkRules(c *snakepitv1.RegistryCommand) error {
 	if _, raises := c.GetCommand().(*snakepitv1.RegistryCommand_SetFeatureLevel); raises {
 		return nil

@@ -16,10 +16,9 @@ import (
 
 // guardedTransport carries Raft's messages to and from other nodes, with two guards.
 //
-// Messages of another cluster are refused. Raft obeys any sender of a higher term, also the
-// leader of a cluster that this one was recovered from. So each message carries its
-// sender's cluster behind the sender's address, which is the one field that a transport
-// encodes itself.
+// Messages of another cluster are refused. Raft obeys any sender of a higher term, also the leader of
+// a cluster that this cluster was recovered from. So each message carries its sender's cluster behind
+// the sender's address, which is the one field that a transport encodes itself.
 //
 // While the disk hangs, nothing is sent. A leader's heartbeats need no disk: the other
 // nodes would go on to follow a leader that can't write.
@@ -29,7 +28,7 @@ type guardedTransport struct {
 	cluster   func() string // empty: none yet
 	hangs     func() bool
 	heard     *heardFollowers
-	raft      atomic.Pointer[raft.Raft] // nil: it hasn't begun
+	raft      atomic.Pointer[raft.Raft] // nil: Raft hasn't started
 	passed    chan raft.RPC
 	closing   sync.Once
 	closed    chan struct{}
@@ -105,8 +104,8 @@ func (g *guardedTransport) DecodePeer(peer []byte) raft.ServerAddress {
 	return g.NetworkTransport.DecodePeer(address)
 }
 
-// refuse answers a message from another cluster, and reports whether it was one. A node
-// that belongs to no cluster yet is let in, and lets all in.
+// refuse answers a message from another cluster with an error, and reports whether it did. A node that
+// belongs to no cluster yet is let in, and lets all nodes in.
 func (g *guardedTransport) refuse(rpc raft.RPC) bool {
 	message, ok := rpc.Command.(raft.WithRPCHeader)
 	if !ok {
@@ -119,16 +118,15 @@ func (g *guardedTransport) refuse(rpc raft.RPC) bool {
 		return false
 	}
 	if rpc.Reader != nil {
-		_, _ = io.Copy(io.Discard, rpc.Reader) // the next message stands behind it
+		_, _ = io.Copy(io.Discard, rpc.Reader) // the next message follows this data on the connection
 	}
 	rpc.Respond(nil, errdefs.New(errdefs.WrongCluster, "node %s is of cluster %s, and this is %s", header.ID, theirs, own))
 	return true
 }
 
-// AppendEntries implements [raft.Transport]. It sends entries again until they arrive, for
-// as long as this node leads and the other is a member. Raft itself waits ever longer
-// between two tries, up to 10 s: a node that comes back would know nothing new for that
-// time.
+// AppendEntries implements [raft.Transport]. It sends entries again until they arrive, for as long as
+// this node leads and the receiver is a member. Raft itself waits ever longer between two tries, up to
+// 10 s: a node that comes back would know nothing new for that time.
 func (g *guardedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, r *raft.AppendEntriesRequest, out *raft.AppendEntriesResponse) error {
 	for {
 		sent := time.Now()

@@ -8,14 +8,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// heardFollowers knows which nodes have lately followed this one. Raft answers whether it
-// leads only between two writes to its log, and so not soon enough for leases when the disk
-// is slow. Its heartbeats don't wait for the disk.
+// heardFollowers knows which nodes have lately followed this node. Raft answers whether this node
+// leads only between two writes to its log, and so not soon enough for leases when the disk is slow.
+// Raft's heartbeats don't wait for the disk.
 type heardFollowers struct {
 	mu      sync.Mutex // guards all below
 	term    uint64
 	sent    map[raft.ServerID]time.Time // when the last message was sent that a node has obeyed in this term
-	changed chan struct{}               // closed when one of them has
+	changed chan struct{}               // closed when a node has obeyed another message
 }
 
 func newHeardFollowers() *heardFollowers {
@@ -30,7 +30,8 @@ func (h *heardFollowers) note(id raft.ServerID, term uint64, sent time.Time) {
 		return
 	}
 	if term > h.term {
-		h.term, h.sent = term, map[raft.ServerID]time.Time{}
+		h.term = term
+		h.sent = map[raft.ServerID]time.Time{}
 	}
 	if sent.After(h.sent[id]) {
 		h.sent[id] = sent
@@ -39,8 +40,8 @@ func (h *heardFollowers) note(id raft.ServerID, term uint64, sent time.Time) {
 	h.changed = make(chan struct{})
 }
 
-// since lists the nodes that have obeyed a message of a term which was sent at an instant or
-// later. changed is closed when there may be more.
+// since lists the nodes that have obeyed a message of a term which was sent at the instant asked or
+// later. changed is closed when there may be more such nodes.
 func (h *heardFollowers) since(term uint64, asked time.Time) (all map[raft.ServerID]bool, changed <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -60,7 +61,8 @@ func (m *membership) verifyLeadership(ctx context.Context) error {
 	var counting sync.WaitGroup
 	led := false
 	counting.Go(func() {
-		if led = m.isFollowedSince(asking, asked); led {
+		led = m.isFollowedSince(asking, asked)
+		if led {
 			stop()
 		}
 	})
@@ -73,9 +75,9 @@ func (m *membership) verifyLeadership(ctx context.Context) error {
 	return err
 }
 
-// isFollowedSince waits until a majority of the voters has obeyed messages that were sent at
-// an instant or later, and reports false when ctx ends before or this node doesn't lead.
-// None of them had voted for a leader of a later term then.
+// isFollowedSince waits until a majority of the voters has obeyed messages that were sent at the
+// instant asked or later. None of these voters had voted for a leader of a later term at that instant.
+// The result is false if ctx ends first, or if this node doesn't lead.
 func (m *membership) isFollowedSince(ctx context.Context, asked time.Time) bool {
 	g, ok := m.n.trans.(*guardedTransport)
 	if !ok {

@@ -18,16 +18,16 @@ import (
 // beside the log.
 type identity struct {
 	ID string `json:"id"` // never changes, and no other node has it
-	// Generation is the last one of epochs that this node has begun, or was about
-	// to: see "Epochs" in package fsm.
+	// Generation is the last generation of epochs that this node has begun, or was about to begin: see
+	// "Epochs" in package fsm.
 	Generation uint64 `json:"generation"`
-	// Cluster is the id of its cluster; empty: that has none yet.
+	// Cluster is the id of the node's cluster. It's empty while the cluster has no id yet.
 	Cluster string `json:"cluster,omitempty"`
-	// Member says that others may count on this node's log and vote.
+	// Member says that other nodes may count on this node's log and vote.
 	Member bool `json:"member,omitempty"`
 	// Start is the last start that a cluster has registered.
 	Start start `json:"start,omitzero"`
-	// Ahead says that it was made before there was a log: see [NodeID].
+	// Ahead says that the identity was made before there was a log: see [NodeID].
 	Ahead bool `json:"ahead,omitempty"`
 }
 
@@ -40,9 +40,9 @@ type start struct {
 
 const identityFile = "node.json"
 
-// NodeID is the id of the node in a directory, which is made if need be, without opening
-// the registry. A certificate names the node, and is asked for before there is a port to
-// join by. No other process may use the directory meanwhile.
+// NodeID returns the id of the node in a directory, without opening the registry. It makes the id if
+// there is none yet. A certificate names the node, and is asked for before there is a port to join by.
+// No other process may use the directory meanwhile.
 //
 // Errors: as those of [Open].
 func NodeID(dir string) (string, error) {
@@ -60,8 +60,8 @@ func NodeID(dir string) (string, error) {
 	return d.identity.ID, nil
 }
 
-// Belongs is the id of the cluster that the node in a directory belongs to; empty: it
-// belongs to none yet, and needs a token to join one.
+// Belongs returns the id of the cluster that the node in a directory belongs to. The id is empty if
+// the node belongs to no cluster yet, and so needs a token to join.
 func Belongs(dir string) (cluster string, err error) {
 	id, _, err := readIdentity(dir)
 	if err != nil {
@@ -87,7 +87,8 @@ func readIdentity(dir string) (id identity, known bool, err error) {
 	return id, true, nil
 }
 
-// write is durable when it returns, and leaves either the old file or the new one.
+// write stores the identity in dir, and leaves either the old file or the new file there. The file is
+// durable when write returns.
 func (id identity) write(dir string) error {
 	content, err := json.Marshal(id)
 	if err != nil {
@@ -121,7 +122,7 @@ func syncDir(dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// newUUID is a random one, of version 4.
+// newUUID returns a random UUID of version 4.
 func newUUID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // never fails

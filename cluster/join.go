@@ -46,7 +46,7 @@ func (n *Node) isSoleMember() bool {
 	return len(servers) == 1 && servers[0].ID == raft.ServerID(n.ID())
 }
 
-// checkAlone refuses to begin a second cluster where one was to be joined.
+// checkAlone refuses to begin a second cluster on a node that was told to join a cluster.
 func (n *Node) checkAlone() error {
 	if n.cfg.Join == nil || !n.isSoleMember() || n.disk.currentIdentity().Member {
 		return nil
@@ -58,8 +58,9 @@ func (n *Node) checkAlone() error {
 
 // register goes on until a leader has registered this start, or the refusal is permanent.
 func (m *membership) register(ctx context.Context) (incarnation uint64, err error) {
-	var since time.Time // when the answer was first that another node has this id, and always since
-	began, told := m.clock.Now(), false
+	var since time.Time // since when every answer has been that another node has this id
+	began := m.clock.Now()
+	told := false
 	for {
 		_, changed := m.observer.leader()
 		incarnation, err := m.tryRegister(ctx)
@@ -100,9 +101,9 @@ func (m *membership) isPermanent(err error, since time.Time) bool {
 	return slices.Contains(finals, r) || idStaysTaken
 }
 
-// existsWait is how long a node waits for another node under its id to be dead: that may be
-// its own former start, which had a lease until now, perhaps a longer one than this start asks
-// for. A new leader gives the former start a full lease, so the time begins anew when any other
+// existsWait is how long a node waits for the death of another node that has its id. That other node
+// may be its own former start, which had a lease until now, perhaps a longer lease than this start
+// asks for. A new leader gives the former start a full lease, so the wait begins anew when any other
 // answer comes between.
 func (m *membership) existsWait() time.Duration {
 	usual := m.n.timing.scale(leaseTTL)
@@ -126,8 +127,8 @@ func (m *membership) tryRegister(ctx context.Context) (incarnation uint64, err e
 	return m.registerOnce(ctx)
 }
 
-// registerOnce asks the leader, or, where none is known, every address where a node may
-// know one.
+// registerOnce asks the leader to register this start. If no leader is known, it asks every address at
+// which a node may know the leader.
 func (m *membership) registerOnce(ctx context.Context) (incarnation uint64, err error) {
 	request := &snakepitv1.JoinRequest{Node: fsm.MemberToWire(m.selfMember()), Cluster: m.n.disk.currentIdentity().Cluster, Succeeds: m.n.predecessor(m.nonce)}
 	if m.n.cfg.Join != nil {
@@ -142,10 +143,12 @@ func (m *membership) registerOnce(ctx context.Context) (incarnation uint64, err 
 		return 0, err
 	}
 	as := start{Nonce: m.nonce, Machine: m.n.cfg.Machine, Process: m.n.cfg.Process}
-	if err := m.n.disk.register(response.GetCluster(), !m.n.isSoleMember(), as); err != nil {
+	amongOthers := !m.n.isSoleMember()
+	if err := m.n.disk.register(response.GetCluster(), amongOthers, as); err != nil {
 		refused := boltfile.Refused(err)
 		err = openError(m.n.cfg.Dir, err)
-		if !refused || m.n.isReady() != nil { // a node that serves already tries again
+		stillStarting := m.n.isReady() != nil
+		if !refused || stillStarting { // a node that serves already tries again after a refusal
 			m.n.fail(err)
 		}
 		return 0, err
@@ -154,10 +157,9 @@ func (m *membership) registerOnce(ctx context.Context) (incarnation uint64, err 
 	return response.GetIncarnation(), nil
 }
 
-// predecessor is the nonce of the start before this one, if its process is verifiably gone:
-// it was on this machine, in this directory. A copy of the directory can't say that of a
-// live node. And only one start can succeed a given start, since the leader then knows the
-// new nonce.
+// predecessor returns the nonce of the node's previous start, if that start's process is verifiably
+// gone: it ran on this machine, in this directory. A copy of the directory can't say that of a live
+// node. And only one start can succeed a given start, since the leader then knows the new nonce.
 func (n *Node) predecessor(now string) (nonce string) {
 	before := n.disk.currentIdentity().Start
 	if before.Nonce == now || n.cfg.Gone == nil || !before.Machine.Same(n.cfg.Machine) || !n.cfg.Gone(before.Process) {
@@ -175,7 +177,8 @@ func (m *membership) requestJoin(ctx context.Context, request *snakepitv1.JoinRe
 		return err
 	}
 	if leader, _ := m.observer.leader(); leader != "" {
-		return response, m.askLeader(ctx, join)
+		err = m.askLeader(ctx, join)
+		return response, err
 	}
 	if m.n.isSoleMember() {
 		return nil, errdefs.New(errdefs.NotLeader, "this node doesn't lead yet")
@@ -211,8 +214,8 @@ func (m *membership) introduce(ctx context.Context, addresses []string) {
 		asking.Go(func() {
 			_ = m.peers.ask(ctx, peer{"", address}, func(ctx context.Context, c snakepitv1.NodeClient) error {
 				response, err := c.Introduce(ctx, own)
-				for _, known := range response.GetKnown()[:min(1, len(response.GetKnown()))] {
-					m.addresses.note(known.GetId(), known.GetAddress())
+				if known := response.GetKnown(); len(known) > 0 { // the first entry is the node that answers
+					m.addresses.note(known[0].GetId(), known[0].GetAddress())
 				}
 				return err
 			})

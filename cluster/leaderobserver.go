@@ -22,8 +22,8 @@ func (l *leaderObserver) leader() (id string, changed <-chan struct{}) {
 	return l.id, l.changes
 }
 
-// update takes over what read says. read is called under the lock, so that an older answer
-// can't replace a newer one.
+// update takes over what read says. read is called under the lock, so that an older answer can't
+// replace a newer answer.
 func (l *leaderObserver) update(read func() (id string)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

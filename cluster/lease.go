@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// On a fast network: see timing.
+// These times are for a fast network: see timing.
 const (
 	// leaseTTL is how long a lease lasts, from the moment its renewal was sent.
 	leaseTTL = time.Second
-	// leaseGrace is how much longer the leader waits before it declares a node down:
-	// a tenth of the lease for a slow clock, as much for a fast one,
-	// and a rest. leader.LeaseExpiry adds that share to a lease of any length.
+	// leaseGrace is how much longer the leader waits before it declares a node down: a tenth of the
+	// lease for a slow clock, another tenth for a fast clock, and a margin. leader.LeaseExpiry adds
+	// that share to a lease of any length.
 	leaseGrace = 250 * time.Millisecond
 	// renewEvery is the time between two renewals.
 	renewEvery = 200 * time.Millisecond
@@ -22,7 +22,7 @@ const (
 // Forever is the deadline of a lease that doesn't end.
 const Forever = time.Duration(math.MaxInt64)
 
-// Lease is a node's right to own sessions. The zero value is none.
+// Lease is a node's right to own sessions. The zero value stands for no lease.
 type Lease struct {
 	Incarnation uint64        // under which the node is registered; a session's owner must have it
 	Deadline    time.Duration // an instant of the node's [Clock]; Forever: the node is the only member
@@ -31,9 +31,9 @@ type Lease struct {
 // Valid reports whether the lease lasts at an instant.
 func (l Lease) Valid(now time.Duration) bool { return now < l.Deadline }
 
-// leaseFrom is the lease of a node whose renewal was granted, sent at an instant of its own
-// clock. The node counts from an earlier moment than the leader, since a message isn't
-// received before it's sent.
+// leaseFrom returns the lease of a node whose renewal was granted. sent is when the node sent the
+// renewal, by its own clock. The node counts from an earlier moment than the leader, since a message
+// isn't received before it's sent.
 func leaseFrom(incarnation uint64, sent, length time.Duration, alone bool) Lease {
 	if alone {
 		return Lease{Incarnation: incarnation, Deadline: Forever}

@@ -13,8 +13,8 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// Lease is the node's right to own sessions, as it is now. A host that isn't one of several
-// nodes has one for ever.
+// Lease is the node's right to own sessions, as it is now. A host that isn't one of several nodes has
+// a lease that never ends.
 func (n *Node) Lease() Lease {
 	if n.membership == nil {
 		return Lease{Deadline: Forever}
@@ -53,8 +53,8 @@ func (m *membership) renewLeases(ctx context.Context) {
 	}
 }
 
-// renewOnce renews the lease. If the leader has declared this node down, the start is
-// registered anew. Of what it owned it then owns its local sessions alone.
+// renewOnce renews the lease. If the leader has declared this node down, the start is registered anew.
+// The node then keeps only its local sessions.
 func (m *membership) renewOnce(ctx context.Context) error {
 	incarnation := m.incarnation()
 	if incarnation == 0 {
@@ -91,7 +91,7 @@ func (m *membership) requestRenewal(ctx context.Context, incarnation uint64) (*s
 	return m.renewAt(ctx, m.renewalTarget(), request)
 }
 
-// renewAt asks a node; empty: the leader, which may be this node.
+// renewAt asks the node id for a renewal. An empty id stands for the leader, which may be this node.
 func (m *membership) renewAt(ctx context.Context, id string, request *snakepitv1.RenewRequest) (response *snakepitv1.RenewResponse, err error) {
 	if l := m.leading.Load(); l != nil && id == "" {
 		return l.Renew(ctx, request)
@@ -127,14 +127,15 @@ func (m *membership) incarnation() uint64 {
 	return m.lease.Incarnation
 }
 
-// extendLease begins or extends the lease. It never shortens it. granted is nil for a registration.
-// After a registration, and with a leader of an earlier version, the lease has the length of this
-// node's timing.
+// extendLease begins or extends the lease. It never shortens the lease. granted is nil for a
+// registration. After a registration, and with a leader of an earlier version, the lease has the
+// length of this node's timing.
 func (m *membership) extendLease(incarnation uint64, sent time.Duration, granted *snakepitv1.RenewResponse) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	length := cmp.Or(granted.GetLength().AsDuration(), m.n.timing.scale(leaseTTL))
-	next := leaseFrom(incarnation, sent, length, granted.GetAlone() && !m.limited)
+	endless := granted.GetAlone() && !m.limited
+	next := leaseFrom(incarnation, sent, length, endless)
 	shortens := next.Incarnation == m.lease.Incarnation && next.Deadline < m.lease.Deadline && m.lease.Deadline != Forever
 	if next.Incarnation < m.lease.Incarnation || shortens {
 		return
@@ -187,8 +188,8 @@ func (m *membership) setLease(next Lease) {
 	}
 }
 
-// Renewals says how long ago each node's lease was renewed, as the leader has it; nil: this
-// node doesn't lead. Nodes that haven't renewed in this leader's term, or may not any more,
+// Renewals says how long ago each node's lease was renewed, as the leader has it. The result is nil if
+// this node doesn't lead. Nodes that haven't renewed in this leader's term, or may not renew any more,
 // are left out.
 func (n *Node) Renewals() map[string]time.Duration {
 	if n.membership == nil {
@@ -201,8 +202,8 @@ func (n *Node) Renewals() map[string]time.Duration {
 	return l.Renewals()
 }
 
-// LeaseLeft is how long this node's lease lasts unless it's renewed: zero without one,
-// [Forever] for a sole node.
+// LeaseLeft is how long this node's lease lasts unless it's renewed: zero without a lease, [Forever]
+// for a sole node.
 func (n *Node) LeaseLeft() time.Duration {
 	l := n.Lease()
 	if l.Deadline == Forever {

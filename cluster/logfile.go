@@ -23,8 +23,8 @@ const (
 // currentTerm is the key under which Raft keeps its term.
 const currentTerm = "CurrentTerm"
 
-// openLog opens the log, unless it's torn: damage says so. It comes before all else in the
-// directory, since the log's lock keeps other processes out.
+// openLog opens the log. If the file is torn, openLog leaves it closed, and damage says why. The log
+// is opened before all else in the directory, since its lock keeps other processes out.
 func (d *disk) openLog() (damage, err error) {
 	err = boltfile.Check(d.path(logFile))
 	if errors.Is(err, boltfile.ErrTorn) {
@@ -36,8 +36,8 @@ func (d *disk) openLog() (damage, err error) {
 	return nil, d.openBolt()
 }
 
-// mendLog begins a new log in place of a damaged one, and makes it fit the snapshot. known
-// says that the node has been here before: then an empty log is a lost one.
+// mendLog begins a new log in place of a damaged log, and makes the log fit the snapshot. known says
+// that the node has run in this directory before, so that an empty log counts as lost.
 func (d *disk) mendLog(damage error, known bool) error {
 	if damage == nil {
 		damage = d.checkLog()
@@ -147,7 +147,7 @@ func (d *disk) bounds() (first, last uint64, err error) {
 // checkLog reads the whole log, which is short, and says what is wrong with it. Raft would
 // find a hole on a goroutine of its own, and panic. With 10,000 sessions that takes 30 ms.
 //
-// A hole that the newest snapshot covers is no damage: earlier versions left one when a node
+// A hole that the newest snapshot covers is no damage: earlier versions left such a hole when a node
 // was sent a snapshot. The log begins after the snapshot then.
 func (d *disk) checkLog() error {
 	return d.bolt.guarded(func() error {
@@ -168,7 +168,8 @@ func (d *disk) checkLog() error {
 				if err := d.bolt.bolt.DeleteRange(first, d.snapshotIndex()); err != nil {
 					return err
 				}
-				first, i = d.snapshotIndex()+1, d.snapshotIndex()
+				first = d.snapshotIndex() + 1
+				i = d.snapshotIndex() // the loop goes on at first
 				continue
 			}
 			if err != nil {

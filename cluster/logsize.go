@@ -19,13 +19,13 @@ type logSize struct {
 	mu      sync.Mutex    // guards all below
 	written uint64        // bytes of all entries that were ever added here
 	marks   []logMark     // by index
-	grown   chan struct{} // has room for one
+	grown   chan struct{} // capacity 1; see add
 }
 
 // logMark is a place in the log.
 type logMark struct {
 	index  uint64 // of an entry
-	before uint64 // bytes written before it
+	before uint64 // bytes written before that entry
 }
 
 func newLogSize() *logSize { return &logSize{grown: make(chan struct{}, 1)} }
@@ -35,7 +35,7 @@ func (s *logSize) add(l *raft.Log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.marks) > 0 && s.marks[len(s.marks)-1].index >= l.Index {
-		s.marks = s.marks[:len(s.marks)-1] // a new leader replaces what a former one wrote
+		s.marks = s.marks[:len(s.marks)-1] // a new leader replaces what a former leader wrote
 	}
 	if last := len(s.marks) - 1; last < 0 || s.written-s.marks[last].before >= markEvery {
 		s.marks = append(s.marks, logMark{l.Index, s.written})

@@ -16,12 +16,12 @@ const transferWait = 5 * time.Second
 
 // Overview is the cluster as one node sees it.
 type Overview struct {
-	ID         string // of that node
+	ID         string // of the node that sees it so
 	Cluster    string // empty: it has no id yet
 	Leader     string // empty: none is known
 	Term       uint64
 	Last       uint64        // index of the last entry in the log
-	Commit     uint64        // up to which a majority is known to have it
+	Commit     uint64        // the index up to which a majority is known to have the log
 	Applied    uint64        // of the last entry of commands that was applied here
 	Level      uint32        // version of the registry's rules that all nodes know
 	Generation uint64        // of epochs
@@ -46,7 +46,8 @@ func (n *Node) Overview() Overview {
 		ID: n.ID(), Cluster: cluster, Level: level, Term: n.raft.CurrentTerm(),
 		Last: n.raft.LastIndex(), Commit: n.raft.CommitIndex(), Applied: n.machine.Index(),
 	}
-	o.Generation, o.DiskWrite = n.machine.Generation(), n.disk.watchdog.times.typical()
+	o.Generation = n.machine.Generation()
+	o.DiskWrite = n.disk.watchdog.times.typical()
 	if n.disk.watchdog.hangs() {
 		o.DiskHangs = n.disk.watchdog.waiting()
 	}
@@ -66,12 +67,11 @@ func (n *Node) Overview() Overview {
 	return o
 }
 
-// Remove ends another node's membership, for good: its id can't come back before
-// [Node.Forget]. A node that is alive gets no more leases and ends with node_removed
-// when its last one has; what it owned is given to others. It blocks until then.
-// Errors: conflict when too few voters would be left alive, or for the leader, which
-// must hand over first; invalid_arguments for a node that isn't known; not_leader
-// when there is no leader; deadline and cancelled.
+// Remove ends another node's membership, for good: its id can't come back before [Node.Forget]. A node
+// that is alive gets no more leases, and ends with node_removed when its last lease has ended. What it
+// owned is given to other nodes. Remove blocks until then. Errors: conflict when too few voters would
+// be left alive, or for the leader, which must hand over first; invalid_arguments for a node that
+// isn't known; not_leader when there is no leader; deadline and cancelled.
 func (n *Node) Remove(ctx context.Context, id string) error {
 	if err := n.checkCluster(ctx); err != nil {
 		return err
@@ -96,9 +96,9 @@ func (n *Node) Forget(ctx context.Context, id string) error {
 	return err
 }
 
-// Transfer makes another voter the leader; empty: any. It blocks until this leader has
-// handed over. Errors: not_leader when there is no leader; conflict when that node, or any
-// other, can't lead.
+// Transfer makes the voter id the leader, or any other voter if id is empty. It blocks until the
+// present leader has handed over. Errors: not_leader when there is no leader; conflict when that node,
+// or any other, can't lead.
 func (n *Node) Transfer(ctx context.Context, id string) error {
 	if err := n.checkCluster(ctx); err != nil {
 		return err
@@ -109,12 +109,12 @@ func (n *Node) Transfer(ctx context.Context, id string) error {
 	return n.membership.transferAtLeader(ctx, id)
 }
 
-// Leave ends this node's own membership, for good. Another node leads, this one gives its
-// lease back, and its sessions go to other nodes. Then it ends as after Close. A host has
-// drained first. The last member can't leave. While too few other members are alive, Leave
-// waits for them until ctx ends. When it fails after that, the node is still a member, and
-// another one may remove it. It has ended all the same, unless it has the only vote: then it
-// goes on, since no other node could lead.
+// Leave ends this node's own membership, for good. Another node leads, this node gives its lease back,
+// and its sessions go to other nodes. Then this node ends as after Close. A host has drained first.
+// The last member can't leave. While too few other members are alive, Leave waits for them until ctx
+// ends. If Leave fails after that, the node is still a member, and another node may remove it. The
+// node has ended all the same, unless it has the only vote: then it goes on, since no other node could
+// lead.
 func (n *Node) Leave(ctx context.Context) error {
 	if err := n.checkCluster(ctx); err != nil {
 		return err
@@ -176,7 +176,7 @@ func (m *membership) transferAtLeader(ctx context.Context, id string) error {
 	})
 }
 
-// Members are all nodes that the registry has, sorted by id. They are read from memory.
+// Members returns all nodes that the registry has, sorted by id. They are read from memory.
 func (n *Node) Members() []Member {
 	rows := n.machine.Members()
 	all := make([]Member, 0, len(rows))

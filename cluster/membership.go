@@ -38,7 +38,7 @@ type membership struct {
 	pending      pendingFutures
 	server       *grpc.Server
 	leading      atomic.Pointer[leader.Leader] // nil: this node doesn't lead, or not yet
-	successor    atomic.Pointer[string]        // which node this one hands over to, since its disk is slow; nil: none
+	successor    atomic.Pointer[string]        // the node that is to lead, since this node's disk is slow; nil: none
 	draining     atomic.Bool
 	stalls       stallHistory
 	registration atomic.Pointer[registration] // nil: this start isn't registered yet
@@ -57,8 +57,15 @@ type membership struct {
 
 func newMembership(n *Node) *membership {
 	m := &membership{
-		n: n, nonce: newUUID(), clock: n.cfg.Clock, addresses: newAddressBook(n.machine, n.ID(), n.cfg.Transport.address(), n.cfg.Join),
-		peers: newPeers(n.cfg.Transport, n.timing, n.clusterID), callPeers: newPeers(n.cfg.Transport, n.timing, n.clusterID), observer: newLeaderObserver(), watch: n.machine.WatchNode(n.ID()), registered: make(chan struct{}),
+		n:          n,
+		nonce:      newUUID(),
+		clock:      n.cfg.Clock,
+		addresses:  newAddressBook(n.machine, n.ID(), n.cfg.Transport.address(), n.cfg.Join),
+		peers:      newPeers(n.cfg.Transport, n.timing, n.clusterID),
+		callPeers:  newPeers(n.cfg.Transport, n.timing, n.clusterID),
+		observer:   newLeaderObserver(),
+		watch:      n.machine.WatchNode(n.ID()),
+		registered: make(chan struct{}),
 	}
 	m.watch.Nonce = m.nonce
 	m.verifier = newVerifier(m.verifyLeadership)
@@ -72,7 +79,7 @@ func (m *membership) start() {
 	ctx, m.cancel = context.WithCancel(context.Background())
 	holding, m.stopRenewing = context.WithCancel(ctx)
 	m.observer.observe(m.n.raft)
-	m.running.Go(func() { _ = m.server.Serve(m.n.cfg.Transport.RPC) }) // its end is stop's
+	m.running.Go(func() { _ = m.server.Serve(m.n.cfg.Transport.RPC) }) // stopServer ends it
 	m.running.Go(func() { m.verifier.run(ctx) })
 	m.running.Go(func() { m.followLeadership(ctx) })
 	m.running.Go(func() { m.tellOwners(ctx) })
@@ -82,10 +89,10 @@ func (m *membership) start() {
 	m.renewer.Go(func() { m.renewLeases(holding) })
 }
 
-// handOverLeadership is called before a node ends in good order. It stops the renewals,
-// lets another node lead, and gives the lease back, so that the others needn't wait for the
-// lease's end. Raft's own choice of a new leader isn't used: it takes the voter with the
-// longest log, which may be dead.
+// handOverLeadership is called before a node ends in good order. It stops the renewals, lets another
+// node lead, and gives the lease back, so that the other nodes needn't wait for the lease's end.
+// Raft's own choice of a new leader isn't used: it takes the voter with the longest log, which may be
+// dead.
 func (m *membership) handOverLeadership() {
 	m.stopRenewing()
 	m.renewer.Wait()
@@ -112,7 +119,7 @@ func (m *membership) hasOtherVoter() bool {
 	return false
 }
 
-// releaseLease gives the lease back to the leader, if there is one before ctx ends.
+// releaseLease gives the lease back to the leader, if a leader is found before ctx ends.
 func (m *membership) releaseLease(ctx context.Context, incarnation uint64) {
 	request := &snakepitv1.RenewRequest{Id: m.n.ID(), Incarnation: incarnation, Nonce: m.nonce, Release: true}
 	for ctx.Err() == nil {
@@ -156,7 +163,7 @@ func (m *membership) stopServer() {
 	}
 }
 
-// closeConnections closes them, once Raft has ended.
+// closeConnections closes the connections to other nodes, once Raft has ended.
 func (m *membership) closeConnections() {
 	m.peers.close()
 	m.callPeers.close()
@@ -228,7 +235,6 @@ func (m *membership) askLeader(ctx context.Context, do func(context.Context, sna
 		return errdefs.New(errdefs.NotLeader, "nobody is known to lead")
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer cancel()
@@ -250,7 +256,7 @@ func (m *membership) askNode(ctx context.Context, id string, do func(context.Con
 	return m.peers.ask(ctx, peer{id, address}, do)
 }
 
-// address is where a node is; empty: it isn't known. Raft's own configuration may have an
+// address returns the address of a node, or "" if it isn't known. Raft's own configuration may have an
 // old address, and is the last resort.
 func (m *membership) address(id string) string {
 	if a := m.addresses.address(id); a != "" {
@@ -299,8 +305,8 @@ func (n *Node) Dial(ctx context.Context, id string) (grpc.ClientConnInterface, e
 	return n.membership.callPeers.reach(ctx, peer{id, address})
 }
 
-// NodeAt is the id of the node at an address; empty: it isn't known here. Transports need
-// it.
+// NodeAt returns the id of the node at an address, or "" if this node doesn't know it. Transports need
+// that id.
 func (n *Node) NodeAt(address string) string {
 	if n.membership == nil {
 		return ""

@@ -8,11 +8,10 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// movedAddresses gives the addresses of nodes that registered after the newest snapshot, by
-// id. A start needs them before it applies these entries: it applies them only once there
-// is a leader, and to elect one it must find the other nodes. Raft's own configuration has
-// the addresses at which they joined. Some of these entries may never be committed, which
-// does no harm.
+// movedAddresses gives the addresses of nodes that registered after the newest snapshot, by id. A
+// start needs them before it applies these entries: it applies them only once there is a leader, and
+// to elect a leader it must find the other nodes. Raft's own configuration has the addresses at which
+// they joined. Some of these entries may never be committed, which does no harm.
 func (d *disk) movedAddresses() map[string]string {
 	last, err := d.logs.LastIndex()
 	if err != nil {

@@ -33,15 +33,15 @@ type Node struct {
 	membership *membership // nil: no other node can reach this one
 	began      uint64      // how many entries were applied before Open returned
 
-	telling    sync.WaitGroup // the host, of overrides; and the goroutine of tokenAges
-	compacting sync.WaitGroup // the log; Raft's end ends it
+	telling    sync.WaitGroup // tellOverrides, watchDisk and tokenAges.run
+	compacting sync.WaitGroup // compactLog; Raft's shutdown ends a snapshot under way
 
 	tokenAges *tokenAges    // nil: this host is no node of several
 	ready     chan struct{} // closed when the node has caught up
 	once      sync.Once
 	ending    chan struct{} // closed when the node is to end
-	cause     error         // why; written before ending is closed
-	done      chan struct{} // closed when nothing of it is left
+	cause     error         // why the node ends; written before ending is closed
+	done      chan struct{} // closed when nothing of the node is left
 }
 
 var (
@@ -53,10 +53,9 @@ var (
 	_ driver.ToolRegistry    = (*Node)(nil)
 )
 
-// Open opens the registry in a directory, or makes one there, and returns once it
-// has caught up: what was acknowledged before is there, and writes are taken. It
-// blocks until then; ctx bounds that. The node lives until [Node.Close], or until
-// it can't go on: see [Node.Done].
+// Open opens the registry in a directory, or makes a registry there, and returns once it has caught
+// up: what was acknowledged before is there, and writes are taken. It blocks until then; ctx bounds
+// that. The node lives until [Node.Close], or until it can't go on: see [Node.Done].
 //
 // A damaged file is set aside, and [Node.SetAside] and the log say which: then the
 // registry has what its newest good snapshot holds, or nothing, and all its epochs
@@ -96,7 +95,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	if err := n.startRaft(); err != nil {
 		if n.trans != nil {
-			_ = n.trans.Close() // Raft's own, which it leaves open
+			_ = n.trans.Close() // Raft leaves its transport open when its start fails
 		}
 		n.cfg.Transport.close()
 		return nil, openError(cfg.Dir, firstOf(n.failure(), err, n.disk.close()))
@@ -154,8 +153,8 @@ func (n *Node) SetAside() []string { return slices.Clone(n.disk.aside) }
 // gone, and everything it's asked fails.
 func (n *Node) Done() <-chan struct{} { return n.done }
 
-// Err says why the node has ended, once Done is closed: nil after Close, else
-// disk_full, version_mismatch or internal. What it acknowledged is on disk.
+// Err says why the node has ended, once Done is closed: nil after Close, else disk_full,
+// version_mismatch or internal. What the node acknowledged is on disk.
 func (n *Node) Err() error {
 	select {
 	case <-n.done:
@@ -181,7 +180,7 @@ func (n *Node) fail(cause error) {
 	})
 }
 
-// failure is why the node ends; nil while it doesn't, and after Close.
+// failure returns why the node ends. It's nil while the node runs, and after Close.
 func (n *Node) failure() error {
 	select {
 	case <-n.ending:
@@ -199,12 +198,12 @@ func (n *Node) ended() error {
 	return errdefs.New(errdefs.NoQuorum, "the registry is closed")
 }
 
-// run waits for the end, and carries it out. The proposer ends before Raft does: Raft may
-// leave the future of an applied entry unanswered when it's shut down at that moment.
+// run waits until the node is to end, and then shuts it down. The proposer ends before Raft does: Raft
+// may leave the future of an applied entry unanswered when it's shut down at that moment.
 func (n *Node) run(proposing, catching *sync.WaitGroup) {
 	<-n.ending
 	catching.Wait()
-	if n.cause != nil && errdefs.ReasonOf(n.cause) != errdefs.Cancelled { // a cancelled Open returns it
+	if n.cause != nil && errdefs.ReasonOf(n.cause) != errdefs.Cancelled { // a cancelled Open returns the cause to its caller
 		n.log.Error("the registry ends", "error", n.cause)
 	}
 	if n.membership != nil && n.cause == nil {
@@ -236,7 +235,7 @@ func (n *Node) run(proposing, catching *sync.WaitGroup) {
 	close(n.done)
 }
 
-// check fails when the node has ended, when ctx has, or before the node has caught up.
+// check fails when the node has ended, when ctx has ended, or before the node has caught up.
 func (n *Node) check(ctx context.Context) error {
 	select {
 	case <-n.ending:

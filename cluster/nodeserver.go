@@ -43,8 +43,8 @@ func newServer(m *membership) *grpc.Server {
 	return s
 }
 
-// withReasons lets errors cross the wire with their reasons, whole: nodes take them. Further
-// services may return gRPC statuses already.
+// withReasons lets errors cross the wire whole, with their reasons, since a node accepts trailers up
+// to errdefs.MaxHeaderList. Further services may return gRPC statuses already.
 func withReasons(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	response, err := next(ctx, request)
 	if err != nil {
@@ -56,17 +56,18 @@ func withReasons(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next
 // Introduce implements [snakepitv1.NodeServer].
 func (s *nodeServer) Introduce(_ context.Context, r *snakepitv1.IntroduceRequest) (*snakepitv1.IntroduceResponse, error) {
 	m := s.m
-	if own := m.cluster(); (own == "" || own == r.GetCluster()) && m.mayMove(r.GetSelf().GetId()) {
+	own := m.cluster()
+	clusterFits := own == "" || own == r.GetCluster()
+	if clusterFits && m.mayMove(r.GetSelf().GetId()) {
 		m.addresses.note(r.GetSelf().GetId(), r.GetSelf().GetAddress())
 	}
 	known := []*snakepitv1.NodeAddress{{Id: m.n.ID(), Address: m.n.cfg.Transport.address()}}
 	return &snakepitv1.IntroduceResponse{Known: known}, nil
 }
 
-// mayMove reports whether a node's word is taken for its new address. While there is a
-// leader, a node that was up may still be up where it was. The one that speaks may be a
-// copy of its directory, which mustn't get Raft's messages in its place. The leader finds
-// out when it joins.
+// mayMove reports whether a node's word is taken for its new address. While there is a leader, a node
+// that was up may still be up where it was. The sender may run on a copy of that node's directory, and
+// mustn't get Raft's messages in that node's place. The leader finds out when the sender joins.
 func (m *membership) mayMove(id string) bool {
 	leader, _ := m.observer.leader()
 	row := m.n.machine.Member(id)

@@ -12,18 +12,18 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// SetPoolOverride sets knobs of the pools of a name, on all nodes. They replace the knobs
-// that were set before; without any, each node's own configuration holds. What they mean is
-// the host's business. At most 32 knobs and 4 KiB, of at most 256 pools. Errors:
+// SetPoolOverride sets knobs of the pools of a name, on all nodes. They replace the knobs that were
+// set before; without any, each node's own configuration holds. Only the host knows what the knobs
+// mean. A pool has at most 32 knobs and 4 KiB, and at most 256 pools have knobs. Errors:
 // payload_too_large; invalid_arguments; queue_full; those of a write.
 func (n *Node) SetPoolOverride(ctx context.Context, pool string, knobs map[string]string) error {
 	return n.override(ctx, fsm.SetPoolOverride(pool, maps.Clone(knobs)))
 }
 
-// ChangePoolOverride is SetPoolOverride if former is what is set. Otherwise it changes
-// nothing, and the error is conflict. An operator who changes one of several knobs has read
-// the others first: without the comparison, two operators at two nodes would undo each
-// other's changes in silence.
+// ChangePoolOverride does what SetPoolOverride does, if the knobs that are set equal former. Otherwise
+// it changes nothing, and the error is conflict. An operator who changes one of several knobs has read
+// the others first: without the comparison, two operators at two nodes would undo each other's changes
+// in silence.
 func (n *Node) ChangePoolOverride(ctx context.Context, pool string, former, knobs map[string]string) error {
 	return n.override(ctx, fsm.ChangePoolOverride(pool, maps.Clone(former), maps.Clone(knobs)))
 }
@@ -42,8 +42,8 @@ func (n *Node) override(ctx context.Context, cmd *snakepitv1.RegistryCommand) er
 	return err
 }
 
-// PoolOverrides gives the knobs that are set, by pool. It's read from memory, and belongs
-// to the caller.
+// PoolOverrides gives the knobs that are set, by pool. The result is read from memory, and belongs to
+// the caller.
 func (n *Node) PoolOverrides() map[string]map[string]string {
 	return n.machine.Overrides()
 }

@@ -39,8 +39,8 @@ func (n *Node) OtherNodes() []string {
 	return all
 }
 
-// SetDraining says whether this node is to get no new sessions. It keeps those that it has.
-// The other nodes know with its next renewal.
+// SetDraining says whether this node is to get no new sessions. The node keeps the sessions that it
+// has. The other nodes know with its next renewal.
 func (n *Node) SetDraining(on bool) {
 	if n.membership != nil {
 		n.membership.draining.Store(on)

@@ -21,8 +21,8 @@ import (
 type peers struct {
 	dial func(ctx context.Context, id, address string) (net.Conn, error)
 
-	within  time.Duration // a connection must be there
-	cluster func() string // that this node belongs to; empty: none yet
+	within  time.Duration // how long a dial or a probe may take
+	cluster func() string // gives the id of this node's cluster; empty: none yet
 
 	contactAge time.Duration // how long a node counts as reachable after it was last heard
 	probes     sync.WaitGroup
@@ -35,7 +35,8 @@ type peers struct {
 
 type peer struct{ id, address string }
 
-// connection counts the questions under way, so that one without an answer ends no other.
+// connection counts the questions under way, so that a question without an answer ends no other
+// question.
 type connection struct {
 	*grpc.ClientConn
 
@@ -97,11 +98,12 @@ func (p *peers) connLocked(to peer) (*connection, error) {
 	return c, nil
 }
 
-// forgetFormer closes connections to addresses that a node had before, unless they're still
-// up: calls may run over those. p.mu is held.
+// forgetFormer closes connections to addresses that a node had before, unless they're still up: calls
+// may run over a connection that is up. p.mu is held.
 func (p *peers) forgetFormer(to peer) {
 	for other, c := range p.conns {
-		if to.id != "" && other.id == to.id && c.asking == 0 && c.GetState() != connectivity.Ready {
+		sameNode := to.id != "" && other.id == to.id
+		if sameNode && c.asking == 0 && c.GetState() != connectivity.Ready {
 			delete(p.conns, other)
 			_ = c.Close() // it's closed either way
 		}
@@ -153,7 +155,8 @@ func (p *peers) end(to peer, c *connection, answered bool) {
 func (p *peers) close() {
 	p.mu.Lock()
 	conns, silent := p.conns, p.silent
-	p.conns, p.silent, p.closed = nil, nil, true
+	p.conns, p.silent = nil, nil
+	p.closed = true
 	p.mu.Unlock()
 	for _, c := range conns {
 		_ = c.Close() // it's closed either way

@@ -17,7 +17,8 @@ type pendingFutures struct {
 
 // await waits for Raft's answer, or until ctx ends.
 func (p *pendingFutures) await(ctx context.Context, ask func() error) error {
-	answer, done := make(chan error, 1), make(chan struct{})
+	answer := make(chan error, 1)
+	done := make(chan struct{})
 	p.mu.Lock()
 	if p.open == nil {
 		p.open = map[chan struct{}]struct{}{}

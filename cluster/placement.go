@@ -10,10 +10,9 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// Self implements driver.OwnerRegistry. A host that isn't one of several nodes has the
-// empty owner, and holds for ever. A node that has lost its lease keeps its owner until
-// it's registered anew: its local sessions ([driver.AvailabilityLocal]) are still its own,
-// by the node's id.
+// Self implements driver.OwnerRegistry. A host that isn't one of several nodes has the empty owner,
+// and always holds its lease. A node that has lost its lease keeps its owner until it's registered
+// anew: its local sessions ([driver.AvailabilityLocal]) are still its own, by the node's id.
 func (n *Node) Self() (self Owner, holds bool) {
 	if n.membership == nil {
 		return Owner{}, true
@@ -25,10 +24,10 @@ func (n *Node) Self() (self Owner, holds bool) {
 	return s.self, s.lease.Valid(n.cfg.Clock.Now())
 }
 
-// Place finds other nodes that have room for sessions of a pool, one owner for each of at
-// most 10,000 sessions, and fewer where there's less room. The room is taken until that
-// node's next renewal. It asks the leader, and waits up to 2 s for there to be one. A host
-// that isn't one of several nodes gets none. Errors: no_quorum; deadline; cancelled.
+// Place finds other nodes that have room for sessions of a pool, one owner for each of at most 10,000
+// sessions, and fewer where there's less room. The room is taken until that node's next renewal. Place
+// asks the leader, and waits up to 2 s until there is a leader. A host that isn't one of several nodes
+// gets no owners. Errors: no_quorum; deadline; cancelled.
 func (n *Node) Place(ctx context.Context, pool string, sessions int) ([]Owner, error) {
 	if err := n.check(ctx); err != nil || n.membership == nil || sessions <= 0 {
 		return nil, err
@@ -54,7 +53,7 @@ func (n *Node) Place(ctx context.Context, pool string, sessions int) ([]Owner, e
 	}
 }
 
-// spreadPlaces gives one owner for each session, the nodes in turn. So the sessions are
+// spreadPlaces gives one owner for each session, and takes the nodes in turn. So the sessions are
 // spread too when the caller uses only the first few owners.
 func spreadPlaces(places []*snakepitv1.NodePlace) []Owner {
 	var all []Owner

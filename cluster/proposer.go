@@ -48,8 +48,8 @@ type proposal struct {
 	subject string
 	size    int
 	alone   bool        // takes an entry to itself
-	taken   atomic.Bool // by the proposer, or by its caller when that gives up; the first one wins
-	answer  chan answer // has room for it
+	taken   atomic.Bool // set by the proposer, or by a caller that gives up; only the first of the two succeeds
+	answer  chan answer // capacity 1, so that the proposer never blocks
 }
 
 type answer struct {
@@ -64,10 +64,16 @@ func newProposer(apply func([]byte) ([]fsm.Outcome, uint64, error), ended func()
 	}
 }
 
-// propose has a command run, and blocks until it was, or ctx ends. When ctx ends, the error
-// says whether the command may still be run.
+// propose has a command run, and blocks until the command has run, or ctx ends. When ctx ends, the
+// error says whether the command may still be run.
 func (p *proposer) propose(ctx context.Context, c *snakepitv1.RegistryCommand) (fsm.Outcome, error) {
-	mine := &proposal{command: c, subject: fsm.Subject(c), size: proto.Size(c) + 16, alone: fsm.TakesOwnEntry(c), answer: make(chan answer, 1)}
+	mine := &proposal{
+		command: c,
+		subject: fsm.Subject(c),
+		size:    proto.Size(c) + 16,
+		alone:   fsm.TakesOwnEntry(c),
+		answer:  make(chan answer, 1),
+	}
 	if mine.size > fsm.MaxEntry/2 {
 		return fsm.Outcome{}, errdefs.New(errdefs.PayloadTooLarge, "a change of %d bytes, where the registry takes %d", mine.size, fsm.MaxEntry/2)
 	}
@@ -209,9 +215,9 @@ func (p *proposer) commit(batch []*proposal, ending <-chan struct{}) {
 	}
 }
 
-// applyWithRetry proposes an entry until it's applied. Raft reports "leadership lost" for
-// entries that may be in the log: proposing them again is safe, since each command is run
-// once. It gives up when there was no leader for the time of hold.
+// applyWithRetry proposes an entry until it's applied. Raft reports "leadership lost" for entries that
+// may be in the log: proposing them again is safe, since each command is run once. It gives up when
+// there was no leader for as long as p.hold.
 func (p *proposer) applyWithRetry(data []byte, ending <-chan struct{}) ([]fsm.Outcome, error) {
 	end := time.Now().Add(p.hold)
 	mayHaveRun := false

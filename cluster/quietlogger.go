@@ -46,10 +46,12 @@ func isAboutPeer(msg string, args []any) bool {
 		return true
 	}
 	for i, arg := range args {
-		switch key, _ := arg.(string); {
-		case i%2 == 0 && (key == "peer" || key == "target"):
+		key, _ := arg.(string)
+		isKey := i%2 == 0 // keys and values alternate
+		switch {
+		case isKey && (key == "peer" || key == "target"):
 			return true
-		case i%2 == 1 && about("get log") && isMissing(arg):
+		case !isKey && about("get log") && isMissing(arg):
 			return true // the entry is in a snapshot, which the other node gets now
 		}
 	}

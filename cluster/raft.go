@@ -14,14 +14,14 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// enqueueWait is how long Raft may take to accept an entry. After it the proposer checks
+// enqueueWait is how long Raft may take to accept an entry. After that time the proposer checks
 // whether the node has ended.
 const enqueueWait = 100 * time.Millisecond
 
-// raftConfig has Raft take snapshots early: after 512 entries, checked every 30 to 60 s.
-// Beside that, compactLog has it take them when much was written. A
-// damaged log is mended with them. A snapshot of 10,000 sessions takes 27 ms, and stops the
-// state machine for 0.4 ms of them.
+// raftConfig has Raft take snapshots early: after 512 entries, checked every 30 to 60 s. Beside that,
+// compactLog has Raft take a snapshot when much was written. A damaged log is mended from the
+// snapshots. A snapshot of 10,000 sessions takes 27 ms, and stops the state machine for 0.4 ms of that
+// time.
 func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(n.ID())
@@ -54,7 +54,8 @@ type transport interface {
 	raft.WithClose
 }
 
-// openTransport gives Raft a way to other nodes, or to none.
+// openTransport gives Raft its transport, and returns this node's address on it. Without a membership,
+// the transport reaches no other node.
 func (n *Node) openTransport() raft.ServerAddress {
 	if n.membership == nil {
 		address, alone := raft.NewInmemTransport(raft.ServerAddress(n.ID()))
@@ -93,9 +94,9 @@ func (n *Node) newRaft() error {
 	return err
 }
 
-// catchUp waits until this node has applied what the registry had before the call. A node of
-// several is registered for that. A sole one becomes the leader, and has applied its whole
-// log when an entry of this term is applied.
+// catchUp waits until this node has applied what the registry had before the call. A node of several
+// registers its start for that. A sole node becomes the leader, and has applied its whole log when an
+// entry of this term is applied.
 func (n *Node) catchUp(ctx context.Context) error {
 	if n.membership != nil {
 		return n.membership.catchUp(ctx)
@@ -160,7 +161,7 @@ func (n *Node) apply(data []byte) ([]fsm.Outcome, uint64, error) {
 	return n.applyHere(data)
 }
 
-// applyHere needs this node to lead.
+// applyHere has this node's Raft apply an entry. It fails unless this node leads.
 func (n *Node) applyHere(data []byte) ([]fsm.Outcome, uint64, error) {
 	future := n.raft.Apply(data, enqueueWait)
 	if err := future.Error(); err != nil {
@@ -175,9 +176,9 @@ func (n *Node) applyHere(data []byte) ([]fsm.Outcome, uint64, error) {
 	return nil, 0, fmt.Errorf("raft answered with a %T", future.Response())
 }
 
-// lastSnapshot keeps the registry in a second file, for a start that finds the log damaged.
-// It also shortens what that start has to read. When it takes too long, shutting Raft down
-// ends it. last is done after that.
+// lastSnapshot keeps the registry in a second file, for a start that finds the log damaged. The
+// snapshot also shortens what the next start has to read. If the snapshot takes too long, lastSnapshot
+// returns, and Raft's shutdown ends the snapshot. last is done once the snapshot has ended.
 func (n *Node) lastSnapshot(last *sync.WaitGroup) {
 	taken := make(chan struct{})
 	last.Go(func() {
@@ -192,7 +193,7 @@ func (n *Node) lastSnapshot(last *sync.WaitGroup) {
 	}
 }
 
-// serversOf is Raft's present configuration; nil: Raft has ended.
+// serversOf returns Raft's present configuration, or nil if Raft has ended.
 func serversOf(r *raft.Raft) []raft.Server {
 	future := r.GetConfiguration()
 	if future.Error() != nil {
@@ -201,9 +202,9 @@ func serversOf(r *raft.Raft) []raft.Server {
 	return future.Configuration().Servers
 }
 
-// raiseLevel raises the level of rules to the highest that all nodes know, and gives the
-// cluster an id if it has none. The last node to be upgraded is often a follower, so the
-// leader calls it whenever a node has changed. A sole node does so at its start.
+// raiseLevel raises the level of rules to the highest that all nodes know, and gives the cluster an id
+// if it has none. The last node to be upgraded is often a follower, so the leader calls raiseLevel
+// whenever a node has changed. A sole node does so at its start.
 func (n *Node) raiseLevel(ctx context.Context, term uint64) error {
 	known := n.cfg.MaxRules
 	level, cluster := n.machine.Level()

@@ -7,10 +7,10 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// Consistent waits until this node has applied all that any node acknowledged before the
-// call, so that the reads after it show that. It blocks until then, or until ctx ends. It
-// asks the leader, which asks a majority, and writes nothing. Errors: deadline, cancelled,
-// no_quorum before the node is ready, and why the node has ended.
+// Consistent waits until this node has applied all that any node acknowledged before the call, so that
+// later reads show those writes. It blocks until then, or until ctx ends. It asks the leader, which
+// asks a majority, and writes nothing. Errors: deadline, cancelled, no_quorum before the node is
+// ready, and why the node has ended.
 func (n *Node) Consistent(ctx context.Context) error {
 	if err := n.check(ctx); err != nil || n.membership == nil {
 		return err

@@ -7,11 +7,10 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Ready is closed once the node has caught up. It has when Open returns, except with
-// Config.Background. Until then reads and writes fail at once with no_quorum: its own disk
-// may be long out of date, and a session that isn't on it may exist. The node gets its
-// lease shortly before. A start that is refused for good ends the node: then [Node.Done] is closed, and
-// Ready never is.
+// Ready is closed once the node has caught up. Without Config.Background, that is before Open returns.
+// Until then reads and writes fail at once with no_quorum: the node's own disk may be long out of
+// date, and a session that isn't on it may exist. The node gets its lease shortly before. A start that
+// is refused for good ends the node: then [Node.Done] is closed, and Ready never is.
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
 func (n *Node) isReady() error {
@@ -31,7 +30,7 @@ func (n *Node) markReady() {
 	close(n.ready)
 }
 
-// catchUpLater catches up for a node that is open already, until it ends.
+// catchUpLater catches up for a node that is open already. It gives up when the node ends.
 func (n *Node) catchUpLater() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watching sync.WaitGroup

@@ -16,17 +16,17 @@ import (
 type Recovered struct {
 	Node       string
 	Cluster    string   // the new cluster's id
-	Generation uint64   // its epochs are greater than any of a lower one
+	Generation uint64   // its epochs are greater than any epoch of a lower generation
 	From       string   // the id of the cluster that lost its majority
 	Gone       []string // the ids of the other nodes, none of which can come back
 	Sessions   int
 }
 
-// Recover makes the node in a directory a cluster of its own, when the majority of its
-// cluster is lost for good. The node mustn't run. It keeps the registry as this node has
-// it. Lost is what others had acknowledged and this node hadn't heard of. What it had heard
-// of is there, even if it was never acknowledged. Of several nodes that are left, recover
-// the one with the longest log (Overview.Last), and let the others join it anew.
+// Recover makes the node in a directory a cluster of its own, when the majority of its cluster is lost
+// for good. The node mustn't run. Recover keeps the registry as this node has it. A write that other
+// nodes had acknowledged is lost if this node hadn't received it. A write that this node had received
+// is kept, even if it was never acknowledged. If several nodes are left, recover the node with the
+// longest log (Overview.Last), and let the other nodes join it anew.
 //
 // The other nodes are recorded as having left, and the cluster has a new id. If they come
 // back, they're refused with wrong_cluster, on both sides, and nothing they send reaches
@@ -36,9 +36,11 @@ type Recovered struct {
 // Errors: invalid_arguments where there is no node; conflict when it runs, or is the only
 // member already; those of [Open] for damaged files, which a backup is for.
 func Recover(dir string) (r Recovered, err error) {
-	if _, known, err := readIdentity(dir); err != nil {
+	_, known, err := readIdentity(dir)
+	if err != nil {
 		return r, openError(dir, err)
-	} else if !known {
+	}
+	if !known {
 		return r, errdefs.New(errdefs.InvalidArguments, "there's no node in %s", dir)
 	}
 	failed := func(cause error) { err = cause }
@@ -46,19 +48,24 @@ func Recover(dir string) (r Recovered, err error) {
 	if err != nil {
 		return r, openError(dir, err)
 	}
-	done := errors.New("the log can't be read")
+	leaveErr := errors.New("the log can't be read")
 	var working sync.WaitGroup // a goroutine that the store may end: see store.must
-	working.Go(func() { done = boltfile.Guard(func() (err error) { r, err = d.leaveOthers(); return err }) })
+	working.Go(func() {
+		leaveErr = boltfile.Guard(func() (err error) {
+			r, err = d.leaveOthers()
+			return err
+		})
+	})
 	working.Wait()
-	if err = firstOf(err, done, d.close()); err != nil {
+	if err = firstOf(err, leaveErr, d.close()); err != nil {
 		return Recovered{}, openError(dir, err)
 	}
 	return r, nil
 }
 
-// leaveOthers takes the other nodes out of Raft's configuration and of the registry. The
-// new identity is on disk first: if this process ends in between, nothing goes on under the
-// old one, and a second try mends it.
+// leaveOthers takes the other nodes out of Raft's configuration and of the registry. The new identity
+// is on disk first: if this process ends in between, nothing goes on under the old identity, and a
+// second try completes the recovery.
 func (d *disk) leaveOthers() (Recovered, error) {
 	was := d.identity
 	cfg := (&Node{id: was.ID, log: d.log, timing: timing{TimingLAN, 1}}).raftConfig()

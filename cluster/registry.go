@@ -14,10 +14,10 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// OpenSession implements driver.Registry. The session is on disk when it returns, and
-// this node owns it, unless it was there already. Among several nodes it fails with
-// fenced while this one has no lease. While one of them runs a program that can't open an
-// expired session's id again, it fails with session_expired for such an id.
+// OpenSession implements driver.Registry. The session is on disk when it returns, and this node owns
+// it, unless it was there already. Among several nodes it fails with fenced while this node has no
+// lease. While any node runs a program that can't open an expired session's id again, it fails with
+// session_expired for such an id.
 func (n *Node) OpenSession(ctx context.Context, s driver.Session) (driver.Session, error) {
 	if err := validateSession(s); err != nil {
 		return driver.Session{}, err
@@ -114,7 +114,8 @@ func (n *Node) ClaimProcess(ctx context.Context, p driver.ProcessRecord) (driver
 	if err := p.Validate(); err != nil {
 		return driver.ProcessRecord{}, err
 	}
-	p.Owner, p.Unverified = n.processOwner(), false
+	p.Owner = n.processOwner()
+	p.Unverified = false
 	o, err := n.propose(ctx, fsm.ClaimProcess(p))
 	if err != nil {
 		return driver.ProcessRecord{}, err
@@ -122,8 +123,8 @@ func (n *Node) ClaimProcess(ctx context.Context, p driver.ProcessRecord) (driver
 	return *o.Process, nil
 }
 
-// processOwner stands in the records of this node's processes. Rules before version 3 have
-// no such field.
+// processOwner returns the owner that goes into the records of this node's processes. Rules before
+// version 3 have no such field.
 func (n *Node) processOwner() Owner {
 	if level, _ := n.machine.Level(); n.membership == nil || level < 3 {
 		return Owner{}
@@ -138,7 +139,9 @@ func (n *Node) ReleaseProcess(ctx context.Context, worker driver.WorkerID) error
 	if err := names.CheckID("worker", string(worker)); err != nil {
 		return err
 	}
-	if p := n.machine.Process(worker); n.membership != nil && p != nil && p.Owner.Node != "" && p.Owner.Node != n.ID() && !p.Machine.Same(n.cfg.Machine) {
+	p := n.machine.Process(worker)
+	ofOtherNode := p != nil && p.Owner.Node != "" && p.Owner.Node != n.ID()
+	if n.membership != nil && ofOtherNode && !p.Machine.Same(n.cfg.Machine) {
 		return errdefs.New(errdefs.Conflict, "worker %q is on another machine, and its process can't be known to be gone", names.Cut(string(worker)))
 	}
 	_, err := n.propose(ctx, fsm.ReleaseProcess(worker))
@@ -159,8 +162,8 @@ func sortByWorker(all []driver.ProcessRecord) {
 	slices.SortFunc(all, func(a, b driver.ProcessRecord) int { return strings.Compare(string(a.Worker), string(b.Worker)) })
 }
 
-// propose has a command run, and waits until this node has applied it; the proposer can't
-// wait for that, since it has the next entry to send. Its error belongs to the caller: the
+// propose has a command run, and waits until this node has applied it; the proposer can't wait for
+// that, since it has the next entry to send. The error is a copy that belongs to the caller, since the
 // outcome itself is shared with the memory of outcomes.
 func (n *Node) propose(ctx context.Context, c *snakepitv1.RegistryCommand) (fsm.Outcome, error) {
 	if err := n.check(ctx); err != nil {
@@ -216,8 +219,8 @@ func validateSession(s driver.Session) error {
 	return s.Availability.Validate()
 }
 
-// callerCopy belongs to the caller. A sole host owns all sessions, also those that another
-// node owned before.
+// callerCopy returns a copy of a session that the caller may change. A sole host owns all sessions,
+// also the sessions that another node owned before.
 func (n *Node) callerCopy(s *fsm.Session) driver.Session {
 	c := s.Session
 	c.Metadata = maps.Clone(c.Metadata)

@@ -19,7 +19,7 @@ import (
 type Restored struct {
 	Node       string // the id of the node whose directory it is now
 	Cluster    string // the new cluster's id
-	Generation uint64 // its epochs are greater than any of a lower one
+	Generation uint64 // its epochs are greater than any epoch of a lower generation
 	From       string // the id of the cluster that was backed up
 	Sessions   int
 }
@@ -30,9 +30,9 @@ type Restored struct {
 // its own. It has no nodes, no processes, and no owners: the sessions are given to the
 // nodes that come, and begin with their state.
 //
-// Its epochs are greater than any in the backup, and than those of the generation past. If
-// the cluster was restored or recovered since the backup, or its log was lost,
-// Overview.Generation has said a higher generation than the backup's: past must be that.
+// The new cluster's epochs are greater than any epoch in the backup, and than any epoch of the
+// generation past. If the cluster was restored or recovered since the backup, or its log was lost,
+// Overview.Generation has shown a higher generation than the backup's. Pass that generation as past.
 //
 // Errors: invalid_arguments for what isn't a whole backup; version_mismatch when a newer
 // program wrote it; conflict when the directory has something in it; disk_full;
@@ -41,9 +41,9 @@ func Restore(dir string, backup io.Reader, past uint64) (Restored, error) {
 	return RestoreOver("", dir, backup, past)
 }
 
-// RestoreOver is [Restore] for a node that had a registry before, which is in the directory
-// former now. The node keeps its id, since its certificate names it, and its epochs are
-// greater than its former ones. Where no former identity can be read it's a new node.
+// RestoreOver is [Restore] for a node that had a registry before, which is in the directory former
+// now. The node keeps its id, since its certificate names it, and its epochs are greater than its
+// former epochs. If no former identity can be read, the node gets a new id.
 func RestoreOver(former, dir string, backup io.Reader, past uint64) (Restored, error) {
 	dir = filepath.Clean(dir) // with a slash at its end it would be its own parent
 	was := identity{ID: newUUID()}

@@ -21,12 +21,11 @@ func (n *Node) State(ctx context.Context, id driver.SessionID) (map[string]Value
 	return maps.Clone(row.Values), nil
 }
 
-// SetState changes a session's state, wholly or not at all, and returns the version
-// that the keys it set now have. It's on disk when it returns. epoch is the one under
-// which the caller owns the session. A state has at most 64 keys and 64 KiB.
-// Errors: fenced when the session has another epoch; conflict when a key has another
-// version; payload_too_large; invalid_arguments for no change, or keys that can't be used;
-// session_not_found; session_expired; those of a write.
+// SetState changes a session's state, wholly or not at all, and returns the version that the keys it
+// set now have. The change is on disk when SetState returns. epoch is the epoch under which the caller
+// owns the session. A state has at most 64 keys and 64 KiB. Errors: fenced when the session has
+// another epoch; conflict when a key has another version; payload_too_large; invalid_arguments for no
+// change, or keys that can't be used; session_not_found; session_expired; those of a write.
 func (n *Node) SetState(ctx context.Context, id driver.SessionID, epoch uint64, changes ...Change) (version uint64, err error) {
 	if err := validateSession(driver.Session{ID: id}); err != nil {
 		return 0, err

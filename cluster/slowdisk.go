@@ -8,8 +8,8 @@ import (
 const (
 	// warnEvery is the time between two warnings of a disk that stays slow.
 	warnEvery = time.Minute
-	// yieldWait is how long a node with a slow disk may take to step down: three writes that
-	// nearly hang, and those that were under way.
+	// yieldWait is how long a node with a slow disk may take to step down: three writes that nearly
+	// hang, and the writes that were under way.
 	yieldWait = 5 * diskWait
 )
 
@@ -57,9 +57,9 @@ func (m *membership) yield(ctx context.Context, took time.Duration) {
 	m.awaitOtherLeader(ctx)
 }
 
-// awaitOtherLeader waits until another node leads and this one has stepped down, or for a
-// while. Raft writes three values to the slow disk before that. Meanwhile this node renews
-// its lease at renewalTarget.
+// awaitOtherLeader waits until another node leads and this node has stepped down, or for a while. Raft
+// writes three values to the slow disk before that. Meanwhile this node renews its lease at
+// renewalTarget.
 func (m *membership) awaitOtherLeader(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.n.timing.scale(yieldWait))
 	defer cancel()

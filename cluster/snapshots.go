@@ -13,8 +13,8 @@ import (
 
 const snapshotsDir = "snapshots" // named so by raft
 
-// openSnapshots finds the newest good snapshot, and sets damaged ones aside that
-// are newer. One that a newer program wrote is an error: nothing is damaged.
+// openSnapshots finds the newest good snapshot, and sets the damaged snapshots aside that are newer. A
+// snapshot that a newer program wrote isn't damaged, so it stays, and openSnapshots fails.
 func (d *disk) openSnapshots() (err error) {
 	if err := removeUnfinished(d.path(snapshotsDir)); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (d *disk) setSnapshotAside(id string, why error) error {
 	return nil
 }
 
-// snapshotGeneration is that of the newest good snapshot.
+// snapshotGeneration returns the generation of the newest good snapshot, or zero if there is none.
 func (d *disk) snapshotGeneration() uint64 {
 	if d.newest == nil {
 		return 0
@@ -77,8 +77,8 @@ func (d *disk) snapshotGeneration() uint64 {
 	return s.Generation()
 }
 
-// removeUnfinished removes what a process left that ended in the middle of a
-// snapshot. Raft ignores it, but keeps it.
+// removeUnfinished removes what a process left that ended in the middle of a snapshot. Raft ignores
+// such a snapshot, but never removes it.
 func removeUnfinished(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if os.IsNotExist(err) {

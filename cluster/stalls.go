@@ -36,7 +36,7 @@ func (h *stallHistory) note(stall, now time.Duration) {
 	h.last[roundedUp] = now
 }
 
-// longest is the longest stall within stallMemory before an instant; zero: there was none.
+// longest returns the longest stall within stallMemory before now, or zero if there was none.
 func (h *stallHistory) longest(now time.Duration) (longest time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -62,7 +62,8 @@ func (m *membership) measureStalls(ctx context.Context) {
 	}
 	ticker := time.NewTicker(stallProbeEvery)
 	defer ticker.Stop()
-	for before := m.clock.Now(); ; {
+	before := m.clock.Now()
+	for {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():

@@ -24,12 +24,12 @@ const (
 	diskRetry = 200 * time.Millisecond
 )
 
-// store is Raft's log and its stable values on disk. Raft 1.8.0 panics when it can't save
-// its term or read its log, and a follower that can't append forgets what it has. So none of
-// these calls returns an error to Raft. While the disk refuses to write, they wait: Raft does
-// nothing meanwhile, and the registry is read from memory. One write may fail, that of a
-// leader's new entries: Raft tells their callers and follows. To lead again it saves a term,
-// and that waits until there's room for entries.
+// store is Raft's log and its stable values on disk. Raft 1.8.0 panics when it can't save its term or
+// read its log, and a follower that can't append forgets what it has. So none of these calls returns
+// an error to Raft. While the disk refuses to write, they wait: Raft does nothing meanwhile, and the
+// registry is read from memory. Only the write of a leader's new entries may fail: Raft then tells
+// their callers, and becomes a follower. To lead again Raft saves a term, and that write waits until
+// there's room for entries.
 //
 // A file that is damaged, and a disk that refuses before the node is open, end the node. Then
 // a call never returns: runtime.Goexit ends Raft's goroutine. Its deferred functions answer
@@ -51,7 +51,7 @@ type store struct {
 // StoreLogs implements [raft.LogStore].
 func (s *store) StoreLogs(logs []*raft.Log) error {
 	write := func() error { return s.bolt.StoreLogs(logs) }
-	if r := s.raft.Load(); r != nil && r.State() == raft.Leader { // a follower's are another leader's
+	if r := s.raft.Load(); r != nil && r.State() == raft.Leader { // only a leader's own entries may fail
 		err := s.write(write)
 		if boltfile.Refused(err) {
 			err = diskError("write", err)
@@ -68,9 +68,9 @@ func (s *store) StoreLogs(logs []*raft.Log) error {
 // StoreLog implements [raft.LogStore].
 func (s *store) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
 
-// GetLog implements [raft.LogStore]. Raft asks for entries before the first, which are
-// compacted, and after the last, which haven't come yet, to learn that. A missing entry
-// between them is a fault.
+// GetLog implements [raft.LogStore]. Raft asks for entries before the first, which are compacted, and
+// after the last, which haven't come yet, to learn that they are missing. A missing entry between the
+// first and the last is a fault.
 func (s *store) GetLog(index uint64, log *raft.Log) error {
 	err := s.guarded(func() error { return s.bolt.GetLog(index, log) })
 	if errors.Is(err, raft.ErrLogNotFound) && s.outside(index) {
@@ -91,13 +91,19 @@ func (s *store) outside(index uint64) bool {
 
 // FirstIndex implements [raft.LogStore].
 func (s *store) FirstIndex() (first uint64, err error) {
-	err = s.guarded(func() error { first, err = s.bolt.FirstIndex(); return err })
+	err = s.guarded(func() error {
+		first, err = s.bolt.FirstIndex()
+		return err
+	})
 	return first, err
 }
 
 // LastIndex implements [raft.LogStore].
 func (s *store) LastIndex() (last uint64, err error) {
-	err = s.guarded(func() error { last, err = s.bolt.LastIndex(); return err })
+	err = s.guarded(func() error {
+		last, err = s.bolt.LastIndex()
+		return err
+	})
 	return last, err
 }
 
@@ -125,17 +131,23 @@ func (s *store) SetUint64(key []byte, value uint64) error {
 
 // Get implements [raft.StableStore].
 func (s *store) Get(key []byte) (value []byte, err error) {
-	err = s.guarded(func() error { value, err = s.bolt.Get(key); return err })
+	err = s.guarded(func() error {
+		value, err = s.bolt.Get(key)
+		return err
+	})
 	return value, err
 }
 
 // GetUint64 implements [raft.StableStore].
 func (s *store) GetUint64(key []byte) (value uint64, err error) {
-	err = s.guarded(func() error { value, err = s.bolt.GetUint64(key); return err })
+	err = s.guarded(func() error {
+		value, err = s.bolt.GetUint64(key)
+		return err
+	})
 	return value, err
 }
 
-// must returns only when do succeeds.
+// must returns only when do succeeds. Otherwise it ends the node and the calling goroutine.
 func (s *store) must(verb string, do func() error) {
 	if err := s.guarded(do); err != nil {
 		s.fail(diskError(verb, err))
@@ -143,8 +155,8 @@ func (s *store) must(verb string, do func() error) {
 	}
 }
 
-// close closes the file. After a fault that might block for ever, since bbolt's locks may
-// be taken: then the file stays open until the process ends.
+// close closes the file. After a fault, closing might block for ever, since bbolt's locks may be
+// taken. So the file then stays open until the process ends.
 func (s *store) close() error {
 	if s.faulted.Load() {
 		return boltfile.ErrTorn
@@ -152,8 +164,8 @@ func (s *store) close() error {
 	return s.guarded(s.bolt.Close)
 }
 
-// guarded runs do on the file, and remembers a fault: bbolt reads through memory, where a
-// file that became shorter, or a block that can't be read, shows as one.
+// guarded runs do on the file, and remembers a fault: bbolt reads through memory, where a file that
+// became shorter, or a block that can't be read, shows as a memory fault.
 func (s *store) guarded(do func() error) error {
 	err := boltfile.Guard(do)
 	if errors.Is(err, boltfile.ErrTorn) {

@@ -8,7 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// mustWrite returns only when do has succeeded. While the disk refuses it, it's tried again.
+// mustWrite returns only when do has succeeded. While the disk refuses the write, do is tried again.
 // do must give the same result when it's done twice.
 func (s *store) mustWrite(do func() error) {
 	for {
@@ -41,7 +41,7 @@ func (s *store) writeWithRoom(do func() error) error {
 	return s.write(do)
 }
 
-// write makes one change of the file. Afterwards it sees to the room for the next ones.
+// write makes one change of the file. Afterwards it reserves room for the next changes.
 func (s *store) write(do func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,7 +74,7 @@ func (s *store) makeRoom() error {
 	return err
 }
 
-// settle is called under the lock.
+// settle calls boltfile.Settle if a write has failed since the last such call. s.mu is held.
 func (s *store) settle() error {
 	if !s.unsettled {
 		return nil
@@ -84,12 +84,13 @@ func (s *store) settle() error {
 	return err
 }
 
-// keepRoom is called under the lock.
+// keepRoom fills up the reserve for the log. s.mu is held.
 func (s *store) keepRoom() error {
 	return s.guarded(s.room.Keep)
 }
 
-// diskError is the error of what the disk refused, or of a file that can't be used.
+// diskError returns the error for an operation that the disk refused, or for a file that can't be
+// used.
 func diskError(verb string, err error) error {
 	if boltfile.Refused(err) {
 		e := errdefs.Wrap(errdefs.DiskFull, err, "the registry can't %s its log", verb)

@@ -18,9 +18,9 @@ const (
 )
 
 const (
-	// heartbeat is after how long without its leader a node stands for election.
+	// heartbeat is how long a node goes without its leader before it stands for election.
 	heartbeat = 300 * time.Millisecond
-	// leaderLease is after how long without a majority a leader steps down.
+	// leaderLease is how long a leader goes without a majority before it steps down.
 	leaderLease = 250 * time.Millisecond
 )
 
@@ -37,15 +37,14 @@ const (
 //	a write waits for a leader          2 s      6 s      12 s
 //	a disk hangs after                  1 s      3 s      6 s
 //
-// The node lease is at least three heartbeats and half a renewal: so old is a renewal in
-// the mean when its leader is lost, and the next leader must be there before the lease
-// ends.
+// The node lease is at least three heartbeats and half a renewal. When a leader is lost, the last
+// renewal is half an interval old on average, and the next leader must be there before the lease ends.
 type timing struct {
 	name   string
 	factor time.Duration
 }
 
-// timingOf finds a profile; empty is the fast network's.
+// timingOf finds a profile by its name. The empty name stands for TimingLAN.
 func timingOf(name string) (timing, error) {
 	switch name {
 	case "", TimingLAN:
@@ -58,8 +57,8 @@ func timingOf(name string) (timing, error) {
 	return timing{}, errdefs.New(errdefs.InvalidConfig, "timing %q is neither %s, %s nor %s", name, TimingLAN, TimingSlow, TimingWAN)
 }
 
-// Patience is a time on a fast network as it is under a timing profile. An unknown profile
-// counts as the fast network's.
+// Patience scales d, a time for a fast network, to a timing profile. An unknown profile counts as
+// TimingLAN.
 func Patience(profile string, d time.Duration) time.Duration {
 	t, err := timingOf(profile)
 	if err != nil {

@@ -21,10 +21,10 @@ const (
 	saveTokensEvery = 10 * time.Minute
 )
 
-// tokenAges knows how old each join token is. The registry has no clock, so each node
-// measures it by its own, from when it first sees the token. So a token's day goes on when
-// another node leads. The ages are also in a file: otherwise a restart would begin the day
-// anew. The time while no host runs doesn't count.
+// tokenAges knows how old each join token is. The registry has no clock, so each node measures a
+// token's age by its own clock, from when it first sees the token. So a token's day goes on when
+// another node leads. The ages are also in a file: otherwise a restart would begin the day anew. The
+// time while no host runs doesn't count.
 type tokenAges struct {
 	path  string // of the file; empty: none
 	clock Clock
@@ -40,7 +40,7 @@ func newTokenAges(path string, clock Clock, log hclog.Logger) *tokenAges {
 	var ages map[uint64]time.Duration
 	content, err := os.ReadFile(path)
 	if err != nil || json.Unmarshal(content, &ages) != nil {
-		return a // their day begins anew
+		return a // the tokens' day begins anew
 	}
 	now := clock.Now()
 	for added, age := range ages {
@@ -57,15 +57,16 @@ func (n *Node) tokenAgesPath() string {
 	return filepath.Join(n.cfg.Dir, tokenAgesFile)
 }
 
-// of is the age of the token that was added at an epoch. A token that wasn't seen before is
-// new.
+// of returns the age of the token that was added at an epoch. A token that wasn't seen before is new.
 func (a *tokenAges) of(added uint64) time.Duration {
 	now := a.clock.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	born, known := a.born[added]
 	if !known {
-		a.born[added], born, a.changed = now, now, true
+		born = now
+		a.born[added] = born
+		a.changed = true
 	}
 	return now - born
 }
@@ -125,7 +126,8 @@ func (a *tokenAges) save() {
 	if a.path == "" {
 		return
 	}
-	now, ages := a.clock.Now(), map[uint64]time.Duration{}
+	now := a.clock.Now()
+	ages := map[uint64]time.Duration{}
 	a.mu.Lock()
 	for added, born := range a.born {
 		ages[added] = now - born

@@ -17,13 +17,13 @@ type Token struct {
 	Hash  [sha256.Size]byte
 	Label string        // for people; at most 256 bytes of UTF-8
 	Uses  int           // how many nodes may join with it: 1 to 64
-	Spent []string      // ids of those that did
+	Spent []string      // ids of the nodes that have joined with it
 	Left  time.Duration // how much longer it may be used, as this node knows it; AddToken ignores it
 }
 
-// AddToken records a token that all nodes take from now on, for a day. One that is there
-// already is left as it is. Errors: invalid_arguments; queue_full when 64 can be used
-// already; conflict for a host that is no node of several; those of a write.
+// AddToken records a token that all nodes take from now on, for a day. A token that is there already
+// is left as it is. Errors: invalid_arguments; queue_full when 64 tokens can be used already; conflict
+// for a host that is no node of several; those of a write.
 func (n *Node) AddToken(ctx context.Context, t Token) error {
 	if t.Uses < 1 || t.Uses > fsm.MaxUses || len(t.Label) > names.MaxID || !utf8.ValidString(t.Label) {
 		return errdefs.New(errdefs.InvalidArguments, "a token has 1 to %d uses, and a label of at most %d bytes of UTF-8", fsm.MaxUses, names.MaxID)
@@ -35,7 +35,7 @@ func (n *Node) AddToken(ctx context.Context, t Token) error {
 	return err
 }
 
-// DropToken forgets a token. One that isn't there is no error.
+// DropToken forgets a token. It's no error if the token isn't there.
 func (n *Node) DropToken(ctx context.Context, hash [sha256.Size]byte) error {
 	if err := n.checkCluster(ctx); err != nil {
 		return err

@@ -8,13 +8,12 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// PublishTools implements driver.ToolRegistry. It stores the sets of tools that aren't
-// stored yet, and then offers all of them. Other nodes see all of it, or what was there
-// before. At most 32,768 tools, in at most 64 sets of about 64 KiB, so 4 MiB in all; of
-// whichever number of pools. While a node runs a program of rules before version 4, at most
-// 4,096 tools. Where nothing has changed, nothing is written. Errors:
-// payload_too_large; invalid_arguments; fenced while the node isn't registered; queue_full
-// when all nodes together offer too much; those of a write.
+// PublishTools implements driver.ToolRegistry. It stores the sets of tools that aren't stored yet, and
+// then offers all of them. Other nodes see either all the new tools or the former tools. A node offers
+// at most 32,768 tools of any number of pools, in at most 64 sets of about 64 KiB, so 4 MiB in all.
+// While a node runs a program of rules before version 4, the limit is 4,096 tools. Where nothing has
+// changed, nothing is written. Errors: payload_too_large; invalid_arguments; fenced while the node
+// isn't registered; queue_full when all nodes together offer too much; those of a write.
 func (n *Node) PublishTools(ctx context.Context, tools []driver.OfferedTool) error {
 	pieces, err := fsm.ToolSets(tools)
 	if err != nil {

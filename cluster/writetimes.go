@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// timedWrites is how many writes are looked at. Most of them must be slow before the disk
-	// is: one write may wait for something else.
+	// timedWrites is how many writes are looked at. Most of them must be slow before the disk counts
+	// as slow, since a single write may wait for something else.
 	timedWrites = 5
 	// timedFor is how long what was measured says something of the disk.
 	timedFor = time.Minute
@@ -17,7 +17,7 @@ const (
 // writeTimes knows how long writes to a log have taken lately.
 type writeTimes struct {
 	bound  time.Duration // above it, writes are slow
-	slowed chan struct{} // has room for one: receives after a write while the disk is slow
+	slowed chan struct{} // capacity 1; receives after a write while the disk is slow
 
 	mu   sync.Mutex // guards all below
 	last []time.Duration
@@ -42,7 +42,8 @@ func (w *writeTimes) add(took time.Duration, ended time.Time) {
 	if len(w.last) == timedWrites {
 		w.last = slices.Delete(w.last, 0, 1)
 	}
-	w.last, w.at = append(w.last, took), ended
+	w.last = append(w.last, took)
+	w.at = ended
 	w.mu.Unlock()
 	if took <= w.bound || w.slow() == 0 {
 		return
@@ -53,7 +54,7 @@ func (w *writeTimes) add(took time.Duration, ended time.Time) {
 	}
 }
 
-// typical is the median of the last writes; zero: there were too few lately.
+// typical returns the median time of the last writes, or zero if there were too few writes lately.
 func (w *writeTimes) typical() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -63,15 +64,16 @@ func (w *writeTimes) typical() time.Duration {
 	return slices.Sorted(slices.Values(w.last))[len(w.last)/2]
 }
 
-// unfit reports whether this disk mustn't be a leader's: any of the last writes was slow.
-// Disks that become slow at one time, since they are one, show it a write after the leader's.
+// unfit reports whether any of the last writes was slow, so that this disk mustn't be a leader's. One
+// slow write is enough because nodes may share a disk: they become slow at the same time, but a
+// follower shows it one write later than the leader.
 func (w *writeTimes) unfit() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.last) > 0 && slices.Max(w.last) > w.bound && time.Since(w.at) <= timedFor
 }
 
-// slow is how long writes take; zero: not too long.
+// slow returns how long writes typically take if that is above w.bound, and otherwise zero.
 func (w *writeTimes) slow() time.Duration {
 	if took := w.typical(); took > w.bound {
 		return took

@@ -335,7 +335,8 @@ func (l *Leader) awaitLeaseEnd(ctx context.Context, id string, incarnation uint6
 func (l *Leader) noteRemaining() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.sole = len(l.Servers()) == 1; l.sole {
+	l.sole = len(l.Servers()) == 1
+	if l.sole {
 		l.SoleAgain()
 	}
 	signal(l.wake)
