@@ -199,7 +199,8 @@ func (s Schema) format(w *walk) string {
 		if format != "" || k != kindString {
 			return ""
 		}
-		if format = alt.format(w); format == "" {
+		format = alt.format(w)
+		if format == "" {
 			return ""
 		}
 	}

@@ -19,7 +19,8 @@ func (s Schema) describe(w *walk) string {
 		return "…"
 	}
 	if ref, ok := s.node["$ref"].(string); ok {
-		if s = s.resolve(); s.types() == kindObject {
+		s = s.resolve()
+		if s.types() == kindObject {
 			return strings.TrimPrefix(ref, "#/$defs/")
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 )
 
-// runAlone says what the program does without a command: it shows its help, or with one of
-// the flags that programs have for it, its version.
+// runAlone says what the program does without a command: it shows its help, or its version with
+// --version, -v or -V.
 func (p *program) runAlone(root *cobra.Command) {
 	var version, short bool
 	flags := root.Flags()

@@ -75,7 +75,8 @@ func (p *program) bench(load loadgen.Load, warmup int64) toolRun {
 			return asDeadline(err, inv)
 		}
 		if warmup > 0 {
-			if r := p.runLoad(ctx, loadgen.Load{Callers: load.Callers, Calls: warmup * int64(load.Callers)}, call); r.Err != nil {
+			warming := loadgen.Load{Callers: load.Callers, Calls: warmup * int64(load.Callers)}
+			if r := p.runLoad(ctx, warming, call); r.Err != nil {
 				return r.Err
 			}
 		}
@@ -95,7 +96,8 @@ func (p *program) runLoad(ctx context.Context, load loadgen.Load, call func(cont
 		load.Progress = func(calls int64, elapsed time.Duration) {
 			at := snakepit.Progress{Done: float64(min(calls, load.Calls)), Total: float64(load.Calls)}
 			if load.Calls == 0 {
-				at.Done, at.Total = elapsed.Truncate(100*time.Millisecond).Seconds(), load.Duration.Seconds()
+				at.Done = elapsed.Truncate(100 * time.Millisecond).Seconds()
+				at.Total = load.Duration.Seconds()
 			}
 			at.Message = fmt.Sprintf("%.0f calls/s", float64(calls)/elapsed.Seconds())
 			bar.Show(at)

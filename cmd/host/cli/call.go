@@ -38,7 +38,7 @@ type callFlags struct {
 	hostTools    []string
 
 	own   []string // all flags of call, with their dashes
-	given []string // the names of those on the command line
+	given []string // the names of the flags on the command line
 }
 
 func (p *program) callCommand() *cobra.Command {
@@ -124,12 +124,14 @@ func (p *program) withTool(ctx context.Context, cmd *cobra.Command, f callFlags,
 	if err != nil {
 		return err
 	}
-	f.own, f.given = flagsOf(cmd), flagsGiven(cmd)
-	return orFile(p.call(ctx, f, tool, words, run), tool, f)
+	f.own = flagsOf(cmd)
+	f.given = flagsGiven(cmd)
+	err = p.call(ctx, f, tool, words, run)
+	return orFile(err, tool, f)
 }
 
 func (p *program) call(ctx context.Context, f callFlags, tool string, words []string, run toolRun) (err error) {
-	if !arguments.HasFlags(words) { // those need the tool's schema
+	if !arguments.HasFlags(words) { // a tool's flags can't be read without its schema
 		if _, _, err := f.readWords(words, arguments.Schema{}); err != nil {
 			return err
 		}
@@ -159,10 +161,13 @@ func (p *program) call(ctx context.Context, f callFlags, tool string, words []st
 	if err := offerAll(ctx, e, standIns); err != nil {
 		return asCancelled(ctx, unreachable(err, target))
 	}
-	return asCancelled(ctx, unreachable(p.withoutPrinted(run(ctx, e, f, tool, words)), target))
+	err = run(ctx, e, f, tool, words)
+	err = p.withoutPrinted(err)
+	return asCancelled(ctx, unreachable(err, target))
 }
 
-// timeout is what --set and the environment give the call; zero: the host knows.
+// timeout returns the timeout that --set and the environment give the call. Zero leaves the timeout to
+// the host.
 func (p *program) timeout(f callFlags) (time.Duration, error) {
 	c, err := p.settings()
 	switch {
@@ -203,9 +208,9 @@ func (p *program) connect(ctx context.Context, f callFlags) (backend.Host, strin
 		l.Output = p.printed
 	}
 	if !sets(c, "log_level") {
-		l.Logger = nil // what goes wrong is the call's own error
+		l.Logger = nil // the call's own error says what goes wrong
 	}
-	if c.HTTPListen != "" { // the port is that of the service whose configuration this is
+	if c.HTTPListen != "" { // the port belongs to the service that runs with this configuration
 		l.Set = append(l.Set, "http_listen=")
 	}
 	if l.Workers == 0 && !c.Multi && !sets(c, "pool_size") {
@@ -237,7 +242,8 @@ func (p *program) connectLive(ctx context.Context, f callFlags) (backend.Host, s
 	return e, target, unreachable(err, target)
 }
 
-// invocation reads the tool's arguments by its schema. hidden are those that shadowed finds.
+// invocation reads the tool's arguments by its schema. hidden names the arguments that a flag of the
+// command shadows: see shadowed.
 func (p *program) invocation(ctx context.Context, e backend.Host, f callFlags, name string, words []string) (inv backend.Invocation, hidden []string, err error) {
 	tools, err := e.Tools(ctx)
 	if err != nil {
@@ -252,10 +258,11 @@ func (p *program) invocation(ctx context.Context, e backend.Host, f callFlags, n
 	args, err := read(ctx, func() (map[string]any, error) {
 		return arguments.Build(text, given, schema, arguments.NewInputs(p.stdin, p.file))
 	})
-	return backend.Invocation{
+	inv = backend.Invocation{
 		Tool: name, Pool: f.pool, Session: f.session, Args: args, Timeout: f.timeout, ID: f.id,
 		Caller: f.caller, Priority: int(f.priority), Affinity: string(f.affinity), Availability: string(f.availability),
-	}, shadowed(f.given, schema.Properties(), args), err
+	}
+	return inv, shadowed(f.given, schema.Properties(), args), err
 }
 
 // callOn runs the call and prints what it gives.
@@ -271,7 +278,8 @@ func (p *program) callOn(ctx context.Context, e backend.Host, f callFlags, name 
 	defer out.Progress.End()
 	inv.OnProgress = out.Progress.Show
 	if f.stream {
-		return explainShadowed(asDeadline(printStream(ctx, e, inv, out), inv), hidden)
+		err := printStream(ctx, e, inv, out)
+		return explainShadowed(asDeadline(err, inv), hidden)
 	}
 	result, err := e.Call(ctx, inv)
 	if err != nil {
@@ -282,8 +290,8 @@ func (p *program) callOn(ctx context.Context, e backend.Host, f callFlags, name 
 		p.printed.End()
 	}
 	p.noteShadowed(hidden)
-	if shown := out.Result(result); shown != nil {
-		return shown
+	if printErr := out.Result(result); printErr != nil {
+		return printErr
 	}
 	return err
 }
@@ -308,8 +316,8 @@ func printStream(ctx context.Context, e backend.Host, inv backend.Invocation, ou
 	return nil
 }
 
-// chooseTool finds what the host would run. A tool that isn't listed has no
-// schema; the host says that it isn't there, and which one is.
+// chooseTool finds what the host would run. A tool that isn't listed has no schema; the host then
+// reports that the tool is missing, and suggests another tool.
 func chooseTool(tools []snakepit.Tool, name, pool string) snakepit.Tool {
 	for _, t := range tools {
 		if t.Name == name && (pool == "" || t.Pool == pool) {
@@ -319,8 +327,8 @@ func chooseTool(tools []snakepit.Tool, name, pool string) snakepit.Tool {
 	return snakepit.Tool{Name: name}
 }
 
-// asDeadline words a deadline that ran out on this side, before the host's own word
-// of it came; other errors stay as they are.
+// asDeadline rewords the error of a deadline that ran out on this side, before the host reported it.
+// Other errors stay as they are.
 func asDeadline(err error, inv backend.Invocation) error {
 	if !errors.Is(err, context.DeadlineExceeded) || errdefs.Of(err).Where != (errdefs.Where{}) {
 		return err

@@ -173,7 +173,7 @@ func workerText(x embed.Process) string {
 	return "worker …" + x.Token
 }
 
-// headline is "abandoned: data directory D, run folder R: note".
+// headline returns a line like "abandoned: data directory D, run folder R, note".
 func headline(f embed.Folder) string {
 	parts := []string{}
 	switch {
@@ -213,13 +213,13 @@ func outcomeText(o embed.Outcome) string {
 	return string(o)
 }
 
-// cleanupSummary is "ended 1 process, removed 3 paths, forgot 2 records".
+// cleanupSummary returns a line like "ended 1 process, removed 3 paths, forgot 2 records".
 func cleanupSummary(r embed.Report) string {
 	if !r.LeftBehind() {
 		return "nothing was left behind"
 	}
-	removed, forgotten := len(cgroupsAsFolder(r.Cgroups).Removed), 0
-	ended := 0
+	removed := len(cgroupsAsFolder(r.Cgroups).Removed)
+	forgotten, ended := 0, 0
 	for _, f := range r.Folders {
 		removed += len(f.Removed)
 		forgotten += len(f.Records)
@@ -237,7 +237,7 @@ func cleanupSummary(r embed.Report) string {
 	return text
 }
 
-// pastTense is a verb's past, and in a dry run the verb.
+// pastTense returns a verb's past tense, or the verb itself in a dry run.
 func pastTense(verb string, dryRun bool) string {
 	if dryRun {
 		return verb

@@ -36,11 +36,20 @@ NODE is a node's name, its id, or the unique beginning of its id.`,
 	return cmd
 }
 
-// clusterSubcommands are all of them.
+// clusterSubcommands returns all subcommands of `cluster`.
 func (p *program) clusterSubcommands() []*cobra.Command {
 	return []*cobra.Command{
-		p.findsOnlyHost(p.clusterStatusCommand()), p.findsOnlyHost(p.clusterEventsCommand()), p.clusterTokenCommand(), p.clusterLeaveCommand(), p.clusterRemoveCommand(),
-		p.clusterTransferCommand(), p.clusterRebalanceCommand(), p.clusterForgetCommand(), p.clusterBackupCommand(), p.clusterRestoreCommand(), p.clusterRecoverCommand(),
+		p.findsOnlyHost(p.clusterStatusCommand()),
+		p.findsOnlyHost(p.clusterEventsCommand()),
+		p.clusterTokenCommand(),
+		p.clusterLeaveCommand(),
+		p.clusterRemoveCommand(),
+		p.clusterTransferCommand(),
+		p.clusterRebalanceCommand(),
+		p.clusterForgetCommand(),
+		p.clusterBackupCommand(),
+		p.clusterRestoreCommand(),
+		p.clusterRecoverCommand(),
 		p.clusterInitTLSCommand(),
 	}
 }

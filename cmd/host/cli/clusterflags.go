@@ -6,7 +6,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 )
 
-// clusterFlags are those that make a host one of a cluster's nodes. Each is a knob's.
+// clusterFlags are the flags that make a host one of a cluster's nodes. Each flag sets a knob.
 type clusterFlags struct {
 	listen, advertise, join, token, tlsDir string
 }
@@ -24,7 +24,7 @@ func (f *clusterFlags) add(cmd *cobra.Command) {
 	complete(cmd, "tls-dir", cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs))
 }
 
-// knobs are the flags that were given, as knobs.
+// knobs returns the flags that were given, as knobs.
 func (f *clusterFlags) knobs() []config.Flag {
 	var all []config.Flag
 	for _, k := range []struct{ flag, knob, value string }{
@@ -41,7 +41,7 @@ func (f *clusterFlags) knobs() []config.Flag {
 	return all
 }
 
-// pairs are the same, as --set takes them.
+// pairs returns the flags that were given as KNOB=VALUE, the form that --set takes.
 func (f *clusterFlags) pairs() (all []string) {
 	for _, k := range f.knobs() {
 		all = append(all, k.Pair)

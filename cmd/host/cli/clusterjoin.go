@@ -107,8 +107,8 @@ func (p *program) clusterLeave(ctx context.Context, h backend.Node, force bool) 
 	return err
 }
 
-// stepText says what a node is doing that leaves; a step that this program doesn't know
-// as it's called.
+// stepText says what a leaving node is doing. A step that this program doesn't know is shown by its
+// name.
 func stepText(step string, sessions uint64) string {
 	left := fmt.Sprintf("%d sessions to go", sessions)
 	if sessions == 1 {

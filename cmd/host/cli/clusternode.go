@@ -55,8 +55,8 @@ type newLeader struct {
 	Name   string `json:"name" doc:"the leader's name"`
 }
 
-// nodeCommand is a command that does something to one node, and says so. fits says
-// which ones it can be about.
+// nodeCommand is a command that does something to one node, and says so. fits says which nodes the
+// command can be about.
 func (p *program) nodeCommand(cmd *cobra.Command, done string, do func(backend.Node, context.Context, string) error, fits func(members.Node) bool) *cobra.Command {
 	cmd.Args = cobra.ExactArgs(1)
 	cmd.ValidArgsFunction = p.completeNode(fits)
@@ -127,8 +127,8 @@ func (p *program) printLeader(n members.Node) error {
 	return err
 }
 
-// findNode finds the node that a word means: an id, a name, or the beginning of an
-// id that no other has. Of several, those count that the command can be about.
+// findNode finds the node that a word means: an id, a name, or the beginning of an id that no other
+// node has. If several nodes match, findNode prefers the nodes for which fits is true.
 func findNode(ctx context.Context, h backend.ClusterReader, word string, fits func(members.Node) bool) (members.Node, error) {
 	c, err := h.Cluster(ctx)
 	if err != nil {
@@ -209,8 +209,8 @@ func (p *program) completeNode(fits func(members.Node) bool) cobra.CompletionFun
 	}
 }
 
-// nodeNames offers a node's name, unless another one has it too; then, and where an
-// id is being typed, its id.
+// nodeNames offers a node's name. It offers the node's id instead if another node has the same name,
+// or if word begins the id and not the name.
 func nodeNames(c members.Cluster, n members.Node, word string) []cobra.Completion {
 	same := 0
 	for _, other := range c.Nodes {

@@ -93,7 +93,7 @@ func (p *program) clusterRecover(yes bool) error {
 	return p.printOffline("recovered", r)
 }
 
-// stoppedDir is the data directory that a command is about which talks to no host.
+// stoppedDir returns the data directory for a command that works on a stopped host. It refuses --host.
 func (p *program) stoppedDir(command string) (string, error) {
 	if p.opts.host != "" {
 		return "", output.Usagef("--host names a running host, but %s is about the data directory of a stopped one: --data-dir DIR", command)
@@ -114,14 +114,14 @@ func (p *program) printOffline(done string, r embed.RegistryReport) error {
 
 // offline is what can be done to a registry while its host is stopped.
 type offline interface {
-	// Restore makes a data directory's registry anew, of a backup; its epochs exceed
-	// those of the generation past.
+	// Restore makes a data directory's registry anew, from a backup. The new epochs exceed the epochs
+	// of the generation past.
 	Restore(dataDir string, backup io.Reader, past uint64) (embed.RegistryReport, error)
-	// Recover makes its registry that of a sole node.
+	// Recover turns a data directory's registry into the registry of a sole node.
 	Recover(dataDir string) (embed.RegistryReport, error)
 }
 
-// offlineHosts are those of this machine.
+// offlineHosts implements offline for the data directories of this machine.
 type offlineHosts struct{}
 
 // Restore implements offline.

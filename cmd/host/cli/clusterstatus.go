@@ -17,7 +17,7 @@ import (
 
 const (
 	watchEvery   = time.Second
-	watchTimeout = 5 * time.Second // with a host that doesn't answer
+	watchTimeout = 5 * time.Second // how long --watch waits for a host that doesn't answer
 )
 
 func (p *program) clusterStatusCommand() *cobra.Command {
@@ -65,8 +65,8 @@ func (p *program) clusterStatus(ctx context.Context, h backend.ClusterReader) er
 	return printCluster(p.stdout, c)
 }
 
-// watchCluster shows the cluster again and again. A node that doesn't answer for a
-// moment is part of what there is to see.
+// watchCluster shows the cluster again and again. If the node doesn't answer for a moment, the text
+// view shows the error and goes on.
 func (p *program) watchCluster(ctx context.Context, h backend.ClusterReader) error {
 	every := time.NewTicker(watchEvery)
 	defer every.Stop()
@@ -77,7 +77,7 @@ func (p *program) watchCluster(ctx context.Context, h backend.ClusterReader) err
 		select {
 		case <-every.C:
 		case <-ctx.Done():
-			return nil // that's how one leaves
+			return nil // Ctrl-C is the usual way to end --watch
 		}
 	}
 }
@@ -177,7 +177,7 @@ func roleText(n members.Node) string {
 	return ""
 }
 
-// leaseText is how long ago it was renewed, or what there is instead.
+// leaseText says how long ago a node's lease was renewed, or else what is known of the lease.
 func leaseText(c members.Cluster, n members.Node) string {
 	switch {
 	case !n.Member || !n.Answers:

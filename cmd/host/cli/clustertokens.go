@@ -42,7 +42,7 @@ secrets aren't shown. The column ID is what snakepit cluster token revoke takes.
 	})
 }
 
-// leftText is a time in seconds, to the minute.
+// leftText formats a time that is given in seconds. From a minute on, it shows whole minutes.
 func leftText(seconds uint64) string {
 	const most = uint64(24 * time.Hour / time.Second)
 	d := time.Duration(min(seconds, most)) * time.Second //nolint:gosec // bounded

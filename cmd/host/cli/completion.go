@@ -87,7 +87,11 @@ func (p *program) addToolFlags(root *cobra.Command, line []string) {
 		return
 	}
 	cmd, words, err := root.Find(line[1:last])
-	if err != nil || !takesTool(cmd) || cmd.ParseFlags(markUnknown(ownFlags(cmd), words)) != nil || cmd.Flags().NArg() == 0 {
+	if err != nil || !takesTool(cmd) {
+		return
+	}
+	marked := markUnknown(ownFlags(cmd), words)
+	if err := cmd.ParseFlags(marked); err != nil || cmd.Flags().NArg() == 0 {
 		return
 	}
 	for _, t := range toolsNamed(p.liveTools(cmd), cmd.Flags().Arg(0)) {
@@ -100,7 +104,7 @@ func (p *program) addToolFlags(root *cobra.Command, line []string) {
 	}
 }
 
-// completeTool completes a tool's name, or a file's where no tool begins like it.
+// completeTool completes a tool's name, or a file's name if no tool's name begins with word.
 func (p *program) completeTool(cmd *cobra.Command, args []string, word string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	var names []cobra.Completion
 	if len(args) > 0 {
@@ -173,6 +177,6 @@ func (p *program) onLive(cmd *cobra.Command, f func(ctx context.Context, e backe
 	}
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	p.anyHost = true // it only reads
+	p.anyHost = true // completion only reads
 	_ = p.withHost(ctx, f)
 }

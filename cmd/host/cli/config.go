@@ -178,7 +178,7 @@ in these values again before you give the file to a host.`,
 			return err
 		}
 		if file == "" {
-			_, _ = fmt.Fprintf(p.stderr, "snakepit: no file was given, and %s: this is what holds without one\n", p.lookedForFile()) // no one reads it any more
+			_, _ = fmt.Fprintf(p.stderr, "snakepit: no file was given, and %s: this is what holds without one\n", p.lookedForFile()) // a failed write can't be reported
 		}
 		return p.configShow(file)
 	})

@@ -11,8 +11,8 @@ import (
 // configVariable names the configuration file where no -c does.
 const configVariable = discover.ConfigVariable
 
-// configFile is the file that a command reads: the flag's, else the
-// environment's; empty: none.
+// configFile returns the configuration file that a command reads: the flag's file, or else the
+// environment's. The result is empty if neither names a file.
 func (p *program) configFile(flag string) (string, error) {
 	if flag != "" {
 		return p.file(flag)
@@ -20,7 +20,8 @@ func (p *program) configFile(flag string) (string, error) {
 	return p.file(p.getenv(configVariable))
 }
 
-// configArgument is the file that a command is about: its argument, that of -c, or the variable's.
+// configArgument returns the file that a command is about. The command's argument comes first, then
+// -c, then configVariable.
 func (p *program) configArgument(flag string, args []string) (string, error) {
 	return p.configFile(cmp.Or(strings.Join(args, ""), flag))
 }
@@ -28,7 +29,7 @@ func (p *program) configArgument(flag string, args []string) (string, error) {
 // usualFile is what the manual calls a configuration.
 const usualFile = "snakepit.yaml"
 
-// lookedForFile says why there's no configuration file, and which one may be meant.
+// lookedForFile says why there's no configuration file, and which file may be meant.
 func (p *program) lookedForFile() string {
 	text := configVariable + " isn't set"
 	if _, err := os.Stat(usualFile); err == nil {
@@ -37,7 +38,8 @@ func (p *program) lookedForFile() string {
 	return text
 }
 
-// hereIs names the configuration in the current folder to those who start a host without one.
+// hereIs returns a hint at the configuration in the current folder, for a user who starts a host
+// without a configuration file.
 func (p *program) hereIs(file string) string {
 	if _, err := os.Stat(usualFile); err != nil || file != "" {
 		return ""

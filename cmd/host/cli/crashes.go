@@ -40,7 +40,7 @@ directory, so this works without a running host.`,
 	})
 }
 
-// readCrashes reads the reports of these workers, or all without any.
+// readCrashes reads the reports of these workers, or all reports if workers is empty.
 func (p *program) readCrashes(workers []string) ([]crashes.Report, error) {
 	if p.opts.host != "" {
 		return nil, output.Usagef("crashes reads a data directory: name that with --data-dir, not the host with --host")
@@ -53,7 +53,8 @@ func (p *program) readCrashes(workers []string) ([]crashes.Report, error) {
 	if err != nil || len(workers) == 0 {
 		return all, err
 	}
-	if all = slices.DeleteFunc(all, func(r crashes.Report) bool { return !slices.Contains(workers, r.Worker) }); len(all) == 0 {
+	all = slices.DeleteFunc(all, func(r crashes.Report) bool { return !slices.Contains(workers, r.Worker) })
+	if len(all) == 0 {
 		return nil, withHintOf(errdefs.New(errdefs.WorkerNotFound, "no report of worker %q", workers[0]), "`snakepit crashes` lists them")
 	}
 	return all, nil
@@ -67,7 +68,8 @@ func crashRows(all []crashes.Report) [][]string {
 			tool = r.Calls[0].Tool
 		}
 		if len(r.Stacks) > 0 {
-			for _, f := range (&errdefs.Diagnosis{Stack: r.Stacks[0].Frames}).OwnFrames() {
+			diagnosis := errdefs.Diagnosis{Stack: r.Stacks[0].Frames}
+			for _, f := range diagnosis.OwnFrames() { // the table shows the last of these frames
 				f.File = filepath.Base(f.File)
 				at = f.String()
 			}

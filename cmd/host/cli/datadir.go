@@ -16,7 +16,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// dataDir is the host's data directory: that of the instance, where one is named.
+// dataDir returns the host's data directory. If an instance is named, that is the instance's
+// directory.
 func (p *program) dataDir() (string, error) {
 	c, err := p.location()
 	if err != nil {
@@ -25,8 +26,8 @@ func (p *program) dataDir() (string, error) {
 	return p.dataDirOf(c)
 }
 
-// location reads where the host of the configuration keeps its state: the file of -c, else that of
-// SNAKEPIT_CONFIG.
+// location reads where the host of a configuration keeps its state. The configuration is the file of
+// -c, or else the file of SNAKEPIT_CONFIG.
 func (p *program) location() (*config.Config, error) {
 	file, err := p.configFile(p.opts.config)
 	if err != nil {
@@ -47,8 +48,8 @@ func (p *program) locate(file string) (*config.Config, error) {
 	return c, err
 }
 
-// dataDirOf is the data directory of a host with a configuration, over which the
-// flags go.
+// dataDirOf returns the data directory of a host with the configuration c. The flags --data-dir and
+// --instance override c.
 func (p *program) dataDirOf(c *config.Config) (string, error) {
 	place, err := p.placeOf(c)
 	return place.Dir, err
@@ -59,7 +60,7 @@ func (p *program) placeOf(c *config.Config) (discover.Place, error) {
 	return place, asNoPlace(err)
 }
 
-// baseDir is the data directory before any instance.
+// baseDir returns the data directory without regard to any instance.
 func (p *program) baseDir() (string, error) {
 	c, err := p.location()
 	if err != nil {
@@ -87,7 +88,7 @@ func (p *program) warnOfTildeFolder(dataDir string) {
 		return
 	}
 	_, _ = fmt.Fprintf(p.stderr, "warning: the state is in %s, where an earlier version took ~ for a folder's name: stop the host and move it to %s\n",
-		output.Clean(dataDir), output.Clean(filepath.Join(userfile.Home(p.getenv), below))) // no one reads it any more
+		output.Clean(dataDir), output.Clean(filepath.Join(userfile.Home(p.getenv), below))) // a failed write can't be reported
 }
 
 // instanceName is a flag that takes the name of an instance.

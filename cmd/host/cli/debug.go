@@ -92,7 +92,7 @@ func (p *program) openDebugTerminal(ctx context.Context) (t *debugTerminal, sock
 func relayPdb(ctx context.Context, conn net.Conn, typed *bufio.Reader, out io.Writer) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	context.AfterFunc(ctx, func() { _ = conn.Close() }) // pdb learns of it by EOF
+	context.AfterFunc(ctx, func() { _ = conn.Close() }) // pdb then reads EOF
 	said := bufio.NewReader(conn)
 	for {
 		text, readErr := said.ReadString(0)

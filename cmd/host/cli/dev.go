@@ -73,7 +73,7 @@ func (p *program) printOutcome(what string, err error) {
 	if err != nil {
 		mark, more = "✗", output.ErrorText(p.stderr, err)
 	}
-	_, _ = fmt.Fprintf(p.stderr, "%s %s %s\n%s", time.Now().Format(time.TimeOnly), mark, output.Cell(what), more) // no one reads it any more
+	_, _ = fmt.Fprintf(p.stderr, "%s %s %s\n%s", time.Now().Format(time.TimeOnly), mark, output.Cell(what), more) // a failed write can't be reported
 }
 
 // openPage opens the host's web page in a browser, and leaves the browser running. The page's address

@@ -1,5 +1,5 @@
-// Package cli is the program snakepit: it starts hosts, calls tools on them, and shows their
-// state. Its commands are in cmd/snakepit, and in cmd/host under the name that it had first.
+// Package cli is the program snakepit: it starts hosts, calls tools on them, and shows their state.
+// Its commands are in cmd/snakepit, and in cmd/host under the program's first name.
 //
 // docs/cli.md is its reference. It's generated from the commands, and docs/json.md from
 // the types that they print.
@@ -17,8 +17,8 @@
 //
 // # Concurrency
 //
-// Two goroutines listen for signals, and end before main does. `serve` has one more, which
-// upgrades the host or has it read its configuration again, and at the end one that waits for
-// the second signal. Package top has two. They end before their command does. All else runs in
-// the caller's goroutine.
+// Two goroutines listen for signals, and end before main does. `serve` has one more goroutine, which
+// upgrades the host or has it read its configuration again, and at the end a goroutine that waits for
+// the second signal. Package top has two goroutines. They end before their command does. All else runs
+// in the caller's goroutine.
 package cli

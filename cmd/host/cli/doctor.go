@@ -42,7 +42,7 @@ func (p *program) doctor(ctx context.Context, args []string, fix bool) error {
 			failed = append(failed, f.Check)
 		}
 		if !p.json() {
-			_ = printLines(p.stdout, f.String()) // the exit code still tells
+			_ = printLines(p.stdout, f.String()) // if the write fails, the exit code still gives the result
 		}
 	}}
 	cfg, err := p.project(args)

@@ -27,13 +27,14 @@ func exitCode(err error) int {
 	}
 }
 
-// asCancelled gives a failure that only says that ctx has ended the reason
-// cancelled, in words; other errors stay as they are.
+// asCancelled turns an error that only says that ctx has ended into an error with the reason cancelled
+// and a message for people. Other errors stay as they are.
 func asCancelled(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() == nil || !errors.Is(err, context.Canceled) {
 		return err
 	}
 	e := *errdefs.Of(err)
-	e.Reason, e.Message = errdefs.Cancelled, "the command was cancelled by a signal"
+	e.Reason = errdefs.Cancelled
+	e.Message = "the command was cancelled by a signal"
 	return &e
 }

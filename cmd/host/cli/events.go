@@ -62,12 +62,14 @@ func eventKinds() (all []string) {
 	return all
 }
 
-// checkKinds also writes them as the catalogue does.
+// checkKinds refuses a kind that the catalogue lacks. It also rewrites f.kinds in the catalogue's
+// spelling.
 func (f eventFlags) checkKinds() error {
 	for i, given := range f.kinds {
 		f.kinds[i] = strings.ReplaceAll(strings.ToLower(strings.TrimSpace(given)), "-", "_")
 		if !slices.Contains(eventKinds(), f.kinds[i]) {
-			return output.Usagef("--kind %q is no kind of event: %s", given, cmp.Or(nearest.Hint(f.kinds[i], slices.Values(eventKinds())), "docs/telemetry.md lists them"))
+			hint := nearest.Hint(f.kinds[i], slices.Values(eventKinds()))
+			return output.Usagef("--kind %q is no kind of event: %s", given, cmp.Or(hint, "docs/telemetry.md lists them"))
 		}
 	}
 	return nil
@@ -110,7 +112,7 @@ func (p *program) printEvent(e events.Event) error {
 		return output.JSONLine(p.stdout, e)
 	}
 	parts := []string{cmp.Or(e.Worker, e.Pool), cmp.Or(e.Detail, e.Reason)}
-	if e.Detail == "" { // else it says what the fields have
+	if e.Detail == "" { // a detail would already say what the fields have
 		for _, key := range slices.Sorted(maps.Keys(e.Fields)) {
 			parts = append(parts, fmt.Sprintf("%s=%q", key, e.Fields[key]))
 		}

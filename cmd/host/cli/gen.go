@@ -27,7 +27,11 @@ type generated struct {
 
 func (p *program) genCommand() *cobra.Command {
 	cmd := p.command(&cobra.Command{
-		Use: "gen", Short: "Write a new adapter with its tests", Long: "Write the files of a new project. snakepit gen adapter writes an adapter with its tests.", Example: "  snakepit gen adapter words", Args: cobra.NoArgs,
+		Use:     "gen",
+		Short:   "Write a new adapter with its tests",
+		Long:    "Write the files of a new project. snakepit gen adapter writes an adapter with its tests.",
+		Example: "  snakepit gen adapter words",
+		Args:    cobra.NoArgs,
 	}, func(context.Context, []string) error {
 		return output.Usagef("say what to write: snakepit gen adapter NAME")
 	})
@@ -51,7 +55,8 @@ func (p *program) genCommand() *cobra.Command {
 	return cmd
 }
 
-// generate gives the module a suffix, so that a name like json or class hides nothing of Python's.
+// generate writes a new project into dir. The project's module gets a suffix, so that a name like json
+// or class hides nothing of Python's.
 func generate(dir string) (files []string, err error) {
 	name := filepath.Base(dir)
 	if !projectName.MatchString(name) {
@@ -60,7 +65,12 @@ func generate(dir string) (files []string, err error) {
 	if err := os.Mkdir(dir, 0o777); errors.Is(err, fs.ErrExist) { //nolint:gosec // the umask decides
 		return nil, errdefs.New(errdefs.Exists, "%s is there already: choose another name", dir)
 	}
-	fill := strings.NewReplacer("example_tools", strings.ToLower(strings.ReplaceAll(name, "-", "_"))+"_tools", "example-project", name, ".template", "")
+	moduleName := strings.ToLower(strings.ReplaceAll(name, "-", "_")) + "_tools"
+	fill := strings.NewReplacer(
+		"example_tools", moduleName,
+		"example-project", name,
+		".template", "",
+	)
 	entries, err := template.ReadDir("template")
 	for _, e := range entries {
 		text, _ := template.ReadFile("template/" + e.Name()) // it's embedded

@@ -6,7 +6,8 @@ import (
 )
 
 // hangups decides what SIGHUP means. When the terminal is closed the program ends in order, as after
-// Ctrl-C. Otherwise someone sent it to have the configuration read again, if a host has one.
+// Ctrl-C. Otherwise someone sent it to have the configuration read again, if the host has a
+// configuration file.
 type hangups struct {
 	signals  chan os.Signal
 	stop     chan<- os.Signal
@@ -44,6 +45,6 @@ func (h *hangups) reader() chan<- os.Signal {
 func offer(c chan<- os.Signal, s os.Signal) {
 	select {
 	case c <- s:
-	default: // one like it waits there already
+	default: // a signal already waits in c
 	}
 }

@@ -17,7 +17,7 @@ import (
 func newHangups(stop chan<- os.Signal) *hangups {
 	h := &hangups{signals: make(chan os.Signal, 1), stop: stop, terminal: openTerminal("/dev/tty")}
 	if signal.Ignored(syscall.SIGHUP) {
-		h.stop = nil // offer gives nothing to it
+		h.stop = nil // offer sends nothing to a nil channel
 		h.terminal.close()
 		h.terminal = nil
 		return h
@@ -26,7 +26,7 @@ func newHangups(stop chan<- os.Signal) *hangups {
 	return h
 }
 
-// notify has c get the signals that aren't about the terminal.
+// notify makes c receive each SIGHUP that doesn't come from the closing of the terminal.
 func (h *hangups) notify(c chan<- os.Signal) {
 	h.mu.Lock()
 	h.reread = c
@@ -34,8 +34,8 @@ func (h *hangups) notify(c chan<- os.Signal) {
 	signal.Notify(h.signals, syscall.SIGHUP)
 }
 
-// closeTime is how long after the end of its terminal a program may get the SIGHUP for it, which
-// the shell passes on. A program that has survived it gets later ones from elsewhere.
+// closeTime is how long after the end of its terminal a program may get the SIGHUP for it, which the
+// shell passes on. If the program still runs after that time, a SIGHUP comes from elsewhere.
 const closeTime = 10 * time.Second
 
 // terminal is the program's controlling terminal. Its methods may be called on nil.

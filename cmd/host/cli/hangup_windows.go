@@ -2,7 +2,7 @@ package cli
 
 import "os"
 
-// terminal is needed for a signal that there isn't here.
+// terminal is empty, since Windows has no SIGHUP.
 type terminal struct{}
 
 func (*terminal) closed() bool { return false }

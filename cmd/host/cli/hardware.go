@@ -67,7 +67,8 @@ func (p *program) hardware(ctx context.Context, names []string) error {
 	switch {
 	case p.json():
 		id := h.Identity()
-		h.CPU.Features, h.Notes = output.Filled(h.CPU.Features), output.Filled(h.Notes)
+		h.CPU.Features = output.Filled(h.CPU.Features)
+		h.Notes = output.Filled(h.Notes)
 		return output.JSON(p.stdout, hardwareView{h.Accelerator(), hardwareIdentity{id.String(), id}, selected, h})
 	case selected != "":
 		_, err := fmt.Fprintln(p.stdout, selected)

@@ -12,7 +12,7 @@ import (
 
 // printHelp writes what a command does and how it's used.
 func printHelp(cmd *cobra.Command, _ []string) {
-	_, _ = io.WriteString(cmd.OutOrStdout(), helpText(cmd)) // no one reads it any more
+	_, _ = io.WriteString(cmd.OutOrStdout(), helpText(cmd)) // a failed write can't be reported
 }
 
 func helpText(cmd *cobra.Command) string {
@@ -40,7 +40,7 @@ func helpText(cmd *cobra.Command) string {
 	return b.String()
 }
 
-// flagNames is "--data-dir, --host" and so on.
+// flagNames returns a list like "--data-dir, --host".
 func flagNames(flags *pflag.FlagSet) string {
 	var names []string
 	flags.VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// helpCommand explains the command that it's added to, and those below.
+// helpCommand explains the command that it's added to, and that command's subcommands.
 func (p *program) helpCommand() *cobra.Command {
 	var cmd *cobra.Command
 	cmd = p.command(&cobra.Command{

@@ -9,7 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
-// hostProcess is the process of a host, held so that no other can be meant.
+// hostProcess is the process of a host, held so that no other process with its pid can be signalled.
 type hostProcess struct{ handle *proc.Handle }
 
 // openProcess takes hold of the process that a record names. It fails with proc.ErrGone if that

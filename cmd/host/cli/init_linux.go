@@ -36,7 +36,7 @@ func runAsInit() int {
 		Env: os.Environ(), Files: []uintptr{0, 1, 2},
 	})
 	if err != nil {
-		_, _ = fmt.Fprintf(os.Stderr, "snakepit: run below the first process: %v\n", err) // there is no other place for it
+		_, _ = fmt.Fprintf(os.Stderr, "snakepit: run below the first process: %v\n", err) // a failed write can't be reported
 		return 1
 	}
 	ended := make(chan struct{})
@@ -48,8 +48,8 @@ func runAsInit() int {
 	return code
 }
 
-// forwardedSignals are the signals for the program. It gets an interrupt from the terminal
-// by itself.
+// forwardedSignals are the signals for the program. On a terminal the program gets an interrupt
+// directly, so SIGINT and SIGQUIT are left out there.
 func forwardedSignals() []os.Signal {
 	all := []os.Signal{unix.SIGTERM, unix.SIGHUP, unix.SIGUSR2}
 	if !term.IsTerminal(0) {
@@ -78,7 +78,7 @@ func (r *reaper) reap() int {
 	for {
 		err := unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOWAIT, nil)
 		if err != nil && !errors.Is(err, unix.EINTR) {
-			return 1 // no children: it can't be
+			return 1 // there are no children, which can't happen while the program runs
 		}
 		if code, over := r.reapAll(); over {
 			return code
@@ -101,7 +101,8 @@ func (r *reaper) reapAll() (code int, over bool) {
 		if pid != r.main {
 			continue
 		}
-		if r.main = findSuccessor(); r.main == 0 {
+		r.main = findSuccessor()
+		if r.main == 0 {
 			return exitCodeOf(status), true
 		}
 	}
@@ -114,8 +115,8 @@ func exitCodeOf(status unix.WaitStatus) int {
 	return status.ExitStatus()
 }
 
-// findSuccessor finds the process that took over from a program that has ended: a child
-// with the same command line. Zero: there is none.
+// findSuccessor finds the process that took over from a program that has ended: a child with the same
+// command line. The result is zero if there is no such process.
 func findSuccessor() int {
 	all, err := proc.All()
 	if err != nil {

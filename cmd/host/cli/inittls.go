@@ -50,7 +50,7 @@ authority yet, it's created first.`,
 	return cmd
 }
 
-// tlsClient is a client that gets a certificate; the zero value: none does.
+// tlsClient is a client that gets a certificate. The zero value stands for no client.
 type tlsClient struct {
 	name string
 	role link.Role
@@ -72,7 +72,7 @@ func newClient(client, operator string) (tlsClient, error) {
 	return c, nil
 }
 
-// clientName is what may name a client: its folder is called so, too.
+// clientName matches the valid names of a client. The client's folder has the same name.
 func clientName() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$`) }
 
 // tlsResult is what init-tls has made.
@@ -90,7 +90,8 @@ func (p *program) initTLS(dir string, client tlsClient) error {
 		return err
 	}
 	made := tlsResult{Dir: dir, Files: []string{}}
-	a, err := made.authority(client.name != "")
+	mayExist := client.name != ""
+	a, err := made.authority(mayExist)
 	if err != nil {
 		return err
 	}
@@ -118,15 +119,16 @@ func (p *program) tlsDir(named string) (string, error) {
 	return dir, nil
 }
 
-// authority creates an authority. If there is one already, it's opened if may is set.
-func (m *tlsResult) authority(may bool) (*link.Authority, error) {
+// authority creates an authority. If an authority exists already, authority opens it if mayExist is
+// true, and fails otherwise.
+func (m *tlsResult) authority(mayExist bool) (*link.Authority, error) {
 	a, err := link.NewAuthority(m.Dir, "snakepit cluster")
 	if err == nil {
 		m.Authority = true
 		m.Files = append(m.Files, filepath.Join(m.Dir, "ca.pem"), filepath.Join(m.Dir, "ca-key.pem"))
 		return a, nil
 	}
-	if errdefs.ReasonOf(err) == errdefs.Exists && may {
+	if errdefs.ReasonOf(err) == errdefs.Exists && mayExist {
 		return link.OpenAuthority(m.Dir)
 	}
 	if errdefs.ReasonOf(err) == errdefs.Exists && !link.HasAuthority(m.Dir) {
@@ -143,7 +145,8 @@ func (m *tlsResult) authority(may bool) (*link.Authority, error) {
 }
 
 func (m *tlsResult) client(a *link.Authority, c tlsClient) error {
-	m.ClientDir, m.Role = filepath.Join(m.Dir, "clients", c.name), c.role.String()
+	m.ClientDir = filepath.Join(m.Dir, "clients", c.name)
+	m.Role = c.role.String()
 	files, err := a.IssueClientAs(m.ClientDir, c.name, c.role)
 	m.Files = append(m.Files, files.Authority, files.Certificate, files.Key)
 	return err

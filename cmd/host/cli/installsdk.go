@@ -44,7 +44,7 @@ replaced by this program too.`,
 // that name is ./help.
 func oneEnvironment(cmd *cobra.Command, args []string) error {
 	if len(args) == 1 && args[0] == "help" {
-		return errors.New("help is no environment") // and gives the help
+		return errors.New("help is no environment") // orHelp turns this error into the help
 	}
 	return cobra.MaximumNArgs(1)(cmd, args)
 }

@@ -19,7 +19,7 @@ import (
 // jsonOutput is a JSON document that a command prints with -o json. docs/json.md is
 // generated from its type: the tag doc of a field has its sentence.
 type jsonOutput struct {
-	when  string // when the command prints this one; empty: always
+	when  string // when the command prints this document; empty: always
 	value any    // of the type that is printed
 	lines bool   // one document a line
 }
@@ -91,8 +91,8 @@ func jsonOutputs() map[string][]jsonOutput {
 	}
 }
 
-// jsonFields is where docs/json.md describes what a command prints; empty: it prints
-// no JSON of its own.
+// jsonFields returns the place in docs/json.md that describes what a command prints. The result is
+// empty if the command prints no JSON of its own.
 func jsonFields(cmd *cobra.Command) string {
 	path := cmd.CommandPath()
 	if _, ok := jsonOutputs()[strings.TrimPrefix(path, cmd.Root().Name()+" ")]; !ok {

@@ -18,7 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/userfile"
 )
 
-// settings are the knobs without a file: what the environment and --set have.
+// settings returns the knobs that the environment and --set give, without a file.
 func (p *program) settings() (*config.Config, error) { return p.configuration("", hostFlags{}) }
 
 // hostFlags are the flags of commands that start a host.
@@ -32,8 +32,8 @@ type hostFlags struct {
 	dev     func(*backend.LaunchOptions, *config.Config) // changes the host of serve; may be nil
 }
 
-// configuration is what a file, the environment and the flags say. What is wrong
-// with the flags alone is wrong usage.
+// configuration loads what a file, the environment and the flags say. If only flags are at fault, the
+// error is a usage error.
 func (p *program) configuration(file string, f hostFlags) (*config.Config, error) {
 	src := config.Sources{File: file, Environ: p.environ(), Home: userfile.Home(p.getenv)}
 	if file != "" {
@@ -53,13 +53,14 @@ func (p *program) configuration(file string, f hostFlags) (*config.Config, error
 	src.Flags = append(src.Flags, f.cluster.knobs()...)
 	c, err := config.Load(src)
 	faults := config.FaultsIn(err)
-	if len(faults) > 0 && !slices.ContainsFunc(faults, func(f config.Fault) bool { return f.Origin.Kind != config.FromFlag }) {
+	otherThanFlags := slices.ContainsFunc(faults, func(f config.Fault) bool { return f.Origin.Kind != config.FromFlag })
+	if len(faults) > 0 && !otherThanFlags {
 		return nil, output.AsUsage(err)
 	}
 	return c, err
 }
 
-// setFlags are the knobs of --set.
+// setFlags returns the knobs of --set.
 func (p *program) setFlags() []config.Flag {
 	var all []config.Flag
 	for _, pair := range p.opts.set {
@@ -84,8 +85,8 @@ func readConfig(file string) ([]byte, error) {
 	return arguments.ReadBounded(f, file)
 }
 
-// refusePipe refuses what can't be read again. It opens nothing: that would wait for a pipe's
-// writer, and no signal could end it.
+// refusePipe refuses what can't be read again. It opens nothing: that would wait for a pipe's writer,
+// and no signal could end that wait.
 func refusePipe(file string) error {
 	if st, err := os.Stat(file); err == nil && !st.Mode().IsRegular() {
 		return output.Usagef("configuration %s: want a file, which can be read again", file)

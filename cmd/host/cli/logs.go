@@ -80,7 +80,8 @@ func (p *program) logs(ctx context.Context, dir string, workers []string, l logR
 	})
 }
 
-// logPrinter prints lines as they are into a file. Elsewhere they mustn't drive a terminal.
+// logPrinter returns a function that prints one line. A file gets the line as it is. Where the output
+// may reach a terminal, the line is cleaned, so that it can't drive the terminal.
 func (p *program) logPrinter(prefixed bool) func(worker string, line []byte) error {
 	shown := output.MayReachTerminal(p.stdout)
 	return func(worker string, line []byte) error {
@@ -110,7 +111,7 @@ func checkLog(dir, worker string) error {
 	return missing
 }
 
-// logFiles are the logs that there are, those that are written to the latest last.
+// logFiles returns the paths of the logs in dir, with the most recently written log last.
 func logFiles(dir string) []string {
 	written := map[string]time.Time{}
 	for _, name := range logNames(dir) {
@@ -170,13 +171,13 @@ func (l logReader) run(ctx context.Context, list func() []string) error {
 		select {
 		case <-every.C:
 		case <-ctx.Done():
-			return nil // that's how one leaves
+			return nil // Ctrl-C is the usual way to end --follow
 		}
 	}
 }
 
-// look shows what is new: in the logs that are open, one of which may just have been
-// put aside, and then in the others.
+// look shows the new lines. It begins with the open logs, since one of them may just have been put
+// aside, and then opens the other logs.
 func (l logReader) look(open map[string]*openLog, paths []string, first bool) error {
 	for _, path := range slices.Sorted(maps.Keys(open)) {
 		if err := open[path].rest(l.show); err != nil {
@@ -195,11 +196,13 @@ func (l logReader) look(open map[string]*openLog, paths []string, first bool) er
 	return nil
 }
 
-// begin shows the end of what is there already; of a log that came later, all is new.
+// begin shows the last lines of a log that is there at the first look. It shows all lines of a log
+// that came later.
 func (l logReader) begin(o *openLog, first bool) error {
 	var last [][]byte
 	keep := func(_ string, line []byte) error {
-		if last = append(last, bytes.Clone(line)); l.lines > 0 && first && len(last) > l.lines {
+		last = append(last, bytes.Clone(line))
+		if l.lines > 0 && first && len(last) > l.lines {
 			last = last[1:]
 		}
 		return nil
@@ -254,8 +257,8 @@ func (o *openLog) rest(show func(string, []byte) error) error {
 	}
 }
 
-// earlier reads the file before this one. This one is opened first: if it's put aside
-// meanwhile, it's the file before.
+// earlier reads the file that was put aside before the current file. The current file is opened first.
+// If it's put aside meanwhile, both are the same file, and earlier reads nothing.
 func (o *openLog) earlier(show func(string, []byte) error) error {
 	old := &openLog{path: o.path + ".1", worker: o.worker}
 	defer old.close()
@@ -276,7 +279,8 @@ func (o *openLog) open() bool {
 	if err != nil {
 		return false // removed, or between two names
 	}
-	o.file, o.reader = f, bufio.NewReader(f)
+	o.file = f
+	o.reader = bufio.NewReader(f)
 	return true
 }
 

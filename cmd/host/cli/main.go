@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// Main runs the program: the process's arguments, streams and signals are its own. It returns
-// the exit code.
+// Main runs the program: it takes over the process's arguments, streams and signals. It returns the
+// exit code.
 func Main() int {
 	if isInit() {
 		return runAsInit()
@@ -52,7 +52,7 @@ func start() int {
 	return code
 }
 
-// relay turns the first signal into cancel and the second into a closed force.
+// relay calls cancel at the first signal, and closes force at the second signal.
 func relay(stop <-chan os.Signal, ended <-chan struct{}, cancel context.CancelFunc, force chan<- struct{}) {
 	for _, act := range []func(){cancel, func() { close(force) }} {
 		select {

@@ -62,7 +62,8 @@ func (p *program) moveSession(ctx context.Context, h backend.Node, session, word
 	if err != nil {
 		return asCancelled(ctx, unmoved(err, &c))
 	}
-	return p.printMoved(session, nodeName(&c, from), nodeName(&c, to.ID), from != to.ID)
+	moved := from != to.ID
+	return p.printMoved(session, nodeName(&c, from), nodeName(&c, to.ID), moved)
 }
 
 // movedSession is what `sessions move` has done.
@@ -94,7 +95,8 @@ func nodeName(c *members.Cluster, id string) string {
 	return id
 }
 
-// unmoved is why a session wasn't moved, with the names of nodes and what to do.
+// unmoved rewords the error of a session that wasn't moved. It adds the names of nodes, and what to
+// do.
 func unmoved(err error, c *members.Cluster) error {
 	var e *errdefs.Error
 	if !errors.As(err, &e) {
@@ -113,10 +115,11 @@ func unmoved(err error, c *members.Cluster) error {
 		}
 	}
 	if out.Hint == "" {
-		out.Hint = map[errdefs.Reason]string{
+		hints := map[errdefs.Reason]string{
 			errdefs.Deadline:        "calls of the session are still running: wait longer with --timeout",
 			errdefs.HostUnreachable: "`snakepit cluster status` shows the nodes that answer, `snakepit sessions` which node has a session",
-		}[out.Reason]
+		}
+		out.Hint = hints[out.Reason]
 	}
 	return &out
 }

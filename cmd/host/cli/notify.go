@@ -12,13 +12,13 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 )
 
-// notifier talks to the service manager that started the host and wants to be told how it is, in the
-// way of sd_notify(3). The zero value is none: its methods do nothing. What can't be told is
-// noted on stderr, and the host goes on.
+// notifier talks to the service manager that started the host and wants to know the host's state, in
+// the way of sd_notify(3). The zero value stands for no service manager, and its methods do nothing.
+// What can't be told is noted on stderr, and the host goes on.
 type notifier struct {
 	send     func(message []byte) error
-	watchdog time.Duration // how long it waits for a sign of life; zero: for ever
-	ownPIDs  bool          // our pids mean nothing to it
+	watchdog time.Duration // how long the manager waits for a sign of life; zero: for ever
+	ownPIDs  bool          // this process's pids mean nothing to the manager
 	stderr   io.Writer
 }
 
@@ -37,7 +37,7 @@ func (p *program) serviceManager() notifier {
 	return m
 }
 
-// maxWatchdog is so long that a watchdog isn't one any more.
+// maxWatchdog is the time from which a watchdog is too slow to count, and is ignored.
 const maxWatchdog = 365 * 24 * time.Hour
 
 // tell sends the fields of one message, such as READY=1.
@@ -46,14 +46,14 @@ func (m notifier) tell(fields ...string) {
 		return
 	}
 	if err := m.send([]byte(strings.Join(fields, "\n"))); err != nil {
-		_, _ = fmt.Fprintf(m.stderr, "snakepit: the service manager wasn't told %s: %s\n", fields[0], output.Clean(err.Error())) // no one reads it any more
+		_, _ = fmt.Fprintf(m.stderr, "snakepit: the service manager wasn't told %s: %s\n", fields[0], output.Clean(err.Error())) // a failed write can't be reported
 	}
 }
 
 // ready says that the host serves.
 func (m notifier) ready(pid int) { m.tell(m.withPID(pid, "READY=1", "STATUS=")...) }
 
-// handOver says which process is the service's main one from now on.
+// handOver says which process is the service's main process from now on.
 func (m notifier) handOver(pid int) { m.tell(m.withPID(pid)...) }
 
 func (m notifier) withPID(pid int, fields ...string) []string {
@@ -63,8 +63,8 @@ func (m notifier) withPID(pid int, fields ...string) []string {
 	return append(fields, "MAINPID="+strconv.Itoa(pid))
 }
 
-// reloading says that the host changes, for as long as that may take. It ends with ready or
-// reloaded, here or in the host's successor.
+// reloading says that the host changes, and that the change may take atMost. The change ends with
+// ready or reloaded, here or in the host's successor.
 func (m notifier) reloading(atMost time.Duration) {
 	m.tell("RELOADING=1", "MONOTONIC_USEC="+monotonic(), extension(atMost))
 }
@@ -97,7 +97,7 @@ const stopMargin = 15 * time.Second
 // stopTime is how long a host may take to stop.
 func stopTime(c *config.Config) time.Duration { return c.ShutdownTimeout + cancelGrace(c) + stopMargin }
 
-// startTime is how long a host may take to start: every worker after the other.
+// startTime is how long a host may take to start, if its workers start one after the other.
 func startTime(c *config.Config) time.Duration {
 	all := stopMargin
 	for _, pool := range c.Pools {

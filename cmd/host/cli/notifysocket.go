@@ -9,7 +9,7 @@ import (
 )
 
 // notifySocket sends one message to the address in NOTIFY_SOCKET: a path, @NAME for an abstract
-// socket, or vsock:CID:PORT for the machine that runs this virtual one.
+// socket, or vsock:CID:PORT for the machine that runs this virtual machine.
 func notifySocket(address string, message []byte) error {
 	if strings.HasPrefix(address, "vsock") {
 		return notifyVsock(address, message)
@@ -17,7 +17,7 @@ func notifySocket(address string, message []byte) error {
 	if !strings.HasPrefix(address, "/") && !strings.HasPrefix(address, "@") {
 		return errdefs.New(errdefs.InvalidConfig, "NOTIFY_SOCKET=%s is no address that this program knows", address)
 	}
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: address, Net: "unixgram"}) // it knows the @
+	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: address, Net: "unixgram"}) // DialUnix understands the @
 	if err != nil {
 		return fmt.Errorf("connect to NOTIFY_SOCKET: %w", err)
 	}

@@ -125,7 +125,7 @@ func (p *program) poolsSet(ctx context.Context, h backend.OverrideStore, pool st
 	return err
 }
 
-// pairsText is "max_size=6 pool_size=2".
+// pairsText returns a text like "max_size=6 pool_size=2".
 func pairsText(knobs map[string]string) string {
 	var pairs []string
 	for _, knob := range slices.Sorted(maps.Keys(knobs)) {
@@ -173,7 +173,7 @@ func printOverrides(w io.Writer, list []backend.PoolOverride) error {
 	return output.Table(w, rows)
 }
 
-// printOverridden says of each pool which of its knobs aren't its own configuration's.
+// printOverridden says of each pool which of its knobs are set by `pools set`.
 func printOverridden(w io.Writer, pools []backend.PoolStatus) error {
 	for _, pool := range pools {
 		if len(pool.Overrides) == 0 {
@@ -199,7 +199,7 @@ func (p *program) completeOverride(cmd *cobra.Command, args []string, word strin
 	}), directive
 }
 
-// completeOverridden completes what is set: its pools, then the knobs of one.
+// completeOverridden completes a pool that has overrides, and then that pool's overridden knobs.
 func (p *program) completeOverridden(cmd *cobra.Command, args []string, word string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	var found []cobra.Completion
 	p.onLive(cmd, func(ctx context.Context, e backend.Host) error {

@@ -35,7 +35,7 @@ func (p *program) file(name string) (string, error) {
 	return path, nil
 }
 
-// folder is file for the path of a folder.
+// folder is like file, but for the path of a folder.
 func (p *program) folder(name string) (string, error) {
 	path, err := userfile.ExpandFolder(name, userfile.Home(p.getenv))
 	if err != nil {

@@ -55,8 +55,11 @@ func (p *program) pools(ctx context.Context, e backend.Host, names []string, eve
 	if p.json() {
 		return output.JSON(p.stdout, withoutNulls(list))
 	}
-	if err := printPools(p.stdout, list, time.Now()); err != nil || !events {
+	if err := printPools(p.stdout, list, time.Now()); err != nil {
 		return err
+	}
+	if !events {
+		return nil
 	}
 	return printEvents(p.stdout, list)
 }

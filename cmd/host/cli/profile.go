@@ -58,10 +58,13 @@ func (p *program) profile(ctx context.Context, h backend.Inspector, worker strin
 	if err := os.WriteFile(file, graph.SVG(worker+": "+summary), 0o600); err != nil {
 		return err
 	}
+	var printErr error
 	if p.json() {
-		return cmp.Or(output.JSON(p.stdout, profileResult{file, sampled.Seconds(), graph.Total().Seconds()}), output.UnlessDone(ctx, err))
+		printErr = output.JSON(p.stdout, profileResult{file, sampled.Seconds(), graph.Total().Seconds()})
+	} else {
+		printErr = printLines(p.stdout, "wrote "+file+": "+summary+"\n")
 	}
-	return cmp.Or(printLines(p.stdout, "wrote "+file+": "+summary+"\n"), output.UnlessDone(ctx, err))
+	return cmp.Or(printErr, output.UnlessDone(ctx, err))
 }
 
 // sample asks for a second at a time, so that the worker stops sampling soon after this command ends.

@@ -34,13 +34,13 @@ type program struct {
 	offline        offline // what is done to the data directory of a stopped host
 
 	printed  toolOutput              // what the tools of call's own host print; nil: there's no such host
-	terminal *debugTerminal          // nil: no breakpoint gets one
+	terminal *debugTerminal          // for pdb at a breakpoint; nil: there is none
 	onReady  func(backend.LocalHost) // called when serve has said that it's ready; may be nil
 	opts     options
 	started  bool           // a command's own code has run, so the command line was right
 	anyHost  bool           // the command may talk to a host that nobody has named
-	calling  bool           // but only if no other one can be meant: it runs a tool
-	found    *discover.Host // it does; nil: it doesn't
+	calling  bool           // the command runs a tool, so anyHost holds only if no other host can be meant
+	found    *discover.Host // the unnamed host that the command talks to; nil: there is none
 }
 
 // options are the flags of every command.
@@ -54,7 +54,19 @@ type options struct {
 }
 
 func newProgram(stdin io.Reader, stdout, stderr io.Writer) *program {
-	return &program{stdin: stdin, stdout: stdout, stderr: stderr, getenv: os.Getenv, environ: os.Environ, hangups: func(chan<- os.Signal) {}, dial: backend.Dial, launch: backend.Launch, runCleanup: embed.Cleanup, detect: hardware.New().Detect, offline: offlineHosts{}}
+	return &program{
+		stdin:      stdin,
+		stdout:     stdout,
+		stderr:     stderr,
+		getenv:     os.Getenv,
+		environ:    os.Environ,
+		hangups:    func(chan<- os.Signal) {},
+		dial:       backend.Dial,
+		launch:     backend.Launch,
+		runCleanup: embed.Cleanup,
+		detect:     hardware.New().Detect,
+		offline:    offlineHosts{},
+	}
 }
 
 // run runs one command line and returns the exit code. When ctx is done a call is
@@ -86,8 +98,8 @@ func (p *program) usage(cmd *cobra.Command, err error) error {
 	return output.AsUsage(errors.New(text))
 }
 
-// wantsJSON also looks at the words themselves: flags behind a wrong one were
-// never read.
+// wantsJSON reports whether the command line asks for JSON. It also looks at the words themselves,
+// since cobra never reads the flags behind a wrong flag.
 func (p *program) wantsJSON(args []string) bool {
 	if p.opts.output != "" && p.started {
 		return p.opts.output == outputJSON
@@ -139,11 +151,42 @@ failed, and 2 if the command line is wrong.`,
 	root.SetFlagErrorFunc(explainFlag)
 	p.addGlobalFlags(root)
 	p.runAlone(root)
-	root.AddCommand(p.findsOnlyHost(p.callCommand()), p.findsOnlyHost(p.resultCommand()), p.findsOnlyHost(p.benchCommand()), p.serveCommand(), p.stopCommand(), p.findsOnlyHost(p.statusCommand()), p.findsOnlyHost(p.poolsCommand()),
-		p.findsOnlyHost(p.workersCommand()), p.findsOnlyHost(p.sessionsCommand()), p.findsOnlyHost(p.topCommand()), p.logsCommand(), p.findsOnlyHost(p.eventsCommand()), p.findsOnlyHost(p.toolsCommand()),
-		p.findsOnlyHost(p.stackCommand()), p.findsOnlyHost(p.profileCommand()), p.crashesCommand(), p.findsOnlyHost(p.mcpCommand()), p.accessTokenCommand(),
-		p.reloadCommand(), p.drainCommand(), p.killCommand(), p.upgradeCommand(), p.clusterCommand(), p.configCommand(), p.cleanupCommand(), p.hardwareCommand(),
-		p.setupCommand(), p.doctorCommand(), p.genCommand(), p.devCommand(), p.installSDKCommand(), p.versionCommand(), p.completionCommand(), help)
+	root.AddCommand(
+		p.findsOnlyHost(p.callCommand()),
+		p.findsOnlyHost(p.resultCommand()),
+		p.findsOnlyHost(p.benchCommand()),
+		p.serveCommand(),
+		p.stopCommand(),
+		p.findsOnlyHost(p.statusCommand()),
+		p.findsOnlyHost(p.poolsCommand()),
+		p.findsOnlyHost(p.workersCommand()),
+		p.findsOnlyHost(p.sessionsCommand()),
+		p.findsOnlyHost(p.topCommand()),
+		p.logsCommand(),
+		p.findsOnlyHost(p.eventsCommand()),
+		p.findsOnlyHost(p.toolsCommand()),
+		p.findsOnlyHost(p.stackCommand()),
+		p.findsOnlyHost(p.profileCommand()),
+		p.crashesCommand(),
+		p.findsOnlyHost(p.mcpCommand()),
+		p.accessTokenCommand(),
+		p.reloadCommand(),
+		p.drainCommand(),
+		p.killCommand(),
+		p.upgradeCommand(),
+		p.clusterCommand(),
+		p.configCommand(),
+		p.cleanupCommand(),
+		p.hardwareCommand(),
+		p.setupCommand(),
+		p.doctorCommand(),
+		p.genCommand(),
+		p.devCommand(),
+		p.installSDKCommand(),
+		p.versionCommand(),
+		p.completionCommand(),
+		help,
+	)
 	return root
 }
 
@@ -163,8 +206,8 @@ func (p *program) addGlobalFlags(root *cobra.Command) {
 	complete(root, "set", completeKnob)
 }
 
-// command makes a subcommand of its parts. The error of its code is a failure,
-// whatever came before it is wrong usage.
+// command makes a subcommand of cmd and run. An error of run is a failure. Any error that comes before
+// run begins is wrong usage.
 func (p *program) command(cmd *cobra.Command, run func(ctx context.Context, args []string) error) *cobra.Command {
 	cmd.Flags().SortFlags = false
 	cmd.DisableFlagsInUseLine = true
@@ -176,7 +219,7 @@ func (p *program) command(cmd *cobra.Command, run func(ctx context.Context, args
 	return cmd
 }
 
-// complete gives a flag its completion. It can't fail: the flag is there and has none.
+// complete gives a flag its completion. It can't fail: the flag exists, and has no completion yet.
 func complete(cmd *cobra.Command, flag string, f cobra.CompletionFunc) {
 	_ = cmd.RegisterFlagCompletionFunc(flag, f)
 }

@@ -31,7 +31,7 @@ var (
 	_ pflag.Value = (*availability)(nil)
 )
 
-// priorities are their names, from PriorityLow on.
+// priorities returns the names of the priorities, from PriorityLow on.
 func priorities() []string { return []string{"low", "normal", "high"} }
 
 func affinities() []string {
@@ -56,7 +56,7 @@ func (p *priority) Set(text string) error {
 	return nil
 }
 
-// affinity is a flag that takes one by its name.
+// affinity is a flag that takes an affinity by its name.
 type affinity host.Affinity
 
 func (a *affinity) Type() string   { return "affinity" }
@@ -70,7 +70,7 @@ func (a *affinity) Set(text string) error {
 	return nil
 }
 
-// availability is a flag that takes one by its name.
+// availability is a flag that takes an availability by its name.
 type availability host.Availability
 
 func availabilities() []string {

@@ -55,7 +55,7 @@ type rebalanceOptions struct {
 	timeout time.Duration
 }
 
-// rebalanceResult is what came of it, as `cluster rebalance` shows it.
+// rebalanceResult is the outcome of a rebalancing, as `cluster rebalance` shows it.
 type rebalanceResult struct {
 	Pool    string           `json:"pool" doc:"the pool that --pool named; empty: all"`
 	DryRun  bool             `json:"dry_run" doc:"nothing was moved"`
@@ -68,7 +68,7 @@ type rebalanceResult struct {
 	LeftOut []excludedNode   `json:"left_out" doc:"nodes that take no part"`
 
 	cluster *members.Cluster
-	planned bool // it's known what is to be done
+	planned bool // the host has sent its plan
 }
 
 type sessionMove struct {
@@ -116,8 +116,8 @@ func (p *program) rebalance(ctx context.Context, h backend.Node, o rebalanceOpti
 		err = asCancelled(ctx, unmoved(err, &c))
 	}
 	if r.planned {
-		if failed := p.printRebalanced(r); failed != nil {
-			return failed
+		if printErr := p.printRebalanced(r); printErr != nil {
+			return printErr
 		}
 	}
 	if err == nil {
@@ -129,7 +129,8 @@ func (p *program) rebalance(ctx context.Context, h backend.Node, o rebalanceOpti
 // add takes the next message of the host.
 func (r *rebalanceResult) add(w *snakepitv1.ClusterRebalanceResponse) {
 	if plan := w.GetPlan(); plan != nil {
-		r.planned, r.Planned = true, int(plan.GetMoves()) //nolint:gosec // no host has so many
+		r.planned = true
+		r.Planned = int(plan.GetMoves()) //nolint:gosec // no host has so many
 		for _, k := range plan.GetKept() {
 			why := "never leave"
 			if k.GetNoRoom() {
@@ -155,7 +156,9 @@ func (r *rebalanceResult) moveOf(s *snakepitv1.ClusterShift) sessionMove {
 		return one
 	}
 	e := errdefs.Of(unmoved(errdefs.FromProto(s.GetError()), r.cluster))
-	one.State, one.Reason, one.Message = "stayed", string(e.Reason), e.Message
+	one.State = "stayed"
+	one.Reason = string(e.Reason)
+	one.Message = e.Message
 	if e.Reason == errdefs.SessionNotFound || e.Reason == errdefs.SessionExpired {
 		one.State = "ended"
 	}
@@ -182,7 +185,8 @@ func (r *rebalanceResult) countMoves() {
 
 func (r *rebalanceResult) unfinished() int { return max(r.Planned-len(r.Moves), 0) }
 
-// failure is for the exit code: the summary has said why.
+// failure returns an error if a move has failed. The error is for the exit code, since the summary has
+// already given the reasons.
 func (r *rebalanceResult) failure() error {
 	failed := filter(r.Moves, func(m sessionMove) bool { return m.State == "stayed" })
 	if len(failed) == 0 {
@@ -215,7 +219,8 @@ func (p *program) printRebalanced(r *rebalanceResult) error {
 	return err
 }
 
-// summary is "12 sessions moved, 3 stayed: 2 never leave n1; 1 deadline (session a: …)".
+// summary returns a line like "12 sessions moved, 3 stayed: 2 never leave n1; 1 deadline (session a:
+// …)".
 func (r *rebalanceResult) summary() string {
 	did, moved, stayed := "moved", r.Moved, "stayed"
 	if r.DryRun {
@@ -237,7 +242,7 @@ func (r *rebalanceResult) summary() string {
 	return text
 }
 
-// reasons say why sessions stayed, those of one kind together.
+// reasons says why sessions stayed. Sessions with the same reason share an entry.
 func (r *rebalanceResult) reasons() (all []string) {
 	for _, k := range r.Kept {
 		if k.Why == "no room" {

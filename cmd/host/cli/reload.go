@@ -52,7 +52,7 @@ serving, and the exit code is 1.`,
 }
 
 func (p *program) reload(ctx context.Context, e backend.Host, pool string) error {
-	var pools []backend.ReloadStep // as far as each has come
+	var pools []backend.ReloadStep // the latest step of each pool
 	err := e.Reload(ctx, pool, func(s backend.ReloadStep) {
 		if len(pools) == 0 || pools[len(pools)-1].Pool != s.Pool {
 			pools = append(pools, s)

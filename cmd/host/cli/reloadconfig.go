@@ -33,7 +33,7 @@ func (p *program) reloadConfig(ctx context.Context, e backend.Host) error {
 	return err
 }
 
-// printReload prints a line for each change, and what is in the way of others.
+// printReload prints a line for each change, and for each warning and each pool that failed.
 func printReload(w io.Writer, r backend.ConfigReload) error {
 	if len(r.Changes) == 0 {
 		if _, err := fmt.Fprintln(w, "nothing has changed"); err != nil {
@@ -90,7 +90,7 @@ func (p *program) reloadAfterHangup(ctx context.Context, h backend.LocalHost) er
 	case err != nil:
 		output.PrintError(p.stderr, err, p.json())
 	case p.json():
-		_ = output.JSON(p.stderr, hangupReload{r.Listed()}) // no one reads it any more
+		_ = output.JSON(p.stderr, hangupReload{r.Listed()}) // a failed write can't be reported
 	default:
 		_ = printReload(p.stderr, r) // as above
 	}

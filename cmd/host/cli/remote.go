@@ -14,18 +14,20 @@ func unreachable(err error, target string) error {
 	if target == "" || !errors.As(err, &e) || e.Reason != errdefs.HostUnreachable || e.Where != (errdefs.Where{}) {
 		return err
 	}
-	gone := noHost("no host answers at %s: %s", target, rootCause(e.Message))
+	why := rootCause(e.Message)
+	gone := noHost("no host answers at %s: %s", target, why)
 	gone.MayHaveRun = e.MayHaveRun
-	if rootCause(e.Message) == "permission denied" {
+	if why == "permission denied" {
 		gone.Hint = "this user can't open the socket: the host's knobs socket, socket_group and socket_mode say who can"
 	}
-	if why := rootCause(e.Message); (why == "EOF" || why == "connection reset by peer") && !ofSocket(target) {
+	hungUp := why == "EOF" || why == "connection reset by peer"
+	if hungUp && !ofSocket(target) {
 		gone.Hint = "a node with TLS needs a client's certificate: --set tls_dir=DIR, or SNAKEPIT_TLS_DIR, names a folder made by `snakepit cluster init-tls --client`"
 	}
 	return gone
 }
 
-// rootCause is the root of a message that names each layer it came through.
+// rootCause returns the last part of a message that names each layer it came through.
 func rootCause(message string) string {
 	if i := strings.LastIndex(message, ": "); i >= 0 {
 		message = message[i+2:]

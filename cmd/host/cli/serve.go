@@ -135,7 +135,8 @@ func (p *program) runHost(ctx context.Context, l backend.LaunchOptions, c *confi
 		return err
 	}
 	life.started(h)
-	err = serving{program: p, host: h, manager: m, config: c}.untilDone(ctx, reread)
+	s := serving{program: p, host: h, manager: m, config: c}
+	err = s.untilDone(ctx, reread)
 	closeErr := h.Close()
 	if err == nil {
 		err = closeErr // a host that has ended by itself gives the same error twice
@@ -143,7 +144,8 @@ func (p *program) runHost(ctx context.Context, l backend.LaunchOptions, c *confi
 	return err
 }
 
-// newLaunch is what serve and call ask of a host of their own.
+// newLaunch returns the options with which a command starts a host of its own, and that host's
+// configuration.
 func (p *program) newLaunch(f hostFlags) (backend.LaunchOptions, *config.Config, error) {
 	if f.workers < 0 {
 		return backend.LaunchOptions{}, nil, output.Usagef("--workers %d: want a positive number", f.workers)
@@ -174,7 +176,7 @@ func (p *program) warn(c *config.Config) {
 		return
 	}
 	for _, w := range c.Warnings {
-		_ = printWarning(p.stderr, viewFault(config.Fault(w))) // no one reads it any more
+		_ = printWarning(p.stderr, viewFault(config.Fault(w))) // a failed write can't be reported
 	}
 }
 
@@ -187,8 +189,8 @@ type serving struct {
 	config  *config.Config // the configuration with which the host started
 }
 
-// untilDone says that the host is ready and drains it once ctx is done. The error is the
-// host's, where it ended by itself.
+// untilDone says that the host is ready and drains it once ctx is done. If the host ends by itself,
+// untilDone returns the host's error.
 func (s serving) untilDone(ctx context.Context, reread <-chan os.Signal) error {
 	st, err := s.host.Status(ctx)
 	if err == nil {

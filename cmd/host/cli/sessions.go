@@ -49,7 +49,7 @@ func (p *program) sessions(ctx context.Context, e backend.Host, pool string) err
 	return printSessions(p.stdout, list, time.Now())
 }
 
-// byNodeName calls nodes as people do: a session's owner is an id.
+// byNodeName replaces the id of each session's node by the name that people know.
 func byNodeName(ctx context.Context, e backend.Host, list []backend.SessionStatus) []backend.SessionStatus {
 	if len(list) == 0 {
 		return list
@@ -79,7 +79,8 @@ func printSessions(w io.Writer, list []backend.SessionStatus, now time.Time) err
 	return output.Table(w, rows)
 }
 
-// expiresText is empty for what the host that was asked can't know.
+// expiresText says when a session expires. The text is empty if the host that was asked can't know
+// that.
 func expiresText(s backend.SessionStatus, now time.Time) string {
 	switch {
 	case !s.ExpiresAt.IsZero():

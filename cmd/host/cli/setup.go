@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/embed"
 )
 
-// noAdapter stands in where only the interpreter and the SDK matter.
+// noAdapter stands in for an adapter where only the interpreter and the SDK matter.
 const noAdapter = "module:keyword"
 
 func (p *program) setupCommand() *cobra.Command {

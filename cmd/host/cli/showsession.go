@@ -73,7 +73,8 @@ func notAmongSessions(ctx context.Context, e backend.Host, id string, err error)
 func printSession(w io.Writer, s backend.SessionDetails, now time.Time) error {
 	used, calls := "", ""
 	if u := s.Use; u != nil {
-		used, calls = output.Ago(u.UsedAt, now), fmt.Sprintf("%d running, %d waiting", u.Running, u.Waiting)
+		used = output.Ago(u.UsedAt, now)
+		calls = fmt.Sprintf("%d running, %d waiting", u.Running, u.Waiting)
 	}
 	rows := [][]string{
 		{"session", s.ID},
@@ -89,8 +90,11 @@ func printSession(w io.Writer, s backend.SessionDetails, now time.Time) error {
 		{"calls", calls},
 		{"state", output.Count(len(s.State), "key", "s") + ", " + output.Count(s.StateBytes, "byte", "s")},
 	}
-	if err := output.Table(w, rows); err != nil || len(s.State) == 0 {
+	if err := output.Table(w, rows); err != nil {
 		return err
+	}
+	if len(s.State) == 0 {
+		return nil
 	}
 	if _, err := fmt.Fprintln(w); err != nil {
 		return err

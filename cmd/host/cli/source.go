@@ -35,8 +35,8 @@ func namesSource(word string) bool {
 	return (isCode(word) || isConfiguration(word)) && !names.Valid(word)
 }
 
-// setSource takes a word for --adapter, or for -c if it names a configuration. The flag may say
-// the same.
+// setSource takes a word for --adapter, or for -c if it names a configuration. It's no error if the
+// flag already has the same value.
 func (f *hostFlags) setSource(word string) error {
 	flag, value := "--adapter", &f.adapter
 	if isConfiguration(word) {
@@ -55,7 +55,7 @@ func oneSource(_ *cobra.Command, args []string) error {
 	case len(args) > 1:
 		return fmt.Errorf("%q is one too many: a configuration's `pools` serves several adapters", output.Clip(args[1]))
 	case len(args) == 1 && args[0] == "help":
-		return errors.New("help is no adapter") // and gives the help
+		return errors.New("help is no adapter") // orHelp turns this error into the help
 	}
 	return nil
 }
@@ -68,9 +68,8 @@ func completeSource(_ *cobra.Command, args []string, _ string) ([]cobra.Completi
 	return []cobra.Completion{"py", "yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt
 }
 
-// readSource takes what to start from the words of call, if they begin with it, and gives the
-// tool and what stands after it. A tool may be called a.py too: only a second name makes the
-// first one a file.
+// readSource takes what to start from the words of call, if they begin with it, and gives the tool and
+// what stands after it. A tool may be called a.py too: only a second name makes the first name a file.
 func (f *callFlags) readSource(words []string) (tool string, rest []string, err error) {
 	first := words[0]
 	mayBeFile := isCode(first) || isConfiguration(first)
@@ -87,7 +86,8 @@ func (f *callFlags) readSource(words []string) (tool string, rest []string, err 
 	return words[0], words[1:], nil
 }
 
-// orFile adds to the error about a tool that isn't there what its name may have meant.
+// orFile adds a hint to the error about a missing tool or host, if the tool's name may be meant as a
+// file.
 func orFile(err error, tool string, f callFlags) error {
 	reason := errdefs.ReasonOf(err)
 	mayBeFile := isCode(tool) || isConfiguration(tool)

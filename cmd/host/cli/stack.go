@@ -99,13 +99,15 @@ func (p *program) nativeStack(ctx context.Context, h backend.Host, worker string
 		{"py-spy", "dump", "--native", "--pid"},
 		{"gdb", "-nx", "-batch", "-iex", "set debuginfod enabled off", "-ex", "thread apply all backtrace", "-p"},
 	} {
-		if path, missing := exec.LookPath(words[0]); missing == nil {
-			text, err := exec.CommandContext(ctx, path, append(words[1:], strconv.Itoa(pid))...).CombinedOutput() //nolint:gosec // one of the two above
-			if err != nil {
-				return fmt.Errorf("%s: %w: %s", words[0], err, text)
-			}
-			return printLines(p.stdout, string(text))
+		path, lookErr := exec.LookPath(words[0])
+		if lookErr != nil {
+			continue
 		}
+		text, err := exec.CommandContext(ctx, path, append(words[1:], strconv.Itoa(pid))...).CombinedOutput() //nolint:gosec // one of the two above
+		if err != nil {
+			return fmt.Errorf("%s: %w: %s", words[0], err, text)
+		}
+		return printLines(p.stdout, string(text))
 	}
 	return withHintOf(errdefs.New(errdefs.Unimplemented, "--native needs py-spy or gdb on the PATH"), "pip install py-spy")
 }

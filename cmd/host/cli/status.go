@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -76,20 +77,21 @@ func (p *program) status(ctx context.Context, e backend.Host) error {
 	now := time.Now()
 	if p.json() {
 		st.Uptime = now.Sub(st.StartedAt).Round(time.Millisecond).Seconds()
-		st.Refused, st.Pools = output.FilledMap(st.Refused), withoutNulls(st.Pools)
+		st.Refused = output.FilledMap(st.Refused)
+		st.Pools = withoutNulls(st.Pools)
 		for i := range st.Pools {
-			st.Pools[i].Events = nil // of pools alone
+			st.Pools[i].Events = nil // only `snakepit pools` shows events
 		}
 		return output.JSON(p.stdout, st)
 	}
 	return printStatus(p.stdout, st, now)
 }
 
-// clusterIn is the cluster that a host is in; nil where it's the only one. What can't
-// be said of it is no reason to say nothing of the host.
+// clusterIn returns the cluster that a host is in, or nil if the host is the only node. It also
+// returns nil if the cluster can't be read, so that the host's own status is still shown.
 func clusterIn(ctx context.Context, e backend.Host) *backend.ClusterSummary {
-	c, several := several(ctx, e)
-	if !several {
+	c, ok := several(ctx, e)
+	if !ok {
 		return nil
 	}
 	return &backend.ClusterSummary{State: string(c.State), Summary: c.Summary, Leader: c.Leader}
@@ -126,8 +128,11 @@ func printStatus(w io.Writer, st backend.Status, now time.Time) error {
 	if len(st.Refused) > 0 {
 		rows = append(rows, []string{"refused", errorCounts(st.Refused)})
 	}
-	if err := output.Table(w, rows); err != nil || len(st.Pools) == 0 {
+	if err := output.Table(w, rows); err != nil {
 		return err
+	}
+	if len(st.Pools) == 0 {
+		return nil
 	}
 	if _, err := fmt.Fprintln(w); err != nil {
 		return err
@@ -147,8 +152,8 @@ func printStatus(w io.Writer, st backend.Status, now time.Time) error {
 	return printStartErrors(w, st.Pools)
 }
 
-// stateText is the host's state, and how many workers are ready as long as some aren't. The
-// word alone comes first: scripts read it.
+// stateText is the host's state, and how many workers are ready as long as some aren't. The state's
+// word comes first, since scripts read it.
 func stateText(st backend.Status) string {
 	ready, size := 0, 0
 	for _, pool := range st.Pools {
@@ -181,11 +186,12 @@ func startedText(t, now time.Time) string {
 	return t.Local().Format(time.DateTime) + ", " + output.Ago(t, now)
 }
 
-// errorCounts is "3 python_exception, 1 deadline", the most frequent first.
+// errorCounts returns a text like "3 python_exception, 1 deadline", with the most frequent reason
+// first.
 func errorCounts(counts map[string]uint64) string {
 	reasons := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
 		if counts[a] != counts[b] {
-			return int(min(max(int64(counts[b])-int64(counts[a]), -1), 1)) //nolint:gosec // only the sign counts
+			return cmp.Compare(counts[b], counts[a])
 		}
 		return strings.Compare(a, b)
 	})

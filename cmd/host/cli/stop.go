@@ -49,7 +49,7 @@ type stopped struct {
 
 func (p *program) stop(ctx context.Context, force bool, timeout time.Duration) error {
 	if from := p.namesAddress(); from != "" {
-		return output.Usagef("stop ends a host on this machine, by its data directory, and %s names one that may be elsewhere: run `snakepit stop` where that one runs, with its --data-dir and --instance", from)
+		return output.Usagef("stop ends a host on this machine, by its data directory, and %s names one that may be elsewhere: run `snakepit stop` where that host runs, with its --data-dir and --instance", from)
 	}
 	c, err := p.location()
 	if err != nil {
@@ -60,7 +60,8 @@ func (p *program) stop(ctx context.Context, force bool, timeout time.Duration) e
 		return err
 	}
 	dir := place.Dir
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && (p.opts.dataDir != "" || p.opts.instance != "") {
+	named := p.opts.dataDir != "" || p.opts.instance != ""
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && named {
 		return noHost("there is no data directory %s", dir)
 	}
 	if timeout > 0 {
@@ -78,14 +79,14 @@ func (p *program) stop(ctx context.Context, force bool, timeout time.Duration) e
 	return p.printStopped(stopped{DataDir: dir, PID: s.pid})
 }
 
-// noteOthers names the hosts that go on, where nobody said which one to stop.
+// noteOthers names the hosts that still run, if the user didn't say which host to stop.
 func (p *program) noteOthers(place discover.Place) {
 	found, _ := discover.Find(place, p.getenv) // an error says that there's none, or several
 	others := found.Others
 	if found.Elsewhere {
 		others = []discover.Host{found.Host}
 	}
-	others = slices.DeleteFunc(others, func(h discover.Host) bool { return h.DataDir == "" }) // private: it ends with its program
+	others = slices.DeleteFunc(others, func(h discover.Host) bool { return h.DataDir == "" }) // a private host ends with its program
 	if len(others) == 0 || p.json() {
 		return
 	}
@@ -93,7 +94,7 @@ func (p *program) noteOthers(place discover.Place) {
 	if more := len(others) - 1; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
-	_, _ = fmt.Fprintf(p.stderr, "note: %s still runs; name the host to stop it: %s\n", output.Clean(text), output.Clean(flagFor(others[0]))) // no one reads it any more
+	_, _ = fmt.Fprintf(p.stderr, "note: %s still runs; name the host to stop it: %s\n", output.Clean(text), output.Clean(flagFor(others[0]))) // a failed write can't be reported
 }
 
 func (p *program) printStopped(s stopped) error {
@@ -155,7 +156,7 @@ func (s *stopping) run(ctx context.Context) error {
 	}
 }
 
-// find takes hold of the host's process; nil: the record names none that lives.
+// find takes hold of the host's process. The process is nil if the record names no live process.
 func (s *stopping) find() (embed.Record, *hostProcess, error) {
 	r, err := embed.ReadRecord(s.dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -179,7 +180,7 @@ func (s *stopping) find() (embed.Record, *hostProcess, error) {
 	return r, process, err
 }
 
-// isClear reports whether a record says which process it means.
+// isClear fails unless a record says which process it means.
 func (s *stopping) isClear(r embed.Record) error {
 	e := &errdefs.Error{Reason: errdefs.Conflict}
 	switch {
@@ -272,7 +273,7 @@ func (s *stopping) end(ctx context.Context, r embed.Record, process *hostProcess
 	}
 }
 
-// gaveUp is the error of a wait that was too long, or was left.
+// gaveUp returns the error for a wait that has timed out or was cancelled.
 func (s *stopping) gaveUp(ctx context.Context, pid int) error {
 	e := errdefs.New(errdefs.Cancelled, "the wait was left")
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {

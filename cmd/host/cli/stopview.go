@@ -11,7 +11,7 @@ import (
 
 // callView shows people what a stopping host waits for.
 type callView struct {
-	bar  *output.ProgressBar // nil: no one looks
+	bar  *output.ProgressBar // nil: nothing is shown
 	busy func(ctx context.Context) (calls int, ok bool)
 	done func()
 }

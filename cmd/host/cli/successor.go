@@ -21,7 +21,7 @@ func successor(files []*os.File) (*os.Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(path) //nolint:noctx,gosec // it outlives us on purpose; it's this very program
+	cmd := exec.Command(path) //nolint:noctx,gosec // it outlives this process on purpose; it's this very program
 	cmd.Args = os.Args
 	own := "WATCHDOG_PID=" + strconv.Itoa(os.Getpid()) // the watchdog will be the new process's
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(kv string) bool { return kv == own })

@@ -14,11 +14,11 @@ import (
 	"github.com/snakepit-go/snakepit/host/nearest"
 )
 
-// orHelp is a check of a command's arguments that takes the word help for what it says,
-// where it can't be an argument. Without a check, the command takes subcommands alone.
+// orHelp wraps the check of a command's arguments. If the check refuses the single word help, the
+// command shows its help. If check is nil, the command takes only subcommands.
 func orHelp(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		err := error(nil)
+		var err error
 		switch {
 		case check != nil:
 			err = countError(cmd, args, check)
@@ -41,7 +41,7 @@ func orHelp(check cobra.PositionalArgs) cobra.PositionalArgs {
 // them. Other errors of the check stay as they are.
 func countError(cmd *cobra.Command, args []string, check cobra.PositionalArgs) error {
 	err := check(cmd, args)
-	if err == nil || !strings.Contains(err.Error(), " arg(s), ") { // cobra has no type for it
+	if err == nil || !strings.Contains(err.Error(), " arg(s), ") { // cobra has no type for this error
 		return err
 	}
 	for n := range slices.Backward(args) {
@@ -91,8 +91,9 @@ func nearestCommand(cmd *cobra.Command, word string) string {
 	return cmd.CommandPath() + " " + near
 }
 
-// explainFlag adds the nearest flag to an error about one that isn't there. A misspelt
-// subcommand before it is the real fault: its flags aren't those of its parent.
+// explainFlag adds the nearest flag to an error about a flag that isn't there. If a misspelt
+// subcommand comes before the flag, that is the real fault, since a subcommand has other flags than
+// its parent.
 func explainFlag(cmd *cobra.Command, err error) error {
 	if args := cmd.Flags().Args(); len(args) > 0 && cmd.HasAvailableSubCommands() {
 		if wrong := cmd.ValidateArgs(args); wrong != nil {
@@ -121,7 +122,7 @@ func flagHint(cmd *cobra.Command, flag string) string {
 	return nearest.Hint(flag, slices.Values(flagsOf(cmd)))
 }
 
-// flagsOf are a command's flags with their dashes, those of every command included.
+// flagsOf returns a command's flags with their dashes, including the flags that every command has.
 func flagsOf(cmd *cobra.Command) (names []string) {
 	add := func(f *pflag.Flag) {
 		if !f.Hidden {

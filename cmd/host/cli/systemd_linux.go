@@ -13,9 +13,10 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// siblingOf makes a process the child of our own parent where that is a service manager. systemd
-// waits for a main process only if it's its child; another one it kills as soon as it's told to
-// stop. A service manager reaps children that it didn't start; other parents may not.
+// siblingOf returns attributes that make a new process the child of this process's parent, if that
+// parent is a service manager. systemd waits for a main process only if the process is systemd's
+// child. It kills any other main process as soon as it's told to stop. A service manager reaps
+// children that it didn't start; other parents may not.
 func siblingOf(notifySocket string) *syscall.SysProcAttr {
 	if notifySocket == "" {
 		return nil
@@ -23,8 +24,8 @@ func siblingOf(notifySocket string) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Cloneflags: unix.CLONE_PARENT}
 }
 
-// hasOwnPIDs reports whether a service manager numbers processes otherwise than we do: this is a
-// container, and systemd doesn't run in it.
+// hasOwnPIDs reports whether a service manager numbers processes otherwise than this process does:
+// this is a container, and systemd doesn't run in it.
 func hasOwnPIDs() bool {
 	const firstNamespace = "pid:[4026531836]" // a constant of the kernel
 	ns, err := os.Readlink("/proc/self/ns/pid")

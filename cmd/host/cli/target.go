@@ -25,8 +25,8 @@ func (p *program) findsOnlyHost(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// target is the address of the running host. Flags say which one it is, else variables, else it's
-// that of the default data directory, else the only one that runs.
+// target returns the address of the running host. Flags say which host is meant, or else variables do.
+// Without either, it's the host of the default data directory, or else the only host that runs.
 func (p *program) target() (string, error) {
 	switch p.namesAddress() {
 	case "--host":
@@ -46,14 +46,15 @@ func (p *program) target() (string, error) {
 	case err != nil:
 		return "", noHost("%s", errdefs.Of(err).Message)
 	case found.Elsewhere && (!p.anyHost || meansAbsentHost):
-		return "", withHintOf(found.NotElsewhere(place), "this command may change a host, so name that one if you mean it: "+flagFor(found.Host))
+		return "", withHintOf(found.NotElsewhere(place), "this command may change a host, so name that host if you mean it: "+flagFor(found.Host))
 	case found.Elsewhere:
 		p.found = &found.Host
 	}
 	return discover.SocketTarget(found.Host.Socket), nil
 }
 
-// namesAddress is the flag or the variable that names the host by an address; empty: none does.
+// namesAddress returns the flag or the variable that names the host by an address, or "" if neither
+// does.
 func (p *program) namesAddress() string {
 	switch {
 	case p.opts.host != "":
@@ -64,12 +65,12 @@ func (p *program) namesAddress() string {
 	return ""
 }
 
-// place is where the running host that is meant keeps its state. A file of SNAKEPIT_CONFIG that
-// can't be read is a warning: the host may be another one's.
+// place is where the running host that is meant keeps its state. A file of SNAKEPIT_CONFIG that can't
+// be read is a warning: the host may run with another configuration.
 func (p *program) place() (discover.Place, error) {
 	c, err := p.location()
 	if err != nil && p.opts.config == "" && p.getenv(configVariable) != "" {
-		_, _ = fmt.Fprintf(p.stderr, "warning: %s isn't used to find the host: %s\n", configVariable, output.Clean(err.Error())) // no one reads it any more
+		_, _ = fmt.Fprintf(p.stderr, "warning: %s isn't used to find the host: %s\n", configVariable, output.Clean(err.Error())) // a failed write can't be reported
 		c, err = p.locate("")
 	}
 	if err != nil {
@@ -82,12 +83,12 @@ func (p *program) place() (discover.Place, error) {
 func (p *program) noteFound(err error) {
 	var e *errdefs.Error // what else goes wrong, as a closed pipe, has nothing to do with the host
 	if errors.As(err, &e) && p.found != nil && !p.json() {
-		_, _ = fmt.Fprintf(p.stderr, "  the host is %s, the only one that runs here\n", output.Clean(p.found.String())) // no one reads it any more
+		_, _ = fmt.Fprintf(p.stderr, "  the host is %s, the only one that runs here\n", output.Clean(p.found.String())) // a failed write can't be reported
 	}
 }
 
 // logDir is the folder of the workers' logs. They outlive their host, so the only host that runs
-// counts only if there are none in the default data directory.
+// counts only if there are no logs in the default data directory.
 func (p *program) logDir() (string, error) {
 	place, err := p.place()
 	if err != nil {

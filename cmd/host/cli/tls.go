@@ -7,8 +7,8 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 )
 
-// dialTarget dials the running host. Over the network it uses the certificates in tls_dir,
-// if that is set. A socket needs none: only its user can open it.
+// dialTarget dials the running host. Over the network it uses the certificates in tls_dir, if that is
+// set. A socket needs no certificate: only its user can open it.
 func (p *program) dialTarget(ctx context.Context, target string) (backend.Host, error) {
 	c, err := p.settings()
 	if err != nil {

@@ -72,7 +72,8 @@ without their secrets, so this works without a running host. docs/security.md de
 	}, p.withTokens(func(dir string, _ []string) error {
 		all, err := access.List(dir)
 		if p.json() {
-			return cmp.Or(output.JSON(p.stdout, output.Filled(all)), err)
+			printErr := output.JSON(p.stdout, output.Filled(all))
+			return cmp.Or(printErr, err)
 		}
 		rows := [][]string{{"NAME", "ROLE", "POOLS", "TOOLS", "EXPIRES"}}
 		for _, t := range all {
@@ -80,9 +81,12 @@ without their secrets, so this works without a running host. docs/security.md de
 			if !t.Expires.IsZero() {
 				expires = t.Expires.Local().Format(time.DateTime)
 			}
-			rows = append(rows, []string{t.Name, string(t.Role), cmp.Or(strings.Join(t.Pools, ","), "all"), cmp.Or(strings.Join(t.Tools, ","), "all"), expires})
+			pools := cmp.Or(strings.Join(t.Pools, ","), "all")
+			tools := cmp.Or(strings.Join(t.Tools, ","), "all")
+			rows = append(rows, []string{t.Name, string(t.Role), pools, tools, expires})
 		}
-		return cmp.Or(output.Table(p.stdout, rows), err)
+		printErr := output.Table(p.stdout, rows)
+		return cmp.Or(printErr, err)
 	}))
 }
 

@@ -23,8 +23,9 @@ func markToolFlags(root *cobra.Command, line []string) []string {
 	}
 	// While a shell completes a line, its last word isn't whole.
 	if name := line[0]; name == cobra.ShellCompRequestCmd || name == cobra.ShellCompNoDescRequestCmd {
-		last := len(line) - 1
-		return slices.Concat(line[:1], markToolFlags(root, line[1:max(1, last)]), line[max(1, last):])
+		last := max(1, len(line)-1)
+		whole, unfinished := line[1:last], line[last:]
+		return slices.Concat(line[:1], markToolFlags(root, whole), unfinished)
 	}
 	cmd, words, err := root.Find(line)
 	if err != nil || cmd.Parent() != root || !takesTool(cmd) {
@@ -45,8 +46,8 @@ func ownFlags(cmd *cobra.Command) *pflag.FlagSet {
 	return all
 }
 
-// markUnknown marks the words that look like flags and are none of own. It follows pflag in
-// what belongs to a flag.
+// markUnknown marks the words that look like flags but aren't in own. It follows pflag in what belongs
+// to a flag.
 func markUnknown(own *pflag.FlagSet, words []string) []string {
 	marked := make([]string, 0, len(words))
 	for i := 0; i < len(words); i++ {
@@ -72,7 +73,8 @@ func markUnknown(own *pflag.FlagSet, words []string) []string {
 	return marked
 }
 
-// ownFlag is the flag that a word names; nil: none. attached: the word has its value too.
+// ownFlag returns the flag that a word names, or nil. attached is true if the word has the flag's
+// value too.
 func ownFlag(own *pflag.FlagSet, word string) (flag *pflag.Flag, attached bool) {
 	if long, ok := strings.CutPrefix(word, "--"); ok {
 		name, _, hasValue := strings.Cut(long, "=")
@@ -114,8 +116,8 @@ func (f *callFlags) readWords(words []string, s arguments.Schema) (object string
 	return cmp.Or(object, f.json), args, err
 }
 
-// shadowed are the tool's arguments that the command line seems to give and doesn't: the flag of
-// that name is the command's own.
+// shadowed returns the tool's arguments that the command line seems to give but doesn't, because the
+// flag of that name is the command's own.
 func shadowed(given, known []string, args map[string]any) (names []string) {
 	for _, flag := range given {
 		name := strings.ReplaceAll(flag, "-", "_")
@@ -126,7 +128,8 @@ func shadowed(given, known []string, args map[string]any) (names []string) {
 	return names
 }
 
-// explainShadowed says how to give such arguments, where the tool has refused the others.
+// explainShadowed adds a hint that says how to give a shadowed argument, if the tool has refused its
+// arguments.
 func explainShadowed(err error, names []string) error {
 	if len(names) == 0 || errdefs.ReasonOf(err) != errdefs.InvalidArguments {
 		return err
@@ -140,12 +143,12 @@ func shadowedHint(name string) string {
 	return fmt.Sprintf("--%s is a flag of snakepit call; the tool's argument is written %s=VALUE", flagName(name), name)
 }
 
-// noteShadowed says the same to people where the tool had a default for it. Scripts that mean
-// the command's flag get no new line.
+// noteShadowed prints shadowedHint for people after a call that has succeeded, since the tool had a
+// default for the shadowed argument. Scripts that mean the command's flag get no new line.
 func (p *program) noteShadowed(names []string) {
 	if output.IsTerminal(p.stderr) && !p.json() {
 		for _, name := range names {
-			_, _ = fmt.Fprintln(p.stderr, "note: "+shadowedHint(name)) // no one reads it any more
+			_, _ = fmt.Fprintln(p.stderr, "note: "+shadowedHint(name)) // a failed write can't be reported
 		}
 	}
 }

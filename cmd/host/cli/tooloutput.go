@@ -39,14 +39,16 @@ func (p *program) endPrinted() {
 	}
 }
 
-// withoutPrinted is an error without the last lines of the worker, where they have been shown.
+// withoutPrinted removes the worker's last lines from an error, if they have already been shown.
 func (p *program) withoutPrinted(err error) error {
 	var e *errdefs.Error
 	if p.printed == nil || p.json() || !errors.As(err, &e) || e.Exit == nil {
 		return err
 	}
-	own, exit := *e, *e.Exit
-	exit.Stderr, own.Exit = nil, &exit
+	exit := *e.Exit
+	exit.Stderr = nil
+	own := *e
+	own.Exit = &exit
 	return &own
 }
 
@@ -60,7 +62,8 @@ type closedOnce struct {
 
 func (h *closedOnce) Close() error {
 	if !h.closed {
-		h.closed, h.err = true, h.Host.Close()
+		h.err = h.Host.Close()
+		h.closed = true
 	}
 	return h.err
 }

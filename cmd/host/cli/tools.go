@@ -73,17 +73,18 @@ func nameAfterSource(cmd *cobra.Command, args []string) error {
 	return cobra.MaximumNArgs(1)(cmd, args)
 }
 
-// listTools shows tools of the running host, or of a file. A single word like a.py is a tool
-// if the running host has one of that name.
+// listTools shows tools of the running host, or of a file. A single word like a.py is a tool if the
+// running host has a tool of that name.
 func (p *program) listTools(ctx context.Context, f callFlags, args []string, pool string) error {
 	list := func(names []string) func(ctx context.Context, e backend.Host) error {
 		return func(ctx context.Context, e backend.Host) error { return p.tools(ctx, e, names, pool) }
 	}
 	file := len(args) > 0 && (isCode(args[0]) || isConfiguration(args[0]))
-	if !file && f.adapter == "" && f.config == "" {
+	sourceByFlag := f.adapter != "" || f.config != ""
+	if !file && !sourceByFlag {
 		return p.withHost(ctx, list(args))
 	}
-	if file && len(args) == 1 && !namesSource(args[0]) && f.adapter == "" && f.config == "" {
+	if file && len(args) == 1 && !namesSource(args[0]) && !sourceByFlag {
 		err := p.withHost(ctx, list(args))
 		if reason := errdefs.ReasonOf(err); reason != errdefs.ToolNotFound && reason != errdefs.HostUnreachable {
 			return err
@@ -186,7 +187,7 @@ func printToolTable(w io.Writer, list []snakepit.Tool) error {
 	return output.Table(w, rows)
 }
 
-// kindText is "stream, idempotent" and the like.
+// kindText returns a text like "stream, idempotent".
 func kindText(t snakepit.Tool) string {
 	var parts []string
 	if t.Stream {

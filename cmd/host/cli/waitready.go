@@ -12,8 +12,8 @@ import (
 // lookEvery is the time between two looks at a host that is starting.
 const lookEvery = 100 * time.Millisecond
 
-// waitReady waits until a host runs and is ready, for at most limit. Another host than the one that
-// is to start there doesn't count, even if it's the only one that runs yet.
+// waitReady waits until a host runs and is ready, for at most limit. A host of another data directory
+// doesn't count, even if no other host runs yet.
 func (p *program) waitReady(ctx context.Context, limit time.Duration) error {
 	p.anyHost = false
 	limited, cancel := context.WithTimeout(ctx, limit)
@@ -39,11 +39,16 @@ func (p *program) waitReady(ctx context.Context, limit time.Duration) error {
 	}
 }
 
-// wantReady is host_unreachable for a host that isn't ready yet, or lacks workers.
+// wantReady fails with host_unreachable for a host that isn't ready yet, or lacks workers.
 func wantReady(ctx context.Context, h backend.Host) error {
 	st, err := h.Status(ctx)
-	if text := stateText(st); err == nil && (st.State == string(host.StateStarting) || text != st.State) {
-		err = errdefs.New(errdefs.HostUnreachable, "the host is %s", text)
+	if err != nil {
+		return err
 	}
-	return err
+	text := stateText(st)
+	lacksWorkers := text != st.State // stateText then adds their count
+	if st.State == string(host.StateStarting) || lacksWorkers {
+		return errdefs.New(errdefs.HostUnreachable, "the host is %s", text)
+	}
+	return nil
 }

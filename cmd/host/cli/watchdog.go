@@ -19,12 +19,13 @@ type signsOfLife struct {
 }
 
 const (
-	// extendEvery is how often a host that starts asks for more time, extendBy.
+	// extendEvery is how often a starting host asks for more time. It asks for extendBy each time.
 	extendEvery = 10 * time.Second
 	extendBy    = 30 * time.Second
 )
 
-// newLife sends nothing before begin: a service manager hears only the main process.
+// newLife returns signs of life that send nothing before begin is called, since a service manager
+// hears only the main process.
 func (m notifier) newLife(atMost time.Duration) *signsOfLife {
 	return &signsOfLife{manager: m, atMost: atMost, host: make(chan backend.LocalHost, 1), ended: make(chan struct{})}
 }
@@ -53,7 +54,8 @@ func (s *signsOfLife) send() {
 	}
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	for asked := (time.Time{}); ; {
+	var asked time.Time // when more time was last asked for
+	for {
 		if now := time.Now(); now.Before(until) && now.Sub(asked) >= extendEvery {
 			s.manager.tell(extension(extendBy))
 			asked = now

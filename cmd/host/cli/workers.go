@@ -50,7 +50,8 @@ func (p *program) workers(ctx context.Context, e backend.Host, pool string) erro
 	if p.json() {
 		list = output.Filled(slices.Clone(list))
 		for i := range list {
-			list[i].Age, list[i].Devices = now.Sub(list[i].StartedAt).Round(time.Millisecond).Seconds(), output.Filled(list[i].Devices)
+			list[i].Age = now.Sub(list[i].StartedAt).Round(time.Millisecond).Seconds()
+			list[i].Devices = output.Filled(list[i].Devices)
 		}
 		return output.JSON(p.stdout, list)
 	}
@@ -65,7 +66,7 @@ func pidText(pid int) string {
 	return strconv.Itoa(pid)
 }
 
-// runtimeText has the name of a Python's environment.
+// runtimeText returns a worker's runtime. For Python it adds the name of the environment.
 func runtimeText(w backend.WorkerStatus) string {
 	if prefix, _, ok := strings.Cut(w.Executable, "/bin/python"); ok {
 		return w.Runtime + " in " + path.Base(prefix)

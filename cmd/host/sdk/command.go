@@ -66,7 +66,8 @@ func (t tools) follow(output io.Reader) (tail []string) {
 		if text == "" {
 			continue
 		}
-		if tail = append(tail, text); len(tail) > maxLines {
+		tail = append(tail, text)
+		if len(tail) > maxLines {
 			tail = slices.Clone(tail[1:])
 		}
 		if strings.HasPrefix(text, "Downloading ") && !strings.Contains(text, ".metadata") {

@@ -25,7 +25,8 @@ var interpreterName = regexp.MustCompile(`^(python|pypy)[0-9.]*(\.exe)?$`)
 // .venv.
 func locate(name string) (target, error) {
 	if name == "" {
-		if name = venv.Active(); name == "" {
+		name = venv.Active()
+		if name == "" {
 			name = ".venv"
 		}
 	}
