@@ -13,8 +13,8 @@ import (
 const adoptTime = time.Second
 
 // AttachAdopter connects to the shim of another host that is dead, to take over its workers.
-// instance is that host's. It fails with [AttachedError] unless the process of the shim's last
-// host is verifiably gone.
+// instance is the dead host's instance. AttachAdopter fails with [AttachedError] unless the process
+// of the shim's last host is verifiably gone.
 //
 // A shim that is older than adoption takes the caller for its own host that came back. It's
 // left again at once: otherwise it would refuse the next start of its own host, as if there
@@ -43,12 +43,12 @@ func (c *Client) Guard() proc.ID { return c.guard }
 // Settle returns once the shim has done all that it was asked for so far. It fails
 // with [ErrGone], and with ctx's error.
 func (c *Client) Settle(ctx context.Context) error {
-	return c.ask(ctx, request{Op: opNote}) // a note about no worker only has an answer
+	return c.ask(ctx, request{Op: opNote}) // a note without a worker does nothing, but the shim answers it
 }
 
 // readRefusal reads the rest of a refusal, and returns it as an [AttachedError].
 func (c *Client) readRefusal(w welcome) error {
-	e := &AttachedError{PID: max(w.Attached, 0), Heir: w.Adopted} // unseen is below
+	e := &AttachedError{PID: max(w.Attached, 0), Heir: w.Adopted} // unseen is negative, and becomes zero
 	for {
 		for _, s := range w.Workers {
 			e.Kept = append(e.Kept, Kept{Worker: s.Worker, Token: s.Token, Note: s.Note})

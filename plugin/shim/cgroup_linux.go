@@ -15,8 +15,8 @@ import (
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
-// cgroupRoot is the cgroup v2 below which the pairs have their folders. It fails where there
-// is none.
+// cgroupRoot is the cgroup v2 below which the pairs have their folders. It fails on a system without
+// cgroup v2.
 func cgroupRoot() (string, error) {
 	mount, err := cgroupMount()
 	if err != nil {
@@ -44,7 +44,8 @@ func cgroupMount() (string, error) {
 	defer func() { _ = f.Close() }() // only read
 	for sc := bufio.NewScanner(f); sc.Scan(); {
 		before, after, ok := strings.Cut(sc.Text(), " - ")
-		if fields := strings.Fields(before); ok && len(fields) > 4 && strings.HasPrefix(after, "cgroup2 ") {
+		fields := strings.Fields(before)
+		if ok && len(fields) > 4 && strings.HasPrefix(after, "cgroup2 ") {
 			return fields[4], nil
 		}
 	}
@@ -58,9 +59,9 @@ const cgroupMode = 0o700
 type cgroups struct {
 	dir   string
 	next  int
-	stale []string // couldn't be removed yet
+	stale []string // the cgroups that couldn't be removed yet
 
-	enabled map[string]bool // the controllers that were asked for: whether there are any
+	enabled map[string]bool // for each controller that was asked for, whether it's on
 }
 
 // openCgroups makes a pair's folder in the cgroup root. It returns nil if that can't be written.
@@ -82,7 +83,8 @@ func openCgroups(name string) *cgroups {
 	return &cgroups{dir: dir}
 }
 
-// cgroup is one worker's. A nil one does nothing.
+// cgroup is the cgroup of one worker. For a worker without a cgroup it's nil, and then kill and
+// remove do nothing.
 type cgroup struct {
 	of     *cgroups
 	dir    string
@@ -106,10 +108,10 @@ func (c *cgroups) open() *cgroup {
 	return &cgroup{c, dir, f}
 }
 
-// take moves a process that is there already into it.
+// take moves a running process into the cgroup.
 func (c *cgroup) take(pid int) error { return writeCgroup(c.dir, "cgroup.procs", strconv.Itoa(pid)) }
 
-// kill ends every process in it, whatever session it moved to.
+// kill ends every process in the cgroup, whatever session it moved to.
 func (c *cgroup) kill() {
 	if c != nil {
 		_ = writeCgroup(c.dir, "cgroup.kill", "1") // the group and the tree are killed as well
@@ -161,8 +163,8 @@ func guardOf(name string) (guard proc.ID, ok bool) {
 	return guard, err == nil && n == 3 && cgroupName(guard) == name
 }
 
-// removeCgroups removes the folder of a guard's workers, once they are gone, and
-// reports whether it's gone too.
+// removeCgroups removes the folder of a guard's workers, once they are gone, and reports whether the
+// folder is gone too.
 func removeCgroups(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -170,7 +172,7 @@ func removeCgroups(dir string) bool {
 	}
 	for _, e := range entries {
 		if e.IsDir() {
-			_ = os.Remove(filepath.Join(dir, e.Name())) // it isn't empty: a process in it is in state D
+			_ = os.Remove(filepath.Join(dir, e.Name())) // this fails while a process in the cgroup is in state D
 		}
 	}
 	return os.Remove(dir) == nil
@@ -202,10 +204,13 @@ func lives(id proc.ID) bool {
 func sweepCgroup(dir string) {
 	const rounds = 100
 	for range rounds {
-		if writeCgroup(dir, "cgroup.kill", "1") != nil || removeCgroups(dir) {
-			return // it's another user's, or gone
+		if err := writeCgroup(dir, "cgroup.kill", "1"); err != nil {
+			return // the cgroup is another user's, or gone
 		}
-		time.Sleep(time.Millisecond) // they are being killed
+		if removeCgroups(dir) {
+			return
+		}
+		time.Sleep(time.Millisecond) // its processes are being killed
 	}
 }
 

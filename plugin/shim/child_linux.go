@@ -21,7 +21,7 @@ const (
 	// a log, a cgroup, and either a forkserver's socket or the connection to a worker that is being
 	// forked.
 	filesPerWorker = 6
-	// filesInReserve is how many the shim keeps for itself: a fork, a look at the process
+	// filesInReserve is how many descriptors the shim keeps for itself: a fork, a look at the process
 	// table, a kill and a host that connects must never fail for want of a descriptor.
 	filesInReserve = 32 + maxGreeted
 )
@@ -44,7 +44,7 @@ type child struct {
 	pipes   []*os.File
 	reading int // pipes that haven't ended
 	exit    *event
-	killed  bool // by us
+	killed  bool // the shim has killed it
 	stopped bool // by a signal that isn't ours
 
 	frozen      bool
@@ -63,11 +63,12 @@ func (s *shim) spawn(o *order) (*child, error) {
 		c.release()
 		return nil, err
 	}
-	s.workers[c.id], s.byPID[c.pid] = c, c
+	s.workers[c.id] = c
+	s.byPID[c.pid] = c
 	return c, nil
 }
 
-// newChild is a worker before it has a process.
+// newChild makes a worker that has a slot and perhaps a cgroup, but no process yet.
 func (s *shim) newChild(o *order) (*child, error) {
 	switch {
 	case o == nil || o.Worker == "" || len(o.Worker) > maxID || len(o.Args) == 0:
@@ -104,7 +105,8 @@ func (s *shim) roomForFiles() error {
 		return fmt.Errorf("the limit of open files: %w", err)
 	}
 	live := len(s.workers) + len(s.forking)
-	if need := uint64(live+1)*filesPerWorker + filesInReserve; need > limit.Cur {
+	need := uint64(live+1)*filesPerWorker + filesInReserve
+	if need > limit.Cur {
 		return fmt.Errorf("%d workers live already, and with %d open files there is no room for more: %w",
 			live, limit.Cur, syscall.EMFILE)
 	}
@@ -141,7 +143,7 @@ func (c *child) fork(r Spawn) error {
 			files.closeOurs()
 			return err
 		}
-		defer func() { _ = unix.Close(theirs) }() // the child has its own
+		defer func() { _ = unix.Close(theirs) }() // the child has its own descriptor
 		given = append(given, uintptr(theirs))
 	}
 	if err := c.exec(r, given); err != nil {
@@ -186,7 +188,8 @@ func (s *streams) given() []uintptr {
 	return []uintptr{s.null.Fd(), s.childOut.Fd(), s.childErr.Fd()}
 }
 
-// closeTheirs closes the process's ends: it has its own, or never came. Nothing was written.
+// closeTheirs closes the process's ends. The process has its own descriptors by now, or was never
+// started. Nothing was written.
 func (s *streams) closeTheirs() { closeFiles(s.null, s.childOut, s.childErr) }
 
 // closeOurs closes the shim's ends, when there is no process to read from.
@@ -206,10 +209,11 @@ func (c *child) exec(r Spawn, files []uintptr) error {
 		Setsid: true, Pdeathsig: unix.SIGKILL, PidFD: &pidfd,
 	}}
 	if c.cgroup != nil {
-		attr.Sys.UseCgroupFD, attr.Sys.CgroupFD = true, int(c.cgroup.handle.Fd())
+		attr.Sys.UseCgroupFD = true
+		attr.Sys.CgroupFD = int(c.cgroup.handle.Fd())
 	}
 	pid, err := syscall.ForkExec(r.Path, r.Args, attr) //nolint:gosec // the command is the operator's
-	if err != nil && c.cgroup != nil {                 // maybe the cgroup's fault
+	if err != nil && c.cgroup != nil {                 // the cgroup may be the cause, so try without it
 		c.cgroup.remove()
 		c.cgroup = nil
 		attr.Sys.UseCgroupFD = false
@@ -218,7 +222,7 @@ func (c *child) exec(r Spawn, files []uintptr) error {
 	if err != nil {
 		return fmt.Errorf("exec %s: %w", r.Path, err)
 	}
-	if pidfd < 0 { // the kernel had no descriptor left, and the shim can't watch a worker without one
+	if pidfd < 0 { // the kernel had no descriptor left, and the shim can't watch a worker without a pidfd
 		_ = unix.Kill(pid, unix.SIGKILL) // our unreaped child
 		return fmt.Errorf("exec %s: no pidfd", r.Path)
 	}
@@ -229,7 +233,7 @@ func (c *child) exec(r Spawn, files []uintptr) error {
 // preferForOOM makes the kernel kill a worker before its host when memory runs out. The
 // worker's children inherit that.
 func preferForOOM(pid int) {
-	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("500"), 0) // a wish; it may be dead
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("500"), 0) // nothing depends on it, and the worker may be dead
 }
 
 // signal sends a signal to the worker's group. The leader is an unreaped child of the shim, so
@@ -250,7 +254,7 @@ func (c *child) signal(sig unix.Signal) {
 
 // process identifies the worker's process. It's an unreaped child, so its pid is its own.
 func (c *child) process() proc.ID {
-	id, _ := proc.Identify(c.pid) // it's there until we reap it
+	id, _ := proc.Identify(c.pid) // the process is there until the shim reaps it
 	return id
 }
 
@@ -265,7 +269,7 @@ func (c *child) kill() {
 		c.killBelow()
 	}
 	c.cgroup.kill()
-	_ = unix.Kill(-c.pid, unix.SIGKILL) // our unreaped child's
+	_ = unix.Kill(-c.pid, unix.SIGKILL) // the group of our unreaped child
 }
 
 func (c *child) killBelow() {

@@ -33,8 +33,8 @@ type Client struct {
 	pid      int
 	guard    proc.ID
 	adopted  bool        // it was another host's shim
-	closing  atomic.Bool // by us: the end of the connection is no error
-	detached atomic.Bool // with the workers in the shim's care
+	closing  atomic.Bool // End or Detach was called, so the end of the connection is no error
+	detached atomic.Bool // Detach has left the workers in the shim's care
 
 	mu       sync.Mutex // guards the fields below
 	children map[string]*Child
@@ -106,7 +106,8 @@ func (c *Client) welcome() (more bool, err error) {
 	case c.adopted && !w.Adopted:
 		return false, errors.New("the shim is too old to be adopted: it takes this host for its own")
 	}
-	c.pid, c.guard = w.PID, proc.ID{PID: w.Guard, Start: w.GuardStart}
+	c.pid = w.PID
+	c.guard = proc.ID{PID: w.Guard, Start: w.GuardStart}
 	if err := c.mapPage(); err != nil {
 		return false, err
 	}
@@ -198,10 +199,12 @@ func (c *Client) dispatch(k kind, body []byte) error {
 	switch k {
 	case kindOutput:
 		stream, worker, data, err := parseOutput(body)
-		if ch := c.child(worker); err == nil && ch != nil {
+		if err != nil {
+			return err
+		}
+		if ch := c.child(worker); ch != nil {
 			ch.printed(stream, data)
 		}
-		return err
 	case kindEvent:
 		var e event
 		if err := json.Unmarshal(body, &e); err != nil {
@@ -214,8 +217,8 @@ func (c *Client) dispatch(k kind, body []byte) error {
 			return err
 		}
 		c.handleReply(r)
-	case kindHello, kindWelcome, kindRequest: // not the shim's to send now
-	default: // of a later version
+	case kindHello, kindWelcome, kindRequest: // the shim must not send these now
+	default: // a kind of a later version is ignored
 	}
 	return nil
 }
@@ -296,7 +299,8 @@ func (c *Client) send(r request) error {
 	if err != nil {
 		return err
 	}
-	return c.out.put(frame, r.Op == opLease)
+	isLease := r.Op == opLease
+	return c.out.put(frame, isLease)
 }
 
 // Spawn starts a worker. It returns once the process runs, and from then on the sink gets what
@@ -327,7 +331,8 @@ func (c *Client) addPending(p *pending) (id uint64, err error) {
 		return 0, fmt.Errorf("worker %s is there already", p.child.worker)
 	}
 	c.next++
-	c.children[p.child.worker], c.replies[c.next] = p.child, p
+	c.children[p.child.worker] = p.child
+	c.replies[c.next] = p
 	return c.next, nil
 }
 
@@ -369,7 +374,7 @@ func (c *Client) await(stop <-chan struct{}, p *pending) error {
 	case err := <-p.reply: // it came before the end
 		return err
 	default:
-		return ErrGone // with it whatever it may have started
+		return ErrGone // whatever the shim may have started has ended with it
 	}
 }
 
@@ -385,8 +390,8 @@ func (c *Client) abandonSpawn(id uint64, ch *Child) {
 	}
 }
 
-// SetLease sets when the lease ends, in nanoseconds of CLOCK_BOOTTIME ([Boottime]); zero:
-// never. It doesn't wait. When the shim is slow to read, only the newest deadline is sent.
+// SetLease sets when the lease ends, in nanoseconds of CLOCK_BOOTTIME ([Boottime]). Zero means never.
+// SetLease doesn't wait. When the shim is slow to read, only the newest deadline is sent.
 func (c *Client) SetLease(deadline int64) error {
 	return c.send(request{Op: opLease, Deadline: deadline})
 }
@@ -420,7 +425,7 @@ func (c *Client) setTimeout(within time.Duration) error {
 }
 
 // End kills every worker that is left, with all that descends from it, and ends
-// the pair. Run ends once the shim has, and with an error when that takes too long.
+// the pair. Run returns once the shim has ended, or with an error if that takes too long.
 func (c *Client) End() error {
 	c.closing.Store(true)
 	return errors.Join(c.send(request{Op: opEnd}), c.setTimeout(endTime+helloTime))
@@ -440,7 +445,7 @@ func (c *Client) Survivors() []*Child {
 	return out
 }
 
-// PID is the shim's, as its own PID namespace numbers it.
+// PID is the shim's pid, as its own PID namespace numbers it.
 func (c *Client) PID() int { return c.pid }
 
 // Socket is where the next host finds the shim.
@@ -450,7 +455,7 @@ func (c *Client) Socket() string { return c.socket }
 func (c *Client) Done() <-chan struct{} { return c.done }
 
 // endLostWorkers reports the end of every worker of a shim that died. The kernel has killed
-// them by now (PDEATHSIG); any that is left is killed. Their descendants are the guard's to
+// them by now (PDEATHSIG); any worker that is left is killed. Their descendants are the guard's to
 // kill, so a guard that is stopped is woken.
 func (c *Client) endLostWorkers() {
 	if c.detached.Load() {

@@ -30,7 +30,8 @@ func cgroupHome(own string) string {
 	for _, attr := range []string{"user.delegate", "trusted.delegate"} {
 		var value [1]byte
 		n, err := unix.Getxattr(above, attr, value[:])
-		if err == nil && n == 1 && value[0] == '1' && unix.Access(filepath.Join(above, "cgroup.procs"), unix.W_OK) == nil {
+		delegated := err == nil && n == 1 && value[0] == '1'
+		if delegated && unix.Access(filepath.Join(above, "cgroup.procs"), unix.W_OK) == nil {
 			return above
 		}
 	}
@@ -52,7 +53,8 @@ func (c *cgroups) enable(controller string) bool {
 }
 
 // delegate turns a controller on for the children of a cgroup. The kernel refuses a controller
-// that the cgroup hasn't got itself, and any while the cgroup has processes of its own.
+// that the cgroup hasn't got itself, and refuses every controller while the cgroup has processes of
+// its own.
 func delegate(dir, controller string) bool {
 	switch {
 	case listed(dir, "cgroup.subtree_control", controller):
@@ -64,11 +66,11 @@ func delegate(dir, controller string) bool {
 }
 
 func listed(dir, file, controller string) bool {
-	text, _ := os.ReadFile(filepath.Join(dir, file)) // none: no controllers
+	text, _ := os.ReadFile(filepath.Join(dir, file)) // without the file there are no controllers
 	return slices.Contains(strings.Fields(string(text)), controller)
 }
 
-// set writes a limit of one of its controllers. A nil cgroup has none.
+// set writes a limit of one of the cgroup's controllers. A nil cgroup has no controllers.
 func (c *cgroup) set(controller, file, value string) error {
 	if c == nil || !c.of.enable(controller) {
 		return errNoController
@@ -81,7 +83,7 @@ func (c *cgroup) set(controller, file, value string) error {
 func (c *cgroup) limitMemory(bytes int64) error {
 	err := c.set(controllerMemory, "memory.max", strconv.FormatInt(bytes, 10))
 	if err == nil {
-		_ = writeCgroup(c.dir, "memory.oom.group", "1") // older kernels take one of them
+		_ = writeCgroup(c.dir, "memory.oom.group", "1") // without this file, an older kernel kills only one of the processes
 		_ = writeCgroup(c.dir, "memory.swap.max", "0")  // there may be no swap
 	}
 	return err
@@ -91,11 +93,11 @@ func (c *cgroup) limitProcesses(n int) error {
 	return c.set(controllerPIDs, "pids.max", strconv.Itoa(n))
 }
 
-// cpuPeriod is what the kernel takes by default, in microseconds.
+// cpuPeriod is the kernel's default period for cpu.max, in microseconds.
 const cpuPeriod = 100_000
 
 func (c *cgroup) limitCPU(cpus float64) error {
-	const least = 1000 // microseconds that the kernel takes
+	const least = 1000 // the smallest quota that the kernel takes, in microseconds
 	return c.set(controllerCPU, "cpu.max", fmt.Sprintf("%d %d", max(int64(cpus*cpuPeriod), least), cpuPeriod))
 }
 
@@ -105,7 +107,7 @@ func (c *cgroup) overMemory() bool {
 	if c == nil || !c.of.enabled[controllerMemory] {
 		return false
 	}
-	events, _ := os.ReadFile(filepath.Join(c.dir, "memory.events")) // none: it's gone
+	events, _ := os.ReadFile(filepath.Join(c.dir, "memory.events")) // the file is missing if the cgroup is gone
 	for line := range strings.Lines(string(events)) {
 		if n, ok := strings.CutPrefix(strings.TrimSpace(line), "oom_kill "); ok {
 			return n != "0"

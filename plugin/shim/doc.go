@@ -25,6 +25,6 @@
 //
 // # Errors
 //
-// Those of the system, with what was tried; [ErrGone] when the shim has ended; [AttachedError]
-// when another host has it.
+// An error of the system says what was tried. [ErrGone] says that the shim has ended, and
+// [AttachedError] that another host has the shim.
 package shim

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// forkTime is how long a forkserver may take for one worker, counted from its previous one
-	// when several were asked for at once. A forkserver that takes longer hangs or is stopped.
-	// If its worker comes after all, it finds its connection closed and ends.
+	// forkTime is how long a forkserver may take for one worker, counted from its previous worker when
+	// several were asked for at once. A forkserver that takes longer hangs or is stopped. If the worker
+	// comes after all, that worker finds its connection closed and ends.
 	forkTime = 5 * time.Second
 	// orderTime is how long a new worker may take to read its folder and environment.
 	orderTime = 5 * time.Second
@@ -32,7 +32,8 @@ const (
 	saysInCgroup = 'c'
 )
 
-// forkSocket is the shim's end of a forkserver's socket. The methods of a nil one do nothing.
+// forkSocket is the shim's end of a forkserver's socket. It's nil for any other worker, and then
+// close does nothing.
 type forkSocket struct {
 	fd   int
 	last atomic.Pointer[time.Time] // when a worker was last forked from it; nil before the first
@@ -59,7 +60,7 @@ func (d *forkSocket) request(fds []int) error {
 	return unix.Sendmsg(d.fd, []byte{'f'}, unix.UnixRights(fds...), nil, unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL)
 }
 
-// lastForkSince reports whether a worker came after an instant, and when the newest did.
+// lastForkSince reports whether a worker came after an instant, and when the newest worker came.
 func (d *forkSocket) lastForkSince(since time.Time) (last time.Time, ok bool) {
 	p := d.last.Load()
 	if p == nil || !p.After(since) {
@@ -69,8 +70,8 @@ func (d *forkSocket) lastForkSince(since time.Time) (last time.Time, ok bool) {
 }
 
 // pendingFork is a worker that was requested from a forkserver and isn't registered yet. Until
-// it leads its own session it counts as the forkserver's descendant: when the forkserver dies in
-// that moment, it's killed too and the fork fails.
+// it leads its own session it counts as the forkserver's descendant: when the forkserver dies in that
+// moment, the worker is killed too and the fork fails.
 type pendingFork struct {
 	child  *child
 	spawn  Spawn
@@ -119,7 +120,7 @@ func (b *pendingFork) begin() (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = theirs.Close() }() // the worker's: ours would hide its end
+	defer func() { _ = theirs.Close() }() // this end is the worker's, and a copy here would hide the worker's exit
 	fds := []int{int(theirs.Fd())}
 	for _, fd := range b.files.given() {
 		fds = append(fds, int(fd))
@@ -137,8 +138,9 @@ func (b *pendingFork) openConn() (theirs *os.File, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("socketpair: %w", err)
 	}
-	ours, theirs := os.NewFile(uintptr(fds[0]), "gate"), os.NewFile(uintptr(fds[1]), "worker")
-	defer func() { _ = ours.Close() }() // the connection has its own
+	ours := os.NewFile(uintptr(fds[0]), "gate")
+	theirs = os.NewFile(uintptr(fds[1]), "worker")
+	defer func() { _ = ours.Close() }() // conn has its own descriptor
 	if err := unix.SetsockoptInt(fds[0], unix.SOL_SOCKET, unix.SO_PASSCRED, 1); err != nil {
 		return nil, errors.Join(err, theirs.Close())
 	}
@@ -153,7 +155,8 @@ func (b *pendingFork) openConn() (theirs *os.File, err error) {
 // await reads the worker's pid from its first message. The worker does nothing before it has
 // got its folder and environment.
 func (b *pendingFork) await(within time.Duration) (pid int, err error) {
-	text, control := make([]byte, 512), make([]byte, unix.CmsgSpace(unix.SizeofUcred))
+	text := make([]byte, 512)
+	control := make([]byte, unix.CmsgSpace(unix.SizeofUcred))
 	n, m, err := b.readFirst(text, control, within)
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -174,7 +177,8 @@ func (b *pendingFork) await(within time.Duration) (pid int, err error) {
 // readFirst waits for the first message, for as long as the forkserver goes on forking: it
 // makes one worker after the other.
 func (b *pendingFork) readFirst(text, control []byte, within time.Duration) (n, m int, err error) {
-	for since, ok := time.Now(), true; ok; since, ok = b.socket.lastForkSince(since) {
+	since := time.Now()
+	for {
 		if err = b.conn.SetReadDeadline(since.Add(within)); err != nil {
 			return 0, 0, err
 		}
@@ -182,8 +186,12 @@ func (b *pendingFork) readFirst(text, control []byte, within time.Duration) (n, 
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return n, m, err
 		}
+		last, forked := b.socket.lastForkSince(since)
+		if !forked {
+			return 0, 0, err
+		}
+		since = last
 	}
-	return 0, 0, err
 }
 
 func senderOf(control []byte) (pid int, err error) {
@@ -206,17 +214,20 @@ func (s *shim) forkDone(b *pendingFork, pid int, err error) {
 		err = b.verify(pid)
 	}
 	if err == nil && b.link != s.host {
-		err = errors.New("whoever asked for the worker is gone")
+		err = errors.New("the host that asked for the worker is gone")
 	}
 	if err != nil {
 		b.fail(fmt.Errorf("forkserver %s: %w", b.spawn.From, err))
 		return
 	}
-	if c.cgroup != nil && !b.inCgroup && c.cgroup.take(c.pid) != nil { // our unreaped child
-		c.cgroup.remove() // an executed worker does without one too
-		c.cgroup = nil
+	if c.cgroup != nil && !b.inCgroup {
+		if err := c.cgroup.take(c.pid); err != nil { // the pid is that of our unreaped child
+			c.cgroup.remove() // an executed worker does without a cgroup too
+			c.cgroup = nil
+		}
 	}
-	s.workers[c.id], s.byPID[c.pid] = c, c
+	s.workers[c.id] = c
+	s.byPID[c.pid] = c
 	c.mark = s.page.at(c.slot)
 	s.setMark(c)
 	c.begin(b.files, b.spawn)
@@ -279,7 +290,8 @@ func (b *pendingFork) fail(why error) {
 }
 
 func (b *pendingFork) answer(r reply, fds ...*handle) {
-	if r.ID = b.id; r.ID != 0 {
+	r.ID = b.id
+	if r.ID != 0 {
 		b.link.send(kindReply, r, fds...)
 	}
 }

@@ -22,15 +22,16 @@ const maxHello = 64 << 10
 type kind byte
 
 const (
-	kindHello   kind = 'h' // the host's first: hello
-	kindWelcome kind = 'w' // the shim's answer: welcome
-	kindRequest kind = 'q' // the host's: request
-	kindReply   kind = 'r' // the shim's: reply
-	kindEvent   kind = 'e' // the shim's: event
-	kindOutput  kind = 'o' // the shim's: what a worker printed, as outputFrame lays it out
+	kindHello   kind = 'h' // the host's first frame, a hello
+	kindWelcome kind = 'w' // the shim's answer, a welcome
+	kindRequest kind = 'q' // a request of the host
+	kindReply   kind = 'r' // a reply of the shim
+	kindEvent   kind = 'e' // an event from the shim
+	kindOutput  kind = 'o' // what a worker printed, from the shim, as outputFrame lays it out
 )
 
-// header is a frame's: four bytes of length, of what follows them, and its kind.
+// header is the size of a frame's header. Four bytes hold the length of all that follows them, and
+// one byte holds the kind.
 const header = 5
 
 // newFrame lays out a frame with a JSON body.
@@ -83,7 +84,7 @@ const (
 func outputFrame(stream byte, worker string, data []byte) ([]byte, error) {
 	body := make([]byte, 0, 3+len(worker)+len(data))
 	body = append(body, stream)
-	body = binary.BigEndian.AppendUint16(body, uint16(len(worker))) //nolint:gosec // maxID
+	body = binary.BigEndian.AppendUint16(body, uint16(len(worker))) //nolint:gosec // maxID bounds the length
 	body = append(body, worker...)
 	return rawFrame(kindOutput, append(body, data...))
 }

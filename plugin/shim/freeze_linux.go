@@ -23,7 +23,11 @@ func (s *shim) freeze(workers []*child) {
 			continue
 		}
 		c.frozen = true
-		c.byCgroup = c.cgroup != nil && c.cgroup.freeze() == nil
+		c.byCgroup = false
+		if c.cgroup != nil {
+			err := c.cgroup.freeze()
+			c.byCgroup = err == nil
+		}
 		if !c.byCgroup {
 			c.stoppedHere = map[proc.ID]bool{}
 			byHand = append(byHand, c)
@@ -52,7 +56,7 @@ func (c *child) armStopAfter(after time.Duration) {
 }
 
 // stopTrees sends SIGSTOP to the workers, then to their descendants, until all have stopped
-// and a reading of the process table finds no new ones.
+// and a reading of the process table finds no new descendants.
 func (s *shim) stopTrees(workers []*child) {
 	for _, c := range workers {
 		if leader, err := proc.Read(c.pid); err == nil {
@@ -60,7 +64,8 @@ func (s *shim) stopTrees(workers []*child) {
 		}
 	}
 	deadline := time.Now().Add(freezeTime)
-	for moving := len(workers) > 0; moving && time.Now().Before(deadline); {
+	moving := len(workers) > 0
+	for moving && time.Now().Before(deadline) {
 		t, err := s.readTable()
 		if err != nil {
 			_ = logError(err)
@@ -68,7 +73,9 @@ func (s *shim) stopTrees(workers []*child) {
 		}
 		moving = false
 		for _, c := range workers {
-			moving = c.stopBelow(t) || moving
+			if c.stopBelow(t) {
+				moving = true
+			}
 		}
 	}
 }
@@ -78,10 +85,16 @@ func (s *shim) stopTrees(workers []*child) {
 func (c *child) stopBelow(t *processTable) bool {
 	moving := false
 	for _, p := range t.below(c) {
-		moving = c.stop(p) || moving
+		if c.stop(p) {
+			moving = true
+		}
 	}
-	if leader, err := proc.Read(c.pid); err == nil {
-		moving = c.stop(leader) || moving
+	leader, err := proc.Read(c.pid)
+	if err != nil {
+		return moving
+	}
+	if c.stop(leader) {
+		moving = true
 	}
 	return moving
 }
@@ -97,7 +110,7 @@ func (c *child) stop(p proc.Stat) bool {
 		return false
 	}
 	c.stoppedHere[p.ID] = true
-	return !known || p.State != 'D' // in the kernel it can't fork, and stops before it leaves
+	return !known || p.State != 'D' // a process in state D can't fork, and stops before it leaves the kernel
 }
 
 // thaw lets the worker and its descendants go on, and tells the host. A process that another
@@ -119,7 +132,9 @@ func (c *child) thaw() {
 
 // clearFrozen forgets that the worker was frozen.
 func (c *child) clearFrozen() {
-	c.frozen, c.byCgroup, c.stoppedHere = false, false, nil
+	c.frozen = false
+	c.byCgroup = false
+	c.stoppedHere = nil
 	if c.stopAfter != nil {
 		c.stopAfter.Stop()
 		c.stopAfter = nil
@@ -147,7 +162,7 @@ func (c *child) setStopped(stopped bool) {
 }
 
 // stateChanged handles a SIGCHLD for a stop or a continue. While the shim has stopped the
-// worker by SIGSTOP, a stop is its own, and a continue from outside is undone.
+// worker by SIGSTOP, a stop is the shim's own, and a continue from outside is undone.
 func (c *child) stateChanged(stopped bool) {
 	byHand := c.frozen && !c.byCgroup
 	switch {

@@ -25,9 +25,9 @@ const (
 // isolatedArg asks for a PID namespace around the shim.
 const isolatedArg = "pidns"
 
-// runGuard starts the shim, waits for its end, and kills whatever is left of it:
-// that becomes the guard's child, being the nearest subreaper's. It returns when
-// there is nothing any more.
+// runGuard starts the shim, waits for its end, and kills the processes that the shim leaves. They
+// become the guard's children, since the guard is the nearest subreaper. runGuard returns when no
+// child is left.
 func runGuard(args []string) int {
 	if err := harden(); err != nil {
 		return logError(err)
@@ -45,10 +45,10 @@ func runGuard(args []string) int {
 		return logError(err)
 	}
 	for _, fd := range []int{connFD, listenerFD} {
-		_ = unix.Close(fd) // the shim's now: their end must be its end
+		_ = unix.Close(fd) // they are the shim's now, and must close when the shim ends
 	}
 	guardShim(shim)
-	_ = lifeline.Close() // it was ours to hold open until here
+	_ = lifeline.Close() // the guard had to hold it open until here
 	if root, err := cgroupRoot(); err == nil {
 		removeCgroups(filepath.Join(root, name))
 	}
@@ -83,9 +83,10 @@ func guardShim(shim int) {
 // its children the guard's own, and the wait for them returns again.
 func killDescendants() {
 	all, err := proc.All()
-	for ; err != nil; all, err = proc.All() {
+	for err != nil {
 		_ = logError(err)
 		time.Sleep(acceptPause)
+		all, err = proc.All()
 	}
 	for _, s := range proc.Below(os.Getpid(), all) {
 		proc.Kill(s.ID)
@@ -108,7 +109,7 @@ func closeInherited() {
 		}
 		flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0)
 		if err == nil && flags&unix.FD_CLOEXEC == 0 {
-			_ = unix.Close(fd) // nothing of ours
+			_ = unix.Close(fd) // the guard doesn't use it
 		}
 	}
 }
@@ -131,7 +132,7 @@ func harden() error {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("become a subreaper: %w", err)
 	}
-	// An ignored signal would stay ignored in the workers; one that is caught doesn't. The
+	// An ignored signal would stay ignored in the workers; a signal that is caught doesn't. The
 	// channel is never read.
 	signal.Notify(make(chan os.Signal, 1))
 	// No core dumps: a crash of a worker with a model in memory writes gigabytes.
@@ -148,11 +149,11 @@ func startShim(args []string) (pid int, lifeline *os.File, err error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	defer func() { _ = r.Close() }() // the shim has its own
+	defer func() { _ = r.Close() }() // the shim has its own descriptor
 	sys := &syscall.SysProcAttr{Setsid: true}
 	if args[len(args)-1] == isolatedArg {
-		// The kernel ends a PID namespace with its first process, which is the shim. It dies
-		// with the guard, so nothing is left even when all are killed at once.
+		// The kernel ends a PID namespace with its first process, which is the shim. The shim dies with the
+		// guard, so nothing is left even when all are killed at once.
 		sys.Cloneflags = unix.CLONE_NEWPID | unix.CLONE_NEWNS
 		sys.Pdeathsig = unix.SIGKILL
 	}

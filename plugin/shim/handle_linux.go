@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// handle is a descriptor with a count of its users. It's closed when the last one drops it.
+// handle is a descriptor with a count of its users. It's closed when the last user drops it.
 // When its worker is reaped it may still wait to be sent to the host, and until then its
 // number must not be used for another file.
 type handle struct {
@@ -14,7 +14,7 @@ type handle struct {
 	users atomic.Int32
 }
 
-// newHandle makes one with one user.
+// newHandle makes a handle with one user.
 func newHandle(fd int) *handle {
 	h := &handle{fd: fd}
 	h.users.Store(1)

@@ -17,7 +17,7 @@ import (
 // newConn is a connection that may become a host's.
 type newConn struct {
 	conn    *net.UnixConn
-	decided atomic.Bool // set by the first of awaitHello and receive: it's heard, or sent away
+	decided atomic.Bool // set by awaitHello to hear the connection, or by receive to close it; the first of them decides
 }
 
 // awaitHello reads the hello of a new connection and has the loop attach it. It reports
@@ -67,7 +67,7 @@ func readHelloInTime(conn *net.UnixConn) (hello, error) {
 	return h, conn.SetReadDeadline(time.Time{})
 }
 
-// attach makes a peer the host, unless there is one.
+// attach makes a peer the host, or refuses it, as when the workers have a host already.
 func (s *shim) attach(l *link, h hello) {
 	refuse := func(w welcome) {
 		w.Version, w.PID = Version, os.Getpid()
@@ -90,10 +90,10 @@ func (s *shim) attach(l *link, h hello) {
 	}
 }
 
-// setHost takes a new host. The host gets a new page of marks, since a former one may still be
+// setHost takes a new host. The host gets a new page of marks, since a former host may still be
 // about to take back marks in the old page. The old marks count once more before the page
-// goes: a new host without a lease must not let workers go on with what the last host began
-// under its own.
+// goes: a new host without a lease must not let workers go on with what the last host began under its
+// own lease.
 func (s *shim) setHost(l *link, h hello) error {
 	page, file, err := newPage()
 	if err != nil {
@@ -102,7 +102,9 @@ func (s *shim) setHost(l *link, h hello) error {
 	s.dropHost()
 	s.closeLastHost()
 	s.disarmGrace()
-	s.instance, s.settings, s.adopted = h.Instance, h.Settings, h.Adopt
+	s.instance = h.Instance
+	s.settings = h.Settings
+	s.adopted = h.Adopt
 	if over(h.Deadline) {
 		s.setLease(h.Deadline)
 	}
@@ -110,7 +112,7 @@ func (s *shim) setHost(l *link, h hello) error {
 	if s.settings.Cgroups && s.cgroups == nil {
 		s.cgroups = openCgroups(os.Args[1])
 	}
-	s.setLease(h.Deadline) // before the welcome: a host that has it may send calls at once
+	s.setLease(h.Deadline) // before the welcome: a host that has its welcome may send calls at once
 	s.host = l
 	for _, c := range s.workers {
 		c.flow.reset(s.settings.Window)
@@ -126,7 +128,7 @@ func (s *shim) setHost(l *link, h hello) error {
 	return nil
 }
 
-// replacePage begins a new page of marks, and closes every worker in the old one.
+// replacePage begins a new page of marks, and closes every worker in both the old and the new page.
 func (s *shim) replacePage(page *page) {
 	for _, c := range s.workers {
 		c.mark.close()
@@ -153,7 +155,7 @@ func (s *shim) sendWorkers(l *link, page *handle) {
 	page.drop() // the link keeps it until it's sent
 }
 
-// survivor is the worker's entry in that list.
+// survivor returns the worker's entry in the list of a welcome.
 func (c *child) survivor() survivor {
 	return survivor{Worker: c.id, Token: c.token, Slot: c.slot, Frozen: c.frozen, Stopped: c.stopped, Note: c.note}
 }
@@ -162,7 +164,7 @@ func (c *child) survivor() survivor {
 const maxRights = 250
 
 // sendWelcome spreads the descriptors over frames of the same kind, as many as
-// one message may carry. A refusal has none.
+// one message may carry. A refusal has no descriptors.
 func (l *link) sendWelcome(w welcome, fds []*handle) {
 	workers := w.Workers
 	for first := true; first || len(workers) > 0; first = false {
@@ -193,7 +195,7 @@ func (s *shim) readRequests(l *link) {
 			return
 		}
 		if k != kindRequest {
-			continue // of a later version
+			continue // a kind of a later version is ignored
 		}
 		r, err := parseRequest(body)
 		if err != nil {
@@ -207,22 +209,24 @@ func (s *shim) readRequests(l *link) {
 // serve does what the host asks for.
 func (s *shim) serve(l *link, r request) {
 	if l != s.host {
-		return // it has been replaced
+		return // the request's host has been replaced
 	}
 	answer := reply{ID: r.ID}
 	var fds []*handle
-	switch c := s.workers[r.Worker]; r.Op {
+	c := s.workers[r.Worker] // nil if the request names no worker that the shim has
+	switch r.Op {
 	case opSpawn:
 		if r.Spawn != nil && r.Spawn.From != "" {
 			s.forkFrom(l, r)
 			return // it's answered when the worker is there
 		}
-		c, err := s.spawn(r.Spawn)
+		spawned, err := s.spawn(r.Spawn)
 		if err != nil {
 			answer.Error, answer.Errno = err.Error(), errnoOf(err)
 			break
 		}
-		answer.Slot, answer.Limits, fds = c.slot, c.limits, []*handle{c.pidfd}
+		answer.Slot, answer.Limits = spawned.slot, spawned.limits
+		fds = []*handle{spawned.pidfd}
 	case opSignal:
 		if c != nil {
 			c.signal(unix.Signal(r.Signal))
@@ -277,7 +281,7 @@ func (s *shim) dropHost() {
 	}
 	s.outputHost.Store(nil)
 	for _, c := range s.workers {
-		c.flow.reset(0) // nobody waits for a host that has gone
+		c.flow.reset(0) // no worker waits for a host that has gone
 	}
 	s.closeLastHost()
 	s.lastHost = s.host.peer

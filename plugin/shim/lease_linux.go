@@ -22,7 +22,7 @@ func newLease() (*lease, error) {
 	return &lease{timer: os.NewFile(uintptr(fd), "lease")}, nil
 }
 
-// watch calls passed each time that the deadline has.
+// watch calls passed each time that the deadline has passed.
 func (l *lease) watch(passed func()) {
 	expirations := make([]byte, 8)
 	for {
@@ -44,9 +44,10 @@ func (l *lease) set(deadline int64) error {
 	}
 	at := unix.ItimerSpec{Value: unix.NsecToTimespec(deadline)} // zero disarms; the past fires at once
 	var setErr error
-	if err := raw.Control(func(fd uintptr) {
+	err = raw.Control(func(fd uintptr) {
 		setErr = unix.TimerfdSettime(int(fd), unix.TFD_TIMER_ABSTIME, &at, nil)
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	return setErr
@@ -65,12 +66,12 @@ func Boottime() int64 {
 	return ts.Nano()
 }
 
-// setLease takes the host's new deadline. One in the future opens what the end of
-// the last one closed.
+// setLease takes the host's new deadline. If the new lease isn't over, the workers that the end of
+// the last lease has closed or frozen are opened and thawed.
 func (s *shim) setLease(deadline int64) {
 	if err := s.lease.set(deadline); err != nil {
 		_ = logError(fmt.Errorf("set the lease: %w", err))
-		s.lease.deadline = 1 // better frozen than wrong
+		s.lease.deadline = 1 // a lease that can't be set counts as over
 	}
 	if s.lease.over() {
 		s.leaseEnded()
@@ -107,7 +108,7 @@ func (s *shim) leaseEnded() {
 	s.freeze(s.marked())
 }
 
-// marked are the workers with a marked call that aren't frozen yet.
+// marked returns the workers with a marked call that aren't frozen yet.
 func (s *shim) marked() []*child {
 	var out []*child
 	for _, c := range s.workers {

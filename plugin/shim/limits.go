@@ -1,6 +1,6 @@
 package shim
 
-// Limits are the limits of a worker. Zero: none.
+// Limits are the limits of a worker. Zero means no limit.
 type Limits struct {
 	Memory    int64   `json:"memory,omitempty"`     // bytes
 	OpenFiles int     `json:"open_files,omitempty"` // descriptors

@@ -80,5 +80,7 @@ func setRlimit(pid, resource int, n uint64) error {
 // does for root, but not for the root of a user namespace.
 func hasNoProcessLimit() bool {
 	ids, err := os.ReadFile("/proc/self/uid_map")
-	return os.Getuid() == 0 && (err != nil || slices.Equal(strings.Fields(string(ids)), []string{"0", "0", "4294967295"}))
+	wholeMap := []string{"0", "0", "4294967295"} // every id stands for itself
+	inUserNamespace := err == nil && !slices.Equal(strings.Fields(string(ids)), wholeMap)
+	return os.Getuid() == 0 && !inUserNamespace
 }

@@ -14,8 +14,8 @@ const (
 	maxBacklog = 1 << 20
 	// queuedFrameCost is what a queued frame counts beside its bytes.
 	queuedFrameCost = 256
-	// maxQueue is how many frames wait. Output is bounded above, states replace each
-	// other, and a worker ends once: only a host that asks and never reads comes near it.
+	// maxQueue is how many frames wait. maxBacklog bounds the output, states replace each other, and a
+	// worker ends once. So only a host that asks and never reads comes near maxQueue.
 	maxQueue = 4 * Slots
 	// flushTime is how long a closed link may take to write its queue.
 	flushTime = time.Second
@@ -32,7 +32,7 @@ type link struct {
 	mu      sync.Mutex // guards the fields below
 	queue   []queuedFrame
 	latest  map[any]int   // where in the queue the frame of a state is
-	backlog int           // of output in the queue
+	backlog int           // the cost of the output in the queue
 	taken   chan struct{} // closed when the queue is taken for writing; nil if nobody waits for that
 	closed  bool
 }
@@ -107,7 +107,7 @@ func (l *link) send(k kind, v any, fds ...*handle) {
 	l.push(queuedFrame{frame: frame, fds: fds})
 }
 
-// sendState sends a state, and replaces an older one of the same thing that still waits.
+// sendState sends a state, and replaces an older state of the same thing that still waits.
 func (l *link) sendState(of any, e *event) {
 	if frame, err := newFrame(kindEvent, e); err == nil { // an event always encodes
 		l.push(queuedFrame{frame: frame, state: of})
@@ -144,7 +144,8 @@ func (l *link) write() {
 	defer l.discard()
 	for {
 		batch, closed := l.take()
-		if !l.writeAll(batch) || closed {
+		written := l.writeAll(batch)
+		if !written || closed {
 			return
 		}
 		if len(batch) == 0 {
@@ -170,7 +171,10 @@ func (l *link) take() ([]queuedFrame, bool) {
 func (l *link) writeAll(batch []queuedFrame) bool {
 	ok := true
 	for _, p := range batch {
-		ok = ok && l.writeFrame(p) == nil
+		if ok {
+			err := l.writeFrame(p)
+			ok = err == nil
+		}
 		for _, h := range p.fds {
 			h.drop()
 		}
@@ -196,7 +200,7 @@ func (l *link) writeFrame(p queuedFrame) error {
 
 // discard ends the connection, and drops the queue and all later frames.
 func (l *link) discard() {
-	_ = l.conn.Close() // what could be written is
+	_ = l.conn.Close() // all that could be written has been
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()

@@ -4,24 +4,24 @@ import (
 	"os"
 )
 
-// defaultLogBytes is when a log file is put aside.
+// defaultLogBytes is the size at which a log file is put aside.
 const defaultLogBytes = 4 << 20
 
-// LogFile is a bounded file: before it would grow beyond Max it becomes PATH.1, in
-// place of the one before. The zero value with a path opens it at the first write.
-// It belongs to one goroutine.
+// LogFile is a bounded file: before it would grow beyond Max it becomes PATH.1, which replaces an
+// earlier PATH.1. The zero value with a path opens it at the first write. It belongs to one
+// goroutine.
 type LogFile struct {
 	Path string
 	Max  int64 // the default is 4 MiB
 
 	file   *os.File
 	size   int64
-	failed bool // the last write did
+	failed bool // the last write has failed
 }
 
 // Write appends. What can't be written is dropped, and the next Write tries again: the disk
-// may have been full. Only the first error in a row is returned, since what writes here has
-// better to do than to fail.
+// may have been full. Only the first error in a row is returned, since the callers go on without the
+// file, and need to report its failure only once.
 func (l *LogFile) Write(p []byte) error {
 	if l.Path == "" {
 		return nil
@@ -46,7 +46,7 @@ func (l *LogFile) Write(p []byte) error {
 	return nil
 }
 
-// write appends what fits into an empty file.
+// write appends p, which has at most limit bytes. It puts the file aside first if p doesn't fit.
 func (l *LogFile) write(p []byte, limit int64) error {
 	if l.file == nil {
 		if err := l.open(); err != nil {

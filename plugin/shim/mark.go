@@ -8,14 +8,14 @@ import "sync/atomic"
 // consistent, so at least one side sees the other's write.
 //
 // Only the host writes the mark, and only by adding and subtracting. Therefore a Leave is
-// harmless even after the end of its worker, when another may have got the words.
+// harmless even after the end of its worker, when another worker may have got the words.
 type Mark struct {
 	mark, closed *atomic.Uint32
 	page         any // keeps the memory mapped
 }
 
 // Enter marks the worker, and reports whether the call may go to it: false says
-// that the lease has ended. Each true needs a Leave.
+// that the lease has ended. Each Enter that returns true needs a Leave.
 func (m Mark) Enter() bool {
 	m.announce()
 	if m.isOpen() {

@@ -15,14 +15,14 @@ type hello struct {
 	Settings
 }
 
-// Settings are what the host wants of its shim; they hold until the next host's.
+// Settings are what the host wants of its shim. They hold until the next host sends its own.
 type Settings struct {
 	// Grace is how long the workers live on after their host's death. If it's zero, they end with the
 	// host.
 	Grace time.Duration `json:"grace"`
 	// StopAfter is how long a frozen worker is kept. If it's zero, the worker is killed instead of frozen.
 	StopAfter time.Duration `json:"stop_after"`
-	// LogBytes is when a worker's file of standard error is put aside for a new one.
+	// LogBytes is the size at which a worker's file of standard error is put aside for a new file.
 	// One older file is kept. The default is 4 MiB.
 	LogBytes int64 `json:"log_bytes"`
 	// Cgroups asks for a cgroup per worker where a cgroup v2 folder can be written.
@@ -30,8 +30,8 @@ type Settings struct {
 	// Deadline is when the host's lease ends, in nanoseconds of CLOCK_BOOTTIME. Zero means never.
 	Deadline int64 `json:"deadline,omitempty"`
 	// Window is how many bytes of a worker's output may be on their way into the host's log. The
-	// host says what it has logged ([Child.Logged]), and a worker that prints faster waits. Zero:
-	// the host doesn't say, and what it doesn't read is dropped.
+	// host says what it has logged ([Child.Logged]), and a worker that prints faster waits. If Window is
+	// zero, the host doesn't say what it has logged, and output that it doesn't read is dropped.
 	Window int `json:"window,omitempty"`
 }
 
@@ -107,7 +107,7 @@ type Spawn struct {
 	// shim asks it for workers.
 	Forks bool
 	// From names the forkserver, a worker of this shim, that is to fork it. Path
-	// and Args mean nothing then. A shim that knows of none executes them.
+	// and Args mean nothing then. A shim that doesn't know forkservers executes Path with Args instead.
 	From   string
 	Limits Limits
 }
@@ -164,7 +164,7 @@ func toStrings(in [][]byte) []string {
 	return out
 }
 
-// reply answers a request. That to a spawn carries a pidfd.
+// reply answers a request. The reply to a spawn carries a pidfd.
 type reply struct {
 	ID    uint64 `json:"id"`
 	Error string `json:"error,omitempty"`

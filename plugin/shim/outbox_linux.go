@@ -15,13 +15,13 @@ type outbox struct {
 
 	mu     sync.Mutex // guards the fields below
 	frames [][]byte
-	lease  int  // where the newest lease is; -1: it's written
+	lease  int  // the index of the newest lease in frames, or -1 if no lease waits
 	ended  bool // nothing follows
 }
 
 func newOutbox() *outbox { return &outbox{wake: make(chan struct{}, 1), lease: -1} }
 
-// put adds a frame. A lease replaces an earlier one that still waits.
+// put adds a frame. A lease replaces an earlier lease that still waits.
 func (o *outbox) put(frame []byte, lease bool) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -17,11 +17,11 @@ type outputFlow struct {
 	window  int           // bytes that may be on their way; zero if the host doesn't say what it has logged
 	sent    int           // bytes that are on their way
 	dropped int           // bytes that the host hasn't been told of
-	stuck   bool          // the host has logged nothing for outputPatience: nobody waits for it
+	stuck   bool          // the host has logged nothing for outputPatience, so reserve doesn't wait for it
 	changed chan struct{} // closed when a waiting goroutine has to look again; nil if none waits
 }
 
-// reset begins anew with another host, or without any.
+// reset begins anew with another host, or without a host.
 func (f *outputFlow) reset(window int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

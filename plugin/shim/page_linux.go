@@ -63,8 +63,8 @@ func openPage(fd int) (*page, error) {
 		return nil, fmt.Errorf("mmap: %w", err)
 	}
 	p := &page{mem}
-	// A call may hold a mark when its shim has died long ago: memory that was unmapped
-	// under it would take the host down.
+	// A call may still hold a mark long after its shim has died, and the host would crash if the memory
+	// were unmapped then. So it's unmapped only when the page is garbage.
 	runtime.AddCleanup(p, func(mem []byte) { _ = unix.Munmap(mem) }, mem) // it was mapped by us
 	return p, nil
 }

@@ -70,8 +70,8 @@ func (p *peer) awaitEnd() bool {
 	return err == nil && ended
 }
 
-// gone reports whether the process is known to have ended. A nil peer, or one without a pidfd,
-// isn't.
+// gone reports whether the process is known to have ended. It reports false for a nil peer, and for a
+// peer without a pidfd.
 func (p *peer) gone() bool {
 	if p == nil || p.life == nil {
 		return false

@@ -100,8 +100,9 @@ func (s *shim) sweep(dead []*child) map[*child]int {
 	left := map[*child]int{}
 	seen := map[proc.ID]bool{}
 	begun := time.Now()
-	// Bounded, since a worker may fork faster than it's killed, and the others wait.
-	for again := true; again && time.Since(begun) < 10*sweepTime; {
+	// Bounded, since a worker may fork faster than it's killed, and the other workers wait meanwhile.
+	again := true
+	for again && time.Since(begun) < 10*sweepTime {
 		t, err := s.readTable()
 		if err != nil {
 			_ = logError(err)
@@ -217,7 +218,8 @@ func (o *oomWatch) look() bool {
 	return err == nil && o.compare(string(b))
 }
 
-// compare reads how often it has, and reports whether that is more than before.
+// compare reads from vmstat how often the system has killed for want of memory, and reports whether
+// that count has changed since the last call.
 func (o *oomWatch) compare(vmstat string) bool {
 	_, after, ok := strings.Cut("\n"+vmstat, "\noom_kill ")
 	if !ok {

@@ -36,14 +36,14 @@ const (
 const maxGreeted = 16
 
 // shim is the state of the process that is the parent of all workers. Its main goroutine owns
-// all fields. The others only read and wait, and post functions to it.
+// all fields. The other goroutines only read and wait, and post functions to it.
 type shim struct {
 	tasks      chan func()
 	goroutines sync.WaitGroup // the other goroutines; none is waited for, they end with the process
 	unheard    chan *newConn  // the newest connections, which may not have sent their hello yet
 	listener   *net.UnixListener
 	guard      proc.ID // as the PID namespace around us numbers it
-	page       *page   // of marks, of the host that we have
+	page       *page   // the page of marks of the current host
 	cgroups    *cgroups
 	oom        oomWatch
 
@@ -51,13 +51,13 @@ type shim struct {
 	forking     map[string]*pendingFork // workers that forkservers were asked for
 	byPID       map[int]*child          // workers that aren't reaped
 	descendants map[proc.ID]*child      // the worker that each process was seen below
-	freeSlots   []int                   // of the page, free again
-	slotsUsed   int                     // of the page, ever
+	freeSlots   []int                   // the slots of the page that are free again
+	slotsUsed   int                     // how many slots of the page have ever been used
 
 	host       *link                // nil while no host is attached
-	lastHost   *peer                // the last host, while there is none: another may only follow when it's dead
-	adopted    bool                 // the host, or the last one, took over from another that is dead
-	outputHost atomic.Pointer[link] // the same, for the goroutines that read the workers' output
+	lastHost   *peer                // set while no host is attached; an adopter may follow only when this process is dead
+	adopted    bool                 // the current or last host took over from a dead host
+	outputHost atomic.Pointer[link] // a copy of host, for the goroutines that read the workers' output
 	settings   Settings
 	instance   string
 	lease      *lease
@@ -67,7 +67,7 @@ type shim struct {
 
 // runShim is the shim's main. It returns when nothing is left to keep.
 func runShim() int {
-	debug.SetGCPercent(25) // a small process, and it stays one
+	debug.SetGCPercent(25) // keeps the process small
 	if err := harden(); err != nil {
 		return logError(err)
 	}
@@ -85,7 +85,8 @@ func runShim() int {
 	}
 	s.goroutines.Go(s.accept)
 	for !s.ending {
-		(<-s.tasks)()
+		task := <-s.tasks
+		task()
 	}
 	return 0
 }
@@ -111,7 +112,7 @@ func newShim() (*shim, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen: %w", err)
 	}
-	_ = f.Close() // l has its own
+	_ = f.Close() // l has its own descriptor
 	listener, ok := l.(*net.UnixListener)
 	if !ok {
 		return nil, fmt.Errorf("listen on a %T", l)
@@ -140,11 +141,11 @@ func newShim() (*shim, error) {
 // guardArg reads the guard's identity from the name of its folder of cgroups.
 func guardArg(name string) (guard proc.ID) {
 	var ns uint64
-	_, _ = fmt.Sscanf(name, "snakepit-%d-%d-%d", &ns, &guard.PID, &guard.Start) // it's the guard that wrote it
+	_, _ = fmt.Sscanf(name, "snakepit-%d-%d-%d", &ns, &guard.PID, &guard.Start) // the guard has written the name, so it's well-formed
 	return guard
 }
 
-// firstPage is the page until there is a host.
+// firstPage makes the page that the shim uses until there is a host.
 func firstPage() (*page, error) {
 	p, fd, err := newPage()
 	if err != nil {
@@ -161,9 +162,8 @@ func relisten(l *net.UnixListener) error {
 		return err
 	}
 	var listenErr error
-	if err := raw.Control(func(fd uintptr) {
-		listenErr = unix.Listen(int(fd), unix.SOMAXCONN)
-	}); err != nil {
+	err = raw.Control(func(fd uintptr) { listenErr = unix.Listen(int(fd), unix.SOMAXCONN) })
+	if err != nil {
 		return err
 	}
 	return listenErr
@@ -197,7 +197,7 @@ func (s *shim) takeFirstHost() error {
 	if err != nil {
 		return fmt.Errorf("the host's connection: %w", err)
 	}
-	_ = f.Close() // c has its own
+	_ = f.Close() // c has its own descriptor
 	conn, ok := c.(*net.UnixConn)
 	if !ok {
 		return fmt.Errorf("the host's connection is a %T", c)
@@ -237,11 +237,13 @@ func (s *shim) accept() {
 	}
 }
 
-// receive has a new connection's hello read. When too many wait for theirs, the oldest one is
-// closed, since each holds a descriptor.
+// receive has a new connection's hello read. When too many connections wait for their hello, the
+// oldest is closed, since each holds a descriptor.
 func (s *shim) receive(g *newConn) {
-	if len(s.unheard) == cap(s.unheard) { // only this goroutine uses it
-		if oldest := <-s.unheard; !oldest.decided.Swap(true) {
+	if len(s.unheard) == cap(s.unheard) { // only this goroutine uses the channel
+		oldest := <-s.unheard
+		heard := oldest.decided.Swap(true)
+		if !heard {
 			_ = oldest.conn.Close() // nothing was written
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Sink gets what happens to one worker, in order and one call at a time. Most of it
-// is called by the goroutine that serves every worker: it must not block.
+// Sink gets what happens to one worker, in order and one call at a time. Most calls come from the
+// goroutine that serves every worker, so the methods must not block.
 type Sink interface {
 	// Printed gets what the worker printed; data is the sink's.
 	Printed(stream byte, data []byte)
@@ -29,7 +29,7 @@ var ErrGone = errors.New("the shim has ended")
 
 // AttachedError says that the shim has a live host already.
 type AttachedError struct {
-	PID  int    // the host's; zero if it can't be seen from the shim's PID namespace
+	PID  int    // the attached host's pid; zero if it can't be seen from the shim's PID namespace
 	Heir bool   // the attached host is another host, which took over while the caller's host was dead
 	Kept []Kept // its workers, when it has adopted them
 }
@@ -38,7 +38,7 @@ type AttachedError struct {
 type Kept struct {
 	Worker string
 	Token  string
-	Note   string // its last host's
+	Note   string // the note that its last host left with the shim
 }
 
 func (e *AttachedError) Error() string {

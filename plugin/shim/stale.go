@@ -5,7 +5,7 @@ import "github.com/snakepit-go/snakepit/plugin/proc"
 // StaleCgroup is the cgroup of a guard that is gone. No shim ends the processes in it.
 type StaleCgroup struct {
 	Path   string
-	Strays []Stray // whatever is still in it, or in one below
+	Strays []Stray // the processes that are still in it, or in a cgroup below it
 }
 
 // Stray is a process that a worker has left, in its cgroup.
@@ -15,5 +15,5 @@ type Stray struct {
 	Command string // for people
 	Alive   bool
 
-	file string // which names it
+	file string // the cgroup.procs file that lists it
 }

@@ -26,11 +26,15 @@ func StaleCgroups() []StaleCgroup {
 	if err != nil {
 		return nil
 	}
-	entries, _ := os.ReadDir(root) // none: it has just gone
+	entries, _ := os.ReadDir(root) // it fails if the root has just gone
 	var all []StaleCgroup
 	for _, e := range entries {
 		c := StaleCgroup{Path: filepath.Join(root, e.Name())}
-		if guard, ok := guardOf(e.Name()); ok && !lives(guard) && isOurs(c.Path) && c.look() {
+		guard, ok := guardOf(e.Name())
+		if !ok || lives(guard) || !isOurs(c.Path) {
+			continue
+		}
+		if allSeen := c.look(); allSeen {
 			all = append(all, c)
 		}
 	}
@@ -52,7 +56,7 @@ func (c *StaleCgroup) look() bool {
 	seen := true
 	_ = filepath.WalkDir(c.Path, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.Name() != "cgroup.procs" {
-			return nil //nolint:nilerr // it's just going
+			return nil //nolint:nilerr // the cgroup is being removed
 		}
 		for _, pid := range procsIn(path) {
 			if pid == 0 { // a process in a PID namespace that isn't below ours
@@ -71,7 +75,7 @@ func (c *StaleCgroup) look() bool {
 }
 
 func procsIn(file string) []int {
-	list, _ := os.ReadFile(file) // none: it's gone
+	list, _ := os.ReadFile(file) // it fails if the cgroup is gone
 	var pids []int
 	for word := range strings.FieldsSeq(string(list)) {
 		if pid, err := strconv.Atoi(word); err == nil {

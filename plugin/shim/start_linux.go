@@ -51,7 +51,7 @@ func Start(cfg Config) (c *Client, wait func() error, err error) {
 	if err != nil { // it has no workers yet, and the shim follows the guard
 		_ = cmd.Process.Kill() // it may have ended
 		_ = cmd.Wait()         // it was killed
-		_ = os.Remove(socket)  // the guard may have
+		_ = os.Remove(socket)  // the guard may have removed it
 		return nil, nil, fmt.Errorf("start the shim: %w", err)
 	}
 	return c, cmd.Wait, nil
@@ -68,7 +68,8 @@ func openParts(cfg Config, socket string) (*parts, error) {
 	if err != nil {
 		return nil, fmt.Errorf("socketpair: %w", err)
 	}
-	p.ours, p.theirs = os.NewFile(uintptr(fds[0]), "shim"), os.NewFile(uintptr(fds[1]), "host")
+	p.ours = os.NewFile(uintptr(fds[0]), "shim")
+	p.theirs = os.NewFile(uintptr(fds[1]), "host")
 	if err := p.open(cfg.Dir, socket); err != nil {
 		p.close()
 		return nil, errors.Join(err, p.ours.Close())
@@ -112,16 +113,16 @@ func (p *parts) guard(cfg Config) *exec.Cmd {
 }
 
 func (p *parts) takeConn() (*net.UnixConn, error) {
-	_ = p.theirs.Close() // the guard's: ours would hide its end
+	_ = p.theirs.Close() // this end is the guard's, and a copy here would hide the pair's exit
 	conn, err := net.FileConn(p.ours)
-	_ = p.ours.Close() // conn has its own
+	_ = p.ours.Close() // conn has its own descriptor
 	if err != nil {
 		return nil, err
 	}
 	return conn.(*net.UnixConn), nil //nolint:errcheck,forcetypeassert // it's the socketpair
 }
 
-// close closes what was opened for the guard; ours is the caller's.
+// close closes what was opened for the guard. The caller closes p.ours.
 func (p *parts) close() {
 	for _, f := range []*os.File{p.theirs, p.listener, p.lock} {
 		if f != nil {
@@ -142,7 +143,9 @@ const attachTries = 5
 
 func attach(socket string, h hello) (c *Client, err error) {
 	for range attachTries {
-		if c, err = attachOnce(socket, h); !errors.Is(err, io.EOF) && !errors.Is(err, unix.ECONNRESET) && !errors.Is(err, unix.EPIPE) {
+		c, err = attachOnce(socket, h)
+		shimHungUp := errors.Is(err, io.EOF) || errors.Is(err, unix.ECONNRESET) || errors.Is(err, unix.EPIPE)
+		if !shimHungUp {
 			break
 		}
 	}
@@ -154,7 +157,7 @@ func attachOnce(socket string, h hello) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := peerOf(conn) // of our own user, or it isn't a shim of ours
+	p, err := peerOf(conn) // refuses another user's process, which isn't a shim of ours
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}

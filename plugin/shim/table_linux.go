@@ -59,7 +59,8 @@ func (t *processTable) assignStray(p proc.Stat) {
 func consistentTable() (all []proc.Stat, err error) {
 	const tries = 4
 	for range tries {
-		if all, err = proc.All(); err != nil || !missesParent(all) {
+		all, err = proc.All()
+		if err != nil || !missesParent(all) {
 			break
 		}
 	}

@@ -20,12 +20,12 @@ type Child struct {
 	note   string // of a survivor
 	limits []Limit
 	mark   Mark
-	frozen bool // when its shim was found
-	unheld bool // it runs, but we couldn't take hold of it
+	frozen bool // it was frozen when the client attached
+	unheld bool // it runs, but the client couldn't get its pidfd
 
 	mu         sync.Mutex   // guards the fields below
 	handle     *proc.Handle // set once, before the Child is handed out
-	detached   bool         // to the next host
+	detached   bool         // it's left to the next host
 	ended      bool         // the shim has said so, or has died with it
 	sink       Sink         // nil until it's adopted
 	queued     []func(Sink)
@@ -71,15 +71,15 @@ func (ch *Child) Dead() bool {
 // Worker is the id that it was started under.
 func (ch *Child) Worker() string { return ch.worker }
 
-// Token is the one in its environment.
+// Token is the token in the worker's environment.
 func (ch *Child) Token() string { return ch.token }
 
 // Note is the note that the last host had the shim remember. It's empty if there is none, or if the
 // worker was spawned by this client.
 func (ch *Child) Note() string { return ch.note }
 
-// SetNote has the shim remember up to 16 KiB about the worker for the next host, and returns
-// once it does. It fails with [ErrGone] when the shim has ended, and the worker with it.
+// SetNote has the shim remember up to 16 KiB about the worker for the next host, and returns once the
+// shim has the note. It fails with [ErrGone] when the shim has ended, and the worker with it.
 func (ch *Child) SetNote(note string) error {
 	return ch.client.ask(context.Background(), request{Op: opNote, Worker: ch.worker, Note: note})
 }
@@ -120,7 +120,7 @@ func (ch *Child) adopted() bool {
 	return ch.sink != nil
 }
 
-// enqueue hands a note to the sink, or keeps it until there is one.
+// enqueue hands a note to the sink, or keeps the note until there is a sink.
 func (ch *Child) enqueue(note func(Sink)) {
 	ch.mu.Lock()
 	ch.queued = append(ch.queued, note)
