@@ -11,7 +11,7 @@ type allocator struct {
 	size int
 
 	mu   sync.Mutex // guards lent
-	lent []span     // by their start
+	lent []span     // sorted by their start
 }
 
 type span struct{ start, end int }
@@ -19,9 +19,11 @@ type span struct{ start, end int }
 func (a *allocator) take(size int) (span, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	// Look for the first gap that fits. It begins at start, and lies before the loan with the index i.
 	i, start := 0, 0
-	for ; i < len(a.lent) && a.lent[i].start-start < size; i++ {
+	for i < len(a.lent) && a.lent[i].start-start < size {
 		start = a.lent[i].end
+		i++
 	}
 	if size > a.size-start {
 		return span{}, false

@@ -36,7 +36,7 @@ func New(size int) (*Arena, *os.File, error) {
 }
 
 // Lend copies the parts of a message into the arena, where it stays until Free. It reports
-// false when there is no room, and never waits for any. The second part, which is the first
+// false when there is no room, and never waits for room. The second part, which is the first
 // buffer of a value, is aligned for a reader in place.
 func (a *Arena) Lend(parts ...[]byte) (offset int, ok bool) {
 	size := 0
@@ -49,6 +49,7 @@ func (a *Arena) Lend(parts ...[]byte) (offset int, ok bool) {
 		return 0, false
 	}
 	if len(parts) > 1 {
+		// This padding makes the first part end at a multiple of alignment.
 		offset = -len(parts[0]) & (alignment - 1)
 	}
 	loan, ok := a.loans.take(wholePages(offset + size))
@@ -56,7 +57,11 @@ func (a *Arena) Lend(parts ...[]byte) (offset int, ok bool) {
 		return 0, false
 	}
 	offset += loan.start
-	if a.grow(loan.end) != nil || copyIn(a.memory[offset:], parts) != nil {
+	err := a.grow(loan.end)
+	if err == nil {
+		err = copyIn(a.memory[offset:], parts)
+	}
+	if err != nil {
 		a.loans.free(loan.start)
 		return 0, false
 	}
@@ -64,10 +69,13 @@ func (a *Arena) Lend(parts ...[]byte) (offset int, ok bool) {
 }
 
 // Free takes back the loan at an offset. It doesn't block.
-func (a *Arena) Free(offset int) { a.loans.free(offset &^ (alignment - 1)) }
+func (a *Arena) Free(offset int) {
+	start := offset &^ (alignment - 1) // without the padding that Lend has put in front
+	a.loans.free(start)
+}
 
-// View returns a message that the other process has lent, in place. It stays mapped until done
-// is called, once. View fails for a place outside of the arena.
+// View returns a message that the other process has lent, in place. The message stays mapped until
+// done is called, which must happen exactly once. View fails for a place outside of the arena.
 func (a *Arena) View(offset, length uint64) (message []byte, done func(), err error) {
 	a.mapped.RLock()
 	defer a.mapped.RUnlock()
@@ -89,14 +97,15 @@ func (a *Arena) Read(offset, length uint64) (message []byte, err error) {
 	return copyOut(view)
 }
 
-// Trim gives the pages behind the last loan back to the system, and reports whether that was
-// all of them.
+// Trim gives the pages behind the last loan back to the system, and reports whether nothing is lent.
 func (a *Arena) Trim() (empty bool) {
 	a.mapped.Lock()
 	defer a.mapped.Unlock()
 	end := a.loans.end()
-	if end < a.resident && discard(a.memory[end:a.resident]) == nil {
-		a.resident = end
+	if end < a.resident {
+		if err := discard(a.memory[end:a.resident]); err == nil {
+			a.resident = end
+		}
 	}
 	return end == 0
 }
@@ -117,7 +126,7 @@ func (a *Arena) release(memory []byte) {
 	}
 }
 
-// grow makes the pages up to end, which is quicker than a fault for each.
+// grow makes the pages up to end, which is quicker than a fault for each page.
 func (a *Arena) grow(end int) error {
 	a.growing.Lock()
 	defer a.growing.Unlock()
@@ -125,7 +134,7 @@ func (a *Arena) grow(end int) error {
 		return nil
 	}
 	err := populate(a.memory[a.resident:end])
-	a.resident = end // after an error too: Trim removes those that were made
+	a.resident = end // after an error too: Trim removes the pages that were made
 	return err
 }
 

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// pieceSize is the most that one copy moves. The runtime can't preempt a copy, so a longer one
-	// would hold up the garbage collector, and with it every call. It would also bypass the CPU's
-	// cache, where the next reader finds it.
+	// pieceSize is the most that one copy moves. The runtime can't preempt a copy, so a longer copy
+	// would hold up the garbage collector, and with it every call. It would also bypass the CPU's cache,
+	// where the next reader finds the data.
 	pieceSize = 256 << 10
 	// bytesPerCopier is how many bytes it takes for one more goroutine to be worth its cost.
 	bytesPerCopier = 1 << 20
@@ -26,7 +26,8 @@ var errFault = errors.New("the system has no memory for a page of the arena")
 // access runs a copy from or to an arena. A page that the system refuses is a SIGBUS, which
 // becomes an error here.
 func access(copying func()) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	before := debug.SetPanicOnFault(true)
+	defer debug.SetPanicOnFault(before)
 	defer func() {
 		if recover() != nil {
 			err = errFault
@@ -39,7 +40,10 @@ func access(copying func()) (err error) {
 // copyOut returns a copy of a message in an arena. Join doesn't clear the memory first, which
 // gains as much as a second core would.
 func copyOut(from []byte) (message []byte, err error) {
-	err = access(func() { message = bytes.Join(slices.Collect(slices.Chunk(from, pieceSize)), nil) })
+	err = access(func() {
+		pieces := slices.Collect(slices.Chunk(from, pieceSize))
+		message = bytes.Join(pieces, nil)
+	})
 	return message, err
 }
 

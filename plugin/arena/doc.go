@@ -3,7 +3,7 @@
 // It has no name, so it's gone with the last process that has it mapped.
 //
 // The host makes the arenas of both directions, and seals their size. So a worker can't make
-// the host fault by truncating one. The host keeps its list of loans in its own memory,
+// the host fault by truncating an arena. The host keeps its list of loans in its own memory,
 // so what a worker writes is only ever a message.
 //
 // There are arenas on Linux alone. Elsewhere [New] fails, and messages take the socket.

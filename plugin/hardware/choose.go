@@ -10,7 +10,7 @@ import (
 var (
 	// ErrNotAvailable means that the machine has no such device.
 	ErrNotAvailable = errors.New("device not available")
-	// ErrUnknown means that the name is none that a device could have.
+	// ErrUnknown means that no device could have the name.
 	ErrUnknown = errors.New("not a device's name")
 )
 
@@ -54,8 +54,9 @@ func (h Hardware) find(name, kind, number string, numbered bool) (string, error)
 	return "", fmt.Errorf("%s: %w: there are %d devices of %s", name, ErrNotAvailable, len(devices), kind)
 }
 
-// SelectWithFallback finds the first device of a list that there is. A name that
-// isn't one fails, wherever it stands: it's a mistake, not a device that is missing.
+// SelectWithFallback returns the first device of a list that the machine has. A name that no device
+// could have fails with [ErrUnknown], wherever it stands: it's a mistake, not a device that is
+// missing.
 func (h Hardware) SelectWithFallback(names ...string) (string, error) {
 	chosen := ""
 	for _, name := range names {

@@ -23,8 +23,8 @@ var (
 )
 
 // unkillable has the programs that go on after SIGKILL, since the driver doesn't let them end.
-// Another run would hang as well, and each start of a worker may ask for one.
-var unkillable sync.Map //nolint:gochecknoglobals // the driver is one for all detectors
+// Another run would hang as well, and each start of a worker may ask for a run.
+var unkillable sync.Map //nolint:gochecknoglobals // all detectors share the driver
 
 // output runs a program and returns its standard output. It returns in time even when the
 // program can't be killed.
@@ -39,13 +39,14 @@ func output(ctx context.Context, name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var out bounded
-	cmd := exec.CommandContext(ctx, path, args...) //nolint:gosec // one of the few that this package names
-	cmd.Stdout, cmd.WaitDelay = &out, time.Second
+	cmd := exec.CommandContext(ctx, path, args...) //nolint:gosec // one of the few programs that this package names
+	cmd.Stdout = &out
+	cmd.WaitDelay = time.Second
 	if err := cmd.Start(); err != nil {
 		return "", err
 	}
 	ended := make(chan error, 1)
-	time.AfterFunc(0, func() { ended <- cmd.Wait() }) // in state D it ends when it can
+	time.AfterFunc(0, func() { ended <- cmd.Wait() }) // Wait blocks for as long as the program is in state D
 	select {
 	case err = <-ended:
 	case <-ctx.Done():
@@ -53,7 +54,10 @@ func output(ctx context.Context, name string, args ...string) (string, error) {
 		case <-ended:
 		case <-time.After(2 * cmd.WaitDelay):
 			unkillable.Store(path, true)
-			time.AfterFunc(0, func() { <-ended; unkillable.Delete(path) })
+			time.AfterFunc(0, func() {
+				<-ended
+				unkillable.Delete(path)
+			})
 		}
 		return "", errSlow
 	}

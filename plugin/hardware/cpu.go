@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// featureNames are what libraries are built for, by the names that systems have for
-// it: Linux's on both architectures, and macOS's.
+// featureNames maps the systems' CPU flags to the features that libraries are built for. It has the
+// flags of Linux on both architectures, and those of macOS.
 func featureNames() map[string]string {
 	return map[string]string{
 		"sse4_1": "sse4_1", "sse4.1": "sse4_1", "sse4_2": "sse4_2", "sse4.2": "sse4_2",
@@ -21,7 +21,8 @@ func featureNames() map[string]string {
 
 // features picks the known flags out of a list, sorted, by the names in featureNames.
 func features(flags string) []string {
-	names, out := featureNames(), []string{}
+	names := featureNames()
+	out := []string{}
 	for flag := range strings.FieldsSeq(strings.ToLower(flags)) {
 		if name, ok := names[flag]; ok {
 			out = append(out, name)
@@ -54,7 +55,8 @@ func parseCPUInfo(text string) CPU {
 			flags = value
 		}
 	}
-	c.Cores, c.Features = len(cores), features(flags)
+	c.Features = features(flags)
+	c.Cores = len(cores)
 	if c.Cores == 0 {
 		c.Cores = c.Threads
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// detectCPU asks sysctl, where there is one.
+// detectCPU asks the program sysctl, where the system has it.
 func detectCPU(ctx context.Context) CPU {
 	c := CPU{Usable: runtime.NumCPU(), Model: cmp.Or(sysctl(ctx, "machdep.cpu.brand_string"), runtime.GOARCH)}
 	c.Cores = int(cmp.Or(count(ctx, "hw.physicalcpu"), uint64(c.Usable)))  //nolint:gosec // a count of CPUs
@@ -18,7 +18,7 @@ func detectCPU(ctx context.Context) CPU {
 	c.MemoryTotal = count(ctx, "hw.memsize")
 	flags := sysctl(ctx, "machdep.cpu.features") + " " + sysctl(ctx, "machdep.cpu.leaf7_features")
 	if runtime.GOARCH == "arm64" {
-		flags += " neon" // every one of them
+		flags += " neon" // every arm64 processor has it
 	}
 	c.Features = features(flags)
 	return c

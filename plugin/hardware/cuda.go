@@ -12,17 +12,17 @@ import (
 	"strings"
 )
 
-// cudaFields are what nvidia-smi is asked for. The version of CUDA is no field of
-// it: asking for that fails, and then there seem to be no devices at all.
+// cudaFields are what nvidia-smi is asked for. The version of CUDA isn't among its fields: a query
+// for the version fails, and then there seem to be no devices at all.
 const cudaFields = "index,name,uuid,memory.total,memory.free,driver_version"
 
 const mebibyte = 1 << 20
 
 // detectCUDA asks nvidia-smi, and the kernel's module if that fails: on a machine with many GPUs
-// and no nvidia-persistenced the program may take longer than it's given. The note says why it
-// failed although it exists.
+// and no nvidia-persistenced the program may take longer than it's given. If nvidia-smi exists but
+// fails, the second result is a note that says why.
 //
-// It's no job for NVML's own library: that needs cgo, and the program is built without.
+// NVML's own library isn't used, because it needs cgo, and snakepit is built without cgo.
 func detectCUDA(ctx context.Context) (*CUDA, string) {
 	text, err := output(ctx, "nvidia-smi", "--query-gpu="+cudaFields, "--format=csv,noheader,nounits")
 	if errors.Is(err, errMissing) {
@@ -42,7 +42,8 @@ func detectCUDA(ctx context.Context) (*CUDA, string) {
 	return c, ""
 }
 
-// addMIG reads the lines of nvidia-smi -L: those of a GPU's MIG instances follow its own.
+// addMIG reads the lines of nvidia-smi -L, in which the lines of a GPU's MIG instances follow the
+// GPU's own line.
 func (c *CUDA) addMIG(list string) {
 	var of *Device
 	for line := range strings.Lines(list) {
@@ -64,8 +65,8 @@ func (c *CUDA) addMIG(list string) {
 // driverFolder is where NVIDIA's kernel module says what it drives.
 const driverFolder = "/proc/driver/nvidia/gpus"
 
-// moduleDevices are the GPUs that the kernel module lists, in the order of the PCI bus, as
-// nvidia-smi numbers them; nil: there are none. It tells no memory.
+// moduleDevices returns the GPUs that the kernel module lists, in the order of the PCI bus, as
+// nvidia-smi numbers them. It returns nil if there are no GPUs. The module doesn't report their memory.
 func moduleDevices(folder string) *CUDA {
 	files, _ := filepath.Glob(filepath.Join(folder, "*", "information")) // the pattern is right
 	c := &CUDA{}
@@ -96,7 +97,9 @@ func moduleDevices(folder string) *CUDA {
 // zero.
 func parseCUDA(text string) *CUDA {
 	r := csv.NewReader(strings.NewReader(text))
-	r.FieldsPerRecord, r.TrimLeadingSpace, r.LazyQuotes = -1, true, true
+	r.FieldsPerRecord = -1 // any number
+	r.TrimLeadingSpace = true
+	r.LazyQuotes = true
 	c := &CUDA{}
 	for {
 		row, err := r.Read()
@@ -104,7 +107,7 @@ func parseCUDA(text string) *CUDA {
 			return c
 		}
 		if len(row) != strings.Count(cudaFields, ",")+1 {
-			continue // a message
+			continue // the line is a message, not a device
 		}
 		index, err := strconv.Atoi(strings.TrimSpace(row[0]))
 		if err != nil {
@@ -117,7 +120,7 @@ func parseCUDA(text string) *CUDA {
 	}
 }
 
-// known is a field's text, empty for what nvidia-smi puts where it knows nothing.
+// known returns a field's text, or "" if the text is nvidia-smi's placeholder for an unknown value.
 func known(text string) string {
 	text = strings.TrimSpace(text)
 	if strings.HasPrefix(text, "[") || text == "N/A" {
@@ -134,8 +137,8 @@ func mebibytes(text string) uint64 {
 	return n * mebibyte
 }
 
-// cudaVersion is in the heading that nvidia-smi prints for people; a machine that
-// compiles has it from nvcc as well.
+// cudaVersion reads the version from the heading that nvidia-smi prints for people. If that fails, it
+// asks nvcc, which a machine that compiles has as well.
 func cudaVersion(ctx context.Context) string {
 	for _, source := range []struct {
 		program string

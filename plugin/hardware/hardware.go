@@ -46,7 +46,7 @@ type Device struct {
 	UUID        string `json:"uuid"` // empty: not known
 	MemoryTotal uint64 `json:"memory_total_bytes"`
 	MemoryFree  uint64 `json:"memory_free_bytes"` // zero: not known
-	// MIG are the UUIDs of the instances that the GPU is divided into; empty: it isn't divided.
+	// MIG are the UUIDs of the instances that the GPU is divided into. It's empty if the GPU isn't divided.
 	MIG UUIDs `json:"mig,omitempty"`
 }
 
@@ -68,7 +68,7 @@ func (h Hardware) Accelerator() string {
 	return KindCPU
 }
 
-// Devices are those of a kind; the CPU is none.
+// Devices returns the devices of a kind. The CPU doesn't count as a device.
 func (h Hardware) Devices(kind string) []Device {
 	switch {
 	case kind == KindCUDA && h.CUDA != nil:
@@ -95,7 +95,7 @@ func New() *Detector {
 }
 
 // Detect returns the machine's hardware. The first call detects it, for a few seconds at most;
-// later ones return the same. ctx bounds the wait.
+// later calls return the same result. ctx bounds the wait.
 func (d *Detector) Detect(ctx context.Context) (Hardware, error) {
 	select {
 	case <-d.turn:
@@ -105,7 +105,7 @@ func (d *Detector) Detect(ctx context.Context) (Hardware, error) {
 	defer func() { d.turn <- struct{}{} }()
 	if d.found == nil {
 		h := detect(ctx)
-		if ctx.Err() != nil { // it didn't see all
+		if ctx.Err() != nil { // the detection was cut short
 			return Hardware{}, context.Cause(ctx)
 		}
 		d.found = &h
@@ -124,10 +124,12 @@ func (d *Detector) Forget() {
 func detect(ctx context.Context) Hardware {
 	h := Hardware{Platform: runtime.GOOS + "/" + runtime.GOARCH, CPU: detectCPU(ctx)}
 	var note string
-	if h.CUDA, note = detectCUDA(ctx); note != "" {
+	h.CUDA, note = detectCUDA(ctx)
+	if note != "" {
 		h.Notes = append(h.Notes, note)
 	}
-	if h.ROCm, note = detectROCm(ctx); note != "" {
+	h.ROCm, note = detectROCm(ctx)
+	if note != "" {
 		h.Notes = append(h.Notes, note)
 	}
 	if runtime.GOOS == "darwin" && runtime.GOARCH == "arm64" {

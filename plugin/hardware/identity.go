@@ -15,7 +15,7 @@ type Identity struct {
 	GPUCount    int      `json:"gpu_count"`
 }
 
-// Identity is the machine's.
+// Identity returns the machine's identity.
 func (h Hardware) Identity() Identity {
 	id := Identity{Platform: h.Platform, Accelerator: h.Accelerator(), CPUFeatures: append([]string{}, h.CPU.Features...)}
 	id.GPUCount = len(h.Devices(id.Accelerator))

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// detectROCm asks rocm-smi, and where that's missing rocminfo.
+// detectROCm asks rocm-smi, or rocminfo if rocm-smi is missing.
 func detectROCm(ctx context.Context) (*ROCm, string) {
 	text, err := output(ctx, "rocm-smi", "--showproductname", "--showuniqueid", "--showmeminfo", "vram", "--showdriverversion", "--json")
 	if errors.Is(err, errMissing) {
@@ -49,7 +49,8 @@ func parseROCm(text string) (*ROCm, error) {
 		if err != nil {
 			continue
 		}
-		total, used := number(fields, "vram total memory (b)"), number(fields, "vram total used memory (b)")
+		total := number(fields, "vram total memory (b)")
+		used := number(fields, "vram total used memory (b)")
 		r.Devices = append(r.Devices, Device{
 			Index: index, Name: cmp.Or(field(fields, "card series"), field(fields, "device name"), field(fields, "card model")),
 			UUID: field(fields, "unique id"), MemoryTotal: total, MemoryFree: total - min(used, total),
@@ -91,7 +92,7 @@ func detectByROCmInfo(ctx context.Context) (*ROCm, string) {
 	return r, ""
 }
 
-// parseROCmInfo reads rocminfo's blocks, of which those of CPUs are left out. A GPU's
+// parseROCmInfo reads rocminfo's blocks, and leaves out the blocks of CPUs. A GPU's
 // memory is the largest of its global pools.
 func parseROCmInfo(text string) *ROCm {
 	r := &ROCm{}

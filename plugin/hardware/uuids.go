@@ -7,7 +7,7 @@ import (
 
 // UUIDs is a list of UUIDs, separated by spaces, so that it can be compared, unlike a slice. In JSON
 // it's an array.
-type UUIDs string //nolint:recvcheck // encoding/json has it so
+type UUIDs string //nolint:recvcheck // encoding/json needs both kinds of receiver
 
 // All gives the UUIDs one by one.
 func (u UUIDs) All() []string { return strings.Fields(string(u)) }

@@ -26,7 +26,7 @@ func checkRecord(r Record) error {
 }
 
 // checkIdentity refuses pids that can't be a worker's: 0 and 1 are never children of a host,
-// and kill(2) takes a negative one for a group.
+// and kill(2) takes a negative pid for a group.
 func checkIdentity(name string, p Identity) error {
 	if p.PID <= 1 || p.PID > math.MaxInt32 {
 		return outOfBounds(name+".pid", "%d is no process of ours", p.PID)
@@ -60,7 +60,7 @@ func checkCount(field string, n int) error {
 	return nil
 }
 
-// checkText keeps what JSON would change, silently, out of the file.
+// checkText refuses text that is too long, and invalid UTF-8, which JSON would change silently.
 func checkText(field, s string, most int) error {
 	switch {
 	case len(s) > most:

@@ -10,7 +10,7 @@ const (
 	workersBucket = "workers"
 )
 
-// makeBuckets makes what is missing, and returns the first.
+// makeBuckets makes the buckets that are missing, and returns the meta bucket.
 func makeBuckets(tx *bolt.Tx) (*bolt.Bucket, error) {
 	if _, err := tx.CreateBucketIfNotExists([]byte(workersBucket)); err != nil {
 		return nil, err
@@ -18,21 +18,16 @@ func makeBuckets(tx *bolt.Tx) (*bolt.Bucket, error) {
 	return tx.CreateBucketIfNotExists([]byte(metaBucket))
 }
 
-// rows reads a bucket in the order of its keys; a bucket that was never made has none.
+// rows reads a bucket in the order of its keys. A bucket that was never made has no rows.
 func rows[T any](tx *bolt.Tx, bucket string, read func(key, raw []byte) T) []T {
 	b := tx.Bucket([]byte(bucket))
 	if b == nil {
 		return nil
 	}
 	var all []T
-	for c, k, v := first(b); k != nil; k, v = c.Next() {
+	c := b.Cursor()
+	for k, v := c.First(); k != nil; k, v = c.Next() {
 		all = append(all, read(k, v))
 	}
 	return all
-}
-
-func first(b *bolt.Bucket) (c *bolt.Cursor, k, v []byte) {
-	c = b.Cursor()
-	k, v = c.First()
-	return c, k, v
 }

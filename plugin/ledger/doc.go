@@ -23,7 +23,7 @@
 // an error it may be there or not; an intent whose fork never came is harmless. Writes that
 // come at the same time share one fsync.
 //
-// A file that a crash or a bad disk left torn is set aside and a new one begun. Its records
+// A file that a crash or a bad disk left torn is set aside, and a new file is begun. Its records
 // are lost, but not the incarnation. The shim's list and a scan for tokens find the processes.
 //
 // # Cost

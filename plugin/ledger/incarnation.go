@@ -22,8 +22,8 @@ var incarnationKey = []byte("incarnation") //nolint:gochecknoglobals // a consta
 
 func counterFileOf(path string) string { return path + ".incarnation" }
 
-// nextIncarnation makes this host's incarnation, greater than every one before it, and
-// durable in both places.
+// nextIncarnation makes this host's incarnation, which is greater than every earlier incarnation. It
+// stores the number durably, in the ledger and in the file beside it.
 func nextIncarnation(db *bolt.DB, sync bool) (uint64, error) {
 	sibling := counterFileOf(db.Path())
 	beside, besideErr := readCounterFile(sibling)
@@ -70,7 +70,7 @@ func readCounterFile(path string) (uint64, error) {
 
 // writeCounterFile replaces the file whole or not at all.
 func writeCounterFile(path string, n uint64, sync bool) error {
-	fresh := path + ".new" // a name that a crash leaves once: the ledger is locked
+	fresh := path + ".new" // the ledger's lock allows a fixed name, so crashes leave one such file at most
 	f, err := os.OpenFile(fresh, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
@@ -82,8 +82,11 @@ func writeCounterFile(path string, n uint64, sync bool) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(fresh, path); err != nil || !sync {
+	if err := os.Rename(fresh, path); err != nil {
 		return err
+	}
+	if !sync {
+		return nil
 	}
 	return boltfile.SyncDir(filepath.Dir(path))
 }

@@ -12,7 +12,7 @@ import (
 
 // Options say how a ledger is opened.
 type Options struct {
-	// LockTimeout is how long to wait for a host that is about to end; zero: not at all.
+	// LockTimeout is how long to wait for a host that is about to end. If it's zero, Open doesn't wait.
 	LockTimeout time.Duration
 	// NoSync leaves out every fsync. It's for a private host whose folder is in memory and
 	// ends with the machine.
@@ -57,11 +57,11 @@ func Open(path string, opts Options) (*Ledger, error) {
 	return l, nil
 }
 
-// Incarnation is the number of this opening. It's greater than that of every earlier one, even
-// of those whose file was torn.
+// Incarnation is the number of this opening. It's greater than the number of every earlier opening,
+// even if the file was torn since.
 func (l *Ledger) Incarnation() uint64 { return l.incarnation }
 
-// SetAside is where Open put the torn file that it found; empty: it was sound.
+// SetAside is where Open put the torn file that it found. It's empty if the file was sound.
 func (l *Ledger) SetAside() string { return l.aside }
 
 // Close waits for the writes under way and closes the file. Later calls do nothing.
@@ -75,8 +75,8 @@ func (l *Ledger) Close() (err error) {
 	return explain(l.path, err)
 }
 
-// closeAfter closes a file after an error, if any. bbolt's own locks may be held for
-// ever after a fault, so then it doesn't: a leak is better than a hang.
+// closeAfter closes db, and joins the error of that to err, which may be nil. After a fault it leaves
+// db open, because bbolt's own locks may be held for ever then: a leak is better than a hang.
 func closeAfter(db *bolt.DB, err error) error {
 	if errors.Is(err, boltfile.ErrTorn) {
 		return err
@@ -95,7 +95,7 @@ func (l *Ledger) update(fn func(*bolt.Tx) error) error {
 	}
 }
 
-// view reads.
+// view runs fn in a read transaction.
 func (l *Ledger) view(fn func(*bolt.Tx) error) error {
 	r := read{fn: fn, done: make(chan error, 1)}
 	select {

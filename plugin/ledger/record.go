@@ -13,10 +13,10 @@ type Record struct {
 	Worker      driver.WorkerID
 	Token       string // what the worker carries in its environment
 	Pool        string
-	Fingerprint string // of its command: whether a later host would start the same
+	Fingerprint string // of its command; shows whether a later host would start the same worker
 	Dir         string // the worker's folder, with its sockets
 	Incarnation uint64 // of the host that started it; the ledger fills it in
-	Devices     string // GPUs that are its alone, separated by commas; empty: none
+	Devices     string // the GPUs that only this worker has, separated by commas; may be empty
 
 	Process  Identity // from Identify
 	Reattach Reattach // from Complete
@@ -30,7 +30,7 @@ type Record struct {
 // Identity names one process of this machine, for ever.
 type Identity struct {
 	driver.Process
-	Boot string // the boot that its start time counts from; empty where the system has none
+	Boot string // the boot that its start time counts from; empty where the system has no boot id
 }
 
 // Reattach is what a later host needs to reach a worker and to know it again.

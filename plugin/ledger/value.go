@@ -18,11 +18,10 @@ const (
 	headerSize = 5
 )
 
-// maxValue bounds what is read; what is written stays far below.
+// maxValue bounds the size of a value that is read. The values that are written stay far below it.
 const maxValue = 1 << 16
 
-// value is a JSON object under construction, or read. Keys are exact, and unknown
-// ones stay.
+// value is a JSON object under construction, or read. Keys are matched exactly, and unknown keys are kept.
 type value struct {
 	version byte
 	fields  map[string]json.RawMessage
@@ -68,7 +67,7 @@ func (v value) bytes() ([]byte, error) {
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
-// text and number read a field; an absent one is zero.
+// text and number read a field. An absent field is zero.
 func (v value) text(key string, into *string) error { return v.get(key, into) }
 
 func (v value) number(key string, into *uint64) error { return v.get(key, into) }
@@ -98,6 +97,6 @@ func (v value) get(key string, into any) error {
 
 // put sets a field to a string or a number.
 func (v value) put(key string, x any) {
-	raw, _ := json.Marshal(x) // never fails for these
+	raw, _ := json.Marshal(x) // strings and numbers always encode
 	v.fields[key] = raw
 }

@@ -54,7 +54,7 @@ func getReattach(v value, a *Reattach) error {
 	)
 }
 
-// recordOf decodes a record. One that can't be read is returned with its Err and its bytes.
+// recordOf decodes a record. A record that can't be read is returned with its Err and its bytes.
 func recordOf(key, raw []byte) Record {
 	r, err := decodeRecord(raw)
 	if err == nil && string(r.Worker) != string(key) {
@@ -71,7 +71,7 @@ func decodeRecord(raw []byte) (r Record, err error) {
 	if err != nil {
 		return r, err
 	}
-	return r, cmp.Or(
+	err = cmp.Or(
 		v.text("worker", (*string)(&r.Worker)),
 		v.text("token", &r.Token),
 		v.text("pool", &r.Pool),
@@ -82,4 +82,5 @@ func decodeRecord(raw []byte) (r Record, err error) {
 		getIdentity(v, &r.Process),
 		getReattach(v, &r.Reattach),
 	)
+	return r, err
 }

@@ -57,14 +57,15 @@ func (l *Ledger) Complete(id driver.WorkerID, a Reattach) error {
 	})
 }
 
-// Erase forgets a worker that is reaped. An unknown one is forgotten already.
+// Erase forgets a worker that is reaped. An unknown id is no error.
 func (l *Ledger) Erase(id driver.WorkerID) error {
 	return l.update(func(tx *bolt.Tx) error {
 		return tx.Bucket([]byte(workersBucket)).Delete([]byte(id))
 	})
 }
 
-// Records returns every record, by worker id, with those that can't be read: they have an Err.
+// Records returns every record, sorted by worker id. It includes the records that can't be read,
+// which have an Err.
 func (l *Ledger) Records() (all []Record, err error) {
 	err = l.view(func(tx *bolt.Tx) error {
 		all = readWorkers(tx)

@@ -11,8 +11,8 @@ import (
 // maxBatch bounds how many writes share a transaction.
 const maxBatch = 256
 
-// write is one change. It has changed nothing when it returns an error, so that
-// the others of its transaction go ahead.
+// write is one change. It has changed nothing when it returns an error, so that the other writes of
+// its transaction go ahead.
 type write struct {
 	fn   func(*bolt.Tx) error
 	err  error // fn's own
@@ -27,7 +27,7 @@ type read struct {
 
 // writer is the only goroutine that touches bbolt, for reading too. After a fault in mapped
 // memory bbolt's locks stay held, and any later call would block for ever. A write waits only
-// while another is under way, and all that come meanwhile share a transaction; bbolt's own
+// while another is under way, and all writes that come meanwhile share a transaction; bbolt's own
 // Batch would delay a single write by its MaxBatchDelay.
 type writer struct {
 	db     *bolt.DB
@@ -54,7 +54,7 @@ func (w *writer) run(closing <-chan struct{}) {
 	}
 }
 
-// gather takes whatever else waits already.
+// gather returns first and the writes that are waiting already, up to maxBatch in all.
 func (w *writer) gather(first *write) []*write {
 	batch := []*write{first}
 	for len(batch) < maxBatch {
@@ -97,7 +97,7 @@ func (w *writer) update(batch []*write) error {
 	})
 }
 
-// guarded runs what touches bbolt, until a fault.
+// guarded runs fn, which touches bbolt. After a fault it returns that fault and runs nothing any more.
 func (w *writer) guarded(fn func() error) error {
 	if w.broken != nil {
 		return w.broken

@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// Getenv is a variable of the environment that a process was started with; empty
-// when it has none, or its environment can't be read.
+// Getenv returns a variable of the environment that a process was started with. The result is empty
+// if there's no such variable, or the environment can't be read.
 func Getenv(pid int, name string) string {
 	for kv := range bytes.SplitSeq(environ(pid), []byte{0}) {
 		if value, ok := bytes.CutPrefix(kv, []byte(name+"=")); ok {
@@ -17,8 +17,8 @@ func Getenv(pid int, name string) string {
 	return ""
 }
 
-// environ reads a process's environment. When its first thread has ended, only the
-// others still show it.
+// environ reads a process's environment. When its first thread has ended, only its other threads
+// still show the environment.
 func environ(pid int) []byte {
 	dir := "/proc/" + strconv.Itoa(pid)
 	if env, err := os.ReadFile(dir + "/environ"); err == nil && len(env) > 0 {

@@ -25,11 +25,11 @@ func Gone(id ID) bool {
 	if err == nil {
 		return now.ID != id || now.Dead()
 	}
-	return ended(fd) // or it's hidden from us
+	return ended(fd) // Read also fails for a process that is hidden from this user
 }
 
 func ended(pidfd int) bool {
 	fds := []unix.PollFd{{Fd: int32(pidfd), Events: unix.POLLIN}} //nolint:gosec // a descriptor is small
-	n, _ := unix.Poll(fds, 0)                                     // an error: unknown
+	n, _ := unix.Poll(fds, 0)                                     // after an error the process doesn't count as ended
 	return n > 0
 }

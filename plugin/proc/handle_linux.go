@@ -19,11 +19,11 @@ type Handle struct {
 	fd int
 
 	mu     sync.Mutex // guards the fields below
-	users  int        // of fd just now
+	users  int        // how many calls are using fd just now
 	closed bool
 }
 
-// Open takes hold of a process and makes sure that it's the one meant. It fails
+// Open takes hold of a process and makes sure that it has the start time in id. It fails
 // with [ErrGone]; then nothing was signalled and nothing is held.
 func Open(id ID) (*Handle, error) {
 	fd, err := unix.PidfdOpen(id.PID, 0)
@@ -33,7 +33,7 @@ func Open(id ID) (*Handle, error) {
 	if err != nil {
 		return nil, fmt.Errorf("pidfd_open %d: %w", id.PID, err)
 	}
-	now, err := Read(id.PID) // after pidfd_open: another process that gets the pid now isn't the one behind fd
+	now, err := Read(id.PID) // after pidfd_open, so that a matching start time proves which process fd holds
 	if err == nil && (now.ID != id || now.Dead()) {
 		err = ErrGone
 	}
@@ -82,7 +82,7 @@ func pidOf(fd int) (int, error) {
 	return 0, errors.New("the descriptor is no pidfd")
 }
 
-// ID is which process it is.
+// ID returns the pid and start time of the process.
 func (p *Handle) ID() ID { return p.id }
 
 // Signal sends a signal to the process alone. It fails with [ErrGone], also after Close.
@@ -99,7 +99,7 @@ func (p *Handle) Signal(sig unix.Signal) error {
 }
 
 // Exited waits until the process has ended, zombies included, for at most the given
-// time, and reports whether it has. After Close it's unknown, which counts as not.
+// time, and reports whether it has. After Close it reports false.
 func (p *Handle) Exited(within time.Duration) bool {
 	if !p.acquire() {
 		return false
@@ -108,7 +108,8 @@ func (p *Handle) Exited(within time.Duration) bool {
 	deadline := time.Now().Add(within)
 	for {
 		fds := []unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLIN}} //nolint:gosec // a descriptor is small
-		n, err := unix.Poll(fds, int(max(time.Until(deadline), 0).Milliseconds()))
+		left := max(time.Until(deadline), 0)
+		n, err := unix.Poll(fds, int(left.Milliseconds()))
 		if n > 0 {
 			return true
 		}
@@ -148,12 +149,12 @@ func (p *Handle) release() {
 	}
 }
 
-// Kill sends SIGKILL to the process with this identity, if it still is that. It
-// reports whether it was alive.
+// Kill sends SIGKILL to the process, if its pid still has the start time in id. It reports whether
+// the process was alive.
 func Kill(id ID) bool { return Signal(id, unix.SIGKILL) }
 
-// Signal sends a signal to the process with this identity, if it still is that,
-// and reports whether it did.
+// Signal sends a signal to the process, if its pid still has the start time in id. It reports whether
+// the signal was sent.
 func Signal(id ID, sig unix.Signal) bool {
 	p, err := Open(id)
 	if err != nil {

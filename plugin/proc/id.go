@@ -2,7 +2,7 @@ package proc
 
 import "errors"
 
-// ID names one process. Pids are used again; with the start time they are not.
+// ID names one process. A pid is used again, but the pair of pid and start time isn't.
 type ID struct {
 	PID   int
 	Start uint64 // clock ticks since boot, field 22 of /proc/PID/stat

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// BootID identifies this run of the kernel; empty when it can't be read.
+// BootID identifies this run of the kernel. It's empty if the id can't be read.
 func BootID() string { return readWord("/proc/sys/kernel/random/boot_id") }
 
-// MachineID names this installation; empty where it has no name.
+// MachineID names this installation. It's empty if the installation has no name.
 func MachineID() string { return readWord("/etc/machine-id") }
 
 // PIDNamespace names the namespace that our pids are counted in.

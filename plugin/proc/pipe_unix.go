@@ -20,7 +20,8 @@ func ReadRest(pipe *os.File, buf []byte, take func([]byte)) {
 	}
 	for range maxPipe/len(buf) + 1 {
 		n := 0
-		if err := raw.Control(func(fd uintptr) { n, _ = syscall.Read(int(fd), buf) }); err != nil || n <= 0 {
+		err := raw.Control(func(fd uintptr) { n, _ = syscall.Read(int(fd), buf) })
+		if err != nil || n <= 0 {
 			return
 		}
 		take(buf[:n])

@@ -26,25 +26,30 @@ func readStatFile(pid int) ([]byte, error) {
 	return os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 }
 
-// CPUSeconds is the processor time of a process and of the children that it has reaped; zero:
-// it's gone.
+// CPUSeconds is the processor time of a process and of the children that it has reaped. It's zero if
+// the process is gone.
 func CPUSeconds(id ID) (seconds float64) {
 	const ticksPerSecond = 100   // USER_HZ
 	b, _ := readStatFile(id.PID) // parseStat refuses an empty line
 	if s, err := parseStat(id.PID, b); err != nil || s.ID != id {
 		return 0
 	}
-	for _, field := range bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])[11:15] {
+	times := fieldsAfterName(b)[11:15] // utime, stime, cutime and cstime
+	for _, field := range times {
 		ticks, _ := strconv.ParseFloat(string(field), 64) // zero: unknown
 		seconds += ticks / ticksPerSecond
 	}
 	return seconds
 }
 
-// parseStat counts fields after the last parenthesis, since names may hold anything:
-// the first there is the line's third.
+// fieldsAfterName returns the fields of a stat line after its last parenthesis, since a command's
+// name may hold anything. The first of them is the line's third field.
+func fieldsAfterName(line []byte) [][]byte {
+	return bytes.Fields(line[bytes.LastIndexByte(line, ')')+1:])
+}
+
 func parseStat(pid int, b []byte) (Stat, error) {
-	fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
+	fields := fieldsAfterName(b)
 	if len(fields) < 20 || len(fields[0]) != 1 {
 		return Stat{}, fmt.Errorf("process %d: a stat line of %d fields", pid, len(fields))
 	}
@@ -70,7 +75,7 @@ func Identify(pid int) (ID, error) {
 	return s.ID, err
 }
 
-// All reads the whole process table, without those that end meanwhile. It takes a millisecond
+// All reads the whole process table, without the processes that end meanwhile. It takes a millisecond
 // or two.
 func All() ([]Stat, error) {
 	dir, err := os.Open("/proc")
@@ -95,7 +100,7 @@ func All() ([]Stat, error) {
 	return all, nil
 }
 
-// ResidentBytes is a process's resident memory; zero when it's gone.
+// ResidentBytes is a process's resident memory. It's zero if the process is gone.
 func ResidentBytes(pid int) uint64 {
 	statm, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/statm")
 	if err != nil {

@@ -12,12 +12,13 @@ func NewTree(all []Stat) Tree {
 	return t
 }
 
-// Below returns those that descend from root, parents before their children. Root
-// is never among them: a table read in pieces may hold a ring.
+// Below returns the processes that descend from root, parents before their children. Root
+// is never among them, even if the table holds a ring, as it may because it's read in pieces.
 func (t Tree) Below(root int) []Stat {
 	seen := map[int]bool{root: true}
 	var below []Stat
-	for at, parent := 0, root; ; at++ {
+	parent := root
+	for at := 0; ; at++ { // below is also the queue of the parents that are still to be visited
 		for _, s := range t[parent] {
 			if !seen[s.PID] {
 				seen[s.PID] = true
@@ -31,5 +32,5 @@ func (t Tree) Below(root int) []Stat {
 	}
 }
 
-// Below returns those of all that descend from root, as [Tree.Below] does.
+// Below returns the processes in all that descend from root, as [Tree.Below] does.
 func Below(root int, all []Stat) []Stat { return NewTree(all).Below(root) }
