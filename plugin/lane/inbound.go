@@ -143,7 +143,8 @@ func (l *Lane) answer(in *Inbound, end item) effects {
 	in.out.push(end)
 	l.schedule(&in.stream)
 	e := effects{ready: in.ready, room: in.room}
-	if e.orphans = l.childrenOf(in); e.orphans != nil {
+	e.orphans = l.childrenOf(in)
+	if e.orphans != nil {
 		e.cause = errdefs.New(errdefs.Cancelled, "the call during which this one was made has ended")
 	}
 	return e

@@ -158,7 +158,8 @@ func convertInts[T realNumber](d dtype, data []byte, out []T) bool {
 		default:
 			return false
 		}
-		if out[i] = T(n); n > exactly || n < -exactly || int64(out[i]) != n || (out[i] < 0) != (n < 0) {
+		out[i] = T(n)
+		if n > exactly || n < -exactly || int64(out[i]) != n || (out[i] < 0) != (n < 0) {
 			return false
 		}
 	}
@@ -180,7 +181,8 @@ func convertUints[T realNumber](d dtype, data []byte, out []T) bool {
 		default:
 			return false
 		}
-		if out[i] = T(n); n > exactly || uint64(out[i]) != n || out[i] < 0 {
+		out[i] = T(n)
+		if n > exactly || uint64(out[i]) != n || out[i] < 0 {
 			return false
 		}
 	}

@@ -27,7 +27,8 @@ func ParseExceptions(name, text string) ([]Exception, error) {
 	var all []Exception
 	var wrong []error
 	for i, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {
+		line = strings.TrimSpace(line)
+		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
 		subject, reason, _ := strings.Cut(line, " # ")

@@ -23,7 +23,8 @@ type Release string
 func All() []Release {
 	var all []Release
 	for line := range strings.Lines(list) {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "#") {
 			all = append(all, Release(line))
 		}
 	}

@@ -178,7 +178,8 @@ func (c *collector) print(lines ...string) {
 // skipReason is the last line that a test logged before "--- SKIP".
 func skipReason(output []string) string {
 	for _, line := range slices.Backward(output) {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "--- SKIP") {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "--- SKIP") {
 			return line
 		}
 	}
