@@ -24,16 +24,16 @@ type DeadHost struct {
 type Estate = DeadHost
 
 // Adopt takes over the workers of a host of this machine that is dead, while its shim still
-// keeps them. Those that can be reattached and for which keep returns true become survivors,
+// keeps them. The workers that can be reattached and for which keep returns true become survivors,
 // as [Launcher.Survivors] lists them, and are returned. All others are ended first. Only when
 // they are gone, frozen workers go on, under this host's lease. From then on the dead host's
 // shim belongs to this host, and ends with it or with its last worker; a later host of this instance doesn't find it.
 //
 // Adopt blocks until all of that is done. ctx bounds it, except for the ending. keep is called
 // once for each worker that can be reattached. Adopt may be called while the launcher runs. It
-// returns none off Linux and where there are no workers. After an error nothing is adopted:
-// exists, when the host lives or another one has taken over from it; worker_not_found, when
-// its shim ends meanwhile.
+// returns no survivors off Linux, or if the dead host has no workers. After an error nothing is
+// adopted. Adopt fails with exists when that host lives or a third host has taken over from it, and
+// with worker_not_found when its shim ends meanwhile.
 func (l *Launcher) Adopt(ctx context.Context, e DeadHost, keep func(driver.WorkerID) bool) ([]driver.Survivor, error) {
 	if e.Instance == "" || e.Instance == l.cfg.Instance {
 		return nil, errdefs.New(errdefs.InvalidConfig, "instance %q isn't another host's", e.Instance)
@@ -56,13 +56,13 @@ type adoption struct {
 	from DeadHost
 
 	kept     map[driver.WorkerID]*survivor
-	recorded []driver.WorkerID // of kept
+	recorded []driver.WorkerID // the kept workers whose records undo has to erase
 }
 
 func (a *adoption) take(ctx context.Context, left []foreignShim, keep func(driver.WorkerID) bool) error {
 	wanted := a.choose(left, keep)
 	if err := a.record(); err != nil {
-		return err // none that isn't recorded
+		return err // no worker may be kept without a record
 	}
 	for i, from := range left {
 		if !wanted[i] {
@@ -104,7 +104,7 @@ func (a *adoption) choose(left []foreignShim, keep func(driver.WorkerID) bool) [
 func (a *adoption) wants(f foundProcess, keep func(driver.WorkerID) bool) bool {
 	id := f.rec.Worker
 	if isForkserver(id) {
-		return false // each host has its own
+		return false // each host starts its own forkservers
 	}
 	if why := a.unusable(f); why != "" {
 		a.l.log(id).Warn("a worker of another host that is dead is ended", "why", why, "pid", f.id.PID)
@@ -133,8 +133,8 @@ func (a *adoption) unusable(f foundProcess) string {
 	return ""
 }
 
-// owns reports whether dir is a worker's folder in the dead host's run folder. A note may name
-// any path.
+// owns reports whether dir is a worker's folder in the dead host's run folder. The check is needed
+// because dir comes from a shim's note, which may name any path.
 func (a *adoption) owns(dir string) bool {
 	return filepath.Dir(dir) == filepath.Clean(a.from.Dir) && isWorkerDir(filepath.Base(dir))
 }
@@ -195,7 +195,7 @@ func (a *adoption) undo(left []foreignShim) {
 // removeDir removes the folder of a worker that is gone.
 func (a *adoption) removeDir(rec ledger.Record) {
 	if a.owns(rec.Dir) {
-		_ = workerdir.Remove(rec.Dir) // sockets of a dead process
+		_ = workerdir.Remove(rec.Dir) // it holds only the sockets of a dead process
 	}
 }
 

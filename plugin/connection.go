@@ -24,10 +24,11 @@ type connection struct {
 	carrier    string // "local", "grpc" or empty
 	maxPayload int64
 	kept       *kept
-	stacks     bool // the worker tells them
+	stacks     bool // the worker can report its stacks
 }
 
-// open opens the lane over the carrier that was asked for, else the best there is.
+// open opens the lane over the carrier that was asked for. By default that is the local carrier if
+// the worker has an address for it, and else gRPC.
 func (c *connection) open(ctx context.Context, cfg lane.Config) (*lane.Lane, error) {
 	cfg.Token = c.token
 	carrier, err := c.dial(ctx)
@@ -36,7 +37,7 @@ func (c *connection) open(ctx context.Context, cfg lane.Config) (*lane.Lane, err
 	}
 	l, err := lane.Dial(ctx, carrier, cfg)
 	if err != nil {
-		_ = carrier.Close() // the error is the one before
+		_ = carrier.Close() // the error of Dial is the error that matters
 		return nil, fmt.Errorf("lane: %w", err)
 	}
 	return l, nil
@@ -69,7 +70,7 @@ func (c *connection) dialLocal(ctx context.Context) (lane.Carrier, error) {
 	return lane.Local(conn, 0), nil
 }
 
-// verify makes sure that it's the worker that listens there.
+// verify makes sure that the process at the other end of conn is the worker.
 func (c *connection) verify(conn net.Conn) error {
 	uc, ok := conn.(*net.UnixConn)
 	if !ok {

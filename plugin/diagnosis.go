@@ -120,9 +120,10 @@ func (w *worker) reportCrash(at time.Time) {
 	if e == nil || w.crashDir == "" {
 		return
 	}
+	busyStacks := slices.DeleteFunc(slices.Clone(w.stacksAtEnd()), stacks.IsIdle)
 	r := crashes.Report{
 		At: at, Worker: string(w.id), Pool: w.pool, PID: w.desc.Process.PID, Reason: string(e.Reason), Message: e.Message,
-		Exit: e.Exit.String(), Memory: w.memory.Load(), Log: w.lastLines(tailLines), Stacks: slices.DeleteFunc(slices.Clone(w.stacksAtEnd()), stacks.IsIdle),
+		Exit: e.Exit.String(), Memory: w.memory.Load(), Log: w.lastLines(tailLines), Stacks: busyStacks,
 	}
 	for _, c := range w.lane.OpenCalls() {
 		r.Calls = append(r.Calls, crashes.Call{ID: c.Call, Tool: c.Tool, Session: c.Session, ArgumentBytes: c.Size, Seconds: at.Sub(c.Began).Seconds()})

@@ -19,16 +19,15 @@ import (
 // that holds them open can't make it longer.
 const drainTime = 200 * time.Millisecond
 
-// direct forks workers from this process, where there is no shim: they end with
-// it, and what left their groups is beyond its reach. One thread forks, for as long
-// as the host lives: PDEATHSIG is tied to the forking thread, not to the process
-// (golang/go#27505).
+// direct forks workers from this process, where there is no shim. The workers end with this process,
+// which can't reach descendants that have left their worker's group. One thread forks, for as long as
+// the host lives: PDEATHSIG is tied to the forking thread, not to the process (golang/go#27505).
 type direct struct {
 	wg       *sync.WaitGroup
 	requests chan forkRequest
 	stopped  chan struct{}
 
-	awaitExit func(pid int) bool // as the function; a test's may be another system's
+	awaitExit func(pid int) bool // the function awaitExit; a test replaces it to act like another system
 
 	mu   sync.Mutex // guards live
 	live map[*directChild]struct{}
@@ -52,7 +51,7 @@ func newDirect(wg *sync.WaitGroup) *direct {
 // forked ends with it (PDEATHSIG).
 func (d *direct) run(ctx context.Context) error {
 	d.wg.Go(func() { d.fork(ctx) })
-	<-d.stopped // no further worker from here on
+	<-d.stopped // no worker is forked from here on
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for c := range d.live {
@@ -67,7 +66,7 @@ func (d *direct) recover(context.Context) ([]foundProcess, []ledger.Record, erro
 	return nil, nil, nil
 }
 
-// takeOver implements spawner, with nothing to find either.
+// takeOver implements spawner. As for recover, there is nothing to find.
 func (d *direct) takeOver(context.Context, DeadHost) ([]foreignShim, error) { return nil, nil }
 
 // leave implements spawner.
@@ -111,8 +110,8 @@ func (d *direct) start(ctx context.Context, p *process) (child, error) {
 	}
 }
 
-// begin starts the process and takes charge of it before the thread can end: none
-// is ever forked and not known.
+// begin starts the process and takes charge of it before the thread can end, so that every forked
+// process is in direct.live.
 func (d *direct) begin(p *process) (*directChild, error) {
 	stdout, childOut, err := os.Pipe()
 	if err != nil {
@@ -123,7 +122,8 @@ func (d *direct) begin(p *process) (*directChild, error) {
 		closeAll(stdout, childOut)
 		return nil, err
 	}
-	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = nil, childOut, childErr
+	p.cmd.Stdin = nil
+	p.cmd.Stdout, p.cmd.Stderr = childOut, childErr
 	isolate(p.cmd)
 	err = p.cmd.Start()
 	closeAll(childOut, childErr)
@@ -142,7 +142,10 @@ func (d *direct) begin(p *process) (*directChild, error) {
 	d.mu.Unlock()
 	c.reading.Go(func() { c.read(p, stdoutStream, stdout) })
 	c.reading.Go(func() { c.read(p, stderrStream, stderr) })
-	d.wg.Go(func() { p.ended(c.reap(), "") })
+	d.wg.Go(func() {
+		exit := c.reap()
+		p.ended(exit, "")
+	})
 	return c, nil
 }
 
@@ -200,8 +203,9 @@ func (c *directChild) reap() errdefs.Exit {
 
 // reapGroup waits for the leader's end, kills what is left of its group, and then reaps it.
 // Until it's reaped, its pid can't be used again. Where the system can't wait without reaping,
-// the group is killed right after. No other group gets its number while it has members; if it
-// has none, another one would have to get the number within microseconds.
+// the group is killed right after the reap. No other group gets the group's number while it has
+// members. If it has no members, the signal goes astray only if another group gets the number within
+// microseconds.
 func (c *directChild) reapGroup() (state *os.ProcessState, err error) {
 	waited := c.d.awaitExit(c.id.PID)
 	if !waited {
@@ -219,11 +223,12 @@ func (c *directChild) reapGroup() (state *os.ProcessState, err error) {
 
 func closeAll(files ...*os.File) {
 	for _, f := range files {
-		_ = f.Close() // pipes: nothing to flush
+		_ = f.Close() // a pipe has nothing to flush
 	}
 }
 
-// identify names a process; where the system has no start times, by its pid alone.
+// identify returns the pid and start time of a process. Where the system has no start times, the pid
+// alone identifies the process.
 func identify(pid int) driver.Process {
 	id, err := proc.Identify(pid)
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 // secret, so they aren't on the command line, which every user can read.
 const argumentsVariable = "SNAKEPIT_WORKER_ARGS"
 
-// environ is a worker's environment. It begins with what it inherits from the host, and the
+// environ returns a worker's environment. It begins with what the worker inherits from the host, and the
 // working directory. The command's own variables come after that and win, but can't set a
-// reserved name. Last come the variables that the settings ask for, unless they are set already.
+// reserved name. Last come the variables that the knobs ask for, unless they are set already.
 func environ(inherited []string, dir string, spec driver.Spec) []string {
 	env := inherited
 	if filepath.IsAbs(dir) {
@@ -39,7 +39,7 @@ func environ(inherited []string, dir string, spec driver.Spec) []string {
 	return append(env, "PYTHONUTF8=1", "GRPC_ENABLE_FORK_SUPPORT=false")
 }
 
-// environ is all that a process has in its environment; each name stands there once.
+// environ returns the whole environment of the process, in which each name stands once.
 func (p *process) environ(spec driver.Spec, more ...string) []string {
 	inherited := inherit(os.Environ(), spec.Command.Inherit, p.l.cfg.Secret)
 	env := append(environ(inherited, p.cmd.Dir, spec), more...)
@@ -53,8 +53,8 @@ func (p *process) environ(spec driver.Spec, more ...string) []string {
 	return lastOfEach(append(env, p.l.spawner.environ()...))
 }
 
-// lastOfEach keeps the last value of each name. Of two, C and Python take the first, so that
-// an inherited PYTHONPATH would hide the adapter's.
+// lastOfEach keeps the last value of each name. If a name stands twice, C and Python take its first
+// value, so an inherited PYTHONPATH would hide the adapter's.
 func lastOfEach(env []string) []string {
 	seen := map[string]bool{}
 	var out []string

@@ -12,7 +12,7 @@ import (
 )
 
 // explainSize names the largest variables when the system refuses to start a process because of
-// its environment. Their values may be secret. Any other error stays as it is.
+// its environment. It leaves their values out, since they may be secret. Any other error stays as it is.
 func explainSize(err error, env []string) error {
 	if !errors.Is(err, syscall.E2BIG) {
 		return err

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// forkserverPrefix begins the id of a forkserver, and no pool's name.
+	// forkserverPrefix begins the id of a forkserver. No pool's name begins with it.
 	forkserverPrefix = "forkserver@"
 	// forkserverVariable makes the SDK run as a forkserver. It holds the descriptor of the
 	// shim's socket.
@@ -32,10 +32,10 @@ const (
 	messageImporting = "importing"
 	messageReady     = "ready"
 	messageFailed    = "failed" // the forked worker's Describe tells why
-	messageUnfit     = "unfit|" // and why
+	messageUnfit     = "unfit|" // the reason follows it
 )
 
-// maxReason bounds why nothing can be forked, for the log.
+// maxReason bounds the logged reason why a forkserver is unfit.
 const maxReason = 1000
 
 // forkserver is a process that has imported an adapter, for workers to be forked from. It's the
@@ -60,13 +60,13 @@ const maxReason = 1000
 // with the shim for the grace, and the next host ends it and starts its own.
 type forkserver struct {
 	owner       *forkservers
-	spec        driver.Spec // of the first worker that wanted it
+	spec        driver.Spec // of the worker whose launch started the forkserver
 	fingerprint string      // what its workers have in common
 	proc        *process
 	begun       time.Time
 
 	messages  chan string   // what it says, without the prefix; at most two lines
-	decided   chan struct{} // closed when it's known what it's good for
+	decided   chan struct{} // closed when it's known whether workers can be forked from it
 	unfit     string        // why workers have to be executed; valid after decided
 	err       error         // why no worker can start; valid after decided
 	discarded chan struct{} // closed by discard
@@ -107,13 +107,15 @@ func (f *forkserver) logger() hclog.Logger { return f.proc.log.logger }
 // usable reports whether the next worker can use it. It may still be importing. A forkserver that
 // is unfit counts as usable, so that it isn't started again.
 func (f *forkserver) usable() bool {
-	switch known := isClosed(f.decided); {
-	case known && f.unfit != "":
-		return true
-	case isClosed(f.discarded), known && f.err != nil, known && isClosed(f.proc.exited):
-		return false
+	if isClosed(f.decided) {
+		if f.unfit != "" {
+			return true
+		}
+		if f.err != nil || isClosed(f.proc.exited) {
+			return false
+		}
 	}
-	return !isClosed(f.gone)
+	return !isClosed(f.discarded) && !isClosed(f.gone)
 }
 
 // run starts the process, waits for the import, and ends when the process does or is
@@ -161,7 +163,7 @@ func (f *forkserver) takeLine(line string) bool {
 	if ok {
 		select {
 		case f.messages <- word:
-		default: // more than it has to say
+		default: // the channel has room for all that a forkserver has to say
 		}
 	}
 	return ok
@@ -202,13 +204,14 @@ func (f *forkserver) await(ctx context.Context) (unfit string, err error) {
 	}
 }
 
-// explain makes the error of a launch.
+// explain turns the error of the forkserver's start into the error of a launch.
 func (f *forkserver) explain(ctx context.Context, err error) error {
 	if err == nil || errors.Is(err, errReplaced) {
 		return err
 	}
 	s := &startup{l: f.owner.l, spec: f.spec, proc: f.proc}
-	return s.explain(ctx, err, errors.Is(err, errExited))
+	byItself := errors.Is(err, errExited)
+	return s.explain(ctx, err, byItself)
 }
 
 func (f *forkserver) report() {
@@ -240,7 +243,7 @@ func (f *forkserver) end() {
 	}
 	select {
 	case <-f.proc.exited:
-	case <-time.After(discardTimeout): // in state D: nobody can end it now
+	case <-time.After(discardTimeout): // the process is in state D, and can't be killed now
 		f.logger().Error("a forkserver can't be killed", "pid", f.proc.identity().PID)
 		f.proc.leave()
 	}
@@ -289,7 +292,9 @@ func (fs *forkservers) find(ctx context.Context, spec driver.Spec) (*forkserver,
 // forkserver that this launch has started is up at the same moment, and then the forkserver's own
 // error says more.
 func (f *forkserver) lateError(ctx context.Context) error {
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(f.begun) >= f.spec.Timeout-stackTime {
+	timedOut := errors.Is(ctx.Err(), context.DeadlineExceeded)
+	ownTimeIsNearlyUp := time.Since(f.begun) >= f.spec.Timeout-stackTime
+	if timedOut && ownTimeIsNearlyUp {
 		select {
 		case <-f.decided:
 			if f.err != nil && !errors.Is(f.err, errReplaced) {
@@ -333,10 +338,11 @@ func (fs *forkservers) current(spec driver.Spec) *forkserver {
 		return nil
 	}
 	f := fs.pool[spec.Pool]
-	if f != nil && f.fingerprint == same && f.spec.Generation >= spec.Generation && f.usable() {
-		return f
-	}
 	if f != nil {
+		upToDate := f.fingerprint == same && f.spec.Generation >= spec.Generation
+		if upToDate && f.usable() {
+			return f
+		}
 		f.discard()
 	}
 	f = newForkserver(fs, spec, same)

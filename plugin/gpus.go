@@ -15,7 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// gpus are the machine's accelerators, and which worker has which. A device is
+// gpus knows the machine's accelerators, and the worker that holds each. A device is
 // named by its kind and by what its driver takes: "cuda:GPU-5f2e…", "rocm:1".
 type gpus struct {
 	detector *hardware.Detector
@@ -24,7 +24,7 @@ type gpus struct {
 	held map[string]driver.WorkerID
 }
 
-// take assigns n devices to a worker that no other worker has. env is its pool's environment. The
+// take assigns n free devices to a worker. env is the environment of the worker's pool. The
 // first call blocks while the hardware is detected.
 func (g *gpus) take(ctx context.Context, id driver.WorkerID, n int, env []string) ([]string, error) {
 	if n <= 0 {
@@ -107,9 +107,9 @@ func (g *gpus) release(id driver.WorkerID) {
 	maps.DeleteFunc(g.held, func(_ string, holder driver.WorkerID) bool { return holder == id })
 }
 
-// visible are the devices that the host may use, by the kind that there is. None are
-// remembered for as long as there are none: the driver may come up after the host. env is that
-// of the worker's pool, and may hide devices as the host's own does.
+// visible returns the devices that the host may use, of the kind that the machine has. A detection
+// that finds no devices isn't cached, because the driver may come up after the host. env is the
+// environment of the worker's pool, and may hide devices as the host's own environment does.
 func (g *gpus) visible(ctx context.Context, env []string) ([]string, error) {
 	h, err := g.detector.Detect(ctx)
 	if err != nil {
@@ -123,8 +123,8 @@ func (g *gpus) visible(ctx context.Context, env []string) ([]string, error) {
 	return out, nil
 }
 
-// visibleOf leaves out what the environment hides. Names that no driver's program lists, as in
-// many containers, count all the same for CUDA.
+// visibleOf leaves out the devices that the environment hides. For CUDA, the names in the environment
+// count even if no driver's program lists any device, as in many containers.
 func visibleOf(kind string, devices []hardware.Device, env []string) (out []string) {
 	variable := "CUDA_VISIBLE_DEVICES"
 	switch kind {
@@ -157,18 +157,18 @@ func visibleOf(kind string, devices []hardware.Device, env []string) (out []stri
 }
 
 // lookupIn finds a variable in a pool's environment, else in the host's.
-func lookupIn(env []string, variable string) (value string, found bool) {
+func lookupIn(env []string, variable string) (string, bool) {
 	for _, kv := range slices.Backward(env) {
-		if value, found = strings.CutPrefix(kv, variable+"="); found {
+		if value, found := strings.CutPrefix(kv, variable+"="); found {
 			return value, true
 		}
 	}
 	return os.LookupEnv(variable)
 }
 
-// named are the devices that an entry of CUDA_VISIBLE_DEVICES means: by the number of a GPU, or
-// by the beginning of the UUID of a GPU or MIG instance. Of a GPU that is divided it's all
-// instances.
+// named returns the devices that an entry of CUDA_VISIBLE_DEVICES means. The entry is the number of a
+// GPU, or the beginning of the UUID of a GPU or MIG instance. A GPU that is divided stands for all of
+// its instances.
 func named(kind string, devices []hardware.Device, name string) []string {
 	for _, d := range devices {
 		if name == strconv.Itoa(d.Index) || isBeginning(name, "GPU-", d.UUID) {
@@ -193,7 +193,7 @@ func isBeginning(name, prefix, uuid string) bool {
 	return len(name) > len(prefix) && strings.HasPrefix(name, prefix) && strings.HasPrefix(uuid, name)
 }
 
-// namesOf are a GPU's MIG instances, or the GPU itself if it isn't divided.
+// namesOf returns the names of a GPU's MIG instances, or the name of the GPU itself if it isn't divided.
 func namesOf(kind string, d hardware.Device) (out []string) {
 	for _, uuid := range d.MIG.All() {
 		out = append(out, kind+":"+uuid)
@@ -204,8 +204,9 @@ func namesOf(kind string, d hardware.Device) (out []string) {
 	return out
 }
 
-// nameOf is what a driver takes for a device. CUDA's own numbers depend on the order that it
-// chooses, so it's named by its UUID where that's known; ROCm's don't.
+// nameOf returns the name by which a driver knows a device. CUDA's numbers depend on the order that
+// CUDA chooses, so a CUDA device is named by its UUID where that's known. ROCm's numbers don't depend
+// on such an order.
 func nameOf(kind string, d hardware.Device) string {
 	if kind == hardware.KindCUDA && d.UUID != "" {
 		return d.UUID
@@ -223,16 +224,17 @@ func gpuEnviron(devices []string) []string {
 	for i, d := range devices {
 		var name string
 		kind, name, _ = strings.Cut(d, ":")
-		names, numbers = append(names, name), append(numbers, strconv.Itoa(i))
+		names = append(names, name)
+		numbers = append(numbers, strconv.Itoa(i))
 	}
-	if kind == hardware.KindROCm { // HIP numbers what is left
+	if kind == hardware.KindROCm { // HIP numbers the devices that ROCR_VISIBLE_DEVICES leaves
 		return []string{"ROCR_VISIBLE_DEVICES=" + strings.Join(names, ","), "HIP_VISIBLE_DEVICES=" + strings.Join(numbers, ",")}
 	}
 	return []string{"CUDA_DEVICE_ORDER=PCI_BUS_ID", "CUDA_VISIBLE_DEVICES=" + strings.Join(names, ",")}
 }
 
-// replaceVariables sets variables and removes earlier ones of the same name: many programs
-// take the first of two.
+// replaceVariables sets variables and removes earlier variables of the same name, because many
+// programs take the first value of a name that stands twice.
 func replaceVariables(env, with []string) []string {
 	for _, kv := range with {
 		key, _, _ := strings.Cut(kv, "=")

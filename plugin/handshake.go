@@ -30,7 +30,10 @@ func isHandshake(line string) bool {
 		return false
 	}
 	app, rest, ok := strings.Cut(rest, "|")
-	return ok && isNumber(app) && (strings.HasPrefix(rest, "unix|") || strings.HasPrefix(rest, "tcp|"))
+	if !ok || !isNumber(app) {
+		return false
+	}
+	return strings.HasPrefix(rest, "unix|") || strings.HasPrefix(rest, "tcp|")
 }
 
 func isNumber(s string) bool {

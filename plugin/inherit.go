@@ -112,7 +112,8 @@ func matches(pattern, name string) bool {
 	parts := strings.Split(rest, "*")
 	last := parts[len(parts)-1]
 	for _, part := range parts[:len(parts)-1] {
-		if _, name, ok = strings.Cut(name, part); !ok {
+		_, name, ok = strings.Cut(name, part)
+		if !ok {
 			return false
 		}
 	}

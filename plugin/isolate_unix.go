@@ -12,6 +12,6 @@ func isolate(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 }
 
-// awaitExit reports false: these systems can't wait for a child without reaping it, or Go
-// doesn't know how.
+// awaitExit reports false: these systems can't wait for a child without reaping it, or Go has no call
+// for that.
 func awaitExit(int) bool { return false }

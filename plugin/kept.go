@@ -45,7 +45,8 @@ func (w *worker) Keeps() bool { return w.kept != nil }
 
 // TakeKept implements driver.Keeper.
 func (w *worker) TakeKept() (calls []driver.KeptCall, since time.Time) {
-	calls, w.kept.calls = w.kept.calls, nil
+	calls = w.kept.calls
+	w.kept.calls = nil
 	return calls, w.kept.since
 }
 

@@ -126,9 +126,11 @@ func NewLauncher(cfg Config) *Launcher {
 	cfg = cfg.withDefaults()
 	l := &Launcher{cfg: cfg, logLevel: newLogLevel(cfg.Logger), step: func(string) {}, survivors: map[driver.WorkerID]*survivor{}}
 	l.spawner = newSpawner(cfg, &l.wg)
-	_, direct := l.spawner.(*direct)
-	l.records = newRecords(cfg.Ledger, cfg.Logger, !direct)
-	l.records.losses.open(cfg.LossFile, cfg.Ledger != nil && cfg.Ledger.SetAside() == "")
+	_, isDirect := l.spawner.(*direct)
+	hasShim := !isDirect
+	l.records = newRecords(cfg.Ledger, cfg.Logger, hasShim)
+	ledgerIsWhole := cfg.Ledger != nil && cfg.Ledger.SetAside() == ""
+	l.records.losses.open(cfg.LossFile, ledgerIsWhole)
 	l.forkservers.l = l
 	l.forkservers.pool = map[string]*forkserver{}
 	l.gpus.detector = hardware.New()
@@ -141,13 +143,14 @@ func NewLauncher(cfg Config) *Launcher {
 // Run owns every process and goroutine of the workers. When ctx ends it kills the workers that
 // still run, and returns once all are reaped.
 func (l *Launcher) Run(ctx context.Context) error {
-	nursing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	spawning, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	defer context.AfterFunc(ctx, func() {
+	stop := context.AfterFunc(ctx, func() {
 		l.forkservers.close() // so that their deaths aren't reported as failures
 		cancel()
-	})()
-	err := l.spawner.run(nursing)
+	})
+	defer stop()
+	err := l.spawner.run(spawning)
 	l.forsakeForeign()
 	l.wg.Wait()
 	return err
@@ -223,9 +226,9 @@ func (l *Launcher) prepare(spec driver.Spec) (*startup, error) {
 	return &startup{l: l, spec: spec, dir: dir, logger: log.logger, proc: p}, nil
 }
 
-// workingFolder returns the folder in which a process runs. That is chosen, or else an empty folder
-// that it makes inside own. The process doesn't run in own itself, because own holds the sockets,
-// which a tool that clears its working folder must not remove.
+// workingFolder returns the folder in which a process runs. That is the folder chosen. If chosen is
+// empty, workingFolder makes an empty folder inside own. The process doesn't run in own itself,
+// because own holds the sockets, which a tool that clears its working folder must not remove.
 func workingFolder(chosen, own string) (string, error) {
 	if chosen != "" {
 		return chosen, nil
@@ -265,7 +268,7 @@ func (l *Launcher) workerLog(id driver.WorkerID) *workerLog {
 	return log
 }
 
-// takeGPUs assigns devices to the worker, if its settings ask for any.
+// takeGPUs assigns devices to the worker, if its pool's knobs ask for any.
 func (s *startup) takeGPUs(ctx context.Context) (err error) {
 	s.devices, err = s.l.gpus.take(ctx, s.spec.Worker, s.spec.Settings.GPUs, s.spec.Command.Env)
 	s.proc.base.Devices = strings.Join(s.devices, ",")
@@ -315,7 +318,8 @@ func (s *startup) client() *goplugin.Client {
 		VersionedPlugins: map[int]goplugin.PluginSet{protocolVersion: {pluginName: workerPlugin{}}},
 		AllowedProtocols: []goplugin.Protocol{goplugin.ProtocolGRPC},
 		RunnerFunc: func(_ hclog.Logger, spec *exec.Cmd, _ string) (runner.Runner, error) {
-			s.proc.cmd.Env = replaceVariables(s.proc.environ(s.spec, spec.Env...), gpuEnviron(s.devices))
+			env := s.proc.environ(s.spec, spec.Env...)
+			s.proc.cmd.Env = replaceVariables(env, gpuEnviron(s.devices))
 			return s.proc, nil
 		},
 		SkipHostEnv:      true,

@@ -16,8 +16,8 @@ func limitsOf(l driver.Limits) shim.Limits {
 	return shim.Limits{Memory: l.Memory, OpenFiles: l.OpenFiles, Processes: l.Processes, CPU: l.CPU}
 }
 
-// limitReport logs which limits of the workers are enforced, at debug, and warns once for each
-// pool, limit and cause of those that aren't.
+// limitReport logs which limits of the workers are enforced, at debug level. If a limit isn't
+// enforced, it warns once for each pool, limit and cause.
 type limitReport struct {
 	mu     sync.Mutex // guards logged
 	logged map[string]bool
@@ -45,7 +45,7 @@ func (r *limitReport) isFirst(what string) bool {
 	return !was
 }
 
-// lacksMemory reports whether a line of standard error is one that libraries and runtimes
+// lacksMemory reports whether a line of standard error has the words that libraries and runtimes
 // print when an allocation fails, before the process ends.
 func lacksMemory(line string) bool {
 	words := []string{"MemoryError", "bad_alloc", "Cannot allocate memory", "out of memory", "Out of memory"}

@@ -41,7 +41,8 @@ func (c *lineCutter) add(part []byte) {
 	c.partial = append(c.partial, part[:min(len(part), room)]...)
 	if len(part) > room {
 		c.fn(c.partial, cutLine)
-		c.partial, c.long = c.partial[:0], true
+		c.partial = c.partial[:0]
+		c.long = true
 	}
 }
 
@@ -50,7 +51,8 @@ func (c *lineCutter) end() {
 	if !c.long {
 		c.fn(bytes.TrimRight(c.partial, "\r"), wholeLine)
 	}
-	c.partial, c.long = c.partial[:0], false
+	c.partial = c.partial[:0]
+	c.long = false
 }
 
 // Close ends a last line that has no newline.

@@ -28,7 +28,7 @@ type logEntry struct {
 
 // parseEntry reads a line that a worker wrote to standard error. hclog's JSON is
 // taken apart; everything else, broken JSON included, is a message at debug
-// level. go-plugin's own parser panics on {"@message":123}, so it never sees one.
+// level. go-plugin's own parser panics on {"@message":123}, so it never gets a line.
 func parseEntry(line []byte) logEntry {
 	raw := logEntry{level: hclog.Debug, message: clean(string(line), maxLine)}
 	fields, message, ok := decodeRecord(line)

@@ -40,8 +40,8 @@ func (l *logLevel) announce() {
 // LogLevelChanged tells the workers that Config.Logger has another level. It doesn't block.
 func (l *Launcher) LogLevelChanged() { l.logLevel.announce() }
 
-// followLogLevel tells the worker what the host's log shows, at first and after each change. A
-// reattached worker has the level of an earlier host.
+// followLogLevel tells the worker what the host's log shows, at first and after each change. The
+// first message is needed because a reattached worker has the level of an earlier host.
 func (w *worker) followLogLevel(ctx context.Context) {
 	for {
 		level, changed := w.logLevel.now()

@@ -25,7 +25,8 @@ var _ driver.LossRecorder = (*Launcher)(nil)
 func (l *losses) open(path string, recorded bool) {
 	l.path = path
 	l.last = time.Now()
-	if st, err := os.Stat(path); err == nil && recorded && st.ModTime().Before(l.last) {
+	st, err := os.Stat(path)
+	if err == nil && recorded && st.ModTime().Before(l.last) {
 		l.last = st.ModTime()
 		return
 	}
@@ -42,7 +43,7 @@ func (l *losses) note(at time.Time) {
 
 func (l *losses) write(at time.Time) {
 	if os.Chtimes(l.path, at, at) != nil {
-		_ = os.Remove(l.path) // as in open
+		_ = os.Remove(l.path) // without the file, the next host takes its own start
 	}
 }
 

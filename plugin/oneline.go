@@ -10,7 +10,7 @@ import (
 type oneLine struct {
 	line chan string // has room for the line
 	once sync.Once
-	rest string // only the reader's
+	rest string // the unread part of the line; only the reader uses it
 }
 
 func newOneLine() *oneLine { return &oneLine{line: make(chan string, 1)} }

@@ -20,11 +20,11 @@ func (o *Orphan) end() bool {
 	return o.endHeld(p)
 }
 
-// endHeld is end for a process that is held. Another host may be ending it at the same moment: then
-// its variables are gone before it is.
+// endHeld does the work of end for a process whose pidfd is open. Another host may be ending the
+// process at the same moment, and then its environment is gone before the process is.
 func (o *Orphan) endHeld(p *proc.Handle) bool {
 	if !o.recorded && proc.Getenv(o.PID, tokenVariable) != o.Token {
-		o.Alive = !p.Exited(sweepWait) // else it has become something else
+		o.Alive = !p.Exited(sweepWait) // a process that lives on no longer carries the token
 		return false
 	}
 	if err := p.Signal(unix.SIGKILL); err != nil {

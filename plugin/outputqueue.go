@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// maxOutput bounds the output of a process that waits for the log. As much again may be on
-	// its way there.
+	// maxOutput bounds the output of a process that waits for the log. As much again may have been taken
+	// from the queue, and be on its way into the log.
 	maxOutput = 512 << 10
 	// outputWindow is how many bytes the shim may have sent that aren't logged yet. It's less than
 	// maxOutput, since short pieces take more room than they have bytes.
@@ -17,8 +17,8 @@ const (
 	outputPieceSize = 4 << 10
 	// outputPieceCost is the overhead that is counted for each piece, in addition to its data.
 	outputPieceCost = 64
-	// outputPatience is how long a process that prints faster than the log takes it is held up
-	// for a log that takes nothing at all.
+	// outputPatience is how long a process that prints faster than its output is logged has to wait for
+	// a log that takes nothing at all.
 	outputPatience = 2 * time.Second
 )
 
@@ -62,8 +62,8 @@ func (q *outputQueue) put(stream byte, data []byte) {
 		q.dropped += len(data)
 		return
 	}
-	if n := len(q.pieces) - 1; n >= 0 && q.pieces[n].stream == stream && len(q.pieces[n].data)+len(data) <= outputPieceSize {
-		last := &q.pieces[n]
+	last := q.lastPiece()
+	if last != nil && last.stream == stream && len(last.data)+len(data) <= outputPieceSize {
 		q.size -= cap(last.data)
 		last.data = append(last.data, data...)
 		last.open += len(data)
@@ -74,23 +74,35 @@ func (q *outputQueue) put(stream byte, data []byte) {
 	q.pieces = append(q.pieces, outputPiece{stream: stream, data: bytes.Clone(data), open: len(data)})
 }
 
+// lastPiece returns the newest piece, or nil if the queue is empty. The mutex is held.
+func (q *outputQueue) lastPiece() *outputPiece {
+	if len(q.pieces) == 0 {
+		return nil
+	}
+	return &q.pieces[len(q.pieces)-1]
+}
+
 // putOrWait is put for a goroutine that serves a single process: it waits for room, but not for a
 // log that is stuck.
 func (q *outputQueue) putOrWait(stream byte, data []byte) {
+	q.awaitRoom(len(data))
+	q.put(stream, data)
+}
+
+// awaitRoom waits until size bytes fit, or it's no use to wait, for at most outputPatience.
+func (q *outputQueue) awaitRoom(size int) {
 	timeout := time.After(outputPatience)
 	for {
-		taken := q.full(len(data))
+		taken := q.full(size)
 		if taken == nil {
-			break
+			return
 		}
 		select {
 		case <-taken:
-			continue
 		case <-timeout:
+			return
 		}
-		break
 	}
-	q.put(stream, data)
 }
 
 // full returns nil if there is room, or if it's no use to wait for room. Otherwise it returns a channel
@@ -98,7 +110,9 @@ func (q *outputQueue) putOrWait(stream byte, data []byte) {
 func (q *outputQueue) full(size int) <-chan struct{} {
 	q.changed.L.Lock()
 	defer q.changed.L.Unlock()
-	if q.closed || q.dropped > 0 || q.size == 0 || q.size+size+outputPieceCost <= maxOutput {
+	fits := q.size+size+outputPieceCost <= maxOutput
+	noUseToWait := q.closed || q.dropped > 0 || q.size == 0
+	if fits || noUseToWait {
 		return nil
 	}
 	if q.taken == nil {
@@ -115,8 +129,8 @@ func (q *outputQueue) miss(size int) {
 		return
 	}
 	q.changed.Signal()
-	if n := len(q.pieces) - 1; n >= 0 && q.pieces[n].missing > 0 {
-		q.pieces[n].missing += size
+	if last := q.lastPiece(); last != nil && last.missing > 0 {
+		last.missing += size
 		return
 	}
 	q.size += outputPieceCost
@@ -135,7 +149,8 @@ func (q *outputQueue) take() []outputPiece {
 	if q.dropped > 0 {
 		pieces = append(pieces, outputPiece{missing: q.dropped, open: q.dropped})
 	}
-	q.pieces, q.size, q.dropped = nil, 0, 0
+	q.pieces = nil
+	q.size, q.dropped = 0, 0
 	q.wakeWaiting()
 	return pieces
 }

@@ -29,7 +29,7 @@ const outputLogTime = time.Second
 // started once. exited tells every waiter of its end.
 type process struct {
 	id           driver.WorkerID
-	cmd          *exec.Cmd // what to start; it's never run as such
+	cmd          *exec.Cmd // says what to start; only the spawner starts it
 	token        string
 	base         ledger.Record          // its pool, fingerprint and folder
 	forkserver   *forkserver            // what it's forked from; nil if it's executed
@@ -38,7 +38,7 @@ type process struct {
 	log          *workerLog
 	l            *Launcher
 
-	limits  shim.Limits // what it's to be held to
+	limits  shim.Limits // the limits that its pool asks for
 	foreign bool        // it was another host's, and isn't left to the next host
 
 	output       *outputQueue  // what it printed and isn't logged yet; closed with the process
@@ -57,7 +57,7 @@ type process struct {
 	killedEarly bool       // it was killed before the fork
 	handshake   *handshake // what it said about itself; nil until it has said something usable
 	startErr    error      // a handshake that can't be used
-	killCause   error      // why we killed it
+	killCause   error      // why the host killed it
 	hungTimer   *time.Timer
 	frozen      bool   // by the end of the host's lease
 	isStopped   bool   // by a signal that isn't ours
@@ -126,7 +126,8 @@ func (p *process) reportLimits(all []shim.Limit) {
 	}
 }
 
-// setChild sets the new process. It kills it if its output has already failed the start.
+// setChild stores the child that the spawner has made. It kills the child if Signal was asked for
+// SIGKILL before, as happens when the process's output has already failed the start.
 func (p *process) setChild(c child) {
 	p.mu.Lock()
 	p.child = c
@@ -151,7 +152,8 @@ func (p *process) logOutput() {
 		for pieces := p.output.take(); len(pieces) > 0; pieces = p.output.take() {
 			for i, piece := range pieces {
 				p.logPiece(piece, out, diagnostics)
-				p.output.confirm(piece.open, i == len(pieces)-1)
+				last := i == len(pieces)-1
+				p.output.confirm(piece.open, last)
 			}
 		}
 		out.Close()
@@ -243,7 +245,8 @@ func (p *process) ended(exit errdefs.Exit, note string) {
 		p.awaitOutput()
 		p.exit, p.note = exit, note
 		p.exit.Stderr = p.log.last()
-		if note == "" && exit.Code != 0 && p.limits.Memory > 0 && p.log.ranOutOfMemory() {
+		unexplainedFailure := note == "" && exit.Code != 0
+		if unexplainedFailure && p.limits.Memory > 0 && p.log.ranOutOfMemory() {
 			p.note = "it seems to have run out of the memory that its limit allows"
 		}
 		if err := p.l.records.erase(p.id); err != nil {
@@ -251,7 +254,7 @@ func (p *process) ended(exit errdefs.Exit, note string) {
 		}
 		p.l.gpus.release(p.id)
 		if p.foreign {
-			_ = workerdir.Remove(p.base.Dir) // its worker may have been left, and then it doesn't remove the folder
+			_ = workerdir.Remove(p.base.Dir) // worker.run doesn't remove the folder of a worker that was left
 		}
 		close(p.exited)
 	})
@@ -286,8 +289,8 @@ func (p *process) forkedChild() child {
 	return p.child
 }
 
-// setNote stores a note for a later host with the shim. It fails when the shim is gone, and
-// the process with it.
+// setNote stores a note for a later host with the shim. It fails when the shim is gone, in which case
+// the process is gone too.
 func (p *process) setNote(text string) error {
 	if keeper, ok := p.forkedChild().(interface{ SetNote(note string) error }); ok {
 		return keeper.SetNote(text)
@@ -312,8 +315,8 @@ func (p *process) leave() {
 }
 
 // noteStopped records that a signal from outside has stopped the process. It's killed as hung
-// after ProbeTimeout, unless it was left to the next host. The news come from the parent's
-// SIGCHLD, so they need no probe, which would fail during a long C call as well.
+// after ProbeTimeout, unless it was left to the next host. The process's parent learns of the stop by
+// SIGCHLD, so no probe is needed. A probe would also fail during a long C call.
 func (p *process) noteStopped() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -411,8 +414,9 @@ func (p *process) Wait(ctx context.Context) error {
 	}
 }
 
-// Kill implements runner.AttachedRunner: SIGKILL, without waiting. go-plugin calls it 2 s after it
-// has asked a process to end. A process that is being stopped has the time that its pool gives it.
+// Kill implements runner.AttachedRunner. It sends SIGKILL and doesn't wait. go-plugin calls Kill 2 s
+// after it has asked a process to end. A process that is being stopped has the time that its pool
+// gives it.
 func (p *process) Kill(context.Context) error {
 	if !isClosed(p.left) && !p.stopping.Load() {
 		p.Signal(sigKill)
@@ -420,10 +424,10 @@ func (p *process) Kill(context.Context) error {
 	return nil
 }
 
-// Stdout implements runner.Runner: the handshake and nothing else.
+// Stdout implements runner.Runner. The reader gives the handshake and nothing else.
 func (p *process) Stdout() io.ReadCloser { return io.NopCloser(p.handshakeOut) }
 
-// Stderr implements runner.Runner: nothing, since we read it ourselves.
+// Stderr implements runner.Runner. The reader is empty, since logOutput handles standard error.
 func (p *process) Stderr() io.ReadCloser { return io.NopCloser(eof{}) }
 
 // Diagnose implements runner.Runner.

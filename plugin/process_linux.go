@@ -30,9 +30,9 @@ func awaitExit(pid int) bool {
 
 // askForStack makes a worker print its stack, and reports whether it could be told to. The signal is
 // SIGSTKFLT, which Linux never sends and programs don't use: the Python SDK handles it,
-// a Go program prints the stacks of its goroutines and ends, and any other ends without a core
-// dump. It's for the worker alone, because a worker that waits for a program would go on when that
-// program ended.
+// a Go program prints the stacks of its goroutines and ends, and any other program ends without a
+// core dump. The signal goes to the worker alone and not to its group, because a worker that waits
+// for a program would go on when that program ended.
 func askForStack(worker driver.Process) bool {
 	return proc.Signal(proc.ID{PID: worker.PID, Start: worker.StartTime}, unix.SIGSTKFLT)
 }

@@ -4,7 +4,8 @@ package plugin
 
 import "github.com/snakepit-go/snakepit/host/driver"
 
-// askForStack does nothing: no signal here ends every program without a core dump and is free.
+// askForStack does nothing: these systems have no unused signal that ends every program without a
+// core dump.
 func askForStack(driver.Process) bool { return false }
 
 func limit(int) {}

@@ -33,7 +33,7 @@ func awaitExit(pid int) bool {
 	return true
 }
 
-// signalGroup ends the process; Windows has no groups to signal and no polite way.
+// signalGroup ends the process; Windows has no groups to signal, and no signal that asks a process to end.
 func signalGroup(pid int, sig signal) {
 	if sig != sigKill {
 		return

@@ -25,14 +25,14 @@ type records struct {
 	shim   bool // there's a shim
 	losses losses
 
-	mu   sync.Mutex // guards late, and is held while it's written
+	mu   sync.Mutex // guards late, and is held while catchUp writes to the ledger
 	late map[driver.WorkerID]lateRecord
 }
 
 // lateRecord is what the ledger must still learn of a worker.
 type lateRecord struct {
 	rec   ledger.Record
-	known bool // the ledger has something of it already
+	known bool // the ledger has an earlier step of the record already
 	ended bool
 }
 
@@ -67,17 +67,17 @@ func (r *records) step(rec ledger.Record, known bool, write func() error) error 
 	if r.ledger == nil {
 		return nil
 	}
-	if !r.isLate(rec) {
-		err := write()
-		if !r.shim || !boltfile.Refused(err) {
-			r.catchUp()
-			return err
-		}
+	if r.isLate(rec) {
+		r.catchUp()
+		return nil
+	}
+	err := write()
+	if r.shim && boltfile.Refused(err) {
 		r.postpone(lateRecord{rec: rec, known: known}, err)
 		return nil
 	}
 	r.catchUp()
-	return nil
+	return err
 }
 
 // isLate reports whether the ledger lacks earlier steps of the worker, and if so keeps rec for
@@ -103,7 +103,7 @@ func (r *records) postpone(late lateRecord, why error) {
 	}
 }
 
-// catchUp writes what is late, until the disk refuses.
+// catchUp writes the late records, until the disk refuses.
 func (r *records) catchUp() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -130,7 +130,7 @@ func (r *records) restore(rec ledger.Record) error {
 	return r.enter(rec)
 }
 
-// enter writes the record of a live process that the ledger doesn't know, as far as it goes.
+// enter writes the record of a live process that the ledger doesn't know, with as many steps as rec has.
 func (r *records) enter(rec ledger.Record) error {
 	if r.ledger == nil {
 		return nil
@@ -169,7 +169,7 @@ func (r *records) erase(id driver.WorkerID) error {
 	return err
 }
 
-// note encodes a record for the shim, for a host whose ledger is gone.
+// note encodes a record for the shim to keep. A later host whose ledger is gone reads it there.
 func note(rec ledger.Record) string {
 	b, _ := json.Marshal(rec) // plain fields always encode
 	return string(b)

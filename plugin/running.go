@@ -15,7 +15,7 @@ import (
 type running struct {
 	w         *worker
 	call      *lane.Call
-	cancelled atomic.Bool // by us
+	cancelled atomic.Bool // Cancel was called
 }
 
 var (
@@ -32,13 +32,14 @@ func (r *running) Recv(ctx context.Context) (driver.Message, error) {
 	return invocation.Message(m), nil
 }
 
-// explain also tells a stop from a cancel: a worker that is being stopped cancels its tools,
-// although the caller didn't ask for that.
+// explain makes the caller's error, as worker.explain does. It also tells a stop from a cancel: a
+// worker that is being stopped cancels its tools, although the caller didn't ask for that.
 func (r *running) explain(ctx context.Context, err error) error {
 	if errors.Is(err, lane.ErrRevoked) {
 		return driver.ErrRevoked
 	}
-	if errdefs.ReasonOf(err) == errdefs.Cancelled && ctx.Err() == nil && !r.cancelled.Load() && isClosed(r.w.stopping) {
+	cancelledByWorker := errdefs.ReasonOf(err) == errdefs.Cancelled && ctx.Err() == nil && !r.cancelled.Load()
+	if cancelledByWorker && isClosed(r.w.stopping) {
 		e := errdefs.New(errdefs.Draining, "the worker was stopped during the call")
 		e.MayHaveRun = true
 		return e.At(errdefs.Where{Worker: string(r.w.id)})
@@ -79,7 +80,8 @@ func (r *running) Done() <-chan struct{} { return r.call.Done() }
 func (w *worker) serve(tools driver.ToolServer) func(context.Context, *lane.Inbound) {
 	return func(ctx context.Context, in *lane.Inbound) {
 		if r := in.Request(); r.Tool == driver.Report {
-			in.End(nil, w.observer.WorkerReported(w.pool, w.id, r.Payload))
+			err := w.observer.WorkerReported(w.pool, w.id, r.Payload)
+			in.End(nil, err)
 			return
 		}
 		result, err := tools.ServeTool(ctx, w.id, invocation.Of(in.Request()))

@@ -109,8 +109,8 @@ func (s *shims) start(ctx context.Context, p *process) (child, error) {
 // forks marks a spawner that can fork from a forkserver.
 func (s *shims) forks() {}
 
-// spawn has the process forked from its forkserver. It's executed if that fails or there is
-// none.
+// spawn has the process forked from its forkserver. The process is executed if the fork fails or it
+// has no forkserver.
 func spawn(c *shim.Client, p *process) (*shim.Child, error) {
 	order := shim.Spawn{
 		Worker: string(p.id), Token: p.token, Path: p.cmd.Path, Args: p.cmd.Args, Env: p.cmd.Env, Dir: p.cmd.Dir, Log: p.log.path,
@@ -153,9 +153,9 @@ func (s *shims) startPair() (*shim.Client, error) {
 	if s.errorLog != "" {
 		f, err := os.OpenFile(s.errorLog, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 		if err == nil {
-			defer func() { _ = f.Close() }() // the guard has its own
+			defer func() { _ = f.Close() }() // the guard has its own descriptor
 			cfg.Errors = f
-		} else { // workers matter more than what is said about them
+		} else { // the workers start all the same: they matter more than this log
 			s.logger.Warn("the shim's complaints can't be kept", "path", s.errorLog, "error", err)
 		}
 	}
@@ -196,9 +196,9 @@ func (s *shims) addClient(c *shim.Client, wait func() error, told int64) {
 func (s *shims) watch(c *shim.Client, wait func() error) {
 	err := c.Run()
 	s.mu.Lock()
-	isIt := func(other *shim.Client) bool { return other == c }
-	s.live = slices.DeleteFunc(s.live, isIt)
-	s.undecided = slices.DeleteFunc(s.undecided, isIt)
+	isThisClient := func(other *shim.Client) bool { return other == c }
+	s.live = slices.DeleteFunc(s.live, isThisClient)
+	s.undecided = slices.DeleteFunc(s.undecided, isThisClient)
 	s.mu.Unlock()
 	switch {
 	case err != nil && c.Adopted():
@@ -221,8 +221,8 @@ func (s *shims) watch(c *shim.Client, wait func() error) {
 // guardTime is how long the guard of a shim that has ended may take to follow.
 const guardTime = 2 * time.Second
 
-// awaitGuard waits for the end of a guard that isn't our child. Its folder may hold
-// another pair by now, so its lock says nothing.
+// awaitGuard waits for the end of a guard that isn't our child. The guard's folder may hold another
+// pair by now, so the folder's lock doesn't show that end.
 func awaitGuard(guard proc.ID) error {
 	p, err := proc.Open(guard)
 	if err != nil {
@@ -253,11 +253,13 @@ func (s *shims) lease(deadline int64) error {
 func (s *shims) leave(grace time.Duration) error {
 	var errs []error
 	for _, c := range s.close() {
-		let := func() error { return c.Detach(grace) }
+		var err error
 		if c.Adopted() {
-			let = c.End
+			err = c.End()
+		} else {
+			err = c.Detach(grace)
 		}
-		if err := let(); err != nil && !errors.Is(err, shim.ErrGone) { // a shim that is gone has no workers left
+		if err != nil && !errors.Is(err, shim.ErrGone) { // a shim that is gone has no workers left
 			errs = append(errs, err)
 		}
 	}
@@ -369,7 +371,7 @@ func (c shimChild) signal(sig signal) { c.Signal(sig) }
 
 func (c shimChild) kill() { c.Kill() }
 
-// shimSink passes what the shim reports about a process to it.
+// shimSink passes the shim's reports about a process on to that process.
 type shimSink struct{ p *process }
 
 // Printed implements shim.Sink.

@@ -33,7 +33,7 @@ type spawner interface {
 }
 
 // foreignShim is a dead host's shim that this host has taken over. Its workers stay frozen or
-// marked as they are, under a lease that has ended, until one of the functions is called.
+// marked as they are, under a lease that has ended, until keep, end or release is called.
 type foreignShim struct {
 	found   []foundProcess
 	keep    func(ctx context.Context) error // makes the shim this host's own, under this host's lease
@@ -45,8 +45,8 @@ type foreignShim struct {
 // its pid is used again.
 type child interface {
 	identity() driver.Process
-	signal(sig signal) // to its group
-	kill()             // with SIGKILL, its group and whatever else is known to descend from it
+	signal(sig signal) // signals its group
+	kill()             // sends SIGKILL to its group and to whatever else is known to descend from it
 }
 
 // The streams of a process.

@@ -40,12 +40,14 @@ func (w *worker) Stacks(ctx context.Context, sample time.Duration) ([]driver.Sta
 	asking, cancel := context.WithTimeout(ctx, sample+answerTime)
 	defer cancel()
 	all, err := w.askStacks(asking, "", sample)
-	if err == nil || asking.Err() == nil || ctx.Err() != nil {
+	laneIsSilent := err != nil && asking.Err() != nil && ctx.Err() == nil
+	if !laneIsSilent {
 		return all, err
 	}
 	dumping, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	if all = w.dumpStacks(dumping); len(all) == 0 {
+	all = w.dumpStacks(dumping)
+	if len(all) == 0 {
 		return nil, errdefs.New(errdefs.WorkerHung, "the worker answers neither its lane nor a signal: its process is stopped, or waits in the kernel")
 	}
 	for i := range all {

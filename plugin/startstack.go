@@ -18,7 +18,7 @@ const (
 	// stackTime is how long a process may take to say what it's doing. Only a process that is stopped,
 	// or waits for a disk, takes long.
 	stackTime = 5 * time.Second
-	// stackInterval is the time between two requests.
+	// stackInterval is the time between two requests for the stack.
 	stackInterval = 50 * time.Millisecond
 )
 
@@ -82,7 +82,8 @@ func doing(lines, sources []string) string {
 // stepOf finds the step of the start by the SDK's function that does it.
 func stepOf(stack []errdefs.Frame) string {
 	for _, f := range stack {
-		switch path.Base(path.Dir(f.File)) + "/" + path.Base(f.File) + " " + f.Function {
+		file := path.Base(path.Dir(f.File)) + "/" + path.Base(f.File)
+		switch file + " " + f.Function {
 		case "snakepit/_adapter.py setup", "snakepit/_toolbox.py setup": // an older SDK has it in _toolbox.py
 			return "it was in the adapter's setup"
 		case "snakepit/_adapter.py collect":

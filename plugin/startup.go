@@ -39,14 +39,15 @@ type startup struct {
 	plugin *goplugin.Client
 
 	devices         []string // GPUs of its own
-	lastIncarnation uint64   // the last incarnation that attached to it: another host's may be above ours
+	lastIncarnation uint64   // the last incarnation that attached to the worker; another host's may be higher than this host's
 
 	isSurvivor bool // an earlier host has started it
 
 	watching sync.WaitGroup // the goroutine that ends the process with the start's time
 }
 
-// findForkserver finds what the worker is to be forked from, where it's not to be executed.
+// findForkserver finds the forkserver that the worker is to be forked from. It leaves
+// process.forkserver nil if the worker is to be executed.
 func (s *startup) findForkserver(ctx context.Context) (err error) {
 	if !s.spec.Settings.Fork {
 		s.l.forkservers.discardOf(s.spec)
@@ -102,7 +103,8 @@ func (s *startup) start(ctx context.Context, serve driver.ToolServer) (driver.Wo
 // complete records how a later host finds the worker.
 func (s *startup) complete(desc driver.Description) error {
 	rec := s.proc.record()
-	rec.Reattach.Slots, rec.Reattach.Incarnation = desc.Slots, s.incarnation()
+	rec.Reattach.Slots = desc.Slots
+	rec.Reattach.Incarnation = s.incarnation()
 	if err := s.l.records.complete(rec); err != nil {
 		return err
 	}
@@ -135,8 +137,8 @@ var (
 	errStarted = errors.New("the start is over")
 )
 
-// handshake runs go-plugin's part. It returns once the connection is there; an
-// error there hides behind a nil error of go-plugin's, hence the health check.
+// handshake runs go-plugin's part. It returns once the connection is there. go-plugin returns nil
+// even if that connection has failed, so the health check follows.
 func (s *startup) handshake() (dispensed, error) {
 	protocol, err := s.plugin.Client()
 	if err != nil {
@@ -174,7 +176,8 @@ func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description
 	if err != nil {
 		return desc, fmt.Errorf("describe: %w", err)
 	}
-	desc.Process, desc.Executable = s.proc.identity(), s.spec.Command.Path
+	desc.Process = s.proc.identity()
+	desc.Executable = s.spec.Command.Path
 	desc.StartedAt = time.Now()
 	return desc, nil
 }
@@ -234,7 +237,7 @@ func (s *startup) discard() bool {
 			s.logger.Error("the process of a failed start can't be killed", "pid", s.proc.identity().PID)
 		}
 	}
-	_ = workerdir.Remove(s.dir) // empty but for sockets
+	_ = workerdir.Remove(s.dir) // it holds only sockets
 	return byItself
 }
 
@@ -297,15 +300,17 @@ func isSpecific(r errdefs.Reason) bool {
 // lastStderrLine is the last line of standard error, which in Python names the exception.
 func lastStderrLine(exit errdefs.Exit) string {
 	for _, line := range slices.Backward(exit.Stderr) {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			return ": " + line
 		}
 	}
 	return ""
 }
 
-// timedOut makes the error of a start whose context has ended. Its cause says whether that was
-// start_timeout or the caller. What the worker was doing then says whether more time would help.
+// timedOut makes the error of a start whose context has ended. The context's cause says whether
+// start_timeout or the caller ended it. The error says what the worker was doing, which shows whether
+// more time would help.
 func (s *startup) timedOut(ctx context.Context) *errdefs.Error {
 	e := errdefs.Wrap(errdefs.StartFailed, context.Cause(ctx), "adapter %s", s.spec.Command.Adapter)
 	if tail := s.proc.log.last(); len(tail) > 0 {
@@ -318,7 +323,7 @@ func (s *startup) timedOut(ctx context.Context) *errdefs.Error {
 	return e
 }
 
-// hint finds the adapter's advice for what the worker left behind.
+// hint returns the adapter's advice that matches the worker's last lines or the error's message.
 func (s *startup) hint(e *errdefs.Error) string {
 	said := append(s.proc.log.last(), e.Message)
 	for _, h := range s.spec.Command.Hints {

@@ -35,7 +35,7 @@ type survivor struct {
 	rec         ledger.Record
 	frozen      bool
 	adopt       func(p *process) child // p gets its output and its end from then on
-	incarnation uint64                 // the last that attached to it, if that's known
+	incarnation uint64                 // the last incarnation that attached to it, if that's known
 	foreign     bool                   // it was another host's
 }
 
@@ -43,10 +43,10 @@ func (s *survivor) survivor(id driver.WorkerID) driver.Survivor {
 	return driver.Survivor{Worker: id, Pool: s.rec.Pool, Frozen: s.frozen}
 }
 
-// Recover finds the workers of an earlier host of this instance. Those that can be reattached
-// become [Launcher.Survivors]. All other processes that verifiably belong to this instance are
-// ended. It's called once, before Run, and blocks until that is done. It fails with exists
-// when the earlier host still lives.
+// Recover finds the workers of an earlier host of this instance. The workers that can be reattached
+// become [Launcher.Survivors]. All other processes that verifiably belong to this instance are ended.
+// It's called once, before Run, and blocks until that is done. It fails with exists when the earlier
+// host still lives.
 func (l *Launcher) Recover(ctx context.Context) error {
 	recorded, err := l.recorded()
 	if err != nil {
@@ -60,12 +60,13 @@ func (l *Launcher) Recover(ctx context.Context) error {
 	defer ending.Wait()
 	for _, f := range found {
 		known, ok := recorded[f.rec.Worker]
-		if ok = ok && known.Token == f.rec.Token; ok {
+		inLedger := ok && known.Token == f.rec.Token
+		if inLedger {
 			f.rec = known
 		}
 		rec := f.rec
 		delete(recorded, rec.Worker)
-		if isForkserver(rec.Worker) { // each host has its own, and what this forkserver imported may be out of date
+		if isForkserver(rec.Worker) { // each host starts its own forkservers, and what this forkserver imported may be out of date
 			ending.Go(f.end)
 			recorded[rec.Worker] = rec
 			continue
@@ -76,9 +77,9 @@ func (l *Launcher) Recover(ctx context.Context) error {
 			recorded[rec.Worker] = rec
 			continue
 		}
-		if !ok {
+		if !inLedger {
 			if err := l.records.restore(rec); err != nil {
-				return err // none that isn't recorded
+				return err // no worker may be kept without a record
 			}
 		}
 		l.survivors[rec.Worker] = &survivor{rec: rec, frozen: f.frozen, adopt: f.adopt, incarnation: f.incarnation}
@@ -95,7 +96,7 @@ type foundProcess struct {
 	id          driver.Process
 	dead        func() bool // whether it has ended meanwhile
 	frozen      bool        // since the last lease ended
-	incarnation uint64      // the last that attached to it, if that's known
+	incarnation uint64      // the last incarnation that attached to it, if that's known
 	adopt       func(p *process) child
 	end         func() // blocks until the process is gone, or can't be killed
 }
@@ -136,11 +137,13 @@ func (l *Launcher) recorded() (map[driver.WorkerID]ledger.Record, error) {
 func (l *Launcher) tidy(dead map[driver.WorkerID]ledger.Record, theirs []ledger.Record) error {
 	keep, folders := map[string]bool{}, map[string]bool{}
 	for _, s := range l.survivors {
-		keep[s.rec.Token], folders[filepath.Base(s.rec.Dir)] = true, true
+		keep[s.rec.Token] = true
+		folders[filepath.Base(s.rec.Dir)] = true
 	}
 	var errs []error
 	for _, t := range theirs {
-		keep[t.Token], folders[filepath.Base(t.Dir)] = true, true
+		keep[t.Token] = true
+		folders[filepath.Base(t.Dir)] = true
 		if rec := dead[t.Worker]; rec.Token == t.Token { // the other host has a record of its own
 			folders[filepath.Base(rec.Dir)] = true
 			errs = append(errs, l.records.erase(t.Worker))
@@ -159,7 +162,8 @@ func (l *Launcher) tidy(dead map[driver.WorkerID]ledger.Record, theirs []ledger.
 		if l.isForeign(rec) {
 			foreign = append(foreign, rec)
 		}
-		if rec.Process.Boot == proc.BootID() && rec.Process.PID > 0 && isTokenOf(rec.Token, l.cfg.Instance) {
+		startedInThisBoot := rec.Process.Boot == proc.BootID() && rec.Process.PID > 0
+		if startedInThisBoot && isTokenOf(rec.Token, l.cfg.Instance) {
 			proc.Kill(proc.ID{PID: rec.Process.PID, Start: rec.Process.StartTime})
 		}
 		if within(rec.Dir, l.cfg.Dir) {
@@ -167,7 +171,9 @@ func (l *Launcher) tidy(dead map[driver.WorkerID]ledger.Record, theirs []ledger.
 		}
 		errs = append(errs, l.records.erase(id))
 	}
-	return errors.Join(append(errs, l.tidyForeign(foreign), l.tidyFolders(folders))...)
+	errs = append(errs, l.tidyForeign(foreign))
+	errs = append(errs, l.tidyFolders(folders))
+	return errors.Join(errs...)
 }
 
 // logOrphan logs what became of a process that a sweep has found. worker is empty when no record
@@ -237,15 +243,18 @@ func (l *Launcher) Forsake(id driver.WorkerID) {
 	p.Signal(sigKill)
 	l.wg.Go(func() {
 		<-p.exited
-		_ = workerdir.Remove(s.rec.Dir) // sockets of a dead process
+		_ = workerdir.Remove(s.rec.Dir) // it holds only the sockets of a dead process
 	})
 }
 
-// attached makes a process of a survivor.
+// attached makes the process that stands for a survivor, and gives it the survivor's output and end.
 func (l *Launcher) attached(id driver.WorkerID, s *survivor, limits shim.Limits) *process {
 	log := l.newWorkerLog(id)
 	p := newProcess(id, &exec.Cmd{Path: string(id)}, log, l)
-	p.token, p.base, p.limits, p.foreign = s.rec.Token, s.rec, limits, s.foreign
+	p.token = s.rec.Token
+	p.base = s.rec
+	p.limits = limits
+	p.foreign = s.foreign
 	p.handshake = &handshake{
 		core: s.rec.Reattach.ProtocolVersion, app: s.rec.Reattach.AppVersion, network: s.rec.Reattach.Network, addr: s.rec.Reattach.Address,
 	}
@@ -304,7 +313,7 @@ func (s *startup) reattach(ctx context.Context, rec ledger.Record, serve driver.
 	return s.start(ctx, serve)
 }
 
-// verifyPeer makes sure that it's the worker that listens at its address.
+// verifyPeer makes sure that the process that listens at addr is the worker.
 func (s *startup) verifyPeer(ctx context.Context, addr net.Addr) error {
 	conn, err := (&net.Dialer{}).DialContext(ctx, addr.Network(), addr.String())
 	if err != nil {
@@ -313,7 +322,7 @@ func (s *startup) verifyPeer(ctx context.Context, addr net.Addr) error {
 	defer func() { _ = conn.Close() }() // nothing was written
 	unix, ok := conn.(*net.UnixConn)
 	if !ok {
-		return nil // loopback: what Describe says must do
+		return nil // a loopback connection has no peer to verify, so the answer to Describe has to suffice
 	}
 	return verifyListener(unix, s.proc.identity().PID)
 }

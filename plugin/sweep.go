@@ -13,16 +13,16 @@ import (
 type Orphan struct {
 	PID     int
 	Start   uint64 // in clock ticks since boot
-	Token   string // its worker's
+	Token   string // the token of its worker
 	Command string // its command line, for people
-	Alive   bool   // it couldn't be ended, or wasn't to be
+	Alive   bool   // it couldn't be ended, or was only listed
 
 	recorded bool // known by its record, and not by a token that it carries
 }
 
 const (
-	// sweepRounds bounds how often a sweep scans. Each scan finds what the processes killed
-	// after the last one had forked meanwhile.
+	// sweepRounds bounds how often a sweep scans. A process may fork between a scan and its kill, and
+	// the next scan finds that child.
 	sweepRounds = 16
 	// shimCommand is the name that a shim is executed under.
 	shimCommand = "snakepit-shim"
@@ -41,8 +41,8 @@ func Sweep(instance string, keep map[string]bool, dryRun bool) []Orphan {
 	return sweep(tokensOf(instance, keep), exceptBelowShims)
 }
 
-// tokensOf returns a filter for the tokens of an instance, except for some. An empty instance
-// has none.
+// tokensOf returns a filter for the tokens of an instance, except for the tokens in keep. An empty
+// instance has no tokens.
 func tokensOf(instance string, keep map[string]bool) func(token string) bool {
 	return func(token string) bool {
 		return instance != "" && isTokenOf(token, instance) && !keep[token]
@@ -91,9 +91,9 @@ func sweep(wanted func(token string) bool, belowShims bool) []Orphan {
 // shim.
 func Kept(instance string) []Orphan { return scan(tokensOf(instance, nil), alsoBelowShims) }
 
-// SweepRecorded is Sweep for the processes that a dead host's ledger names. It also finds
-// those that no longer carry their token. A process with another boot or start time than its
-// record isn't touched.
+// SweepRecorded is Sweep for the processes that a dead host's ledger names. It also finds processes
+// that no longer carry their token. A process with another boot or start time than its record isn't
+// touched.
 func SweepRecorded(instance string, records []ledger.Record, dryRun bool) []Orphan {
 	boot := proc.BootID()
 	if boot == "" {
@@ -113,7 +113,7 @@ func SweepRecorded(instance string, records []ledger.Record, dryRun bool) []Orph
 func SweepClaimed(claimed ...proc.ID) []Orphan {
 	tokens := map[proc.ID]string{}
 	for _, id := range claimed {
-		tokens[id] = "" // it isn't known, and not asked for
+		tokens[id] = "" // the token isn't known, and sweepKnown doesn't compare it
 	}
 	const notADryRun = false
 	return sweepKnown(tokens, notADryRun)
@@ -171,7 +171,8 @@ func scan(wanted func(token string) bool, belowShims bool) []Orphan {
 	return orphans
 }
 
-// spareShimTrees adds whatever descends from a shim, which kills it when its time has come.
+// spareShimTrees adds the descendants of every live shim to spared. The shim itself kills them when
+// their time has come.
 func spareShimTrees(spared map[int]bool, table []proc.Stat) {
 	for _, s := range table {
 		if !s.Dead() && strings.HasPrefix(proc.CommandLine(s.PID), shimCommand+" ") {

@@ -22,7 +22,7 @@ func (s *shims) takeOver(ctx context.Context, e DeadHost) ([]foreignShim, error)
 		return nil, err
 	}
 	var all []foreignShim
-	var taken error // of a shim that was adopted already, perhaps after an earlier death of the host
+	var taken error // the error of a shim that was adopted already, perhaps after an earlier death of the host
 	for _, socket := range sockets {
 		p, err := s.takeOverShim(ctx, socket, e)
 		if attached, ok := errors.AsType[*shim.AttachedError](err); ok && attached.Heir {
@@ -58,7 +58,7 @@ func (s *shims) takeOverShim(ctx context.Context, socket string, e DeadHost) (*t
 	case errors.As(err, &attached):
 		return nil, errdefs.Wrap(errdefs.Exists, err, "the workers in %s belong to a live host", e.Dir)
 	case errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist):
-		return nil, nil //nolint:nilnil // there's none, and that's no error
+		return nil, nil //nolint:nilnil // there's no shim, and that's no error
 	case err != nil:
 		return nil, errdefs.Wrap(errdefs.WorkerNotFound, err, "the shim that keeps the workers in %s", e.Dir)
 	}
@@ -75,7 +75,7 @@ func (s *shims) takeOverShim(ctx context.Context, socket string, e DeadHost) (*t
 type takeover struct {
 	s    *shims
 	c    *shim.Client
-	gone chan struct{} // closed when the client's run has ended, and with it the pair or our hold of it
+	gone chan struct{} // closed when Client.Run has returned: the pair has ended, or this host has detached from it
 }
 
 // foreignShim arranges for the shim and its guard to end with their last worker. That pair forks
@@ -119,19 +119,19 @@ func (p *takeover) keep(ctx context.Context) error {
 	return err
 }
 
-// makeLive sends the lease while it holds mu, so that a newer deadline can't be overtaken by
-// an older one.
+// makeLive sends the lease while it holds mu, so that a newer deadline can't be overtaken by an older
+// deadline.
 func (p *takeover) makeLive() error {
 	p.s.mu.Lock()
 	defer p.s.mu.Unlock()
-	isIt := func(other *shim.Client) bool { return other == p.c }
+	isThisClient := func(other *shim.Client) bool { return other == p.c }
 	switch {
 	case p.s.closed:
 		return errStopped()
-	case !slices.ContainsFunc(p.s.undecided, isIt):
+	case !slices.ContainsFunc(p.s.undecided, isThisClient):
 		return shim.ErrGone
 	}
-	p.s.undecided = slices.DeleteFunc(p.s.undecided, isIt)
+	p.s.undecided = slices.DeleteFunc(p.s.undecided, isThisClient)
 	p.s.live = append(p.s.live, p.c)
 	return p.c.SetLease(p.s.deadline) // it's queued
 }

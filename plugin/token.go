@@ -10,12 +10,12 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// tokenVariable holds a worker's token in its environment, and in that of its descendants. A
-// scan of the process table finds them by it.
+// tokenVariable holds a worker's token in its environment, and in that of its descendants. A scan of
+// the process table finds these processes by the token.
 const tokenVariable = "SNAKEPIT_WORKER_TOKEN"
 
-// NewInstance names a host's workers for as long as its data directory lives, and
-// no other's: 16 hexadecimal digits.
+// NewInstance returns 16 random hexadecimal digits. They mark the workers of a host, and of no other
+// host, for as long as its data directory lives.
 func NewInstance() string { return randomHex(8) }
 
 // newToken makes a worker's token: the instance, and 16 random digits.
@@ -37,8 +37,8 @@ func randomHex(bytes int) string {
 	return hex.EncodeToString(b)
 }
 
-// startedBy reports whether a process with this fingerprint is one that spec would start, or that
-// an earlier version would have started for it.
+// startedBy reports whether spec would start a process with the recorded fingerprint, or an earlier
+// version would have started such a process for spec.
 func startedBy(spec driver.Spec, recorded string) bool {
 	if recorded == fingerprint(spec) {
 		return true

@@ -33,8 +33,10 @@ func descriptionOf(r *snakepitv1.DescribeResponse) (driver.Description, error) {
 		Runtime: clean(r.GetRuntime()+" "+r.GetRuntimeVersion(), maxWord),
 		Slots:   int(min(max(r.GetSlots(), 1), maxSlots)),
 	}
-	d.BatchSlots = min(int(min(r.GetBatchSlots(), maxSlots)), d.Slots-1)
-	for _, c := range r.GetCapabilities()[:min(len(r.GetCapabilities()), maxFields)] {
+	batchSlots := int(min(r.GetBatchSlots(), maxSlots))
+	d.BatchSlots = min(batchSlots, d.Slots-1)
+	capabilities := r.GetCapabilities()
+	for _, c := range capabilities[:min(len(capabilities), maxFields)] {
 		d.Capabilities = append(d.Capabilities, clean(c, maxWord))
 	}
 	for _, t := range r.GetTools() {
@@ -56,9 +58,11 @@ func toolOf(t *snakepitv1.Tool) (driver.Tool, error) {
 			return driver.Tool{}, fmt.Errorf("tool %s: its schema isn't JSON of at most %d bytes", t.GetName(), maxSchema)
 		}
 	}
+	description := t.GetDescription()
+	description = description[:min(len(description), maxDescription)]
 	return driver.Tool{
 		Name:         t.GetName(),
-		Description:  strings.ToValidUTF8(t.GetDescription()[:min(len(t.GetDescription()), maxDescription)], ""),
+		Description:  strings.ToValidUTF8(description, ""),
 		InputSchema:  t.GetInputSchema(),
 		OutputSchema: t.GetOutputSchema(),
 		Stream:       t.GetStream(),

@@ -49,12 +49,12 @@ type worker struct {
 	observer    Observer
 	kept        *kept // nil if its calls end with their host
 	hasStacks   bool
-	stackWait   time.Duration // diagnosisTime, but for tests
+	stackWait   time.Duration // diagnosisTime, unless a test has changed it
 	crashDir    string
 	memory      atomic.Uint64 // the last sample of RSS
 	dumping     chan struct{} // capacity 1: full while the stack file is in use
 
-	conn   *grpc.ClientConn // go-plugin's
+	conn   *grpc.ClientConn // go-plugin's connection to the worker
 	mark   *shim.Mark       // set while it runs a session's call; nil if there's no shim to look at it
 	unmark func()           // made once, so that a call needs no closure of its own
 
@@ -66,7 +66,7 @@ type worker struct {
 	stopRequested  bool           // Stop was called
 	leaveRequested bool           // Leave was called
 	err            error          // valid after done
-	lastStacks     []driver.Stack // when it was killed as hung, or crashed
+	lastStacks     []driver.Stack // the stacks from when it was killed as hung, or crashed
 }
 
 var (
@@ -85,11 +85,13 @@ var (
 // worker opens the lane and hands the process over to the worker's own goroutine.
 func (s *startup) worker(ctx context.Context, desc driver.Description, conn *connection, serve driver.ToolServer) (driver.Worker, error) {
 	w := &worker{
-		id: s.spec.Worker, desc: desc, logger: s.logger, dir: s.dir, proc: s.proc, plugin: s.plugin, pool: s.spec.Pool, observer: s.l.cfg.Observer,
-		stopTimeout: s.stopTimeout(), gpus: s.l.gpus.of(s.spec.Worker), logLevel: s.l.logLevel, conn: conn.conn, stopping: make(chan struct{}), leaving: make(chan struct{}), done: make(chan struct{}),
-		kept: conn.kept, hasStacks: conn.stacks, stackWait: diagnosisTime, crashDir: s.l.cfg.CrashDir, dumping: make(chan struct{}, 1),
+		id: s.spec.Worker, pool: s.spec.Pool, desc: desc, dir: s.dir, gpus: s.l.gpus.of(s.spec.Worker),
+		proc: s.proc, plugin: s.plugin, conn: conn.conn, kept: conn.kept, stopTimeout: s.stopTimeout(),
+		logger: s.logger, logLevel: s.l.logLevel, observer: s.l.cfg.Observer,
+		hasStacks: conn.stacks, stackWait: diagnosisTime, crashDir: s.l.cfg.CrashDir, dumping: make(chan struct{}, 1),
+		stopping: make(chan struct{}), leaving: make(chan struct{}), done: make(chan struct{}),
 	}
-	w.RSS()
+	w.RSS() // takes the first sample for w.memory
 	if m, ok := s.proc.mark(); ok {
 		w.mark = &m
 		w.unmark = w.endSessionCall
@@ -205,8 +207,8 @@ func (w *worker) Kill(cause error) {
 // ErrPaused for a process that is stopped or frozen, or was so during the ping. Such a process is
 // ended by probe_timeout or by the shim.
 func (w *worker) Probe(ctx context.Context) (time.Duration, error) {
-	before, still := w.proc.pauseState()
-	if still {
+	before, paused := w.proc.pauseState()
+	if paused {
 		return 0, driver.ErrPaused
 	}
 	w.RSS() // a crash reports the last sample
@@ -222,8 +224,8 @@ func (w *worker) Probe(ctx context.Context) (time.Duration, error) {
 
 // Frozen implements driver.Freezer.
 func (w *worker) Frozen() bool {
-	_, still := w.proc.pauseState()
-	return still
+	_, paused := w.proc.pauseState()
+	return paused
 }
 
 // RSS implements driver.Weigher.
@@ -267,7 +269,7 @@ func (w *worker) run() {
 	parts.Go(w.plugin.Kill) // the process is gone: this closes what go-plugin holds
 	parts.Wait()
 	w.reportCrash(ended)
-	_ = workerdir.Remove(w.dir) // sockets of a dead process
+	_ = workerdir.Remove(w.dir) // it holds only the sockets of a dead process
 	w.observer.WorkerEnded(w.pool, w.id)
 }
 
@@ -300,8 +302,8 @@ func (w *worker) runLane(ctx context.Context) {
 	}
 }
 
-// afterLane waits for the end of a process whose lane has ended. Usually it's just about to be
-// reaped; else it has broken the protocol and is killed after termTimeout.
+// afterLane waits for the end of a process whose lane has ended. Usually the process is just about to
+// be reaped. Otherwise it has broken the protocol and is killed after termTimeout.
 func (w *worker) afterLane(parts *sync.WaitGroup) {
 	select {
 	case <-w.proc.exited:

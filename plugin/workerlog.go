@@ -27,9 +27,9 @@ type workerLog struct {
 
 	mu          sync.Mutex // guards the fields below
 	tail        []string
-	fatal       []string // from the last line on that begins a report of faulthandler
-	beforeFatal []string // the last lines before it
-	lines       int      // that there were
+	fatal       []string // the lines since the beginning of faulthandler's last report
+	beforeFatal []string // the last lines before that report
+	lines       int      // how many lines there have been
 	memoryLine  int      // the number of the last line that says that memory ran out; zero if no line did
 
 	file *shim.LogFile // only the reading goroutine uses it; nil if there's no file, or the shim writes it
@@ -49,7 +49,7 @@ func (l *workerLog) line(raw []byte, cut bool) {
 	}
 }
 
-// stdoutLine takes a line of standard output, where a worker has nothing to print.
+// stdoutLine takes a line of standard output, where a worker should print nothing but its handshake.
 func (l *workerLog) stdoutLine(raw []byte, cut bool) {
 	if l.output != nil {
 		end := "\n"
@@ -84,7 +84,8 @@ func (l *workerLog) remember(text string) {
 		l.memoryLine = l.lines
 	}
 	if strings.Contains(text, "Fatal Python error: ") {
-		l.fatal, l.beforeFatal = []string{text}, slices.Clone(l.tail[max(0, len(l.tail)-tailLines):])
+		l.fatal = []string{text}
+		l.beforeFatal = slices.Clone(l.tail[max(0, len(l.tail)-tailLines):])
 	} else if len(l.fatal) > 0 && len(l.fatal) < fatalLines {
 		l.fatal = append(l.fatal, text)
 	}
