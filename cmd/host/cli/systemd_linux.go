@@ -54,14 +54,12 @@ func notifyVsock(address string, message []byte) error {
 	}
 	name, rest, _ := strings.Cut(address, ":")
 	cid, port, _ := strings.Cut(rest, ":")
-	to := &unix.SockaddrVM{}
-	for text, number := range map[string]*uint32{cid: &to.CID, port: &to.Port} {
-		n, err := strconv.ParseUint(text, 10, 32)
-		if err != nil || all[name] == nil {
-			return errdefs.New(errdefs.InvalidConfig, "NOTIFY_SOCKET=%s: want vsock:CID:PORT", address)
-		}
-		*number = uint32(n)
+	cidNumber, cidErr := strconv.ParseUint(cid, 10, 32)
+	portNumber, portErr := strconv.ParseUint(port, 10, 32)
+	if cidErr != nil || portErr != nil || all[name] == nil {
+		return errdefs.New(errdefs.InvalidConfig, "NOTIFY_SOCKET=%s: want vsock:CID:PORT", address)
 	}
+	to := &unix.SockaddrVM{CID: uint32(cidNumber), Port: uint32(portNumber)}
 	var errs []error
 	for _, kind := range all[name] {
 		err := sendVsock(to, kind, message)
