@@ -16,7 +16,7 @@ func hiddenActions(file *ast.File, complain complaint) {
 		switch n := n.(type) {
 		case *ast.IfStmt:
 			if n.Init != nil && !isTested(n.Init, n.Cond) {
-				complain(n.Pos(), "the condition doesn't test the statement before it; give that a line of its own")
+				complain(n.Pos(), "the condition doesn't test the success of the statement before it; give that a line of its own")
 			}
 		case *ast.SwitchStmt:
 			if n.Init != nil && !isTested(n.Init, n) {
@@ -27,18 +27,21 @@ func hiddenActions(file *ast.File, complain complaint) {
 	})
 }
 
-// isTested reports whether a test reads what a statement assigns. Of several values that are stored in
-// existing variables it must read each; of the results of one call, one will do.
+// isTested reports whether a test reads what a statement assigns. A statement that stores into existing
+// variables changes more than the if, so it passes only as one step with its outcome: an error or ok.
 func isTested(init ast.Stmt, test ast.Node) bool {
 	assign, ok := init.(*ast.AssignStmt)
 	if !ok {
 		return false
 	}
 	isRead := func(assigned ast.Expr) bool { return reads(test, types.ExprString(assigned), init) }
-	if assign.Tok != token.DEFINE && len(assign.Rhs) > 1 {
-		return !slices.ContainsFunc(assign.Lhs, func(assigned ast.Expr) bool { return !isRead(assigned) })
+	if assign.Tok == token.DEFINE {
+		return slices.ContainsFunc(assign.Lhs, isRead)
 	}
-	return slices.ContainsFunc(assign.Lhs, isRead)
+	last := assign.Lhs[len(assign.Lhs)-1]
+	name := strings.ToLower(typeName(last))
+	isOutcome := name == "ok" || strings.HasSuffix(name, "err")
+	return len(assign.Rhs) == 1 && isOutcome && slices.ContainsFunc(assign.Lhs, isRead)
 }
 
 // reads reports whether an expression occurs in a piece of source, outside the statement except.
@@ -83,6 +86,7 @@ func TestPlantedCompressionIsFound(t *testing.T) {
 		"if e.charged = yes; e.room < 0 {}":     "doesn't test",
 		"if n++; err != nil {}":                 "doesn't test",
 		"if a, b = 1, 2; a > 0 {}":              "doesn't test",
+		"if l.sole = n == 1; l.sole {}":         "doesn't test",
 		"if a := f(); b {}":                     "doesn't test",
 		"switch stop(); {}":                     "doesn't test",
 		"if err := f(); err != nil {}":          "",
