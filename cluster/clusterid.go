@@ -33,7 +33,7 @@ func (m *membership) checkClusterID(ctx context.Context, request any, info *grpc
 	own := m.cluster()
 	for _, theirs := range metadata.ValueFromIncomingContext(ctx, clusterIDKey) {
 		if own != "" && theirs != own {
-			return nil, errdefs.New(errdefs.WrongCluster, "whoever asks is of cluster %s, and this is %s", names.Cut(theirs), own)
+			return nil, errdefs.New(errdefs.WrongCluster, "the caller is of cluster %s, and this is %s", names.Cut(theirs), own)
 		}
 	}
 	return next(ctx, request)

@@ -47,8 +47,8 @@ type Config struct {
 	// other nodes get them. It's at most 24 h.
 	RehomeAfter time.Duration
 	// OnOverrides is told the knobs that are set for pools on all nodes, by pool. It's called from one
-	// goroutine: at the start if any knobs are set, and whenever they have changed. It mustn't close
-	// the node.
+	// goroutine: once the node is open, even if no knob is set, and whenever they have changed. It
+	// mustn't close the node.
 	OnOverrides func(map[string]map[string]string)
 	// OnDisk is told why the registry takes no new sessions, as [Node.DiskTrouble] has it, and
 	// nil when it takes them again. It mustn't block.

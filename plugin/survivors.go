@@ -288,7 +288,7 @@ func (l *Launcher) Reattach(ctx context.Context, spec driver.Spec, serve driver.
 
 func (s *startup) reattach(ctx context.Context, rec ledger.Record, serve driver.ToolServer) (driver.Worker, error) {
 	if !startedBy(s.spec, rec.Fingerprint) {
-		return nil, errors.New("the worker was started by another command, or with other settings")
+		return nil, errors.New("the worker was started by another command, or with other knobs")
 	}
 	addr, err := rec.Reattach.Addr()
 	if err != nil {
