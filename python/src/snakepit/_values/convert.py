@@ -25,6 +25,7 @@ from msgspec.msgpack import Ext
 
 from snakepit._values import codes
 from snakepit._values.codes import DTYPE_KINDS, KIND_OF_FORMAT, MAX_LISTED, encoder
+from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
 from snakepit._values.exact import NO_ENCODING, Unencodable, datetime_ext, time_ext
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ def _from_numpy(value: Any) -> Any:
     if np is None:
         return _NO
     if isinstance(value, np.ma.MaskedArray):
-        return value.tolist() if value.size <= MAX_LISTED else _NO
+        return _masked(np, value)
     if isinstance(value, np.ndarray):
         return _ndarray(np, value)
     if isinstance(value, np.generic):
@@ -50,6 +51,22 @@ def _from_numpy(value: Any) -> Any:
             return Ext(codes.SCALAR, encoder.encode([dtype.str, value.tobytes()]))
         return _NO if dtype.kind in "VO" else value.item()
     return _NO
+
+
+def _masked(np: Any, value: Any) -> Any:
+    """List a masked array, with None for each masked element."""
+    if value.size > MAX_LISTED:
+        why = f"a masked array of more than {MAX_LISTED} elements"
+        raise Unfaithful(why)
+    if value.dtype.kind not in "Mm":
+        return value.tolist()
+    # tolist gives ints for the times that Python has no type for, such as nanoseconds.
+    listed = np.empty(value.shape, object)
+    for at in np.ndindex(value.shape):
+        if value[at] is not np.ma.masked:
+            item = value[at].item()
+            listed[at] = value[at] if type(item) is int else item
+    return listed.tolist()
 
 
 def _ndarray(np: Any, value: Any) -> Any:
@@ -119,6 +136,13 @@ def _from_pandas(value: Any) -> Any:
     return str(value) if isinstance(value, (pd.Period, pd.Interval)) else _NO
 
 
+def _from_sparse(value: Any) -> Any:
+    """Refuse a sparse matrix of any format, since its entries alone don't tell its shape."""
+    if is_sparse(value):
+        raise Unfaithful(NO_ENCODING)
+    return _NO
+
+
 def _from_enum(value: Any) -> Any:
     return value.value if isinstance(value, enum.Enum) else _NO
 
@@ -173,11 +197,11 @@ _BASES: Final[tuple[tuple[type, Callable[[Any], Any]], ...]] = (
     (dt.timedelta, lambda v: dt.timedelta(v.days, v.seconds, v.microseconds)),
     (decimal.Decimal, decimal.Decimal),
     (uuid.UUID, lambda v: uuid.UUID(bytes=v.bytes)),
-    (list, lambda v: list[Any](list.__iter__(v))),
-    (dict, lambda v: dict[Any, Any](dict.items(v))),
-    (tuple, lambda v: tuple[Any, ...](tuple.__iter__(v))),
-    (set, lambda v: set[Any](set.__iter__(v))),
-    (frozenset, lambda v: frozenset[Any](frozenset.__iter__(v))),
+    (list, lambda v: items_of(v, list)),
+    (dict, entries_of),
+    (tuple, lambda v: tuple(items_of(v, tuple))),
+    (set, lambda v: set(items_of(v, set))),
+    (frozenset, lambda v: frozenset(items_of(v, frozenset))),
 )
 
 
@@ -190,7 +214,7 @@ def _from_namedtuple(value: Any) -> Any:
 
 def _from_abstract(value: Any) -> Any:
     if isinstance(value, collections.abc.Mapping):
-        return dict(value.items())
+        return entries_of(value)
     if isinstance(value, range):
         return list(value) if len(value) <= MAX_LISTED else _NO
     views = (collections.abc.KeysView, collections.abc.ItemsView, collections.abc.ValuesView)
@@ -202,8 +226,19 @@ def _from_array_method(value: Any) -> Any:
     kind = type(value)
     if np is None or not (hasattr(kind, "__array__") or hasattr(kind, "__array_interface__")):
         return _NO
-    found = _tensor(np, value)
+    found = _tensor(np, _without_palette(value))
     return found if isinstance(found, np.ndarray) and found.dtype.kind in DTYPE_KINDS else _NO
+
+
+def _without_palette(value: Any) -> Any:
+    """Give a Pillow image its colours. With a palette, its array has only indexes into that."""
+    pillow = sys.modules.get("PIL.Image")
+    if pillow is None or not isinstance(value, pillow.Image) or value.mode not in ("P", "PA"):
+        return value
+    transparent = value.mode == "PA" or "transparency" in value.info
+    if value.palette is not None and value.palette.mode == "RGBA":
+        transparent = True
+    return value.convert("RGBA" if transparent else "RGB")
 
 
 def _tensor(np: Any, value: Any) -> Any:
@@ -319,6 +354,7 @@ def _from_path(value: Any) -> Any:
 _CONVERSIONS: Final[tuple[Callable[[Any], Any], ...]] = (
     _from_numpy,
     _from_pandas,
+    _from_sparse,
     _from_enum,
     _from_struct,
     _from_dataclass,
@@ -347,6 +383,8 @@ def simpler(value: Any) -> Any:
     for convert in _CONVERSIONS:
         try:
             found = convert(value)
+        except Unfaithful:
+            raise
         except Exception:  # noqa: BLE001, S112 - user code; the next conversion may do
             continue
         if found is not _NO:

@@ -1,0 +1,93 @@
+"""What mappings and subclasses of containers hold, read through their own methods.
+
+A subclass may keep its content outside the storage of its base, or in another order.
+"""
+
+from __future__ import annotations
+
+import itertools
+import sys
+from typing import TYPE_CHECKING, Any
+
+from snakepit._values.codes import MAX_LISTED
+from snakepit._values.exact import Unencodable
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+
+class Unfaithful(Unencodable):
+    """The value becomes a marker at once, because a later conversion would change its content."""
+
+
+def is_sparse(value: object) -> bool:
+    """Reports whether a value is a sparse matrix of scipy. Those of the format DOK are dicts."""
+    sparse = sys.modules.get("scipy.sparse")
+    return sparse is not None and bool(sparse.issparse(value))
+
+
+def items_of(value: Any, base: type[Any]) -> list[Any]:
+    """Gives what a loop over a subclass of list, tuple, set or frozenset gives.
+
+    Raises:
+        Unfaithful: the loop fails, doesn't end, or misses items.
+    """
+    try:
+        items = _listed(value, len(value))
+        missed = not _overrides(value, base, "__iter__") and len(items) != len(value)
+    except Unfaithful:
+        raise
+    except Exception as e:
+        raise Unfaithful("its items can't be read") from e
+    if missed:
+        raise Unfaithful("its length isn't the number of its items")
+    return items
+
+
+def entries_of(value: Mapping[Any, Any]) -> dict[Any, Any]:
+    """Gives the entries of a mapping, in the mapping's own order.
+
+    Raises:
+        Unfaithful: the entries can't be read, or don't fit into a dict.
+    """
+    try:
+        pairs = _listed(_pairs(value), len(value))
+        entries = dict(pairs)
+        missed = not pairs and len(value) > 0
+    except Unfaithful:
+        raise
+    except Exception as e:
+        raise Unfaithful("its items can't be read") from e
+    if missed:
+        raise Unfaithful("its length isn't the number of its items")
+    if len(entries) < len(pairs):
+        raise Unfaithful("it has a key more than once")
+    return entries
+
+
+def _pairs(value: Any) -> Iterable[Any]:
+    if not isinstance(value, dict):
+        return value.items()  # type: ignore[no-any-return]
+    # In the multi-value dicts of Werkzeug and Django, items gives only one value of each key.
+    if hasattr(type(value), "getlist") and hasattr(type(value), "lists"):
+        return value.lists()  # type: ignore[attr-defined,no-any-return]
+    if _overrides(value, dict, "items"):
+        return value.items()
+    if _overrides(value, dict, "keys"):
+        return ((key, value[key]) for key in value.keys())  # noqa: SIM118 - a loop wouldn't call keys
+    if _overrides(value, dict, "__iter__") or _overrides(value, dict, "__getitem__"):
+        return ((key, value[key]) for key in value)
+    return value.items()
+
+
+def _overrides(value: object, base: type, method: str) -> bool:
+    return getattr(type(value), method) is not getattr(base, method)
+
+
+def _listed(items: Iterable[Any], length: int) -> list[Any]:
+    """Lists the items of a container that claims a length, and stops a loop without an end."""
+    limit = max(length, MAX_LISTED)
+    listed = list(itertools.islice(items, limit + 1))
+    if len(listed) > limit:
+        raise Unfaithful("it has more items than its length says")
+    return listed
