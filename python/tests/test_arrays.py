@@ -2,6 +2,7 @@
 
 import array
 import base64
+import datetime as dt
 from typing import Any
 
 import numpy as np
@@ -10,7 +11,8 @@ import pandas as pd
 import polars as pl
 import pytest
 
-from hinted import refusal, take
+from hinted import refusal, signature_of, take
+from snakepit import errors
 
 
 @pytest.mark.parametrize(
@@ -42,10 +44,85 @@ def test_large_array_is_made_of_its_json_form() -> None:
         assert refusal(np.ndarray, {"$array": wrong}).path == "$.x.$array"
 
 
-def test_array_goes_through_as_it_is() -> None:
+def test_array_of_an_allowed_dtype_goes_through_as_it_is() -> None:
     given = np.zeros(2, np.int8)
-    assert take(npt.NDArray[np.float64], given) is given
+    for scalar in np.int8, np.integer, np.integer[Any], np.number, np.int64 | np.int8, Any:
+        assert take(npt.NDArray[scalar], given) is given
+    assert take(np.ndarray, given) is given
+    assert take(npt.NDArray[np.float32] | npt.NDArray[np.int8], given) is given
     assert take(list[float], given) == [0.0, 0.0]
+
+
+NUMBERS = ["?", "u1", "i1", "i8", "u8", "f2", "f4", "f8", "c8", "c16"]
+
+
+@pytest.mark.parametrize("dtype", NUMBERS)
+def test_array_gets_the_dtype_of_its_hint_as_a_list_does(dtype: str) -> None:
+    signature = signature_of(npt.NDArray[np.dtype(dtype).type])
+
+    def outcome(sent: object) -> object:
+        try:
+            got = signature.bind({"x": sent})[1]["x"]
+        except errors.InvalidArgumentsError:
+            return "refused"
+        assert got.dtype == dtype
+        return got.shape, got.tobytes()
+
+    samples = [[0, 1], [[-1], [300]], [0.1], [2.0], [1e300], [np.inf], [2.0**63], [True], [1j], []]
+    arrays = [np.array(s) for s in samples] + [np.array([2**64 - 1, 1], "u8"), np.array(["1"])]
+    for given in [*arrays, np.array([1.5], ">f4"), np.array(3)]:
+        assert outcome(given) == outcome(given.tolist()), given
+    assert outcome(array.array("d", [2.0])) == outcome([2.0])
+
+
+@pytest.mark.parametrize(
+    ("scalar", "sent"),
+    [
+        (np.float32, np.array([1e300])),
+        (np.float16, [70_000]),
+        (np.complex64, np.array([complex(np.inf, 1e300)])),
+        (np.int64, np.array([1.5])),
+        (np.int64, np.array([np.nan])),
+        (np.int64, [2**63, 1]),
+        (np.uint64, [2**63, 0.5]),
+        (np.uint8, np.array([-1])),
+        (np.float64, np.array([1j])),
+        (np.float64, [np.array(["1.5"])]),
+        (np.int64, np.array([1], "M8[ns]")),
+        (np.number, np.array(["a"])),
+        (np.float32, b"abcd"),
+        (np.float64, np.empty((1 << 62, 0), "u1")),
+        (np.uint8, [b"ab", b"c"]),
+    ],
+)
+def test_numbers_that_the_dtype_does_not_hold_are_refused(scalar: Any, sent: object) -> None:
+    assert refusal(npt.NDArray[scalar], sent).path.startswith("$.x")
+
+
+@pytest.mark.parametrize(
+    ("hint", "sent", "made"),
+    [
+        (npt.NDArray[np.uint8], b"\1\0", np.array([1, 0], "u1")),
+        (npt.NDArray[np.uint8], [b"\1\2", b"\3\0"], np.array([[1, 2], [3, 0]], "u1")),
+        (npt.NDArray[np.uint8], [[b"\1"], [b"\0"]], np.array([[[1]], [[0]]], "u1")),
+        (npt.NDArray[np.bytes_], [b"ab", b"cd"], np.array([b"ab", b"cd"])),
+        (np.ndarray, [b"ab", b"c"], np.array([b"ab", b"c"])),
+        (npt.NDArray[np.uint64], [2**64 - 1, 1], np.array([2**64 - 1, 1], "u8")),
+        (np.ndarray, [2**64 - 1, 1], np.array([2**64 - 1, 1], "u8")),
+        (npt.NDArray[np.int64], [2**53 + 1, 1.0], np.array([2**53 + 1, 1])),
+        (np.ndarray, [dt.timedelta(0, 1), None], np.array([10**6, "NaT"], "m8[us]")),
+        (npt.NDArray[np.datetime64], [None], np.array(["NaT"], "M8[us]")),
+    ],
+)
+def test_what_go_has_read_of_an_array_is_that_array_again(hint: Any, sent: Any, made: Any) -> None:
+    got = take(hint, sent)
+    assert (got.dtype, got.tolist()) == (made.dtype, made.tolist())
+    assert got.flags.writeable
+
+
+@pytest.mark.parametrize("sent", [[b"\1\2", b"\3\4"], [b"a\0", b"b"]])
+def test_bytes_that_may_be_rows_need_a_dtype(sent: object) -> None:
+    assert "values.ArrayOf" in str(refusal(np.ndarray, sent))
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,8 @@ from __future__ import annotations
 import base64
 import datetime as dt
 import sys
-from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
+import types
+from typing import TYPE_CHECKING, Any, Final, Union, get_args, get_origin
 
 import msgspec
 from msgspec.msgpack import Ext
@@ -14,6 +15,7 @@ from typing_extensions import override
 from snakepit import _values
 from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried, got, type_name
 from snakepit._tools.hints.scalars import KINDS, NON_FINITE, Scalar
+from snakepit._tools.hints.unions import OneOf
 from snakepit._values import codes
 
 if TYPE_CHECKING:
@@ -21,6 +23,8 @@ if TYPE_CHECKING:
 
 _MAX_DEPTH: Final = 32
 """As many dimensions as every numpy has."""
+_EXACT_FLOATS: Final = 2.0**53
+"""Below this number a float64 holds every integer."""
 _PLAIN: Final[dict[str, Any]] = {
     "b": bool,
     "i": int,
@@ -33,6 +37,8 @@ _PLAIN: Final[dict[str, Any]] = {
     "m": dt.timedelta,
 }
 """The Python type for each of numpy's kinds."""
+_CASTS: Final = {"i": "iufc", "u": "iufc", "f": "iufc", "c": "c"}
+"""The kinds to which each kind of numbers is cast."""
 _ABSTRACT: Final = {
     "floating": "f8",
     "inexact": "f8",
@@ -56,6 +62,16 @@ def _dtype(kind: Any) -> Any:
     if kind.__name__ in _ABSTRACT:
         return np.dtype(_ABSTRACT[kind.__name__])
     return None if kind in (np.generic, np.number, np.character, np.flexible) else np.dtype(kind)
+
+
+def _scalar_classes(scalar: Any) -> tuple[type, ...]:
+    """Finds the classes that a hint allows for an array's items; none when any will do."""
+    np = numpy()
+    is_union = get_origin(scalar) in (Union, types.UnionType)
+    options = get_args(scalar) if is_union else (scalar,)
+    classes = tuple(get_origin(option) or option for option in options)
+    known = all(isinstance(c, type) and issubclass(c, np.generic) for c in classes)
+    return classes if known and np.generic not in classes else ()
 
 
 class NumpyScalar(Node):
@@ -99,7 +115,8 @@ class NumpyArray(Node):
         """
         self.hint = hint
         self._kind = kind
-        self._dtype = _dtype(scalar)
+        self._classes = _scalar_classes(scalar)
+        self._dtype = _dtype(self._classes[0]) if len(self._classes) == 1 else None
         of = "" if self._dtype is None else f" of {self._dtype.name}"
         self.name = type_name(kind or numpy().ndarray)
         self._title = self.name + of
@@ -107,30 +124,75 @@ class NumpyArray(Node):
     @override
     def convert(self, value: Any, tried: Tried) -> Any:
         np = numpy()
-        if isinstance(value, self._kind or np.ndarray):
-            return value
         if type(value) is dict and value.keys() == {"$array"}:
             value = _tagged(value["$array"])
         if isinstance(value, np.ndarray):
-            made = value
+            made = self._from_array(value)
         elif isinstance(value, memoryview) or type(value).__name__ == "array":
-            made = np.asarray(value)
+            made = self._from_array(np.asarray(value))
         else:
             made = self._from_items(value)
-        return made if self._kind in (None, np.ndarray) else made.view(self._kind)
+        return made if isinstance(made, self._kind or np.ndarray) else made.view(self._kind)
+
+    @override
+    def holds(self, value: object) -> bool:
+        return isinstance(value, self._kind or numpy().ndarray) and self._has_dtype(value)
+
+    def _has_dtype(self, array: Any) -> bool:
+        """Reports whether the hint allows an array's dtype, as np.floating allows float32."""
+        if not self._classes:
+            return True
+        return bool(array.dtype.isnative) and issubclass(array.dtype.type, self._classes)
+
+    def _from_array(self, array: Any) -> Any:
+        """Gives an array the hint's dtype, by the rules for a list of the same items."""
+        if self._has_dtype(array):
+            return array
+        if issubclass(array.dtype.type, self._classes):
+            return array.astype(array.dtype.newbyteorder("="))
+        dtype = self._dtype
+        if dtype is None:
+            dtype = self._first_dtype()
+        have = array.dtype.kind
+        if not array.size:
+            try:
+                return numpy().empty(array.shape, dtype)
+            except ValueError as e:  # numpy limits the other dimensions of an empty array too
+                raise Misfit(str(e)) from None
+        if dtype.kind in _CASTS.get(have, "") or (dtype.kind == "O" and have not in "Mm"):
+            return cast(array, dtype)
+        if have in "Mm" or not array.itemsize or array.size > codes.MAX_LISTED:
+            msg = f"Expected `{self._title}`, got an array of {array.dtype.name}"
+            raise Misfit(msg)
+        return cast(self._listed(array.tolist(), dtype), dtype)
+
+    def _first_dtype(self) -> Any:
+        """Gives the dtype to convert to where the hint allows several, as np.number does."""
+        np = numpy()
+        dtype = _dtype(self._classes[0])
+        if dtype is not None:
+            return dtype
+        return np.dtype(float if issubclass(self._classes[0], np.number) else str)
 
     def _from_items(self, value: Any) -> Any:
+        if self._classes and issubclass(numpy().uint8, self._classes):
+            value = _with_byte_rows(value, 0)
+            if isinstance(value, numpy().ndarray):
+                return value
         listed = type(value) in (list, tuple)
         alone = type(value) in (int, float, bool) or value in ("NaN", "Infinity", "-Infinity")
         if not (listed or alone or (type(value) is dict and value.keys() == {"real", "imag"})):
             raise got(self.name, value)
-        items = _Items(value, self._dtype)
+        made = self._listed(value, self._dtype)
+        return self._from_array(made)
+
+    def _listed(self, value: Any, dtype: Any) -> Any:
+        """Makes an array of nested lists. Its dtype may still need a cast."""
         try:
-            made = items.array()
+            return _Items(value, dtype, any_dtype=not self._classes).array()
         except (ValueError, TypeError, OverflowError) as e:
             msg = f"Expected `{self._title}`: {str(e)[:200]}"
             raise Misfit(msg) from None
-        return made if self._dtype is None else cast(made, self._dtype)
 
     @override
     def schema(self, defs: Definitions) -> Schema:
@@ -168,17 +230,46 @@ def cast(made: Any, dtype: Any) -> Any:
         return made
     with np.errstate(all="ignore"):
         out = made.astype(dtype)
-    if dtype.kind in "iu" and made.size and not (out == made).all():
+    if made.size and not _holds_numbers(out, made):
         msg = f"Expected `{dtype.name}`, got a number that it doesn't hold"
         raise Misfit(msg)
     return out
 
 
+def _holds_numbers(out: Any, made: Any) -> bool:
+    """Reports whether a cast has kept every integer, and has made no finite number infinite."""
+    np = numpy()
+    if out.dtype.kind in "iu":
+        if not (out == made).all():
+            return False
+        # numpy compares some pairs of dtypes as floats, to which 2**63 - 1 and 2**63 are equal.
+        limits = np.iinfo(out.dtype)
+        return bool(limits.min <= int(made.min()) and int(made.max()) <= limits.max)
+    if out.dtype.kind == "c" and made.dtype.kind == "c":
+        return _holds_numbers(out.real, made.real) and _holds_numbers(out.imag, made.imag)
+    if out.dtype.kind in "fc" and made.dtype.kind in "iuf":
+        infinite = np.isinf(out)
+        return not (infinite.any() and (infinite & np.isfinite(made)).any())
+    return True
+
+
+def _with_byte_rows(value: Any, depth: int) -> Any:
+    """Replaces the bytes in nested lists by rows of uint8. Go sends a []uint8 as bytes."""
+    if type(value) in (bytes, bytearray):
+        return numpy().frombuffer(bytearray(value), "u1")
+    if type(value) not in (list, tuple) or depth >= _MAX_DEPTH:
+        return value
+    if set(map(type, value)).isdisjoint((bytes, bytearray, list, tuple)):
+        return value
+    return [_with_byte_rows(item, depth + 1) for item in value]
+
+
 class _Items:
     """The items of nested lists, on their way into an array."""
 
-    def __init__(self, value: Any, dtype: Any) -> None:
+    def __init__(self, value: Any, dtype: Any, *, any_dtype: bool) -> None:
         self._value = value
+        self._any_dtype = any_dtype
         self._dtype = dtype
         self._kind = "" if dtype is None else dtype.kind
 
@@ -195,14 +286,37 @@ class _Items:
         kinds = _types(self._value, 0)
         if not kinds.isdisjoint((str, bytes)):
             _check_texts([len(v) for v in _leaves(self._value) if isinstance(v, str | bytes)])
+        if kinds == {bytes} and self._any_dtype:
+            _check_byte_strings(list(_leaves(self._value)))
         if not kinds:
             return np.array(self._value, dtype=self._dtype)
         if np.ndarray in kinds or (kinds <= {int, float} and self._kind in ("", *"iufc")):
-            return _together(np.array(self._value))
+            return self._numbers(kinds)
         plain = self._item_type(kinds)
-        value = _replaced(self._value, Scalar(plain, KINDS[plain]))
         time = {dt.datetime: "M8[us]", dt.timedelta: "m8[us]"}.get(plain)
-        return _together(np.array(value, dtype=time))
+        item: Node = Scalar(plain, KINDS[plain])
+        if time is not None and type(None) in kinds:  # Go and JSON have nil for NaT
+            item = OneOf(plain | None, [item, Scalar(type(None), KINDS[type(None)])])
+        return _together(np.array(_replaced(self._value, item), dtype=time))
+
+    def _numbers(self, kinds: set[type]) -> Any:
+        """Makes an array of plain numbers, or of arrays."""
+        np = numpy()
+        made = np.array(self._value)
+        wants_ints = self._kind in ("i", "u") or (not self._kind and kinds == {int})
+        if not wants_ints or made.dtype.kind != "f" or np.ndarray in kinds:
+            return _together(made)
+        if not (np.abs(made) >= _EXACT_FLOATS).any():
+            return made
+        # numpy rounds large ints to floats if they stand beside floats, or on both sides of 2**63.
+        exact = np.array(self._value, dtype=object)
+        dtype = np.dtype("i8" if made.min() < 0 else "u8")
+        if not self._kind and dtype.kind == "i":
+            return made
+        try:
+            return cast(exact, dtype)
+        except (OverflowError, ValueError):
+            raise ValueError("it doesn't hold one of the numbers") from None
 
     def _item_type(self, kinds: set[type]) -> Any:
         """Finds the type that all items are to have."""
@@ -227,6 +341,17 @@ def _check_texts(lengths: list[int]) -> None:
     """Bounds the memory for texts, of which each takes as much as the longest one."""
     if len(lengths) * max(lengths) > 64 * sum(lengths) + (1 << 20):
         raise ValueError("one text is much longer than the others")
+
+
+def _check_byte_strings(items: list[bytes]) -> None:
+    """Refuses bytes that may as well be rows of uint8, for a hint that doesn't say which."""
+    same_length = len(set(map(len, items))) == 1
+    # numpy drops the zeros at the end of a byte string.
+    if same_length or any(item.endswith(b"\0") for item in items):
+        raise ValueError(
+            "bytes may be rows of uint8 or byte strings; say which with the hint "
+            "NDArray[np.uint8] or NDArray[np.bytes_], or send an array (in Go, values.ArrayOf)"
+        )
 
 
 def _types(value: Any, depth: int) -> set[type]:
