@@ -6,6 +6,7 @@ import msgspec
 import pytest
 
 from snakepit import DefinitionError, _target, _values, errors
+from snakepit._tools import library as library_module
 from snakepit._tools import references
 from snakepit.testing import Harness
 
@@ -106,3 +107,39 @@ def test_session_has_a_limit_of_references(monkeypatch):
             tools.call("Fraction")
         tools.call("ref.free", ref=first)
         assert "$ref" in tools.call("Fraction")
+
+
+def test_refused_result_leaves_no_references(monkeypatch):
+    monkeypatch.setattr(references, "MAX_REFERENCES", 2)
+    with library("itertools", session="ann") as tools:
+        source = tools.call("repeat", args=[1])
+        with pytest.raises(errors.Error, match="2 references"):
+            tools.call("tee", iterable=source, n=2)
+        assert "$ref" in tools.call("repeat", args=[1])
+
+
+def test_long_iterator_is_refused_and_can_be_read_in_parts(monkeypatch):
+    monkeypatch.setattr(library_module, "MAX_LISTED", 3)
+    with library("itertools", session="ann") as tools:
+        letters = tools.call("chain", args=["abcde"])
+        for _ in range(2):
+            with pytest.raises(errors.InvalidResultError, match="more than 3 items"):
+                tools.call("ref.get", ref=letters)
+        for limit in 0, 4:
+            with pytest.raises(errors.InvalidArgumentsError, match="from 1 to 3"):
+                tools.call("ref.get", ref=letters, limit=limit)
+        assert tools.call("ref.get", ref=letters, limit=2) == ["a", "b"]
+        assert tools.call("ref.get", ref=letters) == ["c", "d", "e"]
+        assert tools.call("ref.get", ref=letters, limit=2) == []
+
+
+def test_map_with_the_key_of_references_is_a_map():
+    with library("copy", session="ann") as tools:
+        assert tools.call("copy", x={"$ref": "#/$defs/a"}) == {"$ref": "#/$defs/a"}
+
+
+def test_sparse_matrix_that_is_a_dict_stays_an_object():
+    pytest.importorskip("scipy.sparse")
+    with library("scipy.sparse", "dok_array .shape", session="ann") as tools:
+        matrix = tools.call("dok_array", arg1=(2, 3))
+        assert tools.call("ref.get", ref=matrix, name="shape") == [2, 3]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import inspect
 import itertools
@@ -11,6 +12,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any, Final
+
+from typing_extensions import override
 
 from snakepit import errors
 from snakepit._api.tool import NAME, DefinitionError, tool
@@ -60,6 +63,27 @@ def _public(module: ModuleType) -> Iterator[tuple[str, Callable[..., Any]]]:
             yield name, value
 
 
+def _check_count(items: list[Any]) -> None:
+    if len(items) > MAX_LISTED:
+        text = f"the iterator has more than {MAX_LISTED} items"
+        raise errors.InvalidResultError(text, hint="read it in parts, with the argument limit")
+
+
+class _Rewound(Iterator[Any]):
+    """An iterator that first gives the items of a refused result again."""
+
+    def __init__(self, rest: Iterator[Any]) -> None:
+        self._unread: collections.deque[Any] = collections.deque()
+        self._rest = rest
+
+    def put_back(self, items: list[Any]) -> None:
+        self._unread.extendleft(reversed(items))
+
+    @override
+    def __next__(self) -> Any:
+        return self._unread.popleft() if self._unread else next(self._rest)
+
+
 class _Library:
     def __init__(self, patterns: list[str]) -> None:
         self.patterns = patterns
@@ -105,12 +129,29 @@ class _Library:
         return self._result(self._attribute(ref, method)(*positional, **named), keep=_keep)
 
     @tool(name="ref.get")
-    def get(self, ref: Any, name: str = "", _keep: bool = False) -> Any:
+    def get(self, ref: Any, name: str = "", _keep: bool = False, limit: int | None = None) -> Any:
         """Gives an attribute of a reference; without a name its data, or an iterator's items."""
         value = self._attribute(ref, name) if name else self.references.find(ref)
         if not name and isinstance(value, Iterator):
-            value = list(itertools.islice(value, MAX_LISTED))
+            return self._next_items(ref, value, limit, keep=_keep)
+        if limit is not None:
+            raise errors.InvalidArgumentsError("limit is only for the items of an iterator")
         return self._result(value, keep=_keep)
+
+    def _next_items(self, ref: Any, source: Iterator[Any], limit: int | None, *, keep: bool) -> Any:
+        """Gives an iterator's next items, or all. After a refusal the iterator still has them."""
+        if limit is not None and not 1 <= limit <= MAX_LISTED:
+            text = f"limit must be from 1 to {MAX_LISTED}"
+            raise errors.InvalidArgumentsError(text, path="$.limit")
+        items = list(itertools.islice(source, limit or MAX_LISTED + 1))
+        try:
+            _check_count(items)
+            return self._result(items, keep=keep)
+        except errors.Error:
+            rewound = source if isinstance(source, _Rewound) else _Rewound(source)
+            rewound.put_back(items)
+            self.references.replace(ref, rewound)
+            raise
 
     @tool(name="ref.free")
     def free(self, ref: Any) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime as dt
 import decimal
+import re
 import secrets
 import sys
 import types
@@ -14,9 +15,12 @@ from typing import Any, Final
 from snakepit import errors
 from snakepit._api.context import current
 from snakepit._tools.resources import at_home
+from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
 
 MAX_REFERENCES: Final = 10_000  # of one session
 _KEY: Final = "$ref"
+_ID: Final = re.compile(r"r[0-9a-f]{16}")
+_SEQUENCES: Final = (list, tuple, set, frozenset)
 _SCALARS: Final = (type(None), int, float, complex, str, bytes, bytearray, range, decimal.Decimal)
 _PLAIN: Final = (*_SCALARS, dt.date, dt.time, dt.timedelta, uuid.UUID)
 _OF_LIBRARIES: Final = {"numpy": ("ndarray", "generic"), "pandas": ("DataFrame", "Series")}
@@ -47,28 +51,46 @@ class References:
             hint = "a reference ends with its session, and when the session's worker is replaced"
             raise errors.InvalidArgumentsError("no such reference", hint=hint) from None
 
+    def replace(self, reference: Any, value: object) -> None:
+        """Lets a reference name another object, unless the reference has been freed."""
+        kept = self._sessions.get(at_home().id, {})
+        if _id_of(reference) in kept:
+            kept[_id_of(reference)] = value
+
     def resolved(self, value: Any) -> Any:
         """Replaces the references in an argument by their objects."""
         if type(value) is dict:
-            if _KEY in value:
+            if _is_reference(value):
                 return self.find(value)
             return {key: self.resolved(item) for key, item in value.items()}
         return type(value)(map(self.resolved, value)) if type(value) in (list, tuple) else value
 
     def exported(self, value: Any) -> Any:
-        """Replaces what isn't data in a result by references."""
-        if _is_data(value):
-            return value
-        if isinstance(value, tuple) and hasattr(value, "_asdict"):
-            value = value._asdict()
-        if isinstance(value, Mapping):
-            return {k if _is_key(k) else str(k): self.exported(v) for k, v in value.items()}
-        if isinstance(value, list | tuple | set | frozenset):
-            return [self.exported(item) for item in value]
-        return self.keep(value)
+        """Replaces what isn't data in a result by references. After a failure it keeps none."""
+        made: list[str] = []
+        try:
+            return self._exported(value, made)
+        except BaseException:
+            for name in made:
+                self._sessions.get(at_home().id, {}).pop(name, None)
+            raise
 
     def keep(self, value: object) -> dict[str, str]:
         """Describes an object. In a session that is a reference to it."""
+        return self._keep(value, [])
+
+    def _exported(self, value: Any, made: list[str]) -> Any:
+        if _is_data(value):
+            return value
+        content = _content(value)
+        if content is None:
+            return self._keep(value, made)
+        if isinstance(content, dict):
+            return {key: self._exported(item, made) for key, item in content.items()}
+        return [self._exported(item, made) for item in content]
+
+    def _keep(self, value: object, made: list[str]) -> dict[str, str]:
+        """Does what keep does, and adds the id of a new reference to made."""
         described = {"type": errors.qualified_name(type(value)), "text": str(value)[:1000]}
         if current().session is None or isinstance(value, _NEVER_KEPT):
             return described
@@ -77,8 +99,32 @@ class References:
         if len(kept) >= MAX_REFERENCES:
             text = f"the session has {MAX_REFERENCES} references"
             raise errors.make("session_quota", text, hint="free some with ref.free")
+        made.append(name)
         kept[name] = value
         return {_KEY: name} | described
+
+
+def _content(value: Any) -> dict[Any, Any] | list[Any] | None:
+    """Gives a container's entries or items; None if a map or a list can't stand for the value."""
+    if isinstance(value, tuple) and hasattr(value, "_asdict"):
+        value = value._asdict()
+    try:
+        if isinstance(value, Mapping) and not is_sparse(value):
+            entries = entries_of(value)
+            named = {k if _is_key(k) else str(k): v for k, v in entries.items()}
+            return named if len(named) == len(entries) else None
+        for base in _SEQUENCES:
+            if isinstance(value, base):
+                return items_of(value, base)
+    except Unfaithful:
+        return None
+    return None
+
+
+def _is_reference(value: dict[Any, Any]) -> bool:
+    """Tells a reference from other maps with the key $ref, such as those of JSON Schema."""
+    name = value.get(_KEY)
+    return isinstance(name, str) and _ID.fullmatch(name) is not None
 
 
 def _id_of(reference: Any) -> str:
