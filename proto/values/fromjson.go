@@ -13,7 +13,8 @@ import (
 )
 
 // FromJSON encodes JSON, exactly one value. Objects with one key like "$bytes"
-// name a type that JSON hasn't; proto/VALUES.md lists them.
+// name a type that JSON hasn't; proto/VALUES.md lists them. An object that isn't a well-formed
+// tag, such as {"$set": {"a": 1}}, is a map.
 func FromJSON(text []byte) ([]byte, error) {
 	v, err := parseJSON(text)
 	if err != nil {
@@ -127,10 +128,32 @@ func tagged(m Map) (any, error) {
 		return m, nil
 	}
 	v, err := read(m[0].Value)
-	if err != nil {
+	switch {
+	case err == nil:
+		return v, nil
+	case isDamagedTag(tag, m[0].Value):
 		return nil, within(faultf("%q expects %v", tag, err), tag)
 	}
-	return v, nil
+	return m, nil
+}
+
+// isDamagedTag reports whether a value that a tag's reader has refused is still meant as that tag,
+// such as base64 that was cut. Its sender gets an error instead of a map.
+func isDamagedTag(tag string, v any) bool {
+	switch v := v.(type) {
+	case string:
+		return tag == "$bytes" || tag == "$uuid"
+	case int64, uint64, float64:
+		return tag == "$bytes" || tag == "$timedelta"
+	case Map:
+		return tag == "$array" && slices.ContainsFunc(v, func(e Entry) bool { return e.Key == "dtype" })
+	case []any:
+		return tag == "$map" && !slices.ContainsFunc(v, func(item any) bool {
+			_, isList := item.([]any)
+			return !isList
+		})
+	}
+	return false
 }
 
 // Errors of the readers below end the sentence `"$uuid" expects …`.
@@ -157,9 +180,9 @@ func tags() map[string]func(any) (any, error) {
 
 func text[T any](want string, parse func(string) (T, error)) func(any) (any, error) {
 	return func(v any) (any, error) {
-		s, _ := v.(string)
+		s, ok := v.(string)
 		out, err := parse(s)
-		if err != nil {
+		if !ok || err != nil {
 			return nil, errors.New(want)
 		}
 		return out, nil
@@ -193,7 +216,7 @@ func fromBase64(v any) ([]byte, error) {
 
 func fromSeconds(v any) (any, error) {
 	var seconds float64
-	if assignTo(v, &seconds) != nil || math.Abs(seconds) > math.MaxInt64/float64(time.Second)-1 {
+	if v == nil || assignTo(v, &seconds) != nil || math.IsNaN(seconds) || math.Abs(seconds) > math.MaxInt64/float64(time.Second)-1 {
 		return nil, errors.New("a number of seconds, at most 292 years")
 	}
 	return time.Duration(math.Round(seconds * float64(time.Second))), nil
@@ -201,7 +224,8 @@ func fromSeconds(v any) (any, error) {
 
 func fromComplex(v any) (any, error) {
 	var parts [2]float64
-	if assignTo(v, &parts) != nil {
+	list, _ := v.([]any)
+	if v == nil || slices.Contains(list, nil) || assignTo(v, &parts) != nil {
 		return nil, errors.New("[real, imag]")
 	}
 	return complex(parts[0], parts[1]), nil
@@ -233,7 +257,10 @@ func fromArrow(v any) (any, error) {
 }
 
 func fromPairs(v any) (any, error) {
-	list, _ := v.([]any)
+	list, ok := v.([]any)
+	if !ok {
+		return nil, errors.New("an array of [key, value]")
+	}
 	m := make(Map, 0, len(list))
 	for _, item := range list {
 		pair, ok := item.([]any)
@@ -252,7 +279,7 @@ func fromExt(v any) (any, error) {
 	}
 	var code int8
 	data, err := fromBase64(list[1])
-	if assignTo(list[0], &code) != nil || err != nil {
+	if list[0] == nil || assignTo(list[0], &code) != nil || err != nil {
 		return nil, errors.New("[code, base64]")
 	}
 	return Ext{code, data}, nil

@@ -128,6 +128,27 @@ func TestJSONNamesTypesThatItHasNot(t *testing.T) {
 	}
 }
 
+func TestObjectThatIsNoWellFormedTagIsAMap(t *testing.T) {
+	for _, in := range []string{
+		`{"$map":{"input":"$prices","as":"p"}}`, `{"$map":null}`, `{"$map":"x"}`, `{"$map":[1,2]}`,
+		`{"$set":{"a":1}}`, `{"$tuple":1}`, `{"$frozenset":null}`,
+		`{"$date":"2024-02-29T12:30:00Z"}`, `{"$date":1709209800000}`, `{"$date":{"$numberLong":"1"}}`,
+		`{"$datetime":"now"}`, `{"$time":5}`, `{"$timedelta":null}`, `{"$timedelta":"NaN"}`,
+		`{"$decimal":1.5}`, `{"$float":true}`, `{"$uuid":{}}`, `{"$bytes":{"$gt":1}}`,
+		`{"$complex":null}`, `{"$complex":[null,1]}`, `{"$complex":[1,2,3]}`,
+		`{"$array":[1]}`, `{"$array":{"a":1}}`, `{"$arrow":"->"}`, `{"$ext":"png"}`, `{"$ext":[null,""]}`,
+	} {
+		data, err := values.FromJSON([]byte(in))
+		if err != nil {
+			t.Errorf("%s: %v", in, err)
+			continue
+		}
+		if got, err := values.ToJSON(data); err != nil || string(got) != in {
+			t.Errorf("%s came back as %s, %v", in, got, err)
+		}
+	}
+}
+
 func TestBadJSONIsAClearError(t *testing.T) {
 	for in, want := range map[string]string{
 		``:                             "$: the JSON ends too soon",
