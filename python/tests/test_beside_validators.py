@@ -1,9 +1,10 @@
 """Constraints hold beside pydantic's validators and types, and refuse no value that is right."""
 
 import datetime as dt
+import enum
 import math
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Any
@@ -271,6 +272,27 @@ def unit_of_two(values):
     return {key: values[key] / length for key in "ab"}
 
 
+class Color(enum.Enum):
+    RED = "r"
+
+
+@dataclass
+class Stamped:
+    x: int
+    seen: object = field(default=None, compare=False)
+
+
+def stamp_two(items):
+    for item in items:
+        item.seen = object()
+    return items[:2]
+
+
+def unit_in_32_bits(items):
+    two = np.array(items[:2], dtype="f4")
+    return (two / np.linalg.norm(two)).tolist()
+
+
 FIRST_TWO = (Meta(max_length=2), AfterValidator(lambda items: items[:2]))
 
 
@@ -279,6 +301,9 @@ FIRST_TWO = (Meta(max_length=2), AfterValidator(lambda items: items[:2]))
     [
         (Annotated[list[float], *FIRST_TWO], [math.nan, 1.0, 2.0], 2),
         (Annotated[np.ndarray, *FIRST_TWO], [math.nan, 1.0, 2.0], 2),
+        (Annotated[list[Color], *FIRST_TWO], ["r"] * 3, 2),
+        (Annotated[list[Stamped], FIRST_TWO[0], AfterValidator(stamp_two)], [{"x": 1}] * 3, 2),
+        (Annotated[list[float], FIRST_TWO[0], AfterValidator(unit_in_32_bits)], [2.0, 2.0, 1.0], 2),
         (Annotated[list[Point], *FIRST_TWO], [{"x": 1.0}] * 3, 2),
         (
             Annotated[np.ndarray, Meta(le=1), AfterValidator(lambda a: a - a.mean())],
@@ -294,6 +319,11 @@ FIRST_TWO = (Meta(max_length=2), AfterValidator(lambda items: items[:2]))
 )
 def test_repaired_value_is_compared_by_its_contents(hint, sent, length):
     assert len(take(hint, sent)) == length
+
+
+def test_large_item_does_not_hide_that_a_validator_shifts_the_small_ones():
+    hint = Annotated[np.ndarray, Meta(ge=0), AfterValidator(lambda a: a + 9)]
+    assert ">= 0" in str(refusal(hint, np.array([-5, 1e8], dtype="f4")))
 
 
 def test_array_that_a_validator_scales_in_place_is_not_taken_for_repaired():
