@@ -1,10 +1,17 @@
 """One run of a tool serves several calls."""
 
 import asyncio
+import itertools
 import json
 import threading
+from collections import UserDict, deque
 from collections.abc import Iterator
+from typing import NamedTuple
 
+import numpy as np
+import pandas as pd
+import polars as pl
+import pydantic
 import pytest
 
 from snakepit import Adapter, Context, DefinitionError, errors, tool
@@ -201,3 +208,58 @@ def test_free_slots_do_not_break_a_batch_up(count):
         for _ in range(20):
             calls = [tools.start("size", n=n) for n in range(8)]
             assert [call.result() for call in calls] == [4] * 8
+
+
+class Columns(NamedTuple):
+    label: list
+    score: list
+
+
+class Output(pydantic.BaseModel):
+    label: list
+    score: list
+
+
+COLUMNS = {"label": ["a", "b"], "score": [1, 2]}
+
+
+def giving(result):
+    @tool(batch=2, wait="1h")
+    def give(n: list[int]):  # noqa: ARG001
+        return result
+
+    return Harness(give)
+
+
+@pytest.mark.parametrize(
+    ("result", "why"),
+    [
+        (COLUMNS, "its keys"),
+        (UserDict(COLUMNS), "its keys"),
+        (pd.DataFrame(COLUMNS), "its columns"),
+        (pl.DataFrame(COLUMNS), "its columns"),
+        (Columns(**COLUMNS), "its fields"),
+        (Output(**COLUMNS), "its fields"),
+        ("ab", "one text"),
+        (b"ab", "of bytes"),
+        ({1, 2}, "no order"),
+        (None, "no items"),
+        (np.float32(1), "no items"),
+        ([1, 2, 3], "gave 3 results"),
+        (itertools.count(), "gave more than 2 results"),
+    ],
+)
+def test_result_that_is_no_sequence_of_results_is_refused(result, why):
+    with giving(result) as tools:
+        for call in [tools.start("give", n=n) for n in range(2)]:
+            with pytest.raises(errors.InvalidResultError, match=why):
+                call.result()
+
+
+@pytest.mark.parametrize(
+    "kind",
+    [tuple, np.array, pd.Series, pl.Series, deque, iter, lambda v: dict(enumerate(v)).values()],
+)
+def test_result_may_be_any_sequence(kind):
+    with giving(kind([5, 6])) as tools:
+        assert results(tools, "give", range(2)) == [5, 6]

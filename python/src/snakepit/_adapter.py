@@ -6,13 +6,14 @@ in a file of this name. Released hosts do so too, so the file and these function
 
 from __future__ import annotations
 
+import contextvars
 import inspect
 from types import MethodType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from snakepit._api.adapter import Adapter
 from snakepit._api.tool import definition_of
-from snakepit._tools import adapterargs, collection, hooks, signature
+from snakepit._tools import adapterargs, collection, hooks, signature, variables
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -90,4 +91,6 @@ def _call_if_defined(adapter: object | None, name: str, loop: ToolLoop) -> None:
     if callable(method):
         result = method()
         if inspect.isawaitable(result):
-            loop.run(result)
+            own = contextvars.copy_context()
+            loop.run(result, own)
+            variables.assign(variables.changed_in(own))  # as if it had run in this thread

@@ -139,6 +139,7 @@ class Context:
     ) -> None:
         """Made by the SDK."""
         self._port = port
+        self._session_id = session  # for log lines, which a cache doesn't count as a read
         self.tool = tool
         """The tool's name."""
         self.call_id = call_id
@@ -259,8 +260,7 @@ class Context:
     @property
     def logger(self) -> logging.LoggerAdapter[logging.Logger]:
         """Logs with the call's id, tool and session."""
-        session = self.session.id if self.session is not None else ""
-        return log.for_call(self.tool, self.call_id, session)
+        return log.for_call(self.tool, self.call_id, self._session_id)
 
 
 class Input(Generic[T_co]):
@@ -322,9 +322,7 @@ def log_fields() -> dict[str, str]:
     if running.get() is None:
         return {}
     call, span = current(), tracing.current()
-    fields = {"tool": call.tool, "call": call.call_id}
-    if call.session is not None:
-        fields["session"] = call.session.id
+    fields = {"tool": call.tool, "call": call.call_id, "session": call._session_id}  # noqa: SLF001  the SDK's own
     if span is not None:
         fields.update(trace_id=span.trace_id, span_id=span.span_id)
     return {key: value for key, value in fields.items() if value}

@@ -109,7 +109,8 @@ def tool(
         batch: how many concurrent calls, up to 512, one run may serve. Each parameter is then a
             list with an item for each call, and so is the result.
         wait: how long a batch waits to get full: seconds, or a text like ``5ms``.
-        cache: how many results each worker keeps by their arguments.
+        cache: how many results each worker keeps, by their arguments and by what their runs have
+            read of session and metadata.
         ttl: for how long a worker keeps a result; None for as long as there's room.
         in_place: its arrays, Arrow tables and ``memoryview`` parameters aren't copied. They are
             read-only, and the tool must copy what it keeps beyond its call.

@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit import errors
 from snakepit._api.context import Context, running
-from snakepit._calls import interrupt
+from snakepit._calls import batchresult, interrupt
 from snakepit._calls.batchport import BatchPort
 
 if TYPE_CHECKING:
+    import contextvars
     from collections.abc import Callable
 
     from snakepit._calls.call import Call
@@ -24,8 +25,13 @@ if TYPE_CHECKING:
 class Batch:
     """The calls of one run that haven't ended yet."""
 
-    def __init__(self, tool: Tool, token: interrupt.Token) -> None:
+    def __init__(
+        self, tool: Tool, token: interrupt.Token, new_variables: Callable[[], contextvars.Context]
+    ) -> None:
         self.tool = tool
+        self._new_variables = new_variables
+        # A call's arguments are checked, and its result is encoded, with variables of its own.
+        self._variables: dict[Call, contextvars.Context] = {}
         self._token = token
         self._lock = threading.Lock()
         self._calls: dict[Call, dict[str, Any]] = {}  # with their arguments; guarded by the lock
@@ -44,8 +50,9 @@ class Batch:
         if failure is not None:
             call.end(None, failure)
             return
+        variables = self._variables[call] = self._new_variables()
         try:
-            _, named = call.arguments()
+            _, named = variables.run(call.prepare)
         except BaseException as e:  # noqa: BLE001  a hint's own code may raise anything
             call.end(None, e)
             return
@@ -64,10 +71,9 @@ class Batch:
         if not rows:
             return
         context = Context(self._port, tool=self.tool.name)
-        before = running.set(context)
+        running.set(context)
         work = functools.partial(self._items, list(rows.values()), context, loop)
         items, failure = interrupt.run(self._token, work)
-        running.reset(before)
         self._port.end()
         with self._lock:
             owed, self._calls = self._calls, {}
@@ -77,18 +83,17 @@ class Batch:
             if call in owed:
                 # Call.end writes the call's id into an Error, so each call gets its own copy.
                 own = copy.copy(item) if isinstance(item, errors.Error) else item
-                call.end(own, own if isinstance(own, BaseException) else None)
+                raised = own if isinstance(own, BaseException) else None
+                self._variables[call].run(call.end, own, raised)
 
     def _items(self, rows: list[dict[str, Any]], ctx: Context, loop: ToolLoop) -> list[Any]:
         named: dict[str, Any] = {name: [row[name] for row in rows] for name in rows[0]}
         if self.tool.signature.context:
             named[self.tool.signature.context] = ctx
         result = self.tool.function(**named)
-        items = list(loop.run(result) if inspect.isawaitable(result) else result)
-        if len(items) != len(rows):
-            text = f"{self.tool.name} gave {len(items)} results for a batch of {len(rows)}"
-            raise errors.InvalidResultError(text)
-        return items
+        if inspect.isawaitable(result):
+            result = loop.run(result)
+        return batchresult.items_of(result, self.tool.name, len(rows))
 
     def _stop(self, call: Call, reason: str) -> None:
         """Ends a call at once, unless it's the run's last call.

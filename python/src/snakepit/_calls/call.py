@@ -11,8 +11,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Protocol, runtime_checkable
 
 from snakepit import _values, errors
-from snakepit._api.context import Context, Input
+from snakepit._api.context import Context, Input, running
+from snakepit._api.watchedcontext import WatchedContext
 from snakepit._calls import stacks, wire
+from snakepit._calls.cachedrun import CachedRun
+from snakepit._calls.cachekey import CacheKeys, arguments_digest
 from snakepit._tools import check
 
 if TYPE_CHECKING:
@@ -192,6 +195,10 @@ class Call:
         """The thread of the tool, or of its task; 0 before it runs."""
         self.stack: Sequence[error_pb2.StackFrame] = ()
         """Where the tool was at its deadline."""
+        self.cached: CachedRun | None = None
+        """Set by prepare, if the tool has a cache."""
+        self.host_tools: set[str] = set()
+        """The host tools that the run of a cached tool has called."""
         self._pid = os.getpid()
         self._host_calls: set[HostCall] = set()
         self._watchers: list[Callable[[], None]] = []
@@ -251,25 +258,37 @@ class Call:
             self.deadline = now + timeout
         self.started = now  # this comes last: time_left takes it to mean that deadline is final
 
-    def arguments(self) -> tuple[list[Any], dict[str, Any]]:
-        """Decodes and checks the arguments, and adds the Input parameter.
+    def prepare(self) -> tuple[list[Any], dict[str, Any]]:
+        """Makes this the running call of the current context variables, and gives its arguments.
+
+        The hints' own code runs as a part of the call, so it can use ``current()``.
 
         Raises:
             InvalidArgumentsError: they don't fit the tool.
         """
         request, signature = self.request, self.tool.signature
+        context = self._context()
+        running.set(context)
         payload = request.payload
         given: Any = request.codec.decode(payload, self.tool.views) if payload else {}
         request.payload = b""  # it may be large, and the call lives until a garbage collection
         positional, named = signature.bind(given, payload)
+        if self.tool.cache is not None and isinstance(context, WatchedContext):
+            arguments = arguments_digest(request, payload, signature, named)
+            keys = CacheKeys(request, arguments, strict=self.strict)
+            self.cached = CachedRun(self.tool.cache, keys, context)
+            if signature.context:  # such a tool has results for each session, read or not
+                context.watched_reads.add("session")
         if signature.input:
             named[signature.input] = Input[Any](self)
+        if signature.context:
+            named[signature.context] = context
         return positional, named
 
-    def context(self) -> Context:
-        """Makes the tool's context."""
+    def _context(self) -> Context:
         r = self.request
-        return Context(
+        kind = Context if self.tool.cache is None else WatchedContext
+        return kind(
             self,
             tool=self.tool.name,
             call_id=r.id,
@@ -456,6 +475,8 @@ class Call:
             raise errors.CallCancelledError("the call has ended, and its context with it")
         self._raise_if_stopped()
         payload = _values.encode(dict(arguments), strict=True, tables=self.link.tables)
+        if self.tool.cache is not None:
+            self.host_tools.add(tool)
         asked = self.link.ask(tool, payload, self.deadline)
         self._host_calls.add(asked)
         return asked

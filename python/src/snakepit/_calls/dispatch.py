@@ -9,7 +9,6 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
-from snakepit._api.context import running
 from snakepit._api.tool import NAME
 from snakepit._calls import inspection, interrupt
 from snakepit._calls.batch import Batch
@@ -19,7 +18,7 @@ from snakepit._calls.keptcalls import KeptCalls
 from snakepit._calls.runners import LoopRunner
 from snakepit._sessions.fences import Fences
 from snakepit._telemetry import tracing
-from snakepit._tools import check
+from snakepit._tools import check, hooks, variables
 from snakepit._tools.toolloop import ToolLoop
 
 if TYPE_CHECKING:
@@ -55,7 +54,7 @@ class Dispatcher:
         loop: ToolLoop | None = None,
         strict: bool = False,
     ) -> None:
-        """Takes calls from now on.
+        """Takes calls from now on. Each starts with the context variables as they are now.
 
         Args:
             toolbox: the tools.
@@ -69,11 +68,13 @@ class Dispatcher:
         """Called after each change that can make expire due earlier than its last result said."""
         self.fast_path: AbstractContextManager[None] = nullcontext()
         """Entering it moves the fast path's calls into _running and _waiting."""
+        self.new_variables = variables.snapshot()
+        """Makes the context variables of a call."""
         self.kept = KeptCalls()
         self._inspection = inspection.Inspection()
         self._runner = runner
         self._loop = loop or ToolLoop()
-        self._loop_runner = LoopRunner(self, self._loop)
+        self._loop_runner = LoopRunner(self, self._loop, self.new_variables)
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._running: set[Call] = set()
@@ -115,6 +116,8 @@ class Dispatcher:
         if fenced is not None:
             link.end(b"", fenced)
             return None
+        if request.tool == hooks.CLOSE.tool:
+            self.toolbox.drop_cached(request.session)
         call = Call(request, tool, link, strict=self.strict)
         if request.keep:
             self.kept.add(call, begun=False)
@@ -345,10 +348,18 @@ class Dispatcher:
     # Running a `def` tool, in the thread that calls this.
 
     def run(self, call: Call, token: Token) -> None:
-        """Runs a call's tool in this thread, to its end."""
+        """Runs a call's tool in this thread, to its end, with context variables of its own."""
         if call.tool.batch:
-            self._run_batch(call, Batch(call.tool, token))
-            return
+            batch = Batch(call.tool, token, self.new_variables)
+            self.new_variables().run(self._run_batch, call, batch)
+        else:
+            self.new_variables().run(self._run_traced, call, token)
+
+    def _run_traced(self, call: Call, token: Token) -> None:
+        with tracing.of_call(call.request.metadata):
+            self._run_single(call, token)
+
+    def _run_single(self, call: Call, token: Token) -> None:
         if call.link.closed:
             call.stop("cancelled")
         if call.reason is not None:
@@ -360,19 +371,13 @@ class Dispatcher:
             return
         call.begin()
         try:
-            positional, named = call.arguments()
+            positional, named = call.prepare()
         except BaseException as e:  # noqa: BLE001  a hint's own code may raise anything
             call.started = 0.0  # it never ran
             self.finish(call, None, e)
             return
-        context = call.context()
-        if call.tool.signature.context:
-            named[call.tool.signature.context] = context
         call.interrupt_by(token)
-        before = running.set(context)
-        with tracing.of_call(context.metadata):
-            value, failure = interrupt.run(token, lambda: run_tool(call, positional, named))
-        running.reset(before)
+        value, failure = interrupt.run(token, lambda: run_tool(call, positional, named))
         self.finish(call, value, failure)
 
     def _run_batch(self, first: Call, batch: Batch) -> None:

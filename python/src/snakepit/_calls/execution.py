@@ -13,10 +13,34 @@ from snakepit._calls.call import Encoded
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
+    from snakepit._calls.cachedrun import CachedRun
     from snakepit._calls.call import Call
 
 
 def run_tool(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
+    """Runs a ``def`` tool, unless its cache has the result."""
+    if call.cached is None:
+        return _run(call, positional, named)
+    with call.mask_interrupt():
+        call.cached.search()
+    found = call.cached.result()
+    if found is not None:
+        return Encoded(found)
+    return _kept(call, call.cached, _run(call, positional, named))
+
+
+def _kept(call: Call, cached: CachedRun, value: Any) -> Encoded:
+    """Encodes a result, and gives it to the cache."""
+    if isinstance(value, Encoded):  # the tool has returned a generator
+        return value
+    parts = call.request.codec.encode_parts(value, strict=call.strict)
+    if call.reason is None:  # a tool that was asked to stop may have returned half its work
+        with call.mask_interrupt():
+            cached.keep(parts, call.request.session, call.host_tools)
+    return Encoded(parts)
+
+
+def _run(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
     try:
         value = result_of(call, call.tool.function(*positional, **named))
     except BaseException as e:
@@ -65,6 +89,18 @@ def _deliver_chunks(call: Call, chunks: Any) -> Encoded:
 
 
 async def run_async_tool(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
+    """Runs an ``async def`` tool, unless its cache has the result."""
+    if call.cached is None:
+        return await _run_async(call, positional, named)
+    call.cached.search()
+    found = await call.cached.result_async()
+    if found is not None:
+        return Encoded(found)
+    value = await _run_async(call, positional, named)
+    return value if call.in_child() else _kept(call, call.cached, value)
+
+
+async def _run_async(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
     value: Any = call.tool.function(*positional, **named)
     if hasattr(value, "__await__"):
         value = await value

@@ -10,7 +10,6 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Protocol
 
 from snakepit import errors
-from snakepit._api.context import running
 from snakepit._calls import interrupt
 from snakepit._calls.call import Encoded
 from snakepit._calls.execution import end_child, run_async_tool
@@ -18,6 +17,8 @@ from snakepit._telemetry import tracing
 from snakepit._tools.toolloop import call_in_loop
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from snakepit._calls.call import Call
     from snakepit._calls.interrupt import Token
     from snakepit._tools.toolloop import ToolLoop
@@ -102,13 +103,20 @@ class ThreadRunner:
 class LoopRunner:
     """Runs ``async def`` tools on the adapter's event loop."""
 
-    def __init__(self, dispatcher: Scheduler, loop: ToolLoop) -> None:
+    def __init__(
+        self,
+        dispatcher: Scheduler,
+        loop: ToolLoop,
+        new_variables: Callable[[], contextvars.Context],
+    ) -> None:
         """Starts nothing yet.
 
         Args:
             dispatcher: ends the calls.
             loop: where the tools run.
+            new_variables: makes the context variables of a call.
         """
+        self._new_variables = new_variables
         self._dispatcher = dispatcher
         self._loop = loop
         self._tasks: set[asyncio.Task[None]] = set()
@@ -119,9 +127,13 @@ class LoopRunner:
         loop.call_soon_threadsafe(self._spawn, loop, call)
 
     def _spawn(self, loop: asyncio.AbstractEventLoop, call: Call) -> None:
-        task = loop.create_task(self._run(call))
+        task = loop.create_task(self._run_traced(call), context=self._new_variables())
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
+
+    async def _run_traced(self, call: Call) -> None:
+        with tracing.of_call(call.request.metadata):
+            await self._run(call)
 
     async def _run(self, call: Call) -> None:
         # The interrupt is set here, not in _spawn: a task that is cancelled before its first step
@@ -142,20 +154,15 @@ class LoopRunner:
             return
         call.begin()
         try:
-            positional, named = call.arguments()
+            positional, named = call.prepare()
         except BaseException as e:  # noqa: BLE001  a hint's own code may raise anything
             call.started = 0.0
             self._dispatcher.finish(call, None, e)
             return
-        context = call.context()
-        if call.tool.signature.context:
-            named[call.tool.signature.context] = context
-        running.set(context)
         value: Any = None
         failure: BaseException | None = None
         try:
-            with tracing.of_call(context.metadata):
-                value = await run_async_tool(call, positional, named)
+            value = await run_async_tool(call, positional, named)
         except BaseException as e:  # noqa: BLE001  SystemExit too: a tool never ends its worker
             failure = e
         if call.in_child():

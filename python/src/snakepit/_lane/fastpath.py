@@ -96,6 +96,7 @@ class FastPath:
     def run(self) -> None:
         """Runs the waiting calls on the main thread, until they are done or promoted."""
         lock, waiting, lane = self._lock, self.waiting, self._lane
+        new_variables = self._dispatcher.new_variables
         self._interrupt.current = self._token
         lock.acquire()
         while waiting:
@@ -115,22 +116,27 @@ class FastPath:
             plain = PlainCall(self._promote, lane, number, waiting.popleft(), self._arrived, now)
             self._running = plain
             lock.release()
+            variables = new_variables()
             if asked.metadata:
-                with tracing.of_call(asked.metadata):
-                    result, failure = self._call(plain, tool)
+                result, failure = variables.run(self._call_traced, plain, tool, asked.metadata)
             else:
-                result, failure = self._call(plain, tool)
+                result, failure = variables.run(self._call, plain, tool)
             lock.acquire()  # until it's written: a drain ends the process after the last call
             if failure is not None or plain.call is not None or not lane.end_plain(number, result):
-                self._finish(plain, result, failure)
+                variables.run(self._finish, plain, result, failure)
             elif asked.keep:
                 self._dispatcher.kept.add_result(asked, result)
             self._running = None
         lock.release()
-        _set_running(None)
 
     def _is_fenced(self, asked: CompactCall) -> bool:
         return self._dispatcher.record_epoch(asked.session, asked.epoch) > asked.epoch
+
+    def _call_traced(
+        self, plain: PlainCall, tool: PlainTool, metadata: dict[str, str]
+    ) -> tuple[_values.Parts, BaseException | None]:
+        with tracing.of_call(metadata):
+            return self._call(plain, tool)
 
     def _call(
         self, plain: PlainCall, tool: PlainTool

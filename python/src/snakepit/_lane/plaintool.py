@@ -24,11 +24,11 @@ _OF_SIMPLE: Final = (list, dict, typing.Union, types.UnionType)
 
 @dataclass(frozen=True, slots=True)
 class PlainTool:
-    """A ``def`` tool that returns, takes its arguments by name, and has no timeout of its own."""
+    """A ``def`` tool that returns, takes its arguments by name, and has no timeout or cache."""
 
     function: Callable[..., Any]
     arguments: Callable[[bytes | memoryview], dict[str, Any]]
-    """Decodes and checks them, or raises as Call.arguments does."""
+    """Decodes and checks them, or raises as Call.prepare does."""
     context: str
     """The name of the Context parameter; empty without one."""
     in_place: bool
@@ -47,7 +47,9 @@ def plain_tools(tools: Mapping[str, Tool]) -> dict[str, PlainTool]:
 
 def _is_plain(tool: Tool) -> bool:
     s = tool.signature
-    return not (tool.batch or tool.timeout or s.is_async or s.stream or s.input or s.positional)
+    if tool.batch or tool.timeout or tool.cache is not None:
+        return False
+    return not (s.is_async or s.stream or s.input or s.positional)
 
 
 def _reader(tool: Tool) -> Callable[[bytes | memoryview], dict[str, Any]]:

@@ -1,24 +1,34 @@
-"""Results that a worker keeps by their arguments."""
+"""The encoded results that a worker keeps for one tool. _calls/cachedrun makes their keys."""
 
 from __future__ import annotations
 
-import hashlib
 import threading
 import time
 from collections import OrderedDict
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
-
-from snakepit import _values, errors
-from snakepit._api.context import Context
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from snakepit._sessions.watchedstate import StateReads
+    from snakepit._values import Parts
 
-_MAX_BYTES: Final = 64 << 20  # of one tool's results, as they are encoded
+_MAX_BYTES: Final = 64 << 20  # of one tool's entries
+# What an entry takes beside its result's bytes, and what its place in a session's index adds.
+_ENTRY_COST: Final = 384
+_SESSION_COST: Final = 576
+
+
+class Result(NamedTuple):
+    """An encoded result, and what it's valid for."""
+
+    parts: Parts
+    session: str = ""
+    """The session with which it ends; empty for a result that all sessions share."""
+    state: tuple[StateReads, bytes] | None = None
+    """What the run has read of the session's state, and the digest of that."""
 
 
 class _Entry(NamedTuple):
-    value: Any
+    result: Result
     size: int
     until: float
 
@@ -32,74 +42,61 @@ class Cache:
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._entries: OrderedDict[bytes, _Entry] = OrderedDict()
+        self._by_session: dict[str, set[bytes]] = {}
         self._size = 0
 
-    def around(self, function: Callable[..., Any], *, is_async: bool) -> Callable[..., Any]:
-        """Wraps a function, so that it runs only for arguments without a cached result."""
-
-        def call(*positional: Any, **named: Any) -> Any:
-            key = _key(positional, named)
-            found = self._find(key)
-            if found is not None:
-                return found.value
-            value = function(*positional, **named)
-            self._keep(key, value)
-            return value
-
-        async def call_async(*positional: Any, **named: Any) -> Any:
-            key = _key(positional, named)
-            found = self._find(key)
-            if found is not None:
-                return found.value
-            value = await function(*positional, **named)
-            self._keep(key, value)
-            return value
-
-        return call_async if is_async else call
-
-    def _find(self, key: bytes | None) -> _Entry | None:
-        if key is None:
-            return None
+    def find(self, key: bytes) -> Result | None:
+        """Gives the result under a key, unless it has expired."""
         with self._lock:
             found = self._entries.get(key)
-            if found is None or found.until <= time.monotonic():
+            if found is None:
+                return None
+            if found.until <= time.monotonic():
+                self._drop(key)
                 return None
             self._entries.move_to_end(key)
-            return found
+            return found.result
 
-    def _keep(self, key: bytes | None, value: Any) -> None:
-        encoded = _encoded(value)
-        if key is None or encoded is None or len(encoded) > _MAX_BYTES:
+    def keep(self, key: bytes, result: Result) -> None:
+        """Keeps a result, unless it alone is larger than the cache."""
+        size = _size_of(result)
+        if size > _MAX_BYTES:
             return
+        if not isinstance(result.parts, bytes):  # the body is the tool's own memory
+            head, body = result.parts
+            result = result._replace(parts=(head, bytes(body)))
         with self._lock:
-            replaced = self._entries.pop(key, None)
-            if replaced is not None:
-                self._size -= replaced.size
-            self._entries[key] = _Entry(value, len(encoded), time.monotonic() + self._ttl)
-            self._size += len(encoded)
-            while self._entries and (len(self._entries) > self._count or self._size > _MAX_BYTES):
-                _, oldest = self._entries.popitem(last=False)
-                self._size -= oldest.size
+            if key in self._entries:
+                self._drop(key)
+            self._entries[key] = _Entry(result, size, time.monotonic() + self._ttl)
+            self._size += size
+            if result.session:
+                self._by_session.setdefault(result.session, set()).add(key)
+            while len(self._entries) > self._count or self._size > _MAX_BYTES:
+                self._drop(next(iter(self._entries)))
+
+    def end_session(self, session: str) -> None:
+        """Drops a session's results."""
+        with self._lock:
+            for key in list(self._by_session.get(session, ())):
+                self._drop(key)
+
+    def _drop(self, key: bytes) -> None:
+        """Drops an entry. The lock is held."""
+        entry = self._entries.pop(key)
+        self._size -= entry.size
+        session = entry.result.session
+        if session:
+            self._by_session[session].discard(key)
+            if not self._by_session[session]:
+                del self._by_session[session]
 
 
-def _encoded(value: object) -> bytes | None:
-    try:
-        return _values.encode(value, strict=True, tables=True)
-    except errors.InvalidResultError:
-        return None
-
-
-def _key(positional: tuple[Any, ...], named: dict[str, Any]) -> bytes | None:
-    """Hashes the arguments. Returns None if one can't be encoded; such a call isn't cached."""
-    arguments = [*enumerate(positional), *sorted(named.items())]
-    encoded = _encoded([[name, type(v).__qualname__, _identity(v)] for name, v in arguments])
-    if encoded is None:
-        return None
-    return hashlib.sha256(encoded).digest()
-
-
-def _identity(argument: object) -> object:
-    """Gives what the key has for an argument: its value, or for a Context its session's id."""
-    if not isinstance(argument, Context):
-        return argument
-    return None if argument.session is None else argument.session.id
+def _size_of(result: Result) -> int:
+    pieces = (result.parts,) if isinstance(result.parts, bytes) else result.parts
+    size = _ENTRY_COST + sum(memoryview(piece).nbytes for piece in pieces)
+    if result.session:
+        size += _SESSION_COST + len(result.session)
+    if result.state is not None:
+        size += result.state[0].size()
+    return size

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import inspect
 import sys
 import threading
@@ -15,7 +16,7 @@ from snakepit import errors
 from snakepit._api.context import current, running
 from snakepit._api.tool import DefinitionError, F
 from snakepit._sessions.session import Session
-from snakepit._tools import signature
+from snakepit._tools import signature, variables
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
@@ -79,6 +80,8 @@ class _Provider:
 @dataclass
 class _Scope:
     objects: dict[Callable[..., Any], Any] = field(default_factory=dict)
+    assigned: dict[Callable[..., Any], variables.Values] = field(default_factory=dict)
+    """The context variables that each resource has set."""
     exits: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
     lock: threading.RLock = field(default_factory=threading.RLock)
 
@@ -113,7 +116,7 @@ class Resources:
         self._providers: list[_Provider] = []
         self._worker = _Scope()
         self._sessions: dict[str, _Scope] = {}
-        self._run: Callable[[Awaitable[Any]], Any]
+        self._run: Callable[[Awaitable[Any], contextvars.Context], Any]
         module = sys.modules.get(getattr(source, "__module__", ""), source)
         names = getattr(source, "__globals__", None) or getattr(module, "__dict__", {})
         self._add_all([f for f in names.values() if inspect.isfunction(f) and hasattr(f, _MARK)])
@@ -172,7 +175,7 @@ class Resources:
         """Loads what forked workers share."""
         self._get_all({str(i): p for i, p in enumerate(self._providers) if p.scope == "preload"})
 
-    def open(self, run: Callable[[Awaitable[Any]], Any]) -> None:
+    def open(self, run: Callable[[Awaitable[Any], contextvars.Context], Any]) -> None:
         """Opens the worker's resources. run awaits something on the adapter's event loop."""
         self._run = run
         self._get_all({str(i): p for i, p in enumerate(self._providers) if p.scope != "session"})
@@ -213,7 +216,9 @@ class Resources:
         if p.function not in scope.objects:
             with scope.lock:
                 if p.function not in scope.objects:
-                    scope.objects[p.function] = self._enter(p, scope.exits)
+                    scope.objects[p.function] = self._enter(p, scope)
+        if p.scope == "session":  # calls start with the variables of the other scopes anyway
+            variables.assign(scope.assigned[p.function])
         return scope.objects[p.function]
 
     def _scope_of(self, p: _Provider) -> _Scope:
@@ -222,20 +227,39 @@ class Resources:
         session = at_home().id
         return self._sessions.get(session) or self._sessions.setdefault(session, _Scope())
 
-    def _enter(self, p: _Provider, exits: contextlib.ExitStack) -> Any:
-        # The exits are callbacks, so that the failure of one isn't raised inside of the others.
-        function, given = p.function, self._get_all(p.needs)
-        if inspect.isasyncgenfunction(function):
-            steps = function(**given)
-            value = self._run(anext(steps))
-            exits.callback(lambda: self._run(anext(steps, None)))
-            return value
-        made = function(**given)
-        if inspect.isgeneratorfunction(function):
-            value = next(made)
-            exits.callback(next, made, None)
-            return value
-        return self._run(made) if inspect.iscoroutine(made) else made
+    def _enter(self, p: _Provider, scope: _Scope) -> Any:
+        # A resource keeps its context variables to its end, where it may reset one that it has set.
+        given = self._get_all(p.needs)
+        own = contextvars.copy_context()
+        made = own.run(p.function, **given)
+        value = made
+        if _yields(p.function):
+            value = self._step(made, own)
+        elif inspect.iscoroutine(made):
+            value = self._run(made, own)
+        changed = variables.changed_in(own)
+        variables.assign(changed)
+        scope.assigned[p.function] = {}
+        for needed in filter(None, p.needs.values()):
+            scope.assigned[p.function] |= scope.assigned.get(needed.function, {})
+        scope.assigned[p.function] |= changed
+        if _yields(p.function):
+            own.run(running.set, None)
+            # The exits are callbacks, so that the failure of one isn't raised inside of the others.
+            scope.exits.callback(self._exit, made, own, changed)
+        return value
+
+    def _step(self, steps: Any, own: contextvars.Context, *default: None) -> Any:
+        """Runs a resource's generator up to its yield, or to its end."""
+        if inspect.isasyncgen(steps):
+            return self._run(anext(steps, *default), own)
+        return own.run(lambda: next(steps, *default))
+
+    def _exit(self, steps: Any, own: contextvars.Context, changed: variables.Values) -> None:
+        """Ends a resource as a part of the running call, if there is one."""
+        here = contextvars.copy_context()
+        own.run(variables.assign, {v: value for v, value in here.items() if v not in changed})
+        self._step(steps, own, None)
 
 
 def at_home() -> Session:

@@ -45,6 +45,7 @@ class Tool:
     wait: float = 0.0
     views: frozenset[str] | None = None
     """With in_place, the parameters that take bytes as a memoryview; None without it."""
+    cache: Cache | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +72,12 @@ class Toolbox:
         batch = max((t.batch for t in self.tools.values()), default=0)
         per_slot = 2 * batch if batch else 1
         return min(self.slots * per_slot, MAX_SLOTS)
+
+    def drop_cached(self, session: str) -> None:
+        """Drops the cached results of a session that has ended or moved."""
+        for tool in self.tools.values():
+            if tool.cache is not None:
+                tool.cache.end_session(session)
 
     def find_unlisted(self, name: str) -> Tool | None:
         """Finds a hook, or the fallback under a name."""
@@ -105,13 +112,13 @@ def make_tool(
         raise DefinitionError(msg)
     if needs:
         function = resources.inject(function, needs, is_async=s.is_async)
-    if d.cache:
-        function = Cache(d.cache, d.ttl).around(function, is_async=s.is_async)
     if d.batch:
         s = replace(s, is_async=False)  # a thread gathers it, and waits for the event loop
     made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
+    if d.cache:
+        made = replace(made, cache=Cache(d.cache, d.ttl))
     return replace(made, views=_views(d, hints)) if d.in_place else made
 
 

@@ -7,6 +7,7 @@ import threading
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    import contextvars
     from collections.abc import Awaitable, Callable
 
 
@@ -32,13 +33,18 @@ class ToolLoop:
                 threading.Thread(target=_run, args=args, name="tool-loop", daemon=True).start()
             return self._loop
 
-    def run(self, work: Awaitable[Any]) -> Any:
+    def run(self, work: Awaitable[Any], variables: contextvars.Context | None = None) -> Any:
         """Runs something on the loop and waits for it in another thread.
+
+        Args:
+            work: what to await.
+            variables: its context variables; None for a copy of the current ones.
 
         Raises:
             BaseException: what it raised.
         """
-        value, failure = asyncio.run_coroutine_threadsafe(_outcome(work), self.start()).result()
+        outcome = _outcome(work) if variables is None else _outcome_with(work, variables)
+        value, failure = asyncio.run_coroutine_threadsafe(outcome, self.start()).result()
         if failure is not None:
             raise failure
         return value
@@ -65,6 +71,12 @@ async def _outcome(work: Awaitable[Any]) -> tuple[Any, BaseException | None]:
         return await work, None
     except BaseException as e:  # noqa: BLE001  run raises it in the thread that waits
         return None, e
+
+
+async def _outcome_with(
+    work: Awaitable[Any], variables: contextvars.Context
+) -> tuple[Any, BaseException | None]:
+    return await asyncio.create_task(_outcome(work), context=variables)
 
 
 def _run(loop: asyncio.AbstractEventLoop) -> None:

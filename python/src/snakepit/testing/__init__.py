@@ -97,11 +97,7 @@ class Harness:
         """
         found = _target.find(adapter) if isinstance(adapter, str) else adapter
         self._toolbox = _target.toolbox_of(found, adapter_args)
-        pool = ThreadRunner(self._toolbox.slots)
         self._loop = ToolLoop()
-        self._dispatcher = pool.dispatcher = Dispatcher(
-            self._toolbox, pool, loop=self._loop, strict=strict
-        )
         self._host_tools: dict[str, Callable[..., object]] = {}
         self._calls = 0
         self._closed = False
@@ -121,6 +117,10 @@ class Harness:
         except BaseException:
             self._loop.close()
             raise
+        pool = ThreadRunner(self._toolbox.slots)
+        self._dispatcher = pool.dispatcher = Dispatcher(
+            self._toolbox, pool, loop=self._loop, strict=strict
+        )
 
     @property
     def adapter(self) -> Any:
@@ -219,6 +219,7 @@ class Harness:
         """
         name = self._name(session)
         self._run_hook(hooks.CLOSE, name, {"moved": moved})
+        self._toolbox.drop_cached(name)
         if not moved:
             self._sessions.pop(name, None)
 

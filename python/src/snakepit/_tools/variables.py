@@ -1,0 +1,44 @@
+"""Context variables: each call starts with those that the adapter's setup has left."""
+
+from __future__ import annotations
+
+import contextvars
+import decimal
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+Values: TypeAlias = "dict[contextvars.ContextVar[Any], Any]"
+
+_UNSET: Final = object()
+
+
+def snapshot() -> Callable[[], contextvars.Context]:
+    """Gives a function that makes a copy of the context variables as they are now."""
+    base = contextvars.copy_context()
+    # The decimal module keeps its precision in an object that programs change in place, so a copy
+    # of the variable alone would carry one call's precision into the next.
+    decimals = {v: value.copy() for v, value in base.items() if isinstance(value, decimal.Context)}
+    if not decimals:
+        return base.copy
+
+    def copy() -> contextvars.Context:
+        own = base.copy()
+        for variable, value in decimals.items():
+            own.run(variable.set, value.copy())
+        return own
+
+    return copy
+
+
+def changed_in(other: contextvars.Context) -> Values:
+    """Gives the variables that have another value in a context than they have here."""
+    here = contextvars.copy_context()
+    return {v: value for v, value in other.items() if here.get(v, _UNSET) is not value}
+
+
+def assign(values: Values) -> None:
+    """Sets variables in the current context."""
+    for variable, value in values.items():
+        variable.set(value)

@@ -1,0 +1,113 @@
+"""Each call of a real worker has context variables of its own, on every path."""
+
+import sys
+from types import ModuleType
+
+import pytest
+
+from snakepit.testing import Harness
+from worker_host import WorkerProcess
+
+TOOLS = """
+import decimal
+from contextvars import ContextVar
+from typing import Annotated
+import pydantic
+from snakepit import Adapter, current, tool
+
+user, model = ContextVar("user", default="nobody"), ContextVar("model", default="none")
+
+def look(login):
+    if login:
+        user.set(login)
+        decimal.getcontext().prec = 2
+    return [user.get(), model.get(), str(decimal.Decimal(1) / 3)]
+
+class Shown(pydantic.BaseModel):
+    text: Annotated[
+        str,
+        pydantic.AfterValidator(lambda text: text + current().tool),
+        pydantic.PlainSerializer(lambda text: text + user.get() + current().tool),
+    ]
+
+class Tools(Adapter):
+    slots = SLOTS
+
+    DEF setup(self):
+        model.set("loaded")
+        decimal.getcontext().prec = 4
+
+    @tool
+    def plain(self, login: str = "") -> list:
+        return look(login)
+
+    @tool
+    async def later(self, login: str = "") -> list:
+        return look(login)
+
+    @tool(cache=8)
+    def cached(self, login: str = "") -> list:
+        return look(login)
+
+    @tool(batch=2, wait=0)
+    def batch(self, login: list[str] = "") -> list:
+        return [look(one) for one in login]
+
+    @tool(batch=2, wait=0)
+    async def batch_later(self, login: list[str] = "") -> list:
+        return [look(one) for one in login]
+
+    @tool
+    def show(self, shown: Shown) -> Shown:
+        user.set("-ann-")
+        return shown
+"""
+
+
+@pytest.mark.parametrize(("slots", "setup"), [(1, "def"), (4, "def"), (1, "async def")])
+def test_call_starts_with_what_setup_has_set_and_leaves_nothing(tmp_path, slots, setup):
+    source = TOOLS.replace("SLOTS", str(slots)).replace("DEF", setup)
+    with WorkerProcess(tmp_path, source) as worker, worker.lane(1) as host:
+        for host.compact in (False, slots == 1):  # only one slot has a fast path
+            for tool in ("plain", "later", "cached", "batch", "batch_later"):
+                assert host.call(tool, login="ann") == ["ann", "loaded", "0.33"], tool
+                assert host.call(tool) == ["nobody", "loaded", "0.3333"], tool
+            assert host.call("show", shown={"text": ""}) == {"text": "show-ann-show"}
+
+
+RESOURCE = """
+from collections.abc import Iterator
+from contextvars import ContextVar
+from snakepit import Session, resource, tool
+
+user, log = ContextVar("user", default="nobody"), []
+class Cart(list): ...
+
+@resource(scope="session")
+DEF cart(session: Session) -> Iterator[Cart]:
+    token = user.set(session.id)
+    yield Cart()
+    log.append(user.get())
+    user.reset(token)
+
+@tool
+def with_cart(cart: Cart) -> str:
+    return user.get()
+
+@tool
+def without() -> str:
+    return user.get()
+"""
+
+
+@pytest.mark.parametrize("kind", ["def", "async def"])
+def test_variable_of_a_sessions_resource_is_set_in_the_calls_that_take_it(monkeypatch, kind):
+    module = ModuleType("shop")
+    monkeypatch.setitem(sys.modules, "shop", module)
+    exec(RESOURCE.replace("DEF", kind), vars(module))  # noqa: S102
+    with Harness(module) as tools:
+        for tools.session in ("ann", "bob", "ann"):
+            assert tools.call("with_cart") == tools.session
+            assert tools.call("without") == "nobody"
+        tools.close_session()
+    assert module.log == ["ann", "bob"]
