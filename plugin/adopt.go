@@ -195,7 +195,7 @@ func (a *adoption) undo(left []foreignShim) {
 // removeDir removes the folder of a worker that is gone.
 func (a *adoption) removeDir(rec ledger.Record) {
 	if a.owns(rec.Dir) {
-		_ = workerdir.Remove(rec.Dir) // it holds only the sockets of a dead process
+		_ = workerdir.Remove(rec.Dir) // nothing needs the sockets, stacks and work/ of a dead process
 	}
 }
 

@@ -163,7 +163,7 @@ func (f *forkserver) takeLine(line string) bool {
 	if ok {
 		select {
 		case f.messages <- word:
-		default: // the channel has room for all that a forkserver has to say
+		default: // the channel is full, and the line is dropped
 		}
 	}
 	return ok

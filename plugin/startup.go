@@ -237,7 +237,7 @@ func (s *startup) discard() bool {
 			s.logger.Error("the process of a failed start can't be killed", "pid", s.proc.identity().PID)
 		}
 	}
-	_ = workerdir.Remove(s.dir) // it holds only sockets
+	_ = workerdir.Remove(s.dir) // nothing needs the sockets, stacks and work/ of a failed start
 	return byItself
 }
 

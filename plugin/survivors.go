@@ -243,7 +243,7 @@ func (l *Launcher) Forsake(id driver.WorkerID) {
 	p.Signal(sigKill)
 	l.wg.Go(func() {
 		<-p.exited
-		_ = workerdir.Remove(s.rec.Dir) // it holds only the sockets of a dead process
+		_ = workerdir.Remove(s.rec.Dir) // nothing needs the sockets, stacks and work/ of a dead process
 	})
 }
 

@@ -269,7 +269,7 @@ func (w *worker) run() {
 	parts.Go(w.plugin.Kill) // the process is gone: this closes what go-plugin holds
 	parts.Wait()
 	w.reportCrash(ended)
-	_ = workerdir.Remove(w.dir) // it holds only the sockets of a dead process
+	_ = workerdir.Remove(w.dir) // nothing needs the sockets, stacks and work/ of a dead process
 	w.observer.WorkerEnded(w.pool, w.id)
 }
 

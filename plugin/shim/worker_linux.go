@@ -21,7 +21,7 @@ type Child struct {
 	limits []Limit
 	mark   Mark
 	frozen bool // it was frozen when the client attached
-	unheld bool // it runs, but the client couldn't get its pidfd
+	unheld bool // bindChild failed, so the client has no handle of the running process
 
 	mu         sync.Mutex   // guards the fields below
 	handle     *proc.Handle // set once, before the Child is handed out
