@@ -15,11 +15,11 @@ import (
 // secret, so they aren't on the command line, which every user can read.
 const argumentsVariable = "SNAKEPIT_WORKER_ARGS"
 
-// environ returns a worker's environment. It begins with what the worker inherits from the host, and the
-// working directory. The command's own variables come after that and win, but can't set a
-// reserved name. Last come the variables that the knobs ask for, unless they are set already.
+// environ returns a worker's environment. It begins with what the worker inherits from the host, with
+// its Python environment activated, and the working directory. The command's own variables come after that and
+// win, but can't set a reserved name. Last come the variables that the knobs ask for, unless they are set already.
 func environ(inherited []string, dir string, spec driver.Spec) []string {
-	env := inherited
+	env := activate(inherited, spec.Command)
 	if filepath.IsAbs(dir) {
 		env = append(env, "PWD="+dir)
 	}

@@ -73,7 +73,7 @@ func mayImport() map[string][]string {
 		"host/snakepittest":    {"", "host", "host/driver", "host/inprocess", "plugin/invocation", "plugin/lane", "plugin/worker", "proto/errdefs", "proto/snakepit/v1"},
 		"host/client":          {"", "host/direct", "host/discover", "host/events", "host/input", "host/toolfunc", "host/tracing", "internal/callrequest", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 		"host/rpc":             {"host", "host/access", "host/config", "host/direct", "host/driver", "host/events", "host/members", "host/stacks", "host/tracing", "internal/callread", "internal/callrequest", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
-		"plugin":               {"host/boltfile", "host/crashes", "host/driver", "host/stacks", "internal/workerdir", "plugin/hardware", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
+		"plugin":               {"adapters/python/venv", "host/boltfile", "host/crashes", "host/driver", "host/stacks", "internal/workerdir", "plugin/hardware", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"internal/workerdir":   {},
 		"plugin/hardware":      {},
 		"plugin/invocation":    {"host/driver", "plugin/lane", "proto/snakepit/v1"},

@@ -14,6 +14,9 @@ def main() -> None:
     if len(arguments) == 1 and not arguments[0].startswith("-"):
         claim_stdout()  # before anything that might print is imported
 
+        from snakepit import _target  # noqa: PLC0415
+
+        _target.set_argv(arguments[0])
         if os.environ.get("SNAKEPIT_WORKER_FORKSERVER"):
             from snakepit._fork import forkserver  # noqa: PLC0415
 

@@ -41,6 +41,12 @@ def _is_module(name: str) -> bool:
     return Path(f"{name}.py").exists() or (spec is not None and spec.origin is not None)
 
 
+def set_argv(target: str) -> None:
+    """Leaves only the adapter's file or module in sys.argv, as for a script without arguments."""
+    where, _ = split(target)
+    sys.argv[:] = [where]
+
+
 def load(target: str) -> Toolbox:
     """Imports FILE.py, FILE.py:Class, MODULE or MODULE:Class, and collects its tools.
 

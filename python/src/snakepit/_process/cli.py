@@ -34,6 +34,7 @@ def run(arguments: list[str]) -> int:
 
 
 def _describe(target: str) -> int:
+    _target.set_argv(target)
     try:
         with contextlib.redirect_stdout(sys.stderr):  # what the adapter prints isn't JSON
             toolbox = _target.load(target)
