@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -53,6 +54,33 @@ func (h *Host) notifyEnded(ctx context.Context, n *session.CloseNotice, timeout 
 	}
 }
 
+// notifyStopping runs the close hooks of all sessions, whose homes are about to stop with the host.
+// The sessions go on under the next host, so the hooks are those of a move, and can write the state.
+// Each hook has SaveTimeout, and all together have ShutdownTimeout, if that's longer.
+func (h *Host) notifyStopping(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, max(h.cfg.ShutdownTimeout, h.cfg.SaveTimeout))
+	defer cancel()
+	var homes sync.WaitGroup
+	for _, w := range h.Workers("") {
+		if p, m := h.worker(w.ID); m != nil && p.Hooked(m, driver.HookClose) {
+			homes.Go(func() { h.notifyStoppingHome(ctx, m) })
+		}
+	}
+	homes.Wait()
+}
+
+func (h *Host) notifyStoppingHome(ctx context.Context, m *pool.Member) {
+	for _, s := range h.sessions.AtHome(m) {
+		if h.sessions.Owns(s.State().Record) != nil || !s.TakeIfFree() {
+			continue // the session can't be written here, or its call is about to be cut short
+		}
+		if n, _ := s.LeaveHome(nil); n.Due() {
+			h.runCloseHook(ctx, n, h.cfg.SaveTimeout)
+		}
+		s.PassUnused()
+	}
+}
+
 // background runs f in a goroutine that Run waits for. It returns false, without running f,
 // once the host has stopped taking work.
 func (h *Host) background(f func()) bool {
@@ -74,6 +102,7 @@ func (h *Host) runCloseHook(ctx context.Context, n *session.CloseNotice, timeout
 	case h.closeHookSlots <- struct{}{}:
 		defer func() { <-h.closeHookSlots }()
 	case <-ctx.Done():
+		h.logNotTold(n, errdefs.Ended(ctx, "while the close hooks of other sessions ran"))
 		return
 	case <-h.stopping:
 		return
@@ -89,7 +118,7 @@ func (h *Host) runCloseHook(ctx context.Context, n *session.CloseNotice, timeout
 // logNotTold logs that a close hook has failed. It does nothing if err is nil.
 func (h *Host) logNotTold(n *session.CloseNotice, err error) {
 	if err != nil {
-		h.log.Info("a session's home wasn't told of its end", "session", n.Session, "worker", n.Home.ID(), "error", err)
+		h.log.Warn("the end of a session on its worker has failed", "session", n.Session, "worker", n.Home.ID(), "error", err)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/endedstate"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/procrecords"
@@ -34,6 +35,7 @@ type Host struct {
 	order          []*pool.Pool // sorted by name
 	tools          *hostTools
 	sessions       *session.Table
+	endedStates    *endedstate.Keeper
 	closeHookSlots chan struct{} // bounds the number of close hooks that run at once
 	records        *procrecords.Records
 	routes         *routes             // nil: there's only this node
@@ -80,6 +82,7 @@ func New(cfg Config) (*Host, error) {
 		instance:       newInstance(),
 		pools:          map[string]*pool.Pool{},
 		tools:          newHostTools(cfg.HostToolLimit, cfg.Logger),
+		endedStates:    &endedstate.Keeper{Registry: cfg.Registry},
 		closeHookSlots: make(chan struct{}, maxCloseHooks),
 		records:        procrecords.New(cfg.Registry, cfg.Node, cfg.Machine, cfg.Logger),
 		deadlines:      newDeadlines(cfg),
@@ -107,7 +110,7 @@ func New(cfg Config) (*Host, error) {
 	h.sessions = session.New(session.Engine{
 		Pool: func(name string) *pool.Pool { return h.pools[name] },
 		Kill: h.killFor, NotifyMoved: h.notifyMoved, NotifyClosed: h.notifyClosed, NotifyExpired: h.notifyExpired, Rejoin: h.rejoinInBackground,
-	}, cfg.Registry, o, cfg.MaxSessions, cfg.MaxSaved, h.log)
+	}, h.endedStates, o, cfg.MaxSessions, cfg.MaxSaved, h.log)
 	h.callIDs = h.newCallIDs()
 	h.registerStateTools()
 	for _, p := range cfg.Pools {
@@ -225,8 +228,8 @@ func (h *Host) startWorkers(life context.Context, group *errgroup.Group) {
 	}
 }
 
-// drain lets running calls finish for ShutdownTimeout or LeaveWait, then cancels them and
-// gives their tools CancelGrace.
+// drain lets running calls finish for ShutdownTimeout or LeaveWait, and runs the close hooks on
+// workers that end with the host. Then it cancels the calls and gives their tools CancelGrace.
 func (h *Host) drain(ctx context.Context) {
 	ctx = context.WithoutCancel(ctx)
 	h.gate.shut(gateDraining)
@@ -236,6 +239,9 @@ func (h *Host) drain(ctx context.Context) {
 	}
 	if !h.gate.waitFor(ctx, timeout) {
 		h.log.Warn("calls are cut short", "calls", h.gate.inside.Load(), "after", timeout)
+	}
+	if !h.leaving.Load() {
+		h.notifyStopping(ctx)
 	}
 	h.gate.shut(gateClosed)
 	var grace time.Duration

@@ -27,6 +27,7 @@ type stateAccess struct {
 	registry driver.StateRegistry
 	session  driver.SessionID
 	epoch    uint64
+	ended    bool // registry is the copy that the close hook of an ended session works on
 }
 
 // stateAccess returns the access of the tool that makes the call.
@@ -36,7 +37,10 @@ func (h *Host) stateAccess(ctx context.Context) (stateAccess, error) {
 		return stateAccess{}, errdefs.New(errdefs.Unimplemented, "this host's registry keeps no state of sessions")
 	}
 	if id, epoch := pool.LineageOf(ctx).Caller(); epoch != 0 {
-		return stateAccess{r, id, epoch}, nil
+		if kept := h.endedStates.Find(id, epoch); kept != nil {
+			return stateAccess{registry: kept, session: id, epoch: epoch, ended: true}, nil
+		}
+		return stateAccess{registry: r, session: id, epoch: epoch}, nil
 	}
 	e := errdefs.New(errdefs.InvalidArguments, "only a tool that runs in a session has its state")
 	e.Hint = "call the tool in a session"
@@ -49,12 +53,14 @@ func (h *Host) getState(ctx context.Context, _ []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	record, err := h.cfg.Registry.Session(ctx, a.session)
-	if err != nil {
-		return nil, err
-	}
-	if record.Epoch != a.epoch {
-		return nil, driver.EpochFenced(a.session, record.Epoch, a.epoch)
+	if !a.ended {
+		record, err := h.cfg.Registry.Session(ctx, a.session)
+		if err != nil {
+			return nil, err
+		}
+		if record.Epoch != a.epoch {
+			return nil, driver.EpochFenced(a.session, record.Epoch, a.epoch)
+		}
 	}
 	state, err := a.registry.State(ctx, a.session)
 	if err != nil {

@@ -107,6 +107,7 @@ func unlessEnded(err error) error {
 func (t *Table) closeAlone(ctx context.Context, s *Entry) error {
 	turn := &Turn{table: t, entry: s}
 	at, err := s.Await(ctx) // the last home may still become the home, which is told of the end
+	dropState := t.keepState(ctx, s)
 	switch {
 	case err == nil && at.phase == phaseMoved:
 		err = driver.SessionMoved(s.id)
@@ -114,10 +115,12 @@ func (t *Table) closeAlone(ctx context.Context, s *Entry) error {
 		err = t.closing(ctx, s)
 	}
 	if err != nil {
+		dropState()
 		turn.Pass()
 		return err
 	}
 	t.engine.NotifyClosed(s.closeNotice(hasEnded), func() {
+		dropState()
 		s.end()
 		t.remove(s)
 		turn.Pass()

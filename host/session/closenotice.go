@@ -1,6 +1,8 @@
 package session
 
 import (
+	"context"
+
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -42,4 +44,14 @@ func (s *Entry) closeNoticeLocked(moved bool) *CloseNotice {
 		return nil
 	}
 	return &CloseNotice{Session: s.id, Pool: s.pool, Home: s.home, epoch: s.record.Epoch, local: s.record.Local(), moved: moved}
+}
+
+// keepState keeps the state of a session that is about to end for its close hook, until drop is
+// called.
+func (t *Table) keepState(ctx context.Context, s *Entry) (drop func()) {
+	n := s.closeNotice(hasEnded)
+	if t.ended == nil || !n.Due() {
+		return func() {}
+	}
+	return t.ended.Keep(ctx, n.Session, n.epoch)
 }

@@ -76,6 +76,7 @@ func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
 	if !first {
 		return x
 	}
+	dropState := t.keepState(ctx, s)
 	err := t.tellExpired(ctx, s)
 	switch {
 	case err == nil:
@@ -83,6 +84,7 @@ func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
 		x.giveUp = giveUp
 		close(x.answered)
 		t.engine.NotifyExpired(hook, s.closeNotice(hasEnded), func() {
+			dropState()
 			s.end()
 			t.remove(s)
 			s.endExpiry(x, nil)
@@ -91,6 +93,7 @@ func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
 	case errdefs.ReasonOf(err) == errdefs.Conflict:
 		t.Disown(s, hasMoved) // another node owns it by now
 	}
+	dropState()
 	s.endExpiry(x, err)
 	return x
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/endedstate"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -24,6 +25,7 @@ var errClosed = errors.New("session was closed meanwhile")
 type Table struct {
 	engine   Engine
 	registry driver.Registry
+	ended    *endedstate.Keeper // nil: a close hook finds no state
 	saved    *savedStore
 	max      int64
 	log      hclog.Logger
@@ -64,6 +66,10 @@ type Engine struct {
 // at most saved bytes here before a move.
 func New(e Engine, r driver.Registry, o *Owners, limit, saved int, log hclog.Logger) *Table {
 	t := &Table{engine: e, registry: r, owners: o, saved: newSavedStore(saved, limit), max: int64(limit), log: log}
+	if keeper, ok := r.(*endedstate.Keeper); ok {
+		t.ended = keeper
+		t.registry = keeper.Registry // a Keeper hides the registry's further abilities
+	}
 	t.lease.Store(newLeaseTerm())
 	t.LeaseEnded() // a node may begin without a lease
 	return t

@@ -1,0 +1,96 @@
+package host_test
+
+import (
+	"bytes"
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// sessionEnds are the ways in which the session "s" ends on its worker.
+func sessionEnds() map[string]func(r *rig) error {
+	return map[string]func(r *rig) error{
+		"close":     func(r *rig) error { return r.CloseSession(r.Context(), "s") },
+		"terminate": func(r *rig) error { return r.TerminateSession(r.Context(), "s") },
+		"expiry":    func(*rig) error { time.Sleep(2 * time.Minute); return nil },
+		"reload":    func(r *rig) error { return r.Reload(r.Context(), "", host.ReloadOptions{}) },
+		"stop":      func(r *rig) error { return r.stop() },
+	}
+}
+
+// writesAtTheEnd is a host whose close hook sets the key "last" to value, and then reads the state.
+func writesAtTheEnd(t *testing.T, value []byte, read *[]byte) func(*host.Config, *hosttest.Launcher) {
+	t.Helper()
+	return func(c *host.Config, l *hosttest.Launcher) {
+		stateful(c, l)
+		c.SessionTTL = time.Minute
+		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
+			"session_close": func(ctx context.Context, c *hosttest.Call) (_ []byte, err error) {
+				if _, err = c.Host(ctx, driver.StateSet, packed(t, map[string]any{"key": "last", "value": value})); err != nil {
+					return nil, err
+				}
+				*read, err = c.Host(ctx, driver.StateGet, nil)
+				return nil, err
+			},
+		}
+	}
+}
+
+func TestCloseHookReadsAndWritesTheStateWhateverEndsTheSession(t *testing.T) {
+	t.Parallel()
+	for name, end := range sessionEnds() {
+		t.Run(name, func(t *testing.T) {
+			var read []byte
+			registry := driver.NewMemoryRegistry(0)
+			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+				writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
+				c.Registry = registry
+			}, func(r *rig) {
+				r.must(host.Request{Tool: "set", Session: "s", Payload: packed(t, map[string]any{"key": "first", "value": []byte("hello")})})
+				if err := end(r); err != nil {
+					r.Fatal(err)
+				}
+				synctest.Wait()
+				if !bytes.Contains(read, []byte("hello")) || !bytes.Contains(read, []byte("goodbye")) {
+					r.Errorf("the hook has read %q", read)
+				}
+				state, _ := registry.State(r.Context(), "s")
+				goesOn := name == "reload" || name == "stop"
+				if stored := string(state["last"].Bytes) == "goodbye"; stored != goesOn {
+					r.Errorf("the registry has %v", state)
+				}
+			})
+		})
+	}
+}
+
+func TestFailedCloseHookIsAWarningWhateverEndsTheSession(t *testing.T) {
+	t.Parallel()
+	for name, end := range sessionEnds() {
+		t.Run(name, func(t *testing.T) {
+			var log strings.Builder
+			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+				writesAtTheEnd(t, make([]byte, 5000), new([]byte))(c, l)
+				c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn})
+			}, func(r *rig) {
+				r.must(host.Request{Tool: "echo", Session: "s"})
+				if err := end(r); err != nil {
+					r.Fatal(err)
+				}
+				synctest.Wait()
+				if !strings.Contains(log.String(), "4096 is the limit") {
+					r.Errorf("the log doesn't have the hook's %s: %q", errdefs.PayloadTooLarge, log.String())
+				}
+			})
+		})
+	}
+}
