@@ -3,6 +3,7 @@ package host_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -93,4 +94,26 @@ func TestFailedCloseHookIsAWarningWhateverEndsTheSession(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCloseHookOfABusyHomeWritesBeforeTheSessionGetsItsNextHome(t *testing.T) {
+	var read []byte
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+		writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
+		l.Hooks["session_restore"] = func(context.Context, *hosttest.Call) ([]byte, error) { return nil, nil }
+		l.Slots = 1
+		c.Pools[0].Size = 1
+	}, func(r *rig) {
+		r.must(host.Request{Tool: "echo", Session: "s"})
+		busy := r.start(r.Context(), host.Request{Tool: "busy"})
+		synctest.Wait()
+		reloaded := make(chan error, 1)
+		go func() { reloaded <- r.Reload(r.Context(), "", host.ReloadOptions{}) }()
+		time.Sleep(7 * time.Second)
+		r.must(host.Request{Tool: "echo", Session: "s"})
+		if err := errors.Join(<-busy, <-reloaded); err != nil {
+			r.Fatal(err)
+		}
+		r.wantStateOf("s", map[string]string{"last": "goodbye"})
+	})
 }
