@@ -115,10 +115,11 @@ func (h *Host) runCloseHook(ctx context.Context, n *session.CloseNotice, timeout
 	h.logNotTold(n, err)
 }
 
-// logNotTold logs that a close hook has failed. It does nothing if err is nil.
+// logNotTold logs that a close hook has failed. No caller gets that error, so the line has the
+// level that is shown by default. logNotTold does nothing if err is nil.
 func (h *Host) logNotTold(n *session.CloseNotice, err error) {
 	if err != nil {
-		h.log.Warn("the end of a session on its worker has failed", "session", n.Session, "worker", n.Home.ID(), "error", err)
+		h.log.Error("the end of a session on its worker has failed", "session", n.Session, "worker", n.Home.ID(), "error", err)
 	}
 }
 

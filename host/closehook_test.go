@@ -74,14 +74,14 @@ func TestCloseHookReadsAndWritesTheStateWhateverEndsTheSession(t *testing.T) {
 	}
 }
 
-func TestFailedCloseHookIsAWarningWhateverEndsTheSession(t *testing.T) {
+func TestFailedCloseHookIsLoggedAsAnErrorWhateverEndsTheSession(t *testing.T) {
 	t.Parallel()
 	for name, end := range sessionEnds() {
 		t.Run(name, func(t *testing.T) {
 			var log strings.Builder
 			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 				writesAtTheEnd(t, make([]byte, 5000), new([]byte))(c, l)
-				c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn})
+				c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error})
 			}, func(r *rig) {
 				r.must(host.Request{Tool: "echo", Session: "s"})
 				if err := end(r); err != nil {
