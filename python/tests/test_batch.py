@@ -263,3 +263,23 @@ def test_result_that_is_no_sequence_of_results_is_refused(result, why):
 def test_result_may_be_any_sequence(kind):
     with giving(kind([5, 6])) as tools:
         assert results(tools, "give", range(2)) == [5, 6]
+
+
+def test_model_that_loops_over_its_root_is_a_sequence():
+    class Numbers(pydantic.RootModel[list[int]]):
+        def __iter__(self):
+            return iter(self.root)
+
+    with giving(Numbers([5, 6])) as tools:
+        assert results(tools, "give", range(2)) == [5, 6]
+
+
+def test_iterator_may_reuse_its_buffer_for_the_next_item():
+    buffer = []
+
+    def fill(n):
+        buffer[:] = [n]
+        return buffer
+
+    with giving(map(fill, (5, 6))) as tools:
+        assert results(tools, "give", range(2)) == [[5], [6]]

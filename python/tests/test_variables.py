@@ -1,10 +1,12 @@
 """Each call of a real worker has context variables of its own, on every path."""
 
+import contextvars
 import sys
 from types import ModuleType
 
 import pytest
 
+from snakepit import Adapter, tool
 from snakepit.testing import Harness
 from worker_host import WorkerProcess
 
@@ -100,14 +102,73 @@ def without() -> str:
 """
 
 
-@pytest.mark.parametrize("kind", ["def", "async def"])
-def test_variable_of_a_sessions_resource_is_set_in_the_calls_that_take_it(monkeypatch, kind):
+def module_of(monkeypatch, source):
     module = ModuleType("shop")
     monkeypatch.setitem(sys.modules, "shop", module)
-    exec(RESOURCE.replace("DEF", kind), vars(module))  # noqa: S102
+    exec(source, vars(module))  # noqa: S102
+    return module
+
+
+@pytest.mark.parametrize("kind", ["def", "async def"])
+def test_variable_of_a_sessions_resource_is_set_in_the_calls_that_take_it(monkeypatch, kind):
+    module = module_of(monkeypatch, RESOURCE.replace("DEF", kind))
     with Harness(module) as tools:
         for tools.session in ("ann", "bob", "ann"):
             assert tools.call("with_cart") == tools.session
             assert tools.call("without") == "nobody"
         tools.close_session()
     assert module.log == ["ann", "bob"]
+
+
+PRECISION = """
+import decimal
+from snakepit import resource, tool
+
+decimal.getcontext().prec = 20
+class Money: ...
+
+@resource(scope="session")
+def money() -> Money:
+    SET
+    return Money()
+
+@tool
+def with_money(money: Money) -> int:
+    before, decimal.getcontext().prec = decimal.getcontext().prec, 9
+    return before
+
+@tool
+def without() -> int:
+    return decimal.getcontext().prec
+"""
+
+
+@pytest.mark.parametrize(
+    "line", ["decimal.getcontext().prec = 5", "decimal.setcontext(decimal.Context(prec=5))"]
+)
+def test_precision_of_a_sessions_resource_is_that_of_each_call_that_takes_it(monkeypatch, line):
+    def precisions():
+        with Harness(module_of(monkeypatch, PRECISION.replace("SET", line)), session="s") as tools:
+            return [tools.call(name) for name in ("with_money", "with_money", "without")]
+
+    assert contextvars.Context().run(precisions) == [5, 5, 20]
+
+
+def test_async_close_resets_what_async_setup_has_set():
+    model = contextvars.ContextVar("model", default="none")
+
+    class Tools(Adapter):
+        async def setup(self):
+            self.token = model.set("loaded")
+
+        async def close(self):
+            model.reset(self.token)
+            self.at_close = model.get()
+
+        @tool
+        def look(self) -> str:
+            return model.get()
+
+    with Harness(Tools) as tools:
+        assert tools.call("look") == "loaded"
+    assert tools.adapter.at_close == "none"

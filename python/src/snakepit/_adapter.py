@@ -91,6 +91,8 @@ def _call_if_defined(adapter: object | None, name: str, loop: ToolLoop) -> None:
     if callable(method):
         result = method()
         if inspect.isawaitable(result):
-            own = contextvars.copy_context()
+            if loop.setup_variables is None:
+                loop.setup_variables = contextvars.copy_context()
+            own = loop.setup_variables
             loop.run(result, own)
             variables.assign(variables.changed_in(own))  # as if it had run in this thread

@@ -12,6 +12,7 @@ from snakepit import errors
 from snakepit._api.context import Context, running
 from snakepit._calls import batchresult, interrupt
 from snakepit._calls.batchport import BatchPort
+from snakepit._calls.call import Encoded
 
 if TYPE_CHECKING:
     import contextvars
@@ -72,7 +73,7 @@ class Batch:
             return
         context = Context(self._port, tool=self.tool.name)
         running.set(context)
-        work = functools.partial(self._items, list(rows.values()), context, loop)
+        work = functools.partial(self._items, rows, context, loop)
         items, failure = interrupt.run(self._token, work)
         self._port.end()
         with self._lock:
@@ -86,14 +87,26 @@ class Batch:
                 raised = own if isinstance(own, BaseException) else None
                 self._variables[call].run(call.end, own, raised)
 
-    def _items(self, rows: list[dict[str, Any]], ctx: Context, loop: ToolLoop) -> list[Any]:
-        named: dict[str, Any] = {name: [row[name] for row in rows] for name in rows[0]}
+    def _items(self, rows: dict[Call, dict[str, Any]], ctx: Context, loop: ToolLoop) -> list[Any]:
+        given = list(rows.values())
+        named: dict[str, Any] = {name: [row[name] for row in given] for name in given[0]}
         if self.tool.signature.context:
             named[self.tool.signature.context] = ctx
         result = self.tool.function(**named)
         if inspect.isawaitable(result):
             result = loop.run(result)
-        return batchresult.items_of(result, self.tool.name, len(rows))
+        encoders = [functools.partial(self._encoded, call) for call in rows]
+        return batchresult.items_of(result, self.tool.name, encoders)
+
+    def _encoded(self, call: Call, item: Any) -> Encoded | BaseException:
+        """Encodes a call's item. An exception fails that call alone."""
+        if isinstance(item, BaseException):
+            return item
+        encode = call.request.codec.encode
+        try:
+            return Encoded(self._variables[call].run(encode, item, strict=call.strict))
+        except Exception as e:  # noqa: BLE001  the item's own methods may raise
+            return e
 
     def _stop(self, call: Call, reason: str) -> None:
         """Ends a call at once, unless it's the run's last call.

@@ -230,7 +230,8 @@ class Resources:
     def _enter(self, p: _Provider, scope: _Scope) -> Any:
         # A resource keeps its context variables to its end, where it may reset one that it has set.
         given = self._get_all(p.needs)
-        own = contextvars.copy_context()
+        new_variables = variables.snapshot()
+        own = new_variables()
         made = own.run(p.function, **given)
         value = made
         if _yields(p.function):

@@ -21,6 +21,8 @@ class ToolLoop:
         """Starts nothing yet."""
         self._lock = threading.Lock()
         self._loop: asyncio.AbstractEventLoop | None = None
+        self.setup_variables: contextvars.Context | None = None
+        """Those of an ``async def setup``. close gets them too, so it can reset what setup set."""
 
     def start(self) -> asyncio.AbstractEventLoop:
         """Gives the running loop."""

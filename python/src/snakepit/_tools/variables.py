@@ -12,6 +12,7 @@ if TYPE_CHECKING:
 Values: TypeAlias = "dict[contextvars.ContextVar[Any], Any]"
 
 _UNSET: Final = object()
+_DECIMAL_RULES: Final = ("prec", "rounding", "Emin", "Emax", "capitals", "clamp", "traps")
 
 
 def snapshot() -> Callable[[], contextvars.Context]:
@@ -35,10 +36,16 @@ def snapshot() -> Callable[[], contextvars.Context]:
 def changed_in(other: contextvars.Context) -> Values:
     """Gives the variables that have another value in a context than they have here."""
     here = contextvars.copy_context()
-    return {v: value for v, value in other.items() if here.get(v, _UNSET) is not value}
+    return {v: value for v, value in other.items() if not _is_same(here.get(v, _UNSET), value)}
+
+
+def _is_same(first: object, second: object) -> bool:
+    if isinstance(first, decimal.Context) and isinstance(second, decimal.Context):
+        return all(getattr(first, name) == getattr(second, name) for name in _DECIMAL_RULES)
+    return first is second
 
 
 def assign(values: Values) -> None:
     """Sets variables in the current context."""
     for variable, value in values.items():
-        variable.set(value)
+        variable.set(value.copy() if isinstance(value, decimal.Context) else value)
