@@ -3,6 +3,7 @@ package values
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"io"
@@ -253,7 +254,17 @@ func fromArray(v any) (any, error) {
 
 func fromArrow(v any) (any, error) {
 	b, err := fromBase64(v)
-	return Arrow{IPC: b}, err
+	if err != nil || !beginsArrowStream(b) {
+		return nil, errors.New("an Arrow IPC stream in base64")
+	}
+	return Arrow{IPC: b}, nil
+}
+
+// beginsArrowStream tells an IPC stream from a word that happens to be base64. A stream begins with
+// the length of its first message, which since Arrow 0.15 follows four bytes of 0xff.
+func beginsArrowStream(b []byte) bool {
+	b = bytes.TrimPrefix(b, []byte{0xff, 0xff, 0xff, 0xff})
+	return len(b) > 4 && int64(binary.LittleEndian.Uint32(b)) <= int64(len(b)-4)
 }
 
 func fromPairs(v any) (any, error) {

@@ -137,6 +137,7 @@ func TestObjectThatIsNoWellFormedTagIsAMap(t *testing.T) {
 		`{"$decimal":1.5}`, `{"$float":true}`, `{"$uuid":{}}`, `{"$bytes":{"$gt":1}}`,
 		`{"$complex":null}`, `{"$complex":[null,1]}`, `{"$complex":[1,2,3]}`,
 		`{"$array":[1]}`, `{"$array":{"a":1}}`, `{"$arrow":"->"}`, `{"$ext":"png"}`, `{"$ext":[null,""]}`,
+		`{"$arrow":"left"}`, `{"$arrow":""}`, `{"$arrow":"downleft"}`,
 	} {
 		data, err := values.FromJSON([]byte(in))
 		if err != nil {
@@ -145,6 +146,19 @@ func TestObjectThatIsNoWellFormedTagIsAMap(t *testing.T) {
 		}
 		if got, err := values.ToJSON(data); err != nil || string(got) != in {
 			t.Errorf("%s came back as %s, %v", in, got, err)
+		}
+	}
+}
+
+func TestArrowStreamInJSONIsArrow(t *testing.T) {
+	for _, stream := range []string{"/////wQAAAABAgME", "BAAAAAECAwQ="} {
+		data, err := values.FromJSON([]byte(`{"$arrow":"` + stream + `"}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got values.Arrow
+		if err := values.Decode(data, &got); err != nil || len(got.IPC) == 0 {
+			t.Errorf("%s became %v, %v", stream, got, err)
 		}
 	}
 }
