@@ -4,8 +4,11 @@ import collections
 import email.message
 import itertools
 from collections.abc import Mapping
+from typing import Annotated, Any
 
 import numpy as np
+import pandas as pd
+import pydantic
 import pytest
 from PIL import Image
 
@@ -102,3 +105,47 @@ def test_image_with_a_palette_arrives_with_its_colours():
     assert arrived(image).tolist() == [[[10, 20, 30]]]
     image.info["transparency"] = 1
     assert arrived(image).tolist() == [[[10, 20, 30, 0]]]
+
+
+@pytest.mark.parametrize("base", [dict, collections.OrderedDict])
+@pytest.mark.parametrize("name", ["items", "keys"])
+def test_data_with_the_name_of_a_method_is_not_called(base, name):
+    entries = {name: [1], "n": 2}
+    with_attribute = subclass(base)(entries)
+    vars(with_attribute).update(entries)
+    assert arrived(with_attribute) == entries
+    assert arrived(subclass(base, **{name: property(lambda s: s[name])})(entries)) == entries
+
+
+@pytest.mark.parametrize("dtype", ["Int64", "UInt64", "category"])
+def test_large_ints_with_gaps_are_not_rounded(dtype):
+    value = pd.array([2**53 + 1, None], dtype="Int64").astype(dtype)
+    assert arrived(value) == arrived(pd.Index(value)) == [2**53 + 1, None]
+    np.testing.assert_array_equal(arrived(pd.array([1, None], dtype="Int64")), [1.0, np.nan])
+
+
+def test_time_in_a_structured_array_stays_a_time():
+    value = np.array([(5, 1)], [("at", "M8[ns]"), ("n", "i4")])
+    for got in arrived(value)[0], arrived(value[0]), arrived(np.ma.array(value))[0]:
+        assert (type(got[0]), got) == (np.datetime64, (np.datetime64(5, "ns"), 1))
+    assert arrived(np.ma.array(value, mask=[(True, False)])) == [(None, 1)]
+
+
+class Holder(pydantic.BaseModel):
+    o: Any
+
+
+def test_container_in_a_model_arrives_as_it_does_outside():
+    looped = subclass(list, __iter__=lambda _: iter([2, 1]))([1])
+    assert arrived(Holder(o=looped)) == {"o": [2, 1]}
+    assert arrived(Holder(o={"k": [Holder(o=looped)]})) == {"o": {"k": [{"o": [2, 1]}]}}
+    assert arrived(pydantic.RootModel[Any](looped)) == [2, 1]
+    sparse = pytest.importorskip("scipy.sparse")
+    assert isinstance(decode(encode(Holder(o=sparse.dok_matrix(np.eye(2)))))["o"], Marker)
+
+
+def test_what_a_serializer_makes_of_a_container_stays():
+    class Hidden(pydantic.BaseModel):
+        o: Annotated[Any, pydantic.PlainSerializer(lambda _: ["*"])]
+
+    assert arrived(Hidden(o=subclass(list, __iter__=lambda _: iter([2]))([1]))) == {"o": ["*"]}

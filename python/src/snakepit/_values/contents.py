@@ -67,21 +67,36 @@ def entries_of(value: Mapping[Any, Any]) -> dict[Any, Any]:
 
 def _pairs(value: Any) -> Iterable[Any]:
     if not isinstance(value, dict):
-        return value.items()  # type: ignore[no-any-return]
+        return _call(value, "items")
     # In the multi-value dicts of Werkzeug and Django, items gives only one value of each key.
-    if hasattr(type(value), "getlist") and hasattr(type(value), "lists"):
-        return value.lists()  # type: ignore[attr-defined,no-any-return]
+    if _method(type(value), "getlist") and _method(type(value), "lists"):
+        return _call(value, "lists")
     if _overrides(value, dict, "items"):
-        return value.items()
+        return _call(value, "items")
     if _overrides(value, dict, "keys"):
-        return ((key, value[key]) for key in value.keys())  # noqa: SIM118 - a loop wouldn't call keys
+        return ((key, value[key]) for key in _call(value, "keys"))
     if _overrides(value, dict, "__iter__") or _overrides(value, dict, "__getitem__"):
         return ((key, value[key]) for key in value)
-    return value.items()
+    return dict.items(value)
 
 
-def _overrides(value: object, base: type, method: str) -> bool:
-    return getattr(type(value), method) is not getattr(base, method)
+def _method(kind: type, name: str) -> Any:
+    """Finds a method of a class, also behind a property or other data of the same name."""
+    found = (vars(base).get(name) for base in kind.__mro__)
+    return next(filter(callable, found), None)
+
+
+def _call(value: object, name: str) -> Iterable[Any]:
+    """Calls a method of the value's class, which an attribute of the value may hide."""
+    method = _method(type(value), name)
+    if hasattr(method, "__get__"):
+        method = method.__get__(value, type(value))
+    found: Iterable[Any] = method()
+    return found
+
+
+def _overrides(value: object, base: type, name: str) -> bool:
+    return _method(type(value), name) is not _method(base, name)
 
 
 def _listed(items: Iterable[Any], length: int) -> list[Any]:

@@ -26,6 +26,7 @@ from msgspec.msgpack import Ext
 from snakepit._values import codes
 from snakepit._values.codes import DTYPE_KINDS, KIND_OF_FORMAT, MAX_LISTED, encoder
 from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
+from snakepit._values.dumps import is_model, with_contents
 from snakepit._values.exact import NO_ENCODING, Unencodable, datetime_ext, time_ext
 
 if TYPE_CHECKING:
@@ -41,6 +42,8 @@ def _from_numpy(value: Any) -> Any:
     np = sys.modules.get("numpy")
     if np is None:
         return _NO
+    if isinstance(value, np.ma.mvoid) and _has_times(value.dtype):
+        return _item(np, value)
     if isinstance(value, np.ma.MaskedArray):
         return _masked(np, value)
     if isinstance(value, np.ndarray):
@@ -49,6 +52,8 @@ def _from_numpy(value: Any) -> Any:
         dtype = value.dtype
         if dtype.kind in DTYPE_KINDS and dtype.itemsize:
             return Ext(codes.SCALAR, encoder.encode([dtype.str, value.tobytes()]))
+        if _has_times(dtype):
+            return _item(np, value)
         return _NO if dtype.kind in "VO" else value.item()
     return _NO
 
@@ -58,21 +63,40 @@ def _masked(np: Any, value: Any) -> Any:
     if value.size > MAX_LISTED:
         why = f"a masked array of more than {MAX_LISTED} elements"
         raise Unfaithful(why)
-    if value.dtype.kind not in "Mm":
-        return value.tolist()
-    # tolist gives ints for the times that Python has no type for, such as nanoseconds.
+    return _with_times(np, value) if _has_times(value.dtype) else value.tolist()
+
+
+def _has_times(dtype: Any) -> bool:
+    """Tell whether a dtype is of times or spans, or has such a field."""
+    return dtype.kind in "Mm" or any(_has_times(dtype[name]) for name in dtype.names or ())
+
+
+def _with_times(np: Any, value: Any) -> Any:
+    """List an array. tolist gives ints for times that Python has no type for, like nanoseconds."""
     listed = np.empty(value.shape, object)
     for at in np.ndindex(value.shape):
-        if value[at] is not np.ma.masked:
-            item = value[at].item()
-            listed[at] = value[at] if type(item) is int else item
+        listed[at] = _item(np, value[at])
     return listed.tolist()
+
+
+def _item(np: Any, value: Any) -> Any:
+    """Give an element or a field as tolist does, but keep a time that would become an int."""
+    if value is np.ma.masked:
+        return None
+    if not isinstance(value, (np.generic, np.ma.mvoid)):
+        return value
+    if value.dtype.names:
+        return tuple(_item(np, value[name]) for name in value.dtype.names)
+    item = value.item()
+    return value if value.dtype.kind in "Mm" and type(item) is int else item
 
 
 def _ndarray(np: Any, value: Any) -> Any:
     dtype = value.dtype
     if dtype.kind == "T" or (dtype.kind in "SU" and not dtype.itemsize):
         return value.tolist() if value.size <= MAX_LISTED else _NO
+    if dtype.names and _has_times(dtype) and value.size <= MAX_LISTED:
+        return _with_times(np, value)
     if dtype.kind not in DTYPE_KINDS:
         return _NO
     return array_ext(codes.NDARRAY, _flat(np, value), value.shape, dtype.str)
@@ -177,6 +201,13 @@ def _by_method(name: str) -> Callable[[Any], Any]:
     return convert
 
 
+def _from_model(value: Any) -> Any:
+    if not callable(getattr(type(value), "model_dump", None)):
+        return _NO
+    dump = value.model_dump()
+    return with_contents(value, dump) if is_model(value) else dump
+
+
 def _from_subclass(value: Any) -> Any:
     for base, plain in _BASES:
         if isinstance(value, base):
@@ -227,7 +258,25 @@ def _from_array_method(value: Any) -> Any:
     if np is None or not (hasattr(kind, "__array__") or hasattr(kind, "__array_interface__")):
         return _NO
     found = _tensor(np, _without_palette(value))
-    return found if isinstance(found, np.ndarray) and found.dtype.kind in DTYPE_KINDS else _NO
+    if not isinstance(found, np.ndarray) or found.dtype.kind not in DTYPE_KINDS:
+        return _NO
+    return _unrounded(np, value, found) if found.dtype.kind == "f" else found
+
+
+def _unrounded(np: Any, value: Any, floats: Any) -> Any:
+    """List the ints of pandas or pyarrow if floats, which they become beside gaps, rounds one."""
+    pd, pa = sys.modules.get("pandas"), sys.modules.get("pyarrow")
+    of_pandas = pd is not None and isinstance(value, (pd.api.extensions.ExtensionArray, pd.Index))
+    of_arrow = pa is not None and isinstance(value, (pa.Array, pa.ChunkedArray))
+    if not (of_pandas or of_arrow) or not (np.abs(floats) >= np.float64(2**53)).any():
+        return floats
+    items = value.to_pylist() if of_arrow else list(value)
+    if not any(isinstance(v, (int, np.integer)) and int(v) != float(v) for v in items):
+        return floats
+    if len(items) > MAX_LISTED:
+        why = f"more than {MAX_LISTED} large ints with gaps"
+        raise Unfaithful(why)
+    return [int(v) if isinstance(v, (int, np.integer)) else None for v in items]
 
 
 def _without_palette(value: Any) -> Any:
@@ -361,7 +410,7 @@ _CONVERSIONS: Final[tuple[Callable[[Any], Any], ...]] = (
     _from_attrs,
     _from_arrow,
     _from_polars,
-    _by_method("model_dump"),
+    _from_model,
     _from_namedtuple,
     _from_subclass,
     _from_abstract,
