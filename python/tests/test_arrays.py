@@ -3,12 +3,13 @@
 import array
 import base64
 import datetime as dt
-from typing import Any
+from typing import Annotated, Any
 
 import numpy as np
 import numpy.typing as npt
 import pandas as pd
 import polars as pl
+import pydantic
 import pytest
 
 from hinted import refusal, signature_of, take
@@ -71,7 +72,12 @@ def test_array_gets_the_dtype_of_its_hint_as_a_list_does(dtype: str) -> None:
     samples = [[0, 1], [[-1], [300]], [0.1], [2.0], [1e300], [np.inf], [2.0**63], [True], [1j], []]
     arrays = [np.array(s) for s in samples] + [np.array([2**64 - 1, 1], "u8"), np.array(["1"])]
     for given in [*arrays, np.array([1.5], ">f4"), np.array(3)]:
-        assert outcome(given) == outcome(given.tolist()), given
+        listed = given.tolist()
+        if given.dtype == bool and dtype != "?":
+            listed = given.astype(int).tolist()
+        elif given.dtype.kind in "iuf" and dtype == "?" and np.isin(given, (0, 1)).all():
+            listed = given.astype(bool).tolist()
+        assert outcome(given) == outcome(listed), given
     assert outcome(array.array("d", [2.0])) == outcome([2.0])
 
 
@@ -120,7 +126,7 @@ def test_what_go_has_read_of_an_array_is_that_array_again(hint: Any, sent: Any, 
     assert got.flags.writeable
 
 
-@pytest.mark.parametrize("sent", [[b"\1\2", b"\3\4"], [b"a\0", b"b"]])
+@pytest.mark.parametrize("sent", [[b"\1\2", b"\3\0"], [b"a\0", b"b"]])
 def test_bytes_that_may_be_rows_need_a_dtype(sent: object) -> None:
     assert "values.ArrayOf" in str(refusal(np.ndarray, sent))
 
@@ -199,3 +205,80 @@ def test_series_is_made_of_a_list_or_a_map() -> None:
 )
 def test_value_that_is_no_frame_is_refused(sent: object, says: str) -> None:
     assert says in str(refusal(pd.DataFrame, sent))
+
+
+ODD = 2**24 + 1
+"""The first int that a float32 rounds."""
+FLOAT32 = npt.NDArray[np.float32]
+
+
+@pytest.mark.parametrize(
+    ("hint", "sent", "made"),
+    [
+        (npt.NDArray[np.uint8 | np.float32], [0.5], np.array([0.5], "f4")),
+        (npt.NDArray[np.uint8 | np.float32], [300], np.array([300], "f4")),
+        (npt.NDArray[np.uint8 | np.float32], [0.1], np.array([0.1], "f4")),
+        (npt.NDArray[np.uint8 | np.float32], [3], np.array([3], "u1")),
+        (npt.NDArray[np.float32 | np.float64], [ODD], np.array([ODD], "f8")),
+        (npt.NDArray[np.float32 | np.float64], [10**20], np.array([1e20])),
+        (npt.NDArray[np.bool_ | np.float32], np.array([0, 1]), np.array([0, 1], "f4")),
+        (FLOAT32 | npt.NDArray[np.int64], [ODD], np.array([ODD])),
+        (FLOAT32 | npt.NDArray[np.int64], np.array([ODD], "i4"), np.array([ODD])),
+        (FLOAT32 | npt.NDArray[np.int64], [0.1], np.array([0.1], "f4")),
+        (FLOAT32 | list[float], [0.1], np.array([0.1], "f4")),
+        (np.ndarray, [b"ab", b"cd"], np.array([b"ab", b"cd"])),
+        (npt.NDArray[np.uint8], np.array([True, False]), np.array([1, 0], "u1")),
+        (FLOAT32, np.array([True, False]), np.array([1, 0], "f4")),
+        (npt.NDArray[np.bool_], np.array([1, 0], "u1"), np.array([True, False])),
+        (npt.NDArray[np.float64], [10**20, 0.5], np.array([1e20, 0.5])),
+        (
+            npt.NDArray[np.int64],
+            [np.array([2**53 + 1], "u8"), np.array([-1])],
+            np.array([[2**53 + 1], [-1]]),
+        ),
+        (
+            np.ndarray,
+            [np.array([2**53 + 1], "u8"), np.array([-1])],
+            np.array([[2**53 + 1], [-1]]),
+        ),
+    ],
+)
+def test_array_gets_the_dtype_that_loses_least(hint: Any, sent: Any, made: Any) -> None:
+    got = take(hint, sent)
+    assert (got.dtype, got.tolist()) == (made.dtype, made.tolist())
+
+
+@pytest.mark.parametrize(
+    ("scalar", "sent"),
+    [
+        (np.uint8 | np.int8, [300]),
+        (np.bool_, np.array([2], "u1")),
+        (np.bool_, np.array([np.nan])),
+        (np.float64, [10**400]),
+        (np.float32, [10**40]),
+        (np.void, [(1, 2)]),
+        (np.void, np.array([1])),
+    ],
+)
+def test_value_that_fits_no_dtype_of_the_hint_is_refused(scalar: Any, sent: object) -> None:
+    assert refusal(npt.NDArray[scalar], sent).path == "$.x"
+
+
+def test_dtype_applies_after_a_validator() -> None:
+    hint = Annotated[FLOAT32, pydantic.BeforeValidator(np.asarray)]
+    assert take(hint, np.array([0.5])).dtype == take(hint, [0.5]).dtype == np.float32
+    assert refusal(hint, [1e300]).path == "$.x"
+
+
+def test_dtype_applies_in_the_fields_of_a_model() -> None:
+    class Inner(pydantic.BaseModel, arbitrary_types_allowed=True, frozen=True):
+        a: FLOAT32 | None
+
+    class Outer(pydantic.BaseModel, arbitrary_types_allowed=True):
+        inner: list[Inner]
+        named: dict[str, FLOAT32]
+
+    got = take(Outer, {"inner": [{"a": np.ones(1)}, {"a": None}], "named": {"k": np.ones(1)}})
+    assert got.inner[0].a.dtype == got.named["k"].dtype == np.float32
+    wrong = {"inner": [{"a": np.array([1e300])}], "named": {}}
+    assert refusal(Outer, wrong).path == "$.x.inner[0].a"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import datetime as dt
 import sys
 import types
@@ -37,7 +38,7 @@ _PLAIN: Final[dict[str, Any]] = {
     "m": dt.timedelta,
 }
 """The Python type for each of numpy's kinds."""
-_CASTS: Final = {"i": "iufc", "u": "iufc", "f": "iufc", "c": "c"}
+_CASTS: Final = {"b": "iufc", "i": "biufc", "u": "biufc", "f": "biufc", "c": "c"}
 """The kinds to which each kind of numbers is cast."""
 _ABSTRACT: Final = {
     "floating": "f8",
@@ -47,6 +48,14 @@ _ABSTRACT: Final = {
     "unsignedinteger": "u8",
     "complexfloating": "c16",
 }
+_WIDE: Final = {
+    "number": ("f8", "i8", "u8", "c16"),
+    "inexact": ("f8", "c16"),
+    "integer": ("i8", "u8"),
+    "character": ("U", "S"),
+    "flexible": ("U", "S"),
+}
+"""The dtypes for each abstract class that spans several of numpy's kinds."""
 
 
 def numpy() -> Any:
@@ -72,6 +81,13 @@ def _scalar_classes(scalar: Any) -> tuple[type, ...]:
     classes = tuple(get_origin(option) or option for option in options)
     known = all(isinstance(c, type) and issubclass(c, np.generic) for c in classes)
     return classes if known and np.generic not in classes else ()
+
+
+def _dtypes(kind: type) -> list[Any]:
+    """Gives the dtypes to cast to for a scalar class. For np.number, for example, it's several."""
+    np = numpy()
+    names = _WIDE.get(kind.__name__)
+    return [_dtype(kind)] if names is None else [np.dtype(name) for name in names]
 
 
 class NumpyScalar(Node):
@@ -117,22 +133,31 @@ class NumpyArray(Node):
         self._kind = kind
         self._classes = _scalar_classes(scalar)
         self._dtype = _dtype(self._classes[0]) if len(self._classes) == 1 else None
+        self._dtypes = [dtype for c in self._classes for dtype in _dtypes(c)]
+        self.casts = bool(self._classes)
         of = "" if self._dtype is None else f" of {self._dtype.name}"
         self.name = type_name(kind or numpy().ndarray)
         self._title = self.name + of
 
     @override
     def convert(self, value: Any, tried: Tried) -> Any:
+        made = self._from_array(self._uncast(value))
+        return made if isinstance(made, self._kind or numpy().ndarray) else made.view(self._kind)
+
+    def _uncast(self, value: Any) -> Any:
+        """Makes an array of a value. Its dtype may still need a cast."""
         np = numpy()
         if type(value) is dict and value.keys() == {"$array"}:
             value = _tagged(value["$array"])
         if isinstance(value, np.ndarray):
-            made = self._from_array(value)
-        elif isinstance(value, memoryview) or type(value).__name__ == "array":
-            made = self._from_array(np.asarray(value))
-        else:
-            made = self._from_items(value)
-        return made if isinstance(made, self._kind or np.ndarray) else made.view(self._kind)
+            return value
+        if isinstance(value, memoryview) or type(value).__name__ == "array":
+            return np.asarray(value)
+        return self._from_items(value)
+
+    @override
+    def loses(self, value: Any, made: Any) -> bool:
+        return made is not value and _has_lost(made, self._uncast(value))
 
     @override
     def holds(self, value: object) -> bool:
@@ -145,14 +170,31 @@ class NumpyArray(Node):
         return bool(array.dtype.isnative) and issubclass(array.dtype.type, self._classes)
 
     def _from_array(self, array: Any) -> Any:
-        """Gives an array the hint's dtype, by the rules for a list of the same items."""
+        """Gives an array one of the hint's dtypes, if possible one that loses nothing."""
         if self._has_dtype(array):
             return array
         if issubclass(array.dtype.type, self._classes):
             return array.astype(array.dtype.newbyteorder("="))
-        dtype = self._dtype
-        if dtype is None:
-            dtype = self._first_dtype()
+        if len(self._dtypes) == 1:
+            return self._cast(array, self._dtypes[0])
+        failures = []
+        rounded = None
+        for dtype in self._dtypes:
+            try:
+                made = self._cast(array, dtype)
+            except Misfit as e:
+                failures.append(e)
+                continue
+            if not _has_lost(made, array):
+                return made
+            if rounded is None:
+                rounded = made
+        if rounded is None:
+            raise failures[0]
+        return rounded
+
+    def _cast(self, array: Any, dtype: Any) -> Any:
+        """Gives an array a dtype, by the rules for a list of its items. Bools count as 0 and 1."""
         have = array.dtype.kind
         if not array.size:
             try:
@@ -166,14 +208,6 @@ class NumpyArray(Node):
             raise Misfit(msg)
         return cast(self._listed(array.tolist(), dtype), dtype)
 
-    def _first_dtype(self) -> Any:
-        """Gives the dtype to convert to where the hint allows several, as np.number does."""
-        np = numpy()
-        dtype = _dtype(self._classes[0])
-        if dtype is not None:
-            return dtype
-        return np.dtype(float if issubclass(self._classes[0], np.number) else str)
-
     def _from_items(self, value: Any) -> Any:
         if self._classes and issubclass(numpy().uint8, self._classes):
             value = _with_byte_rows(value, 0)
@@ -183,8 +217,14 @@ class NumpyArray(Node):
         alone = type(value) in (int, float, bool) or value in ("NaN", "Infinity", "-Infinity")
         if not (listed or alone or (type(value) is dict and value.keys() == {"real", "imag"})):
             raise got(self.name, value)
-        made = self._listed(value, self._dtype)
-        return self._from_array(made)
+        try:
+            return self._listed(value, self._dtype)
+        except Misfit:
+            # Some items need a dtype to be read, as an int of more than 64 bits does.
+            for dtype in self._dtypes if self._dtype is None else ():
+                with contextlib.suppress(Misfit):
+                    return self._listed(value, dtype)
+            raise
 
     def _listed(self, value: Any, dtype: Any) -> Any:
         """Makes an array of nested lists. Its dtype may still need a cast."""
@@ -239,6 +279,8 @@ def cast(made: Any, dtype: Any) -> Any:
 def _holds_numbers(out: Any, made: Any) -> bool:
     """Reports whether a cast has kept every integer, and has made no finite number infinite."""
     np = numpy()
+    if out.dtype.kind == "b":
+        return bool((out == made).all())
     if out.dtype.kind in "iu":
         if not (out == made).all():
             return False
@@ -251,6 +293,22 @@ def _holds_numbers(out: Any, made: Any) -> bool:
         infinite = np.isinf(out)
         return not (infinite.any() and (infinite & np.isfinite(made)).any())
     return True
+
+
+def _has_lost(out: Any, made: Any) -> bool:
+    """Reports whether a cast has rounded a number, or has turned bools into numbers or back."""
+    have, kind = made.dtype.kind, out.dtype.kind
+    if out.dtype == made.dtype or not made.size:
+        return False
+    if "b" in (have, kind):
+        return True
+    if have not in "iufc" or kind not in "fc":
+        return False
+    try:
+        back = cast(out if have == "c" else out.real, made.dtype)
+    except Misfit:
+        return True
+    return not numpy().array_equal(back, made, equal_nan=True)
 
 
 def _with_byte_rows(value: Any, depth: int) -> Any:
@@ -290,6 +348,8 @@ class _Items:
             _check_byte_strings(list(_leaves(self._value)))
         if not kinds:
             return np.array(self._value, dtype=self._dtype)
+        if self._kind == "V" and np.ndarray not in kinds:
+            raise ValueError("the hint doesn't say which fields its items have")
         if np.ndarray in kinds or (kinds <= {int, float} and self._kind in ("", *"iufc")):
             return self._numbers(kinds)
         plain = self._item_type(kinds)
@@ -297,26 +357,36 @@ class _Items:
         item: Node = Scalar(plain, KINDS[plain])
         if time is not None and type(None) in kinds:  # Go and JSON have nil for NaT
             item = OneOf(plain | None, [item, Scalar(type(None), KINDS[type(None)])])
-        return _together(np.array(_replaced(self._value, item), dtype=time))
+        self._value = _replaced(self._value, item)
+        return self._numbers({int}) if plain is int else _together(np.array(self._value, time))
 
     def _numbers(self, kinds: set[type]) -> Any:
         """Makes an array of plain numbers, or of arrays."""
         np = numpy()
         made = np.array(self._value)
-        wants_ints = self._kind in ("i", "u") or (not self._kind and kinds == {int})
-        if not wants_ints or made.dtype.kind != "f" or np.ndarray in kinds:
+        if made.dtype.kind == "O" and self._kind in ("f", "c") and np.ndarray not in kinds:
+            return made.astype(float)  # an int has more than 64 bits
+        if made.dtype.kind != "f" or not self._wants_ints(kinds):
             return _together(made)
-        if not (np.abs(made) >= _EXACT_FLOATS).any():
+        if not (np.abs(made) >= np.float64(_EXACT_FLOATS)).any():
             return made
-        # numpy rounds large ints to floats if they stand beside floats, or on both sides of 2**63.
+        # numpy rounds large ints to floats if they stand beside floats, or uint64 beside int64.
         exact = np.array(self._value, dtype=object)
-        dtype = np.dtype("i8" if made.min() < 0 else "u8")
-        if not self._kind and dtype.kind == "i":
-            return made
         try:
-            return cast(exact, dtype)
-        except (OverflowError, ValueError):
+            return cast(exact, np.dtype("i8" if made.min() < 0 else "u8"))
+        except (Misfit, OverflowError, ValueError):
+            if not self._kind:
+                return made
             raise ValueError("it doesn't hold one of the numbers") from None
+
+    def _wants_ints(self, kinds: set[type]) -> bool:
+        """Reports whether the dtype is one of ints, or without a dtype whether all items are."""
+        np = numpy()
+        if self._kind:
+            return self._kind in "iu"
+        if np.ndarray not in kinds:
+            return kinds == {int}
+        return all(np.asarray(item).dtype.kind in "iu" for item in _leaves(self._value))
 
     def _item_type(self, kinds: set[type]) -> Any:
         """Finds the type that all items are to have."""
@@ -344,10 +414,8 @@ def _check_texts(lengths: list[int]) -> None:
 
 
 def _check_byte_strings(items: list[bytes]) -> None:
-    """Refuses bytes that may as well be rows of uint8, for a hint that doesn't say which."""
-    same_length = len(set(map(len, items))) == 1
-    # numpy drops the zeros at the end of a byte string.
-    if same_length or any(item.endswith(b"\0") for item in items):
+    """Refuses bytes that end in a zero, which numpy drops, for a hint that names no dtype."""
+    if any(item.endswith(b"\0") for item in items):
         raise ValueError(
             "bytes may be rows of uint8 or byte strings; say which with the hint "
             "NDArray[np.uint8] or NDArray[np.bytes_], or send an array (in Go, values.ArrayOf)"

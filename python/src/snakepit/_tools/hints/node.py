@@ -166,6 +166,8 @@ class Node(ABC):
     """convert may run code of the tool's author, such as a validator. Parts have their own flag."""
     reads_text: bool = False
     """The hint's code reads the value as it was sent, so a quoted number stays text."""
+    casts: bool = False
+    """The hint is an array's and names a dtype, to which convert casts."""
     sample: Any = NOT_NATIVE
     """Some value of the type, against which bounds are tried."""
 
@@ -207,6 +209,10 @@ class Node(ABC):
 
     def holds(self, value: object) -> bool:  # noqa: ARG002
         """Reports whether a value is of this very type, so that a union needn't look further."""
+        return False
+
+    def loses(self, value: Any, made: Any) -> bool:  # noqa: ARG002
+        """Reports whether convert has cast a value with a loss, which another dtype may avoid."""
         return False
 
     def impossible(self, seen: set[int]) -> Node | None:

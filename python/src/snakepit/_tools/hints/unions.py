@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections.abc
+import contextlib
 import functools
 import operator
 from typing import TYPE_CHECKING, Any
@@ -26,7 +27,10 @@ if TYPE_CHECKING:
 
 
 class OneOf(Node):
-    """A value that fits one of several hints: the first that it fits, in their order."""
+    """A value that fits one of several hints: the first that it fits, in their order.
+
+    Among the hints of arrays, one whose dtype loses nothing comes first.
+    """
 
     def __init__(self, hint: Any, options: list[Node]) -> None:
         self.hint = hint
@@ -34,6 +38,7 @@ class OneOf(Node):
         self.fixed = any(o.fixed for o in options)
         self.bounded = any(o.bounded for o in options)
         self.crashes = self.fixed and self.bounded
+        self._arrays = [o for o in options if o.casts]
         names = sorted((o.name for o in options), key="null".__eq__)
         self.name = " | ".join(dict.fromkeys(names))
 
@@ -70,16 +75,29 @@ class OneOf(Node):
         of_type = False
         for option in sorted(self.options, key=lambda o: not o.holds(plain)):
             try:
-                return option.convert(value, tried)
+                made = option.convert(value, tried)
             except Misfit as e:
                 of_type = of_type or e.of_type
                 if nearest is None or e.depth > nearest.depth:
                     nearest = e
+            else:
+                if option.casts and len(self._arrays) > 1 and option.loses(value, made):
+                    return self._without_loss(value, made, tried)
+                return made
         failure = self._failure(value, nearest)
         failure.of_type = of_type
         if isinstance(value, collections.abc.Mapping | list | tuple):
             tried[known] = (value, failure.copy())  # the value is kept so that its id stays its own
         raise failure
+
+    def _without_loss(self, value: Any, rounded: Any, tried: Tried) -> Any:
+        """Gives the first array that has the value exactly, or else the rounded one."""
+        for option in self._arrays:
+            with contextlib.suppress(Misfit):
+                made = option.convert(value, tried)
+                if not option.loses(value, made):
+                    return made
+        return rounded
 
     def _failure(self, value: Any, nearest: Misfit | None) -> Misfit:
         """Gives the failure of the option that read furthest, or one that names them all."""
