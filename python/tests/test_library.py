@@ -143,3 +143,31 @@ def test_sparse_matrix_that_is_a_dict_stays_an_object():
     with library("scipy.sparse", "dok_array .shape", session="ann") as tools:
         matrix = tools.call("dok_array", arg1=(2, 3))
         assert tools.call("ref.get", ref=matrix, name="shape") == [2, 3]
+
+
+def test_refused_iterator_keeps_its_methods_and_its_items(monkeypatch):
+    monkeypatch.setattr(library_module, "MAX_LISTED", 2)
+    with library("io", session="ann") as tools:
+        file = tools.call("StringIO", initial_value="a\nb\nc\nd\n")
+        with pytest.raises(errors.InvalidResultError):
+            tools.call("ref.get", ref=file)
+        assert tools.call("ref.get", ref=file, limit=1) == ["a\n"]
+        copy = tools.call("StringIO")
+        tools.call("ref.call", ref=copy, method="writelines", args=[file])
+        assert tools.call("ref.call", ref=copy, method="getvalue") == "b\nc\nd\n"
+        tools.call("ref.call", ref=file, method="close")
+        assert tools.call("ref.get", ref=file, name="closed") is True
+
+
+def test_reference_as_a_key_is_its_object():
+    class Key(dict):
+        def __hash__(self):
+            return 0
+
+    with library("builtins", "repr slice list", session="ann") as tools:
+        listed = Key(tools.call("list", _keep=True))
+        with pytest.raises(errors.InvalidArgumentsError, match="can't be the key"):
+            tools.call("repr", obj={listed: 1})
+        text = Key(tools.call("repr", obj=5, _keep=True))
+        got = tools.call("repr", obj={text: 1, (text, 2): 2, ("a",): 3})
+        assert got == "{'5': 1, ('5', 2): 2, ('a',): 3}"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import collections
 import contextlib
 import inspect
 import itertools
@@ -12,8 +11,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any, Final
-
-from typing_extensions import override
 
 from snakepit import errors
 from snakepit._api.tool import NAME, DefinitionError, tool
@@ -69,21 +66,6 @@ def _check_count(items: list[Any]) -> None:
         raise errors.InvalidResultError(text, hint="read it in parts, with the argument limit")
 
 
-class _Rewound(Iterator[Any]):
-    """An iterator that first gives the items of a refused result again."""
-
-    def __init__(self, rest: Iterator[Any]) -> None:
-        self._unread: collections.deque[Any] = collections.deque()
-        self._rest = rest
-
-    def put_back(self, items: list[Any]) -> None:
-        self._unread.extendleft(reversed(items))
-
-    @override
-    def __next__(self) -> Any:
-        return self._unread.popleft() if self._unread else next(self._rest)
-
-
 class _Library:
     def __init__(self, patterns: list[str]) -> None:
         self.patterns = patterns
@@ -133,24 +115,22 @@ class _Library:
         """Gives an attribute of a reference; without a name its data, or an iterator's items."""
         value = self._attribute(ref, name) if name else self.references.find(ref)
         if not name and isinstance(value, Iterator):
-            return self._next_items(ref, value, limit, keep=_keep)
+            return self._next_items(ref, limit, keep=_keep)
         if limit is not None:
             raise errors.InvalidArgumentsError("limit is only for the items of an iterator")
         return self._result(value, keep=_keep)
 
-    def _next_items(self, ref: Any, source: Iterator[Any], limit: int | None, *, keep: bool) -> Any:
-        """Gives an iterator's next items, or all. After a refusal the iterator still has them."""
+    def _next_items(self, ref: Any, limit: int | None, *, keep: bool) -> Any:
+        """Gives an iterator's next items, or all. After a refusal the reference still has them."""
         if limit is not None and not 1 <= limit <= MAX_LISTED:
             text = f"limit must be from 1 to {MAX_LISTED}"
             raise errors.InvalidArgumentsError(text, path="$.limit")
-        items = list(itertools.islice(source, limit or MAX_LISTED + 1))
+        items = list(itertools.islice(self.references.rewound(ref), limit or MAX_LISTED + 1))
         try:
             _check_count(items)
             return self._result(items, keep=keep)
         except errors.Error:
-            rewound = source if isinstance(source, _Rewound) else _Rewound(source)
-            rewound.put_back(items)
-            self.references.replace(ref, rewound)
+            self.references.put_back(ref, items)
             raise
 
     @tool(name="ref.free")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import datetime as dt
 import decimal
 import re
@@ -9,8 +10,10 @@ import secrets
 import sys
 import types
 import uuid
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
+
+from typing_extensions import override
 
 from snakepit import errors
 from snakepit._api.context import current
@@ -28,20 +31,35 @@ _OF_LIBRARIES: Final = {"numpy": ("ndarray", "generic"), "pandas": ("DataFrame",
 _NEVER_KEPT: Final = (types.ModuleType, types.FrameType, types.CodeType, types.TracebackType)
 
 
+class _Rewound(Iterator[Any]):
+    """An iterator that first gives the items of a refused result again."""
+
+    def __init__(self, unread: collections.deque[Any], rest: Iterator[Any]) -> None:
+        self._unread = unread
+        self._rest = rest
+
+    @override
+    def __next__(self) -> Any:
+        return self._unread.popleft() if self._unread else next(self._rest)
+
+
 class References:
     """The objects of all sessions. Ids are random, so a stale id never names a newer object."""
 
     def __init__(self) -> None:
         self._sessions: dict[str, dict[str, object]] = {}
+        self._unread: dict[str, dict[str, collections.deque[Any]]] = {}
 
     def end_session(self, session: str) -> None:
         """Frees a session's objects."""
         self._sessions.pop(session, None)
+        self._unread.pop(session, None)
 
     def free(self, reference: Any) -> None:
         """Frees one object."""
         self.find(reference)
         del self._sessions[at_home().id][_id_of(reference)]
+        self._unread.get(at_home().id, {}).pop(_id_of(reference), None)
 
     def find(self, reference: Any) -> Any:
         """Gives the object of a reference, or of its id."""
@@ -51,19 +69,45 @@ class References:
             hint = "a reference ends with its session, and when the session's worker is replaced"
             raise errors.InvalidArgumentsError("no such reference", hint=hint) from None
 
-    def replace(self, reference: Any, value: object) -> None:
-        """Lets a reference name another object, unless the reference has been freed."""
-        kept = self._sessions.get(at_home().id, {})
-        if _id_of(reference) in kept:
-            kept[_id_of(reference)] = value
+    def put_back(self, reference: Any, items: list[Any]) -> None:
+        """Keeps items that were taken from an iterator, unless its reference has been freed."""
+        session, name = at_home().id, _id_of(reference)
+        if name in self._sessions.get(session, {}):
+            unread = self._unread.setdefault(session, {}).setdefault(name, collections.deque())
+            unread.extendleft(reversed(items))
+
+    def rewound(self, reference: Any) -> Any:
+        """Gives a reference's object, or an iterator that begins with what put_back has kept."""
+        found = self.find(reference)
+        unread = self._unread.get(at_home().id, {}).get(_id_of(reference))
+        return _Rewound(unread, found) if unread else found
 
     def resolved(self, value: Any) -> Any:
         """Replaces the references in an argument by their objects."""
         if type(value) is dict:
             if _is_reference(value):
-                return self.find(value)
-            return {key: self.resolved(item) for key, item in value.items()}
+                return self.rewound(value)
+            entries = {self._resolved_key(k): self.resolved(v) for k, v in value.items()}
+            if len(entries) < len(value):
+                raise errors.InvalidArgumentsError("a map has keys whose objects are equal")
+            return entries
         return type(value)(map(self.resolved, value)) if type(value) in (list, tuple) else value
+
+    def _resolved_key(self, key: Any) -> Any:
+        """Replaces the references in a map's key, where each is decoded as a tuple of its texts."""
+        if type(key) is not tuple:
+            return key
+        is_texts = len(key) in (1, 3) and all(type(part) is str for part in key)
+        name = next(filter(_ID.fullmatch, key), None) if is_texts else None
+        if name is None:
+            return tuple(map(self._resolved_key, key))
+        found = self.find(name)
+        try:
+            hash(found)
+        except TypeError:
+            text = f"a {errors.qualified_name(type(found))} can't be the key of a map"
+            raise errors.InvalidArgumentsError(text) from None
+        return found
 
     def exported(self, value: Any) -> Any:
         """Replaces what isn't data in a result by references. After a failure it keeps none."""
