@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -51,33 +50,6 @@ func (h *Host) notifyEnded(ctx context.Context, n *session.CloseNotice, timeout 
 	})
 	if !told {
 		rest()
-	}
-}
-
-// notifyStopping runs the close hooks of all sessions, whose homes are about to stop with the host.
-// The sessions go on under the next host, so the hooks are those of a move, and can write the state.
-// Each hook has SaveTimeout, and all together have ShutdownTimeout, if that's longer.
-func (h *Host) notifyStopping(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, max(h.cfg.ShutdownTimeout, h.cfg.SaveTimeout))
-	defer cancel()
-	var homes sync.WaitGroup
-	for _, w := range h.Workers("") {
-		if p, m := h.worker(w.ID); m != nil && p.Hooked(m, driver.HookClose) {
-			homes.Go(func() { h.notifyStoppingHome(ctx, m) })
-		}
-	}
-	homes.Wait()
-}
-
-func (h *Host) notifyStoppingHome(ctx context.Context, m *pool.Member) {
-	for _, s := range h.sessions.AtHome(m) {
-		if h.sessions.Owns(s.State().Record) != nil || !s.TakeIfFree() {
-			continue // the session can't be written here, or its call is about to be cut short
-		}
-		if n, _ := s.LeaveHome(nil); n.Due() {
-			h.runCloseHook(ctx, n, h.cfg.SaveTimeout)
-		}
-		s.PassUnused()
 	}
 }
 

@@ -3,7 +3,6 @@ package host_test
 import (
 	"bytes"
 	"context"
-	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -22,27 +21,26 @@ func sessionEnds() map[string]func(r *rig) error {
 	return map[string]func(r *rig) error{
 		"close":     func(r *rig) error { return r.CloseSession(r.Context(), "s") },
 		"terminate": func(r *rig) error { return r.TerminateSession(r.Context(), "s") },
-		"expiry":    func(*rig) error { time.Sleep(2 * time.Minute); return nil },
+		"expiry":    func(r *rig) error { time.Sleep(2 * time.Minute); return r.Context().Err() },
 		"reload":    func(r *rig) error { return r.Reload(r.Context(), "", host.ReloadOptions{}) },
 		"stop":      func(r *rig) error { return r.stop() },
 	}
 }
 
-// writesAtTheEnd is a host whose close hook sets the key "last" to value, and then reads the state.
+// writesAtTheEnd is a host whose close hook and stop hook set the key "last" to value, and then read the state.
 func writesAtTheEnd(t *testing.T, value []byte, read *[]byte) func(*host.Config, *hosttest.Launcher) {
 	t.Helper()
 	return func(c *host.Config, l *hosttest.Launcher) {
 		stateful(c, l)
 		c.SessionTTL = time.Minute
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
-			"session_close": func(ctx context.Context, c *hosttest.Call) (_ []byte, err error) {
-				if _, err = c.Host(ctx, driver.StateSet, packed(t, map[string]any{"key": "last", "value": value})); err != nil {
-					return nil, err
-				}
-				*read, err = c.Host(ctx, driver.StateGet, nil)
+		hook := func(ctx context.Context, c *hosttest.Call) (_ []byte, err error) {
+			if _, err = c.Host(ctx, driver.StateSet, packed(t, map[string]any{"key": "last", "value": value})); err != nil {
 				return nil, err
-			},
+			}
+			*read, err = c.Host(ctx, driver.StateGet, nil)
+			return *read, err
 		}
+		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){"session_close": hook, "session_stop": hook}
 	}
 }
 
@@ -96,24 +94,36 @@ func TestFailedCloseHookIsLoggedAsAnErrorWhateverEndsTheSession(t *testing.T) {
 	}
 }
 
-func TestCloseHookOfABusyHomeWritesBeforeTheSessionGetsItsNextHome(t *testing.T) {
+func TestStopRunsNoCloseHook(t *testing.T) {
 	var read []byte
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 		writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
-		l.Hooks["session_restore"] = func(context.Context, *hosttest.Call) ([]byte, error) { return nil, nil }
-		l.Slots = 1
-		c.Pools[0].Size = 1
+		delete(l.Hooks, "session_stop")
 	}, func(r *rig) {
 		r.must(host.Request{Tool: "echo", Session: "s"})
+		if err := r.stop(); err != nil || read != nil {
+			r.Errorf("%v, and the hook has read %q", err, read)
+		}
+	})
+}
+
+func TestStopHooksOfABusyHomeDoNotDoubleTheTimeOfAStop(t *testing.T) {
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+		writesAtTheEnd(t, []byte("goodbye"), new([]byte))(c, l)
+		l.Slots = 1
+		c.Pools[0].Size = 1
+		c.ShutdownTimeout = time.Second
+		c.SaveTimeout = time.Minute
+	}, func(r *rig) {
+		for _, id := range []host.SessionID{"a", "b", "c"} {
+			r.must(host.Request{Tool: "echo", Session: id})
+		}
 		busy := r.start(r.Context(), host.Request{Tool: "busy"})
 		synctest.Wait()
-		reloaded := make(chan error, 1)
-		go func() { reloaded <- r.Reload(r.Context(), "", host.ReloadOptions{}) }()
-		time.Sleep(7 * time.Second)
-		r.must(host.Request{Tool: "echo", Session: "s"})
-		if err := errors.Join(<-busy, <-reloaded); err != nil {
-			r.Fatal(err)
+		began := time.Now()
+		if err := r.stop(); err != nil || time.Since(began) > 9*time.Second {
+			r.Errorf("%v after %v", err, time.Since(began))
 		}
-		r.wantStateOf("s", map[string]string{"last": "goodbye"})
+		<-busy
 	})
 }

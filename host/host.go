@@ -228,7 +228,7 @@ func (h *Host) startWorkers(life context.Context, group *errgroup.Group) {
 	}
 }
 
-// drain lets running calls finish for ShutdownTimeout or LeaveWait, and runs the close hooks on
+// drain lets running calls finish for ShutdownTimeout or LeaveWait, and runs the stop hooks on
 // workers that end with the host. Then it cancels the calls and gives their tools CancelGrace.
 func (h *Host) drain(ctx context.Context) {
 	ctx = context.WithoutCancel(ctx)
@@ -237,11 +237,12 @@ func (h *Host) drain(ctx context.Context) {
 	if h.leaving.Load() {
 		timeout = h.cfg.LeaveWait
 	}
+	end := time.Now().Add(timeout)
 	if !h.gate.waitFor(ctx, timeout) {
 		h.log.Warn("calls are cut short", "calls", h.gate.inside.Load(), "after", timeout)
 	}
 	if !h.leaving.Load() {
-		h.notifyStopping(ctx)
+		h.runStopHooks(ctx, time.Until(end))
 	}
 	h.gate.shut(gateClosed)
 	var grace time.Duration

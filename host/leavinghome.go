@@ -132,7 +132,7 @@ func (l *leavingHome) try(ctx context.Context, s *session.Entry) (done bool) {
 		hooks := &slotHooks{l.host, s, c, slot}
 		defer hooks.release()
 		return l.runHooks(ctx, hooks, save, saved)
-	case home != nil, l.member.HasHook(driver.HookRestore): // the close hook may write what the restore hook reads
+	case home != nil:
 		return false
 	default: // the close hook alone is left, and no call has to wait for that
 		l.tellLater(ctx, l.takeOff(s, saved))

@@ -185,3 +185,36 @@ def test_hook_with_the_wrong_parameters_is_a_failed_start(tmp_path: Path) -> Non
         with pytest.raises(Exception, match="start_failed"):
             worker.describe()
         assert "def on_session_restore(self, session, saved)" in worker.stderr()
+
+
+WITH_A_RESOURCE = """
+from collections.abc import Iterator
+from snakepit import Adapter, resource, tool
+
+log = []
+class Cart(list): ...
+
+@resource(scope="session")
+def cart() -> Iterator[Cart]:
+    yield Cart()
+    log.append("cart")
+
+class Shop(Adapter):
+    def on_session_close(self, session, moved):
+        log.append("close")
+
+    @tool
+    def take(self, cart: Cart) -> None: ...
+
+    @tool
+    def ended(self) -> list[str]:
+        return log
+"""
+
+
+def test_stop_hook_ends_the_resources_and_runs_no_close_hook(tmp_path: Path) -> None:
+    with WorkerProcess(tmp_path, WITH_A_RESOURCE) as worker, worker.lane() as lane:
+        assert "session_stop" in worker.describe().capabilities
+        value(lane, "take", session="s")
+        value(lane, "snakepit.session.stop", session="s")
+        assert value(lane, "ended") == ["cart"]

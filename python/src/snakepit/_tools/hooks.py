@@ -67,6 +67,8 @@ RESTORE: Final = _hook("restore", _restored, "saved")
 SAVE: Final = _hook("save", _bare)
 CLOSE: Final = _hook("close", _closed, "moved")
 HOOKS: Final = (OPEN, RESTORE, SAVE, CLOSE)
+STOP: Final = _hook("stop", _bare)
+"""Ends a session's resources when the host stops. It's the SDK's own: no adapter has a method."""
 
 
 def find(adapter: object, base: type) -> Iterator[tuple[Hook, Callable[..., Any], bool]]:

@@ -163,12 +163,13 @@ def hook_tool(hook: Hook, function: Callable[..., Any], *, is_async: bool) -> To
     )
 
 
-def with_session_end(toolbox: Toolbox, end: Callable[[str], object]) -> Toolbox:
+def with_session_end(toolbox: Toolbox, end: Callable[[str], object], *more: Hook) -> Toolbox:
     """Adds hooks that call end with a session's id when the session leaves the worker.
 
     They also call it when a session arrives, in case the hook for its last departure was lost.
+    more are further hooks that call it.
     """
-    hooks = OPEN, RESTORE, CLOSE
+    hooks = OPEN, RESTORE, CLOSE, *more
     tools = {h.tool: _ending(h, toolbox.hooks.get(h.tool), end) for h in hooks}
     capabilities = dict.fromkeys((*toolbox.capabilities, *(h.capability for h in hooks)))
     return replace(toolbox, hooks=toolbox.hooks | tools, capabilities=tuple(capabilities))

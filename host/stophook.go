@@ -1,0 +1,52 @@
+package host
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+)
+
+// The stop hook ends a session's resources while the host can still store what they write. It isn't
+// the close hook: adapters rely on a save before a close with moved, and a stop saves nothing.
+const (
+	stopHook       = "snakepit.session.stop"
+	capableStop    = "session_stop"
+	minStopHookRun = 5 * time.Second // what the stop hooks have when calls have used up ShutdownTimeout
+)
+
+// runStopHooks runs the stop hooks of all sessions, whose homes are about to end with the host.
+func (h *Host) runStopHooks(ctx context.Context, timeLeft time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, max(timeLeft, minStopHookRun))
+	defer cancel()
+	var homes sync.WaitGroup
+	for _, w := range h.Workers("") {
+		p, m := h.worker(w.ID)
+		if m == nil {
+			continue
+		}
+		if worker := m.Worker(); worker != nil && slices.Contains(worker.Description().Capabilities, capableStop) {
+			homes.Go(func() { h.runStopHooksOn(ctx, p, m) })
+		}
+	}
+	homes.Wait()
+}
+
+func (h *Host) runStopHooksOn(ctx context.Context, p *pool.Pool, m *pool.Member) {
+	for _, s := range h.sessions.AtHome(m) {
+		record := s.State().Record
+		if h.sessions.Owns(record) != nil || !s.TakeIfFree() {
+			continue // the session can't be written here, or its call is about to be cut short
+		}
+		hook := session.Hook{Name: stopHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local()}
+		_, err := h.runHook(ctx, hookRun{Hook: hook, pool: p, home: m})
+		s.PassUnused()
+		h.logNotTold(&session.CloseNotice{Session: record.ID, Home: m}, err)
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
