@@ -3,13 +3,12 @@
 import array
 import base64
 import datetime as dt
-from typing import Annotated, Any
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 import pandas as pd
 import polars as pl
-import pydantic
 import pytest
 
 from hinted import refusal, signature_of, take
@@ -262,23 +261,3 @@ def test_array_gets_the_dtype_that_loses_least(hint: Any, sent: Any, made: Any) 
 )
 def test_value_that_fits_no_dtype_of_the_hint_is_refused(scalar: Any, sent: object) -> None:
     assert refusal(npt.NDArray[scalar], sent).path == "$.x"
-
-
-def test_dtype_applies_after_a_validator() -> None:
-    hint = Annotated[FLOAT32, pydantic.BeforeValidator(np.asarray)]
-    assert take(hint, np.array([0.5])).dtype == take(hint, [0.5]).dtype == np.float32
-    assert refusal(hint, [1e300]).path == "$.x"
-
-
-def test_dtype_applies_in_the_fields_of_a_model() -> None:
-    class Inner(pydantic.BaseModel, arbitrary_types_allowed=True, frozen=True):
-        a: FLOAT32 | None
-
-    class Outer(pydantic.BaseModel, arbitrary_types_allowed=True):
-        inner: list[Inner]
-        named: dict[str, FLOAT32]
-
-    got = take(Outer, {"inner": [{"a": np.ones(1)}, {"a": None}], "named": {"k": np.ones(1)}})
-    assert got.inner[0].a.dtype == got.named["k"].dtype == np.float32
-    wrong = {"inner": [{"a": np.array([1e300])}], "named": {}}
-    assert refusal(Outer, wrong).path == "$.x.inner[0].a"

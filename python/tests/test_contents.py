@@ -131,21 +131,25 @@ def test_time_in_a_structured_array_stays_a_time():
     assert arrived(np.ma.array(value, mask=[(True, False)])) == [(None, 1)]
 
 
-class Holder(pydantic.BaseModel):
-    o: Any
-
-
-def test_container_in_a_model_arrives_as_it_does_outside():
-    looped = subclass(list, __iter__=lambda _: iter([2, 1]))([1])
-    assert arrived(Holder(o=looped)) == {"o": [2, 1]}
-    assert arrived(Holder(o={"k": [Holder(o=looped)]})) == {"o": {"k": [{"o": [2, 1]}]}}
-    assert arrived(pydantic.RootModel[Any](looped)) == [2, 1]
-    sparse = pytest.importorskip("scipy.sparse")
-    assert isinstance(decode(encode(Holder(o=sparse.dok_matrix(np.eye(2)))))["o"], Marker)
-
-
 def test_what_a_serializer_makes_of_a_container_stays():
     class Hidden(pydantic.BaseModel):
         o: Annotated[Any, pydantic.PlainSerializer(lambda _: ["*"])]
 
     assert arrived(Hidden(o=subclass(list, __iter__=lambda _: iter([2]))([1]))) == {"o": ["*"]}
+
+
+def test_excluded_field_below_a_container_in_a_model_stays_out():
+    @pydantic.dataclasses.dataclass
+    class User:
+        name: str
+        password: str = pydantic.Field(exclude=True)
+
+    class Sorted(dict):
+        def items(self):
+            return sorted(super().items())
+
+    class Team(pydantic.BaseModel):
+        users: Any
+
+    users = Sorted(b=User("b", "secret"), a=User("a", "secret"))
+    assert arrived(Team(users=users)) == {"users": {"a": {"name": "a"}, "b": {"name": "b"}}}

@@ -132,6 +132,17 @@ def money() -> Money:
     SET
     return Money()
 
+class Tax: ...
+
+@resource(scope="session")
+def tax() -> Tax:
+    SET
+    return Tax()
+
+@tool
+def with_both(tax: Tax, money: Money) -> int:
+    return decimal.getcontext().prec
+
 @tool
 def with_money(money: Money) -> int:
     before, decimal.getcontext().prec = decimal.getcontext().prec, 9
@@ -149,9 +160,11 @@ def without() -> int:
 def test_precision_of_a_sessions_resource_is_that_of_each_call_that_takes_it(monkeypatch, line):
     def precisions():
         with Harness(module_of(monkeypatch, PRECISION.replace("SET", line)), session="s") as tools:
-            return [tools.call(name) for name in ("with_money", "with_money", "without")]
+            return [
+                tools.call(name) for name in ("with_both", "with_money", "with_money", "without")
+            ]
 
-    assert contextvars.Context().run(precisions) == [5, 5, 20]
+    assert contextvars.Context().run(precisions) == [5, 5, 5, 20]
 
 
 def test_async_close_resets_what_async_setup_has_set():

@@ -81,7 +81,7 @@ class _Provider:
 class _Scope:
     objects: dict[Callable[..., Any], Any] = field(default_factory=dict)
     assigned: dict[Callable[..., Any], variables.Values] = field(default_factory=dict)
-    """The context variables that each resource has set."""
+    """The context variables that each resource of a session has set, itself or by its needs."""
     exits: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
     lock: threading.RLock = field(default_factory=threading.RLock)
 
@@ -198,7 +198,9 @@ class Resources:
         """Gives a function its resources at each call."""
 
         def call(*positional: Any, **named: Any) -> Any:
-            return function(*positional, **named | self._get_all(needs))
+            given = self._get_all(needs)
+            variables.assign(self._variables_of(needs))
+            return function(*positional, **named | given)
 
         async def call_async(*positional: Any, **named: Any) -> Any:
             if not all(p.function in self._scope_of(p).objects for p in needs.values()):
@@ -217,9 +219,15 @@ class Resources:
             with scope.lock:
                 if p.function not in scope.objects:
                     scope.objects[p.function] = self._enter(p, scope)
-        if p.scope == "session":  # calls start with the variables of the other scopes anyway
-            variables.assign(scope.assigned[p.function])
         return scope.objects[p.function]
+
+    def _variables_of(self, needs: Mapping[str, _Provider | None]) -> variables.Values:
+        """Gives what open resources of the session have set. Every call has that of the others."""
+        values: variables.Values = {}
+        for p in needs.values():
+            if p is not None and p.scope == "session":
+                values |= self._scope_of(p).assigned.get(p.function, {})
+        return values
 
     def _scope_of(self, p: _Provider) -> _Scope:
         if p.scope != "session":
@@ -232,6 +240,7 @@ class Resources:
         given = self._get_all(p.needs)
         new_variables = variables.snapshot()
         own = new_variables()
+        own.run(variables.assign, self._variables_of(p.needs))
         made = own.run(p.function, **given)
         value = made
         if _yields(p.function):
@@ -239,11 +248,10 @@ class Resources:
         elif inspect.iscoroutine(made):
             value = self._run(made, own)
         changed = variables.changed_in(own)
-        variables.assign(changed)
-        scope.assigned[p.function] = {}
-        for needed in filter(None, p.needs.values()):
-            scope.assigned[p.function] |= scope.assigned.get(needed.function, {})
-        scope.assigned[p.function] |= changed
+        if p.scope == "session":
+            scope.assigned[p.function] = changed
+        else:
+            variables.assign(changed)
         if _yields(p.function):
             own.run(running.set, None)
             # The exits are callbacks, so that the failure of one isn't raised inside of the others.

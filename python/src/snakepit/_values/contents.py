@@ -5,6 +5,7 @@ A subclass may keep its content outside the storage of its base, or in another o
 
 from __future__ import annotations
 
+import functools
 import itertools
 import sys
 from typing import TYPE_CHECKING, Any
@@ -80,13 +81,14 @@ def _pairs(value: Any) -> Iterable[Any]:
     return dict.items(value)
 
 
-def _method(kind: type, name: str) -> Any:
+@functools.lru_cache(maxsize=1024)
+def _method(kind: Any, name: str) -> Any:
     """Finds a method of a class, also behind a property or other data of the same name."""
     found = (vars(base).get(name) for base in kind.__mro__)
     return next(filter(callable, found), None)
 
 
-def _call(value: object, name: str) -> Iterable[Any]:
+def _call(value: Any, name: str) -> Iterable[Any]:
     """Calls a method of the value's class, which an attribute of the value may hide."""
     method = _method(type(value), name)
     if hasattr(method, "__get__"):
@@ -95,7 +97,7 @@ def _call(value: object, name: str) -> Iterable[Any]:
     return found
 
 
-def _overrides(value: object, base: type, name: str) -> bool:
+def _overrides(value: Any, base: Any, name: str) -> bool:
     return _method(type(value), name) is not _method(base, name)
 
 

@@ -26,7 +26,6 @@ from msgspec.msgpack import Ext
 from snakepit._values import codes
 from snakepit._values.codes import DTYPE_KINDS, KIND_OF_FORMAT, MAX_LISTED, encoder
 from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
-from snakepit._values.dumps import is_model, with_contents
 from snakepit._values.exact import NO_ENCODING, Unencodable, datetime_ext, time_ext
 
 if TYPE_CHECKING:
@@ -199,13 +198,6 @@ def _by_method(name: str) -> Callable[[Any], Any]:
         return getattr(value, name)() if callable(getattr(type(value), name, None)) else _NO
 
     return convert
-
-
-def _from_model(value: Any) -> Any:
-    if not callable(getattr(type(value), "model_dump", None)):
-        return _NO
-    dump = value.model_dump()
-    return with_contents(value, dump) if is_model(value) else dump
 
 
 def _from_subclass(value: Any) -> Any:
@@ -410,7 +402,7 @@ _CONVERSIONS: Final[tuple[Callable[[Any], Any], ...]] = (
     _from_attrs,
     _from_arrow,
     _from_polars,
-    _from_model,
+    _by_method("model_dump"),
     _from_namedtuple,
     _from_subclass,
     _from_abstract,

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
-from snakepit._tools.hints.dtypes import names_dtype, with_dtypes
 from snakepit._tools.hints.inapplicable import validator_of
 from snakepit._tools.hints.node import (
     Definitions,
@@ -132,17 +131,9 @@ class Validated(Node):
         elif type(value) is dict:
             value = self._with_bytes(value, tried)
         try:
-            made = self._validator.validate_python(value, **self._names)
+            return self._validator.validate_python(value, **self._names)
         except sys.modules["pydantic"].ValidationError as e:
             raise _misfit(e, value) from None
-        return with_dtypes(self, made) if self._misses_dtypes else made
-
-    @functools.cached_property
-    def _misses_dtypes(self) -> bool:
-        """Whether the hint has an array with a dtype that only pydantic gets to see."""
-        if self._base is None:
-            return names_dtype(self)
-        return self._raw and names_dtype(self._base)
 
     def _with_bytes(self, value: dict[Any, Any], tried: Tried) -> dict[Any, Any]:
         """Converts the fields whose JSON form pydantic reads as something else."""
