@@ -90,15 +90,17 @@ def _method(kind: Any, name: str) -> Any:
 
 def _call(value: Any, name: str) -> Iterable[Any]:
     """Calls a method of the value's class, which an attribute of the value may hide."""
-    method = _method(type(value), name)
+    kind: Any = type(value)
+    method = _method(kind, name)
     if hasattr(method, "__get__"):
-        method = method.__get__(value, type(value))
+        method = method.__get__(value, kind)
     found: Iterable[Any] = method()
     return found
 
 
 def _overrides(value: Any, base: Any, name: str) -> bool:
-    return _method(type(value), name) is not _method(base, name)
+    kind: Any = type(value)
+    return _method(kind, name) is not _method(base, name)
 
 
 def _listed(items: Iterable[Any], length: int) -> list[Any]:
