@@ -120,8 +120,8 @@ def test_refused_result_leaves_no_references(monkeypatch):
 
 def test_long_iterator_is_refused_and_can_be_read_in_parts(monkeypatch):
     monkeypatch.setattr(library_module, "MAX_LISTED", 3)
-    with library("itertools", session="ann") as tools:
-        letters = tools.call("chain", args=["abcde"])
+    with library("heapq", session="ann") as tools:
+        letters = tools.call("merge", iterables=["abcde"])
         for _ in range(2):
             with pytest.raises(errors.InvalidResultError, match="more than 3 items"):
                 tools.call("ref.get", ref=letters)
