@@ -16,7 +16,8 @@ import pytest
 from hinted import signature_of
 from snakepit import _values, errors
 from snakepit._tools import check as _check
-from snakepit._tools import signature as _signature
+from snakepit._tools import reading
+from snakepit._tools.signature import Signature
 
 FIVE = msgspec.Raw(b"\xdb\x00\x00\x00\x015")
 runs: list[str] = []
@@ -27,7 +28,7 @@ def _no_runs() -> None:
     runs.clear()
 
 
-def bind(signature: _signature.Signature, **sent: Any) -> dict[str, Any]:
+def bind(signature: Signature, **sent: Any) -> dict[str, Any]:
     payload = msgspec.msgpack.encode(sent)
     return signature.bind(_values.decode(payload), payload)[1]
 
@@ -63,7 +64,7 @@ def noted(value: Any) -> Any:
 def test_user_code_runs_once_beside_and_around_a_quoted_number(kind: Any) -> None:
     def f(m: kind, number: int) -> None: ...
 
-    signature = _signature.read("f", f)
+    signature = reading.read("f", f)
     plain = bind(signature, m={"n": [2], "id": 5}, number=5)
     for inner, outer in [(5, FIVE), (FIVE, 5), (FIVE, FIVE)]:
         runs.clear()
@@ -174,8 +175,8 @@ def test_quoted_numbers_fill_further_arguments() -> None:
     def plain(a: int, **more: int) -> None: ...
     def checked(a: int, **more: Marked) -> None: ...
 
-    assert bind(_signature.read("f", plain), a=FIVE, b=FIVE) == {"a": 5, "b": 5}
-    got = bind(_signature.read("f", checked), a=FIVE, b={"n": [], "id": FIVE})
+    assert bind(reading.read("f", plain), a=FIVE, b=FIVE) == {"a": 5, "b": 5}
+    got = bind(reading.read("f", checked), a=FIVE, b={"n": [], "id": FIVE})
     assert (got["a"], got["b"].id, runs) == (5, 5, ["mark"])
 
 

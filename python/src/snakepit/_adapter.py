@@ -8,15 +8,14 @@ from __future__ import annotations
 
 import contextvars
 import inspect
-from types import MethodType, ModuleType
-from typing import TYPE_CHECKING, Any
+from types import ModuleType
+from typing import TYPE_CHECKING
 
 from snakepit._api.adapter import Adapter
-from snakepit._api.tool import definition_of
-from snakepit._tools import adapterargs, collection, hooks, signature, variables
+from snakepit._tools import adapterargs, collection, hooks, marked, variables
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Mapping
 
     from snakepit._tools.toolbox import Toolbox
     from snakepit._tools.toolloop import ToolLoop
@@ -28,24 +27,14 @@ def read_ahead(found: object) -> None:
     A forkserver does this once for all its workers.
     """
     if isinstance(found, ModuleType):
-        for function in collection.own_functions(found):
-            _read_ahead(function, None)
-    elif inspect.isfunction(found):
-        _read_ahead(found, None)
+        collection.read_ahead(marked.in_module(found), None)
+    elif (function := marked.function(found)) is not None:
+        collection.read_ahead([function], None)
     kinds = collection.own_adapters(found) if isinstance(found, ModuleType) else [found]
     for kind in kinds:
         if isinstance(kind, type):
             hooks.read_ahead(kind, Adapter)
-            for attribute, _ in collection.definitions_of(kind):
-                static: object = inspect.getattr_static(kind, attribute)
-                if inspect.isfunction(static):  # a method of each instance
-                    _read_ahead(MethodType(static, object()), kind)
-
-
-def _read_ahead(function: Callable[..., Any], owner: type | None) -> None:
-    definition = definition_of(getattr(function, "__func__", function))
-    if definition is not None:
-        signature.read_ahead(definition.name, function, owner)
+            collection.read_ahead(marked.in_class(kind), kind)
 
 
 def collect(source: object, arguments: Mapping[str, object] | None = None) -> Toolbox:

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Final
 
 from snakepit._adapter import collect
 from snakepit._api.tool import Definition, DefinitionError, definitions_in
-from snakepit._tools import adapterargs, check, childmain
-from snakepit._tools.collection import own_adapters, own_functions
+from snakepit._tools import adapterargs, check, childmain, marked
+from snakepit._tools.collection import own_adapters
 from snakepit._tools.toolbox import MAX_SLOTS, Toolbox
 
 if TYPE_CHECKING:
@@ -132,7 +132,7 @@ def package(target: str) -> str:
 
 def _no_such_name(module: ModuleType, name: str) -> str:
     names = [c.__name__ for c in own_adapters(module)]
-    names += [f.__name__ for f in own_functions(module)]
+    names += [m.attribute for m in marked.in_module(module)]
     hint = check.suggest(name, names)
     has = f"it has {', '.join(sorted(names)[:16])}" if names else "it has no tools at all"
     text = f"{module.__name__} has no {name!r}; {has}"

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import inspect
 import re
-from dataclasses import dataclass, replace
+import sys
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar, cast, get_args, overload
 
+from snakepit._api import layers
+from snakepit._api.origin import keep_local_names, origin_of
 from snakepit._api.pickling import pickled_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from types import FrameType
 
 Cancel: TypeAlias = Literal["interrupt", "cooperative", "kill"]
 """How a tool is stopped: by an exception, by a flag that it checks, or by killing its process."""
@@ -23,6 +27,9 @@ RESERVED: Final = "snakepit."
 """The prefix of the host's and the SDK's own tool names."""
 _MAX_DESCRIPTION: Final = 4096
 _MAX_TIMEOUT: Final = 100 * 365 * 24 * 3600.0
+_MAX_REMEMBERED: Final = 4096  # bounds the records of functions that are made in a loop
+
+_attributes: Final[set[str]] = set()
 
 
 @pickled_in("snakepit._tool")
@@ -47,6 +54,19 @@ class Definition:
     cache: int = 0
     ttl: float = _MAX_TIMEOUT
     in_place: bool = False
+    origin: Any = field(default=None, compare=False, repr=False)
+    """The function below all decorators."""
+    is_described: bool = False
+    """The description is the decorator's argument, not the docstring."""
+
+    @property
+    def attribute(self) -> str:
+        """The name under which the function was defined."""
+        return getattr(self.origin, "__name__", self.name)
+
+    def described_as(self, text: str) -> Definition:
+        """Gives the definition with another description, cut to what a host takes."""
+        return replace(self, description=text.encode()[:_MAX_DESCRIPTION].decode(errors="ignore"))
 
 
 @overload
@@ -88,7 +108,8 @@ def tool(
 
     Its parameters become the tool's arguments, checked against their type hints before it runs. It
     may be ``def`` or ``async def``; a tool that yields streams. A parameter with the hint
-    ``Context`` gets the call, one with the hint ``Input[T]`` the caller's chunks::
+    ``Context`` gets the call, one with the hint ``Input[T]`` the caller's chunks. Other decorators
+    may stand above and below it, and a call runs all of them::
 
         @tool
         def add(a: int, b: int = 1) -> int: ...
@@ -120,7 +141,15 @@ def tool(
     """
 
     def mark(function: F) -> F:
-        definition = _define(function, name, description, idempotent, cancel, timeout=timeout)
+        if not layers.is_layer(function) or isinstance(function, property):
+            kind = type(function).__name__
+            msg = f"@tool goes on a function, above its def, not on a {kind}"
+            raise DefinitionError(msg)
+        frame = _authors_frame()
+        origin = origin_of(function, frame, needs_name=name is None)
+        keep_local_names(origin, frame)
+        named = _named_layer(function, origin)
+        definition = _define(named, name, description, idempotent, cancel, timeout=timeout)
         definition = replace(
             definition,
             batch=_count(definition, "batch", batch, 512),
@@ -128,12 +157,39 @@ def tool(
             cache=_count(definition, "cache", cache, 1_000_000),
             ttl=_MAX_TIMEOUT if ttl is None else _seconds(definition, "ttl", ttl),
             in_place=bool(in_place),
+            origin=origin,
         )
-        setattr(function, MARK, definition)
+        _set_mark(function, definition)
         _remember(function, definition)
         return function
 
     return mark if function is None else mark(function)
+
+
+def _authors_frame() -> FrameType:
+    frame = sys._getframe(1)  # noqa: SLF001  the documented way
+    while frame.f_globals is globals() and frame.f_back is not None:
+        frame = frame.f_back
+    return frame
+
+
+def _named_layer(function: Any, origin: Any) -> Any:
+    """Gives the layer that has the tool's name and docstring."""
+    declared = layers.layers_of(function)
+    if declared[-1] is not origin:
+        return origin
+    return next((layer for layer in declared if inspect.isfunction(layer)), origin)
+
+
+def _set_mark(function: Any, definition: Definition) -> None:
+    while type(function) in (staticmethod, classmethod):
+        function = function.__func__
+    try:
+        setattr(function, MARK, definition)
+    except AttributeError:
+        kind = type(function).__name__
+        msg = f"tool {definition.name!r}: @tool can't mark a {kind}; put it on a def that calls it"
+        raise DefinitionError(msg) from None
 
 
 def _define(
@@ -145,9 +201,8 @@ def _define(
     *,
     timeout: float | None,
 ) -> Definition:
-    if not inspect.isfunction(function):
-        kind = type(function).__name__
-        msg = f"@tool goes on a function, directly above its def, not on a {kind}"
+    if name is None and not hasattr(function, "__name__"):
+        msg = f'a {type(function).__name__} has no name: give it one, as in tool(name="…")'
         raise DefinitionError(msg)
     name = function.__name__ if name is None else name
     if not NAME.fullmatch(name):
@@ -165,17 +220,19 @@ def _define(
     if timeout is not None and not _is_timeout(timeout):
         msg = f"tool {name!r}: timeout is a number of seconds above 0, not {timeout!r}"
         raise DefinitionError(msg)
-    if description is None:
-        description = inspect.getdoc(function) or ""
-    code = function.__code__
-    return Definition(
+    code = getattr(function, "__code__", None)
+    definition = Definition(
         name=name,
-        description=description.encode()[:_MAX_DESCRIPTION].decode(errors="ignore"),
+        description="",
         idempotent=idempotent,
         cancel=cancel,
         timeout=timeout,
-        place=(code.co_filename, code.co_firstlineno),
+        place=("", 0) if code is None else (code.co_filename, code.co_firstlineno),
+        is_described=description is not None,
     )
+    if description is None:
+        description = inspect.getdoc(function) or ""
+    return definition.described_as(description)
 
 
 def _count(tool: Definition, option: str, value: object, most: int) -> int:
@@ -199,20 +256,51 @@ def _is_timeout(value: object) -> bool:
 
 
 def _remember(function: Callable[..., Any], definition: Definition) -> None:
-    """Records a definition in its module, since a second function of that name would hide it."""
-    namespace: dict[str, Any] = function.__globals__
-    seen: list[tuple[Definition, str]] = namespace.setdefault("__snakepit_tools__", [])
-    if len(seen) < 4096:  # bounds the list for functions that are made in a loop
-        seen.append((definition, function.__qualname__))
+    """Records a definition in its module, since a decorator or a second function may hide it."""
+    _attributes.add(definition.attribute)
+    if inspect.isfunction(function):
+        seen = function.__globals__.setdefault("__snakepit_tools__", [])
+        if len(seen) < _MAX_REMEMBERED:
+            seen.append((definition, function.__qualname__))
+    origin = definition.origin
+    if inspect.isfunction(origin):
+        marked = origin.__globals__.setdefault("__snakepit_marked__", {})
+        if len(marked) < _MAX_REMEMBERED:
+            marked[origin.__qualname__, definition.name] = definition
+
+
+def may_be_marked(attribute: str) -> bool:
+    """Reports whether any tool was defined under a name."""
+    return attribute in _attributes
 
 
 def definition_of(value: object) -> Definition | None:
-    """Gives a tool's Definition; None for anything else."""
+    """Gives the Definition of what has the mark, or a copy of it; None for anything else."""
     function: Any = value
-    if type(value) in (staticmethod, classmethod):
+    while type(function) in (staticmethod, classmethod):
         function = function.__func__
-    found = getattr(function, MARK, None) if inspect.isfunction(function) else None
+    if not layers.is_layer(function):
+        return None
+    if inspect.isfunction(function):
+        found = getattr(function, MARK, None)
+    else:
+        found = _own_attributes(function).get(MARK)
     return found if isinstance(found, Definition) else None
+
+
+def _own_attributes(value: object) -> dict[str, Any]:
+    """Reads an object without its ``__getattr__``, which may answer to every name."""
+    try:
+        found: dict[str, Any] = object.__getattribute__(value, "__dict__")
+    except Exception:  # noqa: BLE001  a proxy may have no object yet
+        return {}
+    return found
+
+
+def marked_in(namespace: dict[str, Any]) -> dict[tuple[str, str], Definition]:
+    """Gives the tools whose ``def`` is in a module, by its qualified name and the tool's name."""
+    found: dict[tuple[str, str], Definition] = namespace.get("__snakepit_marked__", {})
+    return found
 
 
 def definitions_in(namespace: dict[str, Any]) -> list[tuple[Definition, str]]:

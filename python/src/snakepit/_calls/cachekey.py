@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import os
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -10,14 +11,13 @@ import msgspec
 from snakepit._values.codec import JSON
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Mapping
+    from collections.abc import Container, Iterable, Mapping
 
     from snakepit._calls.request import Request
     from snakepit._tools.signature import Signature
 
 # These differ from call to call with the trace, and with whether it is sampled.
 _TRACE_CONTEXT: Final = ("traceparent", "tracestate", "snakepit-spans")
-_SIMPLE: Final = (bool, int, float, str, type(None))
 _split_msgpack: Final = msgspec.msgpack.Decoder(dict[str, msgspec.Raw]).decode
 _split_json: Final = msgspec.json.Decoder(dict[str, msgspec.Raw]).decode
 _encode: Final = msgspec.msgpack.encode
@@ -47,17 +47,23 @@ class CacheKeys:
 
 
 def arguments_digest(
-    request: Request, payload: bytes | memoryview, signature: Signature, named: Mapping[str, Any]
+    request: Request,
+    payload: bytes | memoryview,
+    signature: Signature,
+    positional: list[Any],
+    named: Mapping[str, Any],
 ) -> bytes:
     """Hashes the arguments as they arrived.
 
     The order of the parameters doesn't count, and neither does an argument that gives its parameter
-    the default. The order of the arguments of ``**kwargs`` counts, since the tool sees it.
+    the default. The order of the arguments of ``**kwargs`` counts, since the tool sees it. So
+    does a default that a factory has made for this call.
 
     Args:
         request: the call.
         payload: its encoded arguments, which fit the signature.
         signature: the tool's signature.
+        positional: what the tool gets for its positional-only parameters.
         named: what the tool gets for its named parameters.
     """
     split = _split_json if request.codec is JSON else _split_msgpack
@@ -65,22 +71,34 @@ def arguments_digest(
         given = split(payload) if payload else {}
     except (msgspec.DecodeError, UnicodeDecodeError):  # a name isn't UTF-8
         return hashlib.sha256(b"whole" + payload).digest()
-    defaults = _simple_defaults(signature)
-    names = [name for name in signature.checkers if name in given]
-    names += [name for name in given if name not in signature.checkers]
+    defaults = signature.defaults
+    keys = [key for key in signature.checkers if key in given]
+    keys += [key for key in given if key not in signature.checkers]
     digest = hashlib.sha256()
-    for name in names:
-        if name in defaults and name in named and _is_same(named[name], defaults[name]):
+    for key in keys:
+        name = signature.renamed.get(key, key)
+        if key in defaults and name in named and _is_same(named[name], defaults[key]):
             continue
-        digest.update(_encode((name, len(given[name]))))
-        digest.update(given[name])
+        digest.update(_encode((key, len(given[key]))))
+        digest.update(given[key])
+    if signature.factories:
+        digest.update(_made_defaults(signature, given, positional, named))
     return digest.digest()
 
 
-def _simple_defaults(signature: Signature) -> dict[str, object]:
-    fields, defaults = signature.struct.__struct_fields__, signature.struct.__struct_defaults__
-    by_name = zip(reversed(fields), reversed(defaults), strict=False)  # the first fields lack one
-    return {name: default for name, default in by_name if type(default) in _SIMPLE}
+def _made_defaults(
+    signature: Signature, given: Iterable[str], positional: list[Any], named: Mapping[str, Any]
+) -> bytes:
+    """Encodes the defaults that factories have made, such as the time or a new id."""
+    import pickle  # noqa: PLC0415  other workers start without it
+
+    keys = (signature.synonyms.get(key, key) for key in given)
+    filled = {signature.renamed.get(key, key) for key in keys}
+    values = {**dict(zip(signature.positional, positional, strict=True)), **named}
+    try:
+        return pickle.dumps([values[name] for name in signature.factories if name not in filled])
+    except Exception:  # noqa: BLE001  the values' own methods may raise
+        return os.urandom(16)  # nothing shows that another call has the same values
 
 
 def _is_same(value: object, default: object) -> bool:

@@ -274,7 +274,7 @@ class Call:
         request.payload = b""  # it may be large, and the call lives until a garbage collection
         positional, named = signature.bind(given, payload)
         if self.tool.cache is not None and isinstance(context, WatchedContext):
-            arguments = arguments_digest(request, payload, signature, named)
+            arguments = arguments_digest(request, payload, signature, positional, named)
             keys = CacheKeys(request, arguments, strict=self.strict)
             self.cached = CachedRun(self.tool.cache, keys, context)
             if signature.context:  # such a tool has results for each session, read or not

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
 from snakepit._api.tool import DefinitionError
-from snakepit._tools import signature as signatures
+from snakepit._tools.reading import read
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -47,11 +47,8 @@ def make(kind: type, given: Mapping[str, object]) -> Any:
     constructor: Any = inspect.getattr_static(kind, "__init__")
     if constructor is object.__init__:
         refuse(given, name)
-    signature = signatures.read(name, MethodType(constructor, object()), kind)
-    chosen = {
-        key: _chosen(value, signature.checkers.get(key) or signature.extra, key)
-        for key, value in given.items()
-    }
+    signature = read(name, MethodType(constructor, object()), kind)
+    chosen = {key: _chosen(value, signature.checker_of(key), key) for key, value in given.items()}
     try:
         positional, named = signature.bind(chosen)
     except errors.InvalidArgumentsError as e:

@@ -2,25 +2,35 @@
 
 from __future__ import annotations
 
+import contextlib
+import functools
 import inspect
 import logging
 from dataclasses import replace
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, Final, get_args
+from typing import TYPE_CHECKING, Final, get_args
 
+from snakepit._api import layers
 from snakepit._api.adapter import Adapter, Affinity
-from snakepit._api.tool import Definition, DefinitionError, definition_of
-from snakepit._tools import adapterargs, hooks
+from snakepit._api.tool import Definition, DefinitionError
+from snakepit._tools import adapterargs, hooks, marked, reading
 from snakepit._tools.resources import Resources
+from snakepit._tools.shape import Shape, shape_of
 from snakepit._tools.toolbox import MAX_SLOTS, Tool, Toolbox, hook_tool, make_tool, with_session_end
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
+    from snakepit._tools.marked import Marked
+    from snakepit._tools.signature import Signature
 
 _AFFINITIES: Final = get_args(Affinity)
 
 _logger: Final = logging.getLogger("snakepit")
+
+# The keys are the tool's name, the id of the marked value, and its class. An entry holds the value,
+# so that the id stays its own.
+_ahead: Final[dict[tuple[str, int, type | None], tuple[Marked, Shape, Signature]]] = {}
 
 
 def toolbox_of(source: object, arguments: Mapping[str, object]) -> Toolbox:
@@ -41,9 +51,9 @@ def elixir_adapter(source: object) -> type | None:
     """Finds a class that was written for the Elixir project, if source has no tool of this SDK."""
     kind = source
     if isinstance(source, ModuleType):
-        classes = [] if any(own_functions(source)) else own_adapters(source)
+        classes = [] if marked.in_module(source) else own_adapters(source)
         kind = classes[0] if len(classes) == 1 else None
-    if isinstance(kind, type) and _is_for_elixir(kind) and not any(definitions_of(kind)):
+    if isinstance(kind, type) and _is_for_elixir(kind) and not marked.in_class(kind):
         return kind
     return None
 
@@ -56,13 +66,23 @@ def _collect(source: object, given: Mapping[str, object], resources: Resources) 
     if isinstance(source, ModuleType):
         return _collect_module(source, given, resources)
     if isinstance(source, type):
-        adapter = adapterargs.make(source, given)
-        return _toolbox(source.__qualname__, _tools_of_instance(adapter, resources), adapter)
+        return _collect_instance(source.__qualname__, adapterargs.make(source, given), resources)
     adapterargs.refuse(given, getattr(source, "__name__", type(source).__qualname__))
+    function = marked.function(source)
+    if function is not None:
+        tools = _Tools(resources)
+        tools.add([function], None)
+        return _toolbox(getattr(source, "__name__", function.attribute), tools, None)
     if inspect.isfunction(source):
-        return _toolbox(source.__name__, [_tool_of(source, None, resources)], None)
-    adapter = source
-    return _toolbox(type(adapter).__qualname__, _tools_of_instance(adapter, resources), adapter)
+        msg = f"{source.__name__} isn't a tool: put @tool above its def"
+        raise DefinitionError(msg)
+    return _collect_instance(type(source).__qualname__, source, resources)
+
+
+def _collect_instance(name: str, adapter: object, resources: Resources) -> Toolbox:
+    tools = _Tools(resources)
+    tools.add_methods(adapter)
+    return _toolbox(name, tools, adapter)
 
 
 def _collect_module(
@@ -74,73 +94,141 @@ def _collect_module(
         name = classes[0].__name__
         msg = f"{module.__name__} has several adapters ({names}): name one, as in FILE:{name}"
         raise DefinitionError(msg)
-    functions = [_tool_of(f, None, resources) for f in own_functions(module)]
+    tools = _Tools(resources)
+    functions = marked.in_module(module)
+    tools.add(functions, None)
     if not classes:
         adapterargs.refuse(given, module.__name__)
-        return _toolbox(module.__name__, functions, None)
+        tools.report_lost(marked.lost_in_module(module, functions, None))
+        return _toolbox(module.__name__, tools, None)
     adapter = adapterargs.make(classes[0], given)
-    tools = [*_tools_of_instance(adapter, resources), *functions]
+    methods = tools.add_methods(adapter)
+    tools.report_lost(marked.lost_in_module(module, [*functions, *methods], classes[0]))
     return _toolbox(classes[0].__qualname__, tools, adapter)
 
 
 def own_adapters(module: ModuleType) -> list[type]:
     """Lists the adapter classes that a module defines itself."""
     classes = (value for value in vars(module).values() if isinstance(value, type))
-    own = dict.fromkeys(kind for kind in classes if kind.__module__ == module.__name__)
-    found = [kind for kind in own if issubclass(kind, Adapter) or any(definitions_of(kind))]
-    if not found and not any(own_functions(module)):
-        found = [kind for kind in own if _is_for_elixir(kind)]
-    # A class from which another one in the module derives is a base, not the adapter.
+    own = {kind: marked.in_class(kind) for kind in classes if kind.__module__ == module.__name__}
+    functions = marked.in_module(module)
+    sure = [kind for kind in own if issubclass(kind, Adapter) or _has_direct(own[kind])]
+    found = _without_bases([kind for kind in own if kind in sure or own[kind]])
+    # A class whose tools are all wrapped or overrides never competes with another adapter.
+    if (sure and len(found) > 1) or (not sure and _has_direct(functions)):
+        return _without_bases(sure)
+    if not found and not functions:
+        return _without_bases([kind for kind in own if _is_for_elixir(kind)])
+    return found
+
+
+def _has_direct(found: list[Marked]) -> bool:
+    return any(m.is_direct for m in found)
+
+
+def _without_bases(found: list[type]) -> list[type]:
+    """Leaves out each class from which another one derives: it's a base, not the adapter."""
     return [c for c in found if not any(c is not d and issubclass(d, c) for d in found)]
 
 
-def own_functions(module: ModuleType) -> Iterator[Callable[..., Any]]:
-    """Gives each function in a module that is a tool."""
-    seen: set[int] = set()
-    for value in vars(module).values():
-        if inspect.isfunction(value) and id(value) not in seen and definition_of(value) is not None:
-            seen.add(id(value))  # a function may have two names in its module
-            yield value
+def read_ahead(found: Iterable[Marked], owner: type | None) -> None:
+    """Reads and keeps signatures for toolbox_of. An error is left for toolbox_of to raise."""
+    for m in found:
+        name = m.definition.name
+        with contextlib.suppress(DefinitionError):
+            shape = _shape_of(m, owner)
+            _ahead[name, id(m.value), owner] = m, shape, reading.signature_of(name, shape)
 
 
-def _tools_of_instance(adapter: object, resources: Resources) -> list[Tool]:
-    kind = type(adapter)
-    return [
-        _tool_of(getattr(adapter, attribute), kind, resources)
-        for attribute, _ in definitions_of(kind)
-    ]
-
-
-def definitions_of(kind: type) -> Iterator[tuple[str, Definition]]:
-    """Gives the name and the Definition of each attribute of a class that is a tool."""
-    for attribute in dir(kind):
-        try:
-            definition = definition_of(inspect.getattr_static(kind, attribute))
-        except AttributeError:
-            continue
-        if definition is not None:
-            yield attribute, definition
-
-
-def _tool_of(function: Callable[..., Any], owner: type | None, resources: Resources) -> Tool:
-    definition = definition_of(getattr(function, "__func__", function))
-    if definition is None:
-        name = getattr(function, "__name__", repr(function))
-        msg = f"{name} isn't a tool: put @tool above its def"
+def _shape_of(m: Marked, owner: type | None) -> Shape:
+    """Reads a tool as its module or its class has it."""
+    name = m.definition.name
+    if not layers.is_layer(m.value) or isinstance(m.value, property | functools.cached_property):
+        what = "None" if m.value is None else f"a {type(m.value).__name__}"
+        msg = f"{m.attribute} is {what} here, not a function"
         raise DefinitionError(msg)
-    return make_tool(definition, function, owner, resources)
-
-
-def _toolbox(name: str, tools: list[Tool], adapter: object | None) -> Toolbox:
-    if not tools:
-        msg = f"{name} has no tools: put @tool above the functions that are to be called"
+    binds = owner is not None and marked.binds(m.value)
+    origin = m.definition.origin if m.overridden is None else None
+    shape = shape_of(name, m.value, owner, origin, bound=int(binds))
+    if owner is not None and not binds and next(iter(shape.parameters), "") == "self":
+        kind = type(m.value).__name__
+        msg = f"its decorator {kind} has no __get__, so Python doesn't give the method its self"
         raise DefinitionError(msg)
-    named: dict[str, Tool] = {}
-    for t in tools:
-        other = named.setdefault(t.name, t)
-        if other is not t:
-            msg = f"two tools are named {t.name!r}: {_place(other)} and {_place(t)}"
+    return shape if m.overridden is None else shape.overriding(_shape_of(m.overridden, owner))
+
+
+class _Tools:
+    """Makes tools, and logs each that can't be served."""
+
+    def __init__(self, resources: Resources) -> None:
+        self._resources = resources
+        self._made: list[tuple[Marked, Tool]] = []
+        self.faults: list[str] = []
+
+    def add_methods(self, adapter: object) -> list[Marked]:
+        """Adds the tools of an instance, and gives their marks."""
+        found = marked.in_class(type(adapter))
+        self.add(found, adapter)
+        self.report_lost(marked.lost_in_class(type(adapter), found))
+        return found
+
+    def add(self, found: Iterable[Marked], adapter: object | None) -> None:
+        """Adds a module's functions, or with an adapter its methods."""
+        for m in found:
+            try:
+                self._made.append((m, self._make(m, adapter)))
+            except DefinitionError as e:
+                if m.is_direct:
+                    raise
+                # None is how a subclass takes a method away, so it's no mistake.
+                level = logging.WARNING if m.value is None else logging.ERROR
+                self._report(m.definition, str(e), level)
+
+    def _make(self, m: Marked, adapter: object | None) -> Tool:
+        owner = None if adapter is None else type(adapter)
+        ahead = _ahead.get((m.definition.name, id(m.value), owner))
+        shape, known = (_shape_of(m, owner), None) if ahead is None else ahead[1:]
+        function = m.value if adapter is None else getattr(adapter, m.attribute)
+        if not callable(function):
+            msg = f"{m.attribute} is a {type(function).__name__} here, not a function"
             raise DefinitionError(msg)
+        if m.attribute in getattr(adapter, "__dict__", ()):  # __init__ has wrapped the method
+            shape, known = shape_of(m.definition.name, function, owner).overriding(shape), None
+        return make_tool(m.definition, function, shape, self._resources, known)
+
+    def report_lost(self, lost: Iterable[marked.Lost]) -> None:
+        """Logs the marked functions that weren't found."""
+        for definition, why in lost:
+            self._report(definition, why, logging.ERROR)
+
+    def _report(self, definition: Definition, why: str, level: int) -> None:
+        self.faults.append(f"tool {definition.name!r} isn't served: {why}")
+        _logger.log(level, "%s", self.faults[-1])
+
+    def by_name(self) -> dict[str, Tool]:
+        """Gives the tools.
+
+        Raises:
+            DefinitionError: two functions that have the mark themselves have one name.
+        """
+        named: dict[str, tuple[Marked, Tool]] = {}
+        for m, made in sorted(self._made, key=lambda pair: not pair[0].is_direct):
+            other, _ = named.setdefault(made.name, (m, made))
+            if other is m:
+                continue
+            msg = f"two tools are named {made.name!r}: {_place(other)} and {_place(m)}"
+            if m.is_direct:
+                raise DefinitionError(msg)
+            self._report(m.definition, f"{msg}; only the first is", logging.ERROR)
+        return {name: made for name, (_, made) in named.items()}
+
+
+def _toolbox(name: str, tools: _Tools, adapter: object | None) -> Toolbox:
+    named = tools.by_name()
+    if not named:
+        advice = "; ".join(tools.faults) or "put @tool above the functions that are to be called"
+        msg = f"{name} has no tools: {advice}"
+        raise DefinitionError(msg)
     _refuse_generators(adapter)
     hook_tools = {} if adapter is None else dict(_hooks_of(adapter))
     return Toolbox(
@@ -169,10 +257,9 @@ def _hooks_of(adapter: object) -> Iterator[tuple[str, Tool]]:
         yield hook.capability, hook_tool(hook, function, is_async=is_async)
 
 
-def _place(t: Tool) -> str:
-    definition = definition_of(getattr(t.function, "__func__", t.function))
-    where = f" (line {definition.place[1]})" if definition is not None else ""
-    return f"{getattr(t.function, '__qualname__', t.name)}{where}"
+def _place(m: Marked) -> str:
+    name = getattr(m.value, "__qualname__", m.attribute)
+    return f"{name} (line {m.definition.place[1]})"
 
 
 def _slots_of(name: str, adapter: object | None) -> int:

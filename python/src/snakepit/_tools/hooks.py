@@ -19,12 +19,13 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit import errors
 from snakepit._api.context import Context
 from snakepit._api.tool import RESERVED, DefinitionError, definition_of
-from snakepit._tools import signature
+from snakepit._tools import reading
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from snakepit._sessions.session import Session
+    from snakepit._tools.signature import Signature
 
 _PREFIX: Final = "on_session_"
 
@@ -140,9 +141,9 @@ def read_ahead(kind: type, base: type) -> None:
 
 
 @functools.cache
-def signature_of(hook: Hook, *, is_async: bool) -> signature.Signature:
+def signature_of(hook: Hook, *, is_async: bool) -> Signature:
     """Gives the signature of a hook as a tool."""
-    return replace(signature.read(hook.tool, hook.shape), is_async=is_async)
+    return replace(reading.read(hook.tool, hook.shape), is_async=is_async)
 
 
 def _run(hook: Hook, method: Callable[..., Any]) -> Callable[..., Any]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import functools
 import inspect
 import sys
 import threading
@@ -16,7 +17,9 @@ from snakepit import errors
 from snakepit._api.context import current, running
 from snakepit._api.tool import DefinitionError, F
 from snakepit._sessions.session import Session
-from snakepit._tools import signature, variables
+from snakepit._tools import variables
+from snakepit._tools.hints import unaliased
+from snakepit._tools.shape import shape_of
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
@@ -25,6 +28,7 @@ if TYPE_CHECKING:
 _MARK: Final = "__snakepit_resource__"
 # A resource can use resources of its own scope, and of the scopes before it in this list.
 _SCOPES: Final = ("preload", "worker", "session")
+_CACHED: Final = type(functools.cache(len))
 
 
 @overload
@@ -62,6 +66,13 @@ def preload(function: F, /) -> F:
         raise DefinitionError(msg)
     setattr(function, _MARK, "preload")
     return function
+
+
+def _is_resource(name: str, value: Any) -> bool:
+    """Reports whether a name in a module stands for a resource, also below functools.cache."""
+    if inspect.isfunction(value):
+        return hasattr(value, _MARK)
+    return type(value) is _CACHED and hasattr(value, _MARK) and value.__name__ == name
 
 
 def _yields(function: Callable[..., Any]) -> bool:
@@ -119,7 +130,7 @@ class Resources:
         self._run: Callable[[Awaitable[Any], contextvars.Context], Any]
         module = sys.modules.get(getattr(source, "__module__", ""), source)
         names = getattr(source, "__globals__", None) or getattr(module, "__dict__", {})
-        self._add_all([f for f in names.values() if inspect.isfunction(f) and hasattr(f, _MARK)])
+        self._add_all([f for name, f in names.items() if _is_resource(name, f)])
 
     def _add_all(self, functions: list[Any]) -> None:
         left = list(dict.fromkeys(functions))
@@ -139,7 +150,11 @@ class Resources:
     def _add(self, function: Callable[..., Any]) -> bool:
         """Adds a resource, unless it needs one that isn't known yet."""
         name, scope = function.__name__, getattr(function, _MARK)
-        hints = signature.hints_of(name, function, None)
+        shape = shape_of(name, function, None)
+        for _, why in shape.unresolved:
+            msg = f"resource {name}: a type hint can't be resolved: {why}"
+            raise DefinitionError(msg)
+        hints = shape.hints
         kind = hints.pop("return", None)
         if _yields(function):
             kind = next(iter(get_args(kind)), None)  # the T of Iterator[T]
@@ -165,7 +180,8 @@ class Resources:
     def needed(self, hints: Mapping[str, Any]) -> dict[str, _Provider]:
         """Picks the parameters that get a resource."""
         given = [(name, hint) for name, hint in hints.items() if name != "return"]
-        return {name: p for name, hint in given for p in self._providers if p.kind == hint}
+        providers = self._providers
+        return {n: p for n, hint in given for p in providers if p.kind in (hint, unaliased(hint))}
 
     def has_sessions(self) -> bool:
         """Tells whether sessions have objects."""

@@ -12,8 +12,9 @@ from types import UnionType
 from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
 
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
-from snakepit._tools import signature as signatures
+from snakepit._tools import calling, reading
 from snakepit._tools.cache import Cache
+from snakepit._tools.hints import unaliased
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
 from snakepit._tools.resources import Resources
 from snakepit._tools.tothread import to_thread
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._api.context import Context
+    from snakepit._tools.shape import Shape
+    from snakepit._tools.signature import Signature
 
 MAX_SLOTS: Final = 1024
 
@@ -37,7 +40,7 @@ class Tool:
     idempotent: bool
     cancel: Cancel
     function: Callable[..., Any]
-    signature: signatures.Signature
+    signature: Signature
     timeout: float | None = None
     """How many seconds a run may take; None for as long as its caller allows."""
     batch: int = 0
@@ -87,21 +90,33 @@ class Toolbox:
 
 
 def make_tool(
-    d: Definition, function: Callable[..., Any], owner: type | None, resources: Resources
+    d: Definition,
+    function: Callable[..., Any],
+    shape: Shape,
+    resources: Resources,
+    known: Signature | None = None,
 ) -> Tool:
     """Makes a tool with its resources, its batches and its cache.
+
+    Args:
+        d: the decorator's arguments.
+        function: what a call runs.
+        shape: that of the function.
+        resources: those of the adapter.
+        known: the Signature of the shape, if it was read ahead.
 
     Raises:
         DefinitionError: the function doesn't fit them.
     """
-    hints: dict[str, Any] = {}
-    if resources or d.batch or d.in_place:
-        hints = signatures.hints_of(d.name, function, owner)
+    hints = shape.hints
     needs = resources.needed(hints)
     if d.batch:
         hints = {name: _item(d, name, hint) for name, hint in hints.items() if name not in needs}
-    shape = signatures.reshaped(function, hints, needs) if needs or d.batch else function
-    s = signatures.read(d.name, shape, owner)
+        shape = replace(shape, left_out=frozenset())  # each call has an item in each list
+    if known is None or needs or d.batch:
+        s = reading.signature_of(d.name, shape.reshaped(hints, needs))
+    else:
+        s = known
     _warn_of_hints(s)
     in_session = any(p.scope == "session" for p in needs.values())
     if (d.batch or d.cache) and (s.stream or s.input or in_session):
@@ -110,6 +125,7 @@ def make_tool(
     if d.batch and (d.cache or s.positional or s.extra or not s.checkers):
         msg = f"tool {d.name!r}: a batch needs named parameters, and doesn't go with cache"
         raise DefinitionError(msg)
+    function = calling.adapted(function, shape, s)
     if needs:
         function = resources.inject(function, needs, is_async=s.is_async)
     if d.batch:
@@ -122,7 +138,7 @@ def make_tool(
     return replace(made, views=_views(d, hints)) if d.in_place else made
 
 
-def _warn_of_hints(signature: signatures.Signature) -> None:
+def _warn_of_hints(signature: Signature) -> None:
     if signature.unfillable is not None:
         _logger.error("tool %r %s", signature.name, signature.unfillable.text())
     for sentence in signature.ignored:
@@ -143,8 +159,10 @@ def _is_view(hint: Any) -> bool:
 
 
 def _item(d: Definition, name: str, hint: Any) -> Any:
-    if signatures.is_context(hint):
+    if reading.is_context(hint):
         return hint
+    if get_origin(unaliased(hint)) in (list, Sequence):
+        hint = unaliased(hint)
     if (get_origin(hint) or hint) not in (list, Sequence) and name != "return":
         msg = f"tool {d.name!r}: in a batch {name!r} is a list, with an item for each call"
         raise DefinitionError(msg)
@@ -215,5 +233,5 @@ def _numbers_in(schema: dict[str, Any]) -> frozenset[str]:
 
 
 @functools.cache
-def _unchecked() -> signatures.Signature:
-    return signatures.read("unchecked", lambda **_named: None)
+def _unchecked() -> Signature:
+    return reading.read("unchecked", lambda **_named: None)

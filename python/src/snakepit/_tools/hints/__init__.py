@@ -6,8 +6,9 @@ that values have in JSON.
 """
 
 from snakepit._tools.hints.classes import Impossible
+from snakepit._tools.hints.declarations import MISSING, Declaration, declared
 from snakepit._tools.hints.docstrings import descriptions
-from snakepit._tools.hints.fields import MISSING
+from snakepit._tools.hints.models import checked_again
 from snakepit._tools.hints.node import (
     NOT_NATIVE,
     Definitions,
@@ -18,13 +19,14 @@ from snakepit._tools.hints.node import (
     msgspec_knows,
     reaches_user_code,
 )
-from snakepit._tools.hints.reader import Reader
+from snakepit._tools.hints.reader import Reader, unaliased
 from snakepit._tools.hints.records import describe
 from snakepit._tools.hints.unquoting import readings
 
 __all__ = [
     "MISSING",
     "NOT_NATIVE",
+    "Declaration",
     "Definitions",
     "HintError",
     "Impossible",
@@ -32,9 +34,12 @@ __all__ = [
     "Node",
     "Reader",
     "as_it_is",
+    "checked_again",
+    "declared",
     "describe",
     "descriptions",
     "msgspec_knows",
     "reaches_user_code",
     "readings",
+    "unaliased",
 ]

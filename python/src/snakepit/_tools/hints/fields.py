@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import dataclasses
+import sys
 import typing
 from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 
 import msgspec
 import typing_extensions
 
+from snakepit._tools.hints import names
+from snakepit._tools.hints.declarations import MISSING, Declaration, declared, is_declaration
 from snakepit._tools.hints.node import HintError, Node
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
-
-MISSING: Final = object()
 
 
 class Field(msgspec.Struct):
@@ -26,6 +27,13 @@ class Field(msgspec.Struct):
     node: Node
     default: Any = MISSING
     required: bool = True
+    declaration: Declaration | None = None
+    """What a pydantic Field says of its default or aliases, which the class itself doesn't know."""
+
+    @property
+    def aliases(self) -> tuple[str, ...]:
+        """The names that callers may use besides key."""
+        return () if self.declaration is None else self.declaration.aliases
 
 
 def is_record(kind: Any) -> bool:
@@ -39,25 +47,41 @@ def is_record(kind: Any) -> bool:
     )
 
 
-def read_fields(hint: Any, read: Callable[[Any], Node]) -> Iterator[Field]:
+def read_fields(
+    hint: Any,
+    read: Callable[[Any], Node],
+    local_names: Mapping[str, Any],
+    ignore: Callable[[str], None],
+) -> Iterator[Field]:
     """Gives the fields of a class.
 
     Args:
         hint: the class, or a generic one with its arguments.
         read: reads the hint of a field.
+        local_names: further names that its hints may use.
+        ignore: is called for each part of a field that is left out.
 
     Raises:
         HintError: a name in a hint is unknown.
     """
     kind: Any = get_origin(hint) or hint
     try:
-        hints = field_hints(hint)
-    except (NameError, TypeError, SyntaxError, AttributeError) as e:
+        hints = field_hints(hint, local_names, ignore)
+    except names.ERRORS as e:
         msg = f"the hints of {kind.__name__} can't be resolved: {e}"
         raise HintError(msg) from None
     for name, key, default, required in _declared(kind, hints):
-        node = read(unwrapped(hints.get(name, Any)))
-        yield Field(name, key, node, MISSING if required else default, required)
+        shown = MISSING if required else default
+        found = declared(unwrapped(hints.get(name, Any)), shown)
+        for why in filter(None, (*found.ignored, found.refusal)):
+            ignore(f"the field {name}: {why}")
+        node = read(found.hint)
+        if found.plain:
+            yield Field(name, key, node, shown, required)
+        elif not required and not is_declaration(default):  # the class's own default counts
+            yield Field(name, key, node, shown, required, Declaration(Any, aliases=found.aliases))
+        else:
+            yield Field(name, key, node, found.default, found.required, found)
 
 
 def _declared(kind: Any, hints: Mapping[str, Any]) -> Iterable[tuple[str, str, Any, bool]]:
@@ -105,13 +129,32 @@ def unwrapped(hint: Any) -> Any:
     return hint
 
 
-def field_hints(hint: Any) -> dict[str, Any]:
+def field_hints(
+    hint: Any, local_names: Mapping[str, Any], unknown: Callable[[str], None]
+) -> dict[str, Any]:
     """Gives the hints of a class's fields, with the arguments of a generic one put in."""
     kind: Any = get_origin(hint) or hint
-    resolved = typing_extensions.get_type_hints(kind, include_extras=True)
+    try:
+        resolved = typing_extensions.get_type_hints(kind, include_extras=True)
+    except NameError:
+        resolved = _hints_with_more_names(kind, local_names, unknown)
     found = dict(resolved)
     _put_in(kind, get_args(hint), resolved, found)
     return found
+
+
+def _hints_with_more_names(
+    kind: type, local_names: Mapping[str, Any], unknown: Callable[[str], None]
+) -> dict[str, Any]:
+    """Resolves hints that name local classes, or what only type checkers import."""
+    resolved = {}
+    for base in reversed(kind.__mro__):
+        module = getattr(sys.modules.get(base.__module__), "__dict__", {})
+        variables = {t.__name__: t for t in vars(base).get("__type_params__", ())}
+        scope = names.Names(module, variables, {base.__name__: base, **local_names, **vars(base)})
+        for name, written in vars(base).get("__annotations__", {}).items():
+            resolved[name] = scope.resolve(written, unknown)
+    return resolved
 
 
 def _put_in(

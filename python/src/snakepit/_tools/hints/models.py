@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import datetime as dt
 import functools
 import inspect
 import sys
@@ -22,6 +23,7 @@ from snakepit._tools.hints.node import (
     reachable,
     type_name,
 )
+from snakepit._tools.hints.unquoting import copied
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -74,6 +76,7 @@ class Validated(Node):
         self.described = any(getattr(m, "description", None) for m in get_args(hint)[1:])
         self._base = base
         self._raw = raw
+        self._strict = base is not None and _is_strict(get_args(hint)[1:])
         self.reads_text = base is not None and _reads_text(get_args(hint)[1:])
         self._adapter = _adapter(hint)
         self._validator = self._adapter
@@ -127,13 +130,22 @@ class Validated(Node):
         if self.holds(value):
             return value
         if self._base is not None:
-            value = value if self._raw else self._base.convert(value, tried)
+            value = self._for_pydantic(value, tried)
         elif type(value) is dict:
             value = self._with_bytes(value, tried)
         try:
             return self._validator.validate_python(value, **self._names)
         except sys.modules["pydantic"].ValidationError as e:
             raise _misfit(e, value) from None
+
+    def _for_pydantic(self, value: Any, tried: Tried) -> Any:
+        """Converts a value by the type without its constraints, as far as those allow."""
+        if self._base is None or self._raw:
+            return value
+        made = self._base.convert(value, tried)
+        # These are the conversions of numbers that pydantic's strict mode refuses in JSON too.
+        is_lax = isinstance(value, int | float) and type(made) in (int, dt.timedelta)
+        return value if self._strict and is_lax else made
 
     def _with_bytes(self, value: dict[Any, Any], tried: Tried) -> dict[Any, Any]:
         """Converts the fields whose JSON form pydantic reads as something else."""
@@ -194,6 +206,50 @@ class Validated(Node):
                 defs.schemas.update(more)
                 return dict(schema)
         return {"description": self.name}
+
+
+class CheckedAgain(Node):
+    """A hint whose validators validate_call runs too, so the function gets their input."""
+
+    def __init__(self, node: Node) -> None:
+        self.hint, self.name, self.described = node.hint, node.name, node.described
+        self._node = node
+
+    @override
+    def alternatives(self) -> Iterable[Node]:
+        return (self._node,)
+
+    @override
+    def parts(self) -> Iterable[Node]:
+        return (self._node,)
+
+    @override
+    def convert(self, value: Any, tried: Tried) -> Any:
+        node = self._node
+        node.convert(copied(value), tried)
+        if isinstance(node, Validated) and not any(map(_has_validator, get_args(node.hint)[:1])):
+            return node._for_pydantic(value, tried)  # noqa: SLF001  of this module
+        return value
+
+    @override
+    def schema(self, defs: Definitions) -> Schema:
+        return self._node.schema(defs)
+
+
+def checked_again(node: Node) -> Node:
+    """Gives the node for a parameter of validate_call, whose validators must count only once."""
+    return CheckedAgain(node) if _has_validator(node.hint) else node
+
+
+def _has_validator(hint: Any) -> bool:
+    name = type(hint).__name__
+    is_validator = name.endswith("Validator") or name in ("Json", "EncodedBytes", "EncodedStr")
+    return is_validator or any(map(_has_validator, get_args(hint)))
+
+
+def _is_strict(metadata: Iterable[Any]) -> bool:
+    parts = (part for item in metadata for part in (item, *getattr(item, "metadata", ())))
+    return any(getattr(part, "strict", None) is True for part in parts)
 
 
 def accepted_metadata(inner: Any, metadata: Iterable[Any]) -> list[Any]:

@@ -77,7 +77,9 @@ class Alias(Node):
 class Reader:
     """Reads the hints of one tool."""
 
-    def __init__(self) -> None:
+    def __init__(self, local_names: dict[str, Any] | None = None) -> None:
+        """Takes the classes of the functions around the tool, which postponed hints may name."""
+        self._local_names = local_names or {}
         self._known: dict[Any, Node] = {}
         """Classes and aliases, which may refer to themselves."""
         self._ignored: list[str] = []
@@ -189,11 +191,7 @@ class Reader:
         if (known := self._known.get(_key(hint))) is not None:
             return known
         alias = self._known[_key(hint)] = Alias(hint)
-        plain = get_origin(hint) or hint
-        value = _resolved(plain.__value__, plain.__module__)
-        parameters = getattr(plain, "__type_params__", ())
-        arguments = dict(zip(parameters, get_args(hint), strict=False))
-        alias.target = self.read(fields.substitute(value, arguments))
+        alias.target = self.read(_target_of(hint))
         return alias if alias in reachable(alias.target) else alias.target
 
     def _class(self, hint: Any, kind: Any) -> Node:
@@ -219,7 +217,8 @@ class Reader:
             return model
         if fields.is_record(kind):
             record = self._known[_key(hint)] = records.Record(hint)
-            record.fields.extend(fields.read_fields(hint, self.read))
+            found = fields.read_fields(hint, self.read, self._local_names, self._ignored.append)
+            record.fields.extend(found)
             return record
         return self._container(hint, kind) or self._other(hint, kind)
 
@@ -255,6 +254,30 @@ class Reader:
             base = self.read(int | float | str) if is_number else Scalar(str, KINDS[str])
             return classes.Made(hint, base, make)
         return classes.Impossible(hint)
+
+
+def unaliased(hint: Any) -> Any:
+    """Gives what a ``type`` statement stands for, and any other hint as it is."""
+    for _ in range(16):  # an alias may stand for itself
+        alias = get_origin(hint) or hint
+        if not isinstance(alias, _ALIASES):
+            break
+        try:
+            hint = _target_of(hint)
+        except HintError:
+            break
+    return hint
+
+
+def _target_of(hint: Any) -> Any:
+    plain = get_origin(hint) or hint
+    try:
+        value = _resolved(plain.__value__, plain.__module__)
+    except NameError as e:  # a type statement is evaluated only now
+        msg = f"{e} in {hint!r}; a type statement needs its names at run time"
+        raise HintError(msg) from None
+    parameters = getattr(plain, "__type_params__", ())
+    return fields.substitute(value, dict(zip(parameters, get_args(hint), strict=False)))
 
 
 def _is_for_urls(constraint: object) -> bool:

@@ -57,7 +57,11 @@ class Record(Node):
 
     @functools.cached_property
     def _taken(self) -> bool:
-        return msgspec_takes(self)
+        return not self._declared and msgspec_takes(self)
+
+    @functools.cached_property
+    def _declared(self) -> bool:
+        return any(f.declaration is not None for f in self.fields)
 
     @override
     def parts(self) -> Iterable[Node]:
@@ -68,7 +72,7 @@ class Record(Node):
         if isinstance(key, int):
             index = key - len(self._tag)
             return self.fields[index].node if 0 <= index < len(self.fields) else None
-        return next((f.node for f in self.fields if f.key == key), None)
+        return next((f.node for f in self.fields if key in (f.key, *f.aliases)), None)
 
     @override
     def convert(self, value: Any, tried: Tried) -> Any:
@@ -78,6 +82,8 @@ class Record(Node):
             value = self._named(value)
         if not isinstance(value, dict):
             raise got("object", value)
+        if self._declared:
+            value = self._by_keys(value)
         self._check_names(value)
         made = {}
         for f in self.fields:
@@ -86,7 +92,19 @@ class Record(Node):
                     made[f.key] = f.node.convert(value[f.key], tried)
                 except Misfit as e:
                     raise e.in_field(f.key) from None
+            elif f.declaration is not None and not f.declaration.required:
+                default = f.declaration.make(made)
+                checks = f.declaration.checks_default
+                made[f.key] = f.node.convert(default, tried) if checks else default
         return self._make(made)
+
+    def _by_keys(self, value: dict[Any, Any]) -> dict[Any, Any]:
+        """Puts the keys of fields in the place of their aliases."""
+        keys = {alias: f.key for f in self.fields for alias in f.aliases}
+        found = {keys.get(name, name): item for name, item in value.items()}
+        if len(found) < len(value):
+            raise Misfit("Object contains a field under two of its names")
+        return found
 
     def _named(self, items: list[Any] | tuple[Any, ...]) -> dict[str, Any]:
         if len(items) > len(self.fields) and self._is_tuple:
@@ -170,9 +188,13 @@ class Record(Node):
         said = descriptions(doc)
         for key, tag in self._tag.items():
             schema["properties"][key] = {"enum": [tag]}
+        keys = {
+            f.key: f.aliases[0] if f.aliases and not defs.output else f.key for f in self.fields
+        }
         for f in self.fields:
-            schema["properties"][f.key] = describe(f.node, defs, f.default, said.get(f.name, ""))
-        schema["required"] = [*self._tag, *(f.key for f in self.fields if f.required)]
+            about = said.get(f.name, "")
+            schema["properties"][keys[f.key]] = describe(f.node, defs, f.default, about)
+        schema["required"] = [*self._tag, *(keys[f.key] for f in self.fields if f.required)]
         if self._strict:
             schema["additionalProperties"] = False
         return schema

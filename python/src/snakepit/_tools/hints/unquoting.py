@@ -30,7 +30,7 @@ def readings(node: Node, value: Any, quoted: Quoted) -> Iterator[Any]:
     if not first.met_reader:
         yield with_text
         return
-    yield _copied(with_text)
+    yield copied(with_text)
     with_numbers = _Unquoting(text_for_readers=False).of(node, value, quoted)
     if not _same(with_text, with_numbers, quoted):
         yield with_numbers
@@ -104,18 +104,18 @@ class _Unquoting:
 
     def _fits(self, node: Node, value: Any) -> bool:
         try:
-            node.convert(_copied(value) if self._has_user_code(node) else value, {})
+            node.convert(copied(value) if self._has_user_code(node) else value, {})
         except (Misfit, UnicodeEncodeError):
             return False
         return True
 
 
-def _copied(value: Any) -> Any:
+def copied(value: Any) -> Any:
     """Copies a decoded value in depth. copy.deepcopy refuses a memoryview."""
     if type(value) is dict:
-        return {key: _copied(item) for key, item in value.items()}
+        return {key: copied(item) for key, item in value.items()}
     if type(value) in (list, tuple):
-        return type(value)(map(_copied, value))
+        return type(value)(map(copied, value))
     if isinstance(value, memoryview):
         return value if value.readonly else memoryview(bytearray(value))
     return copy.deepcopy(value)

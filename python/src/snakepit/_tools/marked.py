@@ -1,0 +1,157 @@
+"""Finds what ``@tool`` has marked in a module or a class, also below decorators and overrides."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import sys
+from dataclasses import dataclass, replace
+from types import MethodType
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+from snakepit._api import layers
+from snakepit._api.tool import Definition, definition_of, marked_in, may_be_marked
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+    from types import ModuleType
+
+Lost: TypeAlias = tuple[Definition, str]
+"""A tool that can't be found, with the likely reason."""
+
+_REPLACED: Final = "a decorator or an assignment has replaced it by something that doesn't wrap it"
+_OF_ANOTHER_CLASS: Final = (
+    "its class isn't the adapter, which is the one class that derives from Adapter, or a "
+    "decorator has replaced it"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Marked:
+    """A name in a module or a class that stands for a tool."""
+
+    attribute: str
+    value: Any
+    """What the name stands for: the outermost decorator's result."""
+    definition: Definition
+    overridden: Marked | None = None
+    """The tool of a base class, if value overrides it without a mark of its own."""
+
+    @property
+    def is_direct(self) -> bool:
+        """Whether it's a function that has the mark itself. A fault in another stops no adapter."""
+        value = self.value
+        if type(value) in (staticmethod, classmethod):
+            value = value.__func__
+        return inspect.isfunction(value) and definition_of(value) is not None
+
+
+def in_module(module: ModuleType) -> list[Marked]:
+    """Lists the tools among a module's names."""
+    found: dict[int, Marked] = {}
+    for marked in _among(vars(module)):
+        if id(marked.value) not in found or marked.attribute == marked.definition.attribute:
+            found[id(marked.value)] = marked  # a function may have two names
+    return _without_copies(found.values())
+
+
+def in_class(kind: type) -> list[Marked]:
+    """Lists the tools among a class's attributes. An override of a tool is that tool."""
+    of_classes = [{m.attribute: m for m in _among(vars(c))} for c in kind.__mro__[:-1]]
+    found = []
+    for attribute in sorted({name for own in of_classes for name in own}):
+        marked = next(own[attribute] for own in of_classes if attribute in own)
+        value = next(vars(c)[attribute] for c in kind.__mro__ if attribute in vars(c))
+        found.append(marked if value is marked.value else _override(marked, value))
+    return _without_copies(found)
+
+
+def function(value: object) -> Marked | None:
+    """Finds the tool in a function that is an adapter by itself; None if it has none."""
+    definition = definition_of(value)
+    if definition is None and layers.is_layer(value) and not in_class(type(value)):
+        held = (definition_of(way[-1]) for way in layers.held_by(value))
+        definition = next((d for d in held if d is not None and _stands_for(value, d)), None)
+    return None if definition is None else Marked(definition.attribute, value, definition)
+
+
+def _stands_for(value: object, definition: Definition) -> bool:
+    """Reports whether a value has the name under which a tool was defined."""
+    module = getattr(definition.origin, "__globals__", {})
+    return module.get(definition.attribute) is value
+
+
+def binds(value: object) -> bool:
+    """Reports whether a class's attribute gets the instance or the class as an argument."""
+    is_bound = type(value) in (MethodType, functools.partial)
+    return hasattr(type(value), "__get__") and not is_bound
+
+
+def _among(namespace: Mapping[str, Any]) -> Iterator[Marked]:
+    for attribute, value in list(namespace.items()):
+        definition = definition_of(value) or _held_definition(attribute, value)
+        if definition is not None:
+            yield Marked(attribute, value, definition)
+
+
+def _held_definition(attribute: str, value: object) -> Definition | None:
+    """Finds the tool that was defined under a name, in the wrapper that has the name now."""
+    if not layers.is_layer(value) or not may_be_marked(attribute):
+        return None
+    held = (definition_of(way[-1]) for way in layers.held_by(value))
+    return next((d for d in held if d is not None and d.attribute == attribute), None)
+
+
+def _override(base: Marked, value: object) -> Marked:
+    definition = base.definition
+    innermost = layers.layers_of(value)[-1] if layers.is_layer(value) else None
+    has_own = inspect.isfunction(innermost) and innermost.__doc__
+    if has_own and not definition.is_described:
+        definition = definition.described_as(inspect.getdoc(innermost) or "")
+    return Marked(base.attribute, value, replace(definition), overridden=base)
+
+
+def _without_copies(found: Iterable[Marked]) -> list[Marked]:
+    """Leaves out further names for a tool, as in ``fast = functools.cache(slow)``.
+
+    The name under which the tool was defined counts, since it has all of the tool's decorators.
+    """
+    by_definition: dict[int, list[Marked]] = {}
+    for marked in found:
+        by_definition.setdefault(id(marked.definition), []).append(marked)
+    kept: list[Marked] = []
+    for same in by_definition.values():
+        at_home = [m for m in same if m.attribute == m.definition.attribute and not m.is_direct]
+        kept += at_home or [m for m in same if m.is_direct] or same[:1]
+    return kept
+
+
+def lost_in_module(
+    module: ModuleType, served: Iterable[Marked], kind: type | None
+) -> Iterator[Lost]:
+    """Gives the tools that a module has defined and doesn't have.
+
+    Args:
+        module: the module.
+        served: the tools that were found.
+        kind: its adapter class, whose tools are left to lost_in_class.
+    """
+    found = {(m.definition.attribute, m.definition.name) for m in served}
+    classes = {c.__qualname__ for c in kind.__mro__} if kind else set()
+    for (qualname, name), definition in marked_in(vars(module)).items():
+        scope = qualname.rpartition(".")[0]
+        is_elsewhere = "<locals>" in scope or scope in classes
+        if not is_elsewhere and (definition.attribute, name) not in found:
+            yield definition, f"{qualname}: {_OF_ANOTHER_CLASS if scope else _REPLACED}"
+
+
+def lost_in_class(kind: type, served: Iterable[Marked]) -> Iterator[Lost]:
+    """Gives the tools that a class and its bases have defined and don't have."""
+    served = list(served)
+    found = {m.attribute for m in served} | {m.definition.attribute for m in served}
+    for base in kind.__mro__:
+        module = getattr(sys.modules.get(base.__module__), "__dict__", {})
+        for (qualname, _), definition in marked_in(module).items():
+            scope, _, attribute = qualname.rpartition(".")
+            if scope == base.__qualname__ and attribute in vars(base) and attribute not in found:
+                yield definition, f"{qualname}: {_REPLACED}"

@@ -1,0 +1,339 @@
+"""What a function takes and gives, seen through its decorators."""
+
+from __future__ import annotations
+
+import dis
+import functools
+import inspect
+from dataclasses import dataclass, field, replace
+from inspect import Parameter
+from types import MethodType
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._api import layers
+from snakepit._api.origin import local_names
+from snakepit._api.tool import DefinitionError
+from snakepit._tools.hints import names
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Mapping
+
+_BY_PLACE: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
+_VARIADIC: Final = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
+_HAVE_RUN: Final = frozenset({"asyncio", "anyio", "trio", "uvloop", "Runner"})
+_RUN_A_LOOP: Final = frozenset({"run_until_complete", "async_to_sync", "AsyncToSync"})
+_ASK_FOR_THE_LOOP: Final = frozenset(
+    {"get_running_loop", "is_running", "nest_asyncio", "to_thread", "run_in_executor"}
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Shape:
+    """The parameters and hints of a function, and how it must be called."""
+
+    parameters: dict[str, Parameter]
+    """Without those that are bound already, such as self."""
+    hints: dict[str, Any]
+    """By parameter, and under "return"."""
+    doc: str | None
+    module: str
+    is_async: bool | None
+    """None if no layer decides it, which leaves it to the hint of the result."""
+    yields: bool
+    unresolved: list[tuple[str, str]] = field(default_factory=list[tuple[str, str]])
+    """The hints of which a part has become Any, each with the reason."""
+    is_wrapped: bool = False
+    by_place: tuple[str, ...] = ()
+    """The parameters that a wrapper takes only by their place."""
+    left_out: frozenset[str] = frozenset()
+    """The parameters that a wrapper gets only if the caller has given them: it may fill them."""
+    validates: bool = False
+    """pydantic's validate_call checks the arguments again."""
+    names: dict[str, Any] = field(default_factory=dict[str, Any])
+    """The classes of the functions around it."""
+
+    def reshaped(self, hints: Mapping[str, Any], without: Container[str]) -> Shape:
+        """Gives a shape with other hints and fewer parameters."""
+        kept = {name: p for name, p in self.parameters.items() if name not in without}
+        return replace(self, parameters=kept, hints=dict(hints))
+
+    def overriding(self, base: Shape) -> Shape:
+        """Completes the shape of a method by that of the method which it overrides."""
+        own = self._passing_on(base) if _named(self.parameters) != self.parameters else self
+        inherited = {name: hint for name, hint in base.hints.items() if name in own.parameters}
+        if "return" in base.hints and (own.yields, own.is_async) == (base.yields, base.is_async):
+            inherited["return"] = base.hints["return"]
+        written = {n: hint for n, hint in own.hints.items() if n in (*own.parameters, "return")}
+        return replace(own, hints=inherited | written, doc=own.doc or base.doc)
+
+    def _passing_on(self, base: Shape) -> Shape:
+        """Takes ``*args`` and ``**kwargs`` to stand for the parameters of the base's method."""
+        has_keywords = any(p.kind is p.VAR_KEYWORD for p in self.parameters.values())
+        parameters = base.parameters | _named(self.parameters)
+        places = tuple(n for n, p in parameters.items() if p.kind is p.POSITIONAL_OR_KEYWORD)
+        return replace(
+            self,
+            parameters=parameters,
+            is_async=base.is_async if self.is_async is None and not self.yields else self.is_async,
+            yields=self.yields or base.yields,
+            is_wrapped=True,
+            by_place=self.by_place if has_keywords else places,
+        )
+
+
+def shape_of(
+    name: str, function: Any, owner: type | None, origin: object = None, *, bound: int = 0
+) -> Shape:
+    """Reads a function.
+
+    Args:
+        name: the tool's name, for errors.
+        function: the outermost callable, or the descriptor in its class.
+        owner: the class that it belongs to.
+        origin: the function that was decorated, if it's known.
+        bound: how many of its first parameters Python fills.
+
+    Raises:
+        DefinitionError: a type hint can't be resolved.
+    """
+    chain = layers.layers_of(function, origin)
+    walk = _Walk()
+    parameters = walk.parameters(chain, bound)
+    described = _described(chain)
+    unresolved: list[tuple[str, str]] = []
+    own = getattr(described, "__annotations__", {})
+    written = walk.hints | {n: hint for n, hint in own.items() if n not in walk.dropped}
+    functions = [f for f in map(layers.own_function, chain) if f is not None]
+    validates = any("raw_function" in getattr(layer, "__dict__", ()) for layer in chain)
+    return Shape(
+        parameters=parameters,
+        hints=_resolved(name, written, chain[-1], owner, unresolved),
+        doc=described.__doc__,
+        module=getattr(described, "__module__", None) or __name__,
+        is_async=_is_async(functions),
+        yields=any(map(_yields, functions)),
+        unresolved=unresolved,
+        is_wrapped=walk.is_wrapped,
+        by_place=walk.by_place,
+        left_out=frozenset(walk.left_out(parameters)),
+        validates=validates,
+        names=local_names(chain[-1]),
+    )
+
+
+class _Walk:
+    """Finds the parameters of the outermost layer, from the innermost one outwards."""
+
+    def __init__(self) -> None:
+        self.is_wrapped = False
+        self.by_place: tuple[str, ...] = ()
+        self.hints: dict[str, Any] = {}
+        """Those of the parameters that wrappers add."""
+        self.dropped: set[str] = set()
+        """The parameters that a wrapper fills itself."""
+        self._may_fill = False
+        self._needs_defaults = False
+        self._needed: set[str] = set()
+
+    def left_out(self, parameters: dict[str, Parameter]) -> set[str]:
+        if not self._may_fill or self._needs_defaults:
+            return set()
+        named = {n for n, p in parameters.items() if p.kind is not p.POSITIONAL_ONLY}
+        return named - self._needed - set(self.by_place)
+
+    def parameters(self, chain: list[Any], bound: int) -> dict[str, Parameter]:
+        layer, *inside = chain
+        kind = type(layer)
+        if kind in (MethodType, staticmethod, classmethod):
+            more = {MethodType: 1, staticmethod: -1}.get(kind, 0)
+            return self.parameters(inside, max(bound + more, 0))
+        if isinstance(layer, layers.PARTIALS):
+            found = self.parameters(inside, bound + len(layer.args))
+            given = layer.keywords
+            return {n: p.replace(default=given.get(n, p.default)) for n, p in found.items()}
+        stated = getattr(layer, "__signature__", None)
+        if isinstance(stated, inspect.Signature):
+            self.is_wrapped = self.is_wrapped or bool(inside)
+            return _unbound(stated, bound)
+        if not inside:
+            return _unbound(_innermost_signature(layer), bound)
+        own = _unbound(layers.own_signature(layer), bound)
+        return self._wrapped(layer, own, self.parameters(inside, bound))
+
+    def _wrapped(
+        self, layer: Any, own: dict[str, Parameter], inner: dict[str, Parameter]
+    ) -> dict[str, Parameter]:
+        self.is_wrapped = True
+        kinds = {p.kind for p in own.values()}
+        places = tuple(n for n, p in inner.items() if p.kind is p.POSITIONAL_OR_KEYWORD)
+        named = _for_callers(own, inner)
+        if Parameter.VAR_KEYWORD in kinds:
+            self._note_keywords(layer)
+        elif Parameter.VAR_POSITIONAL in kinds:
+            self.by_place = places
+            return inner
+        else:
+            self.dropped |= inner.keys() - named.keys()
+            self.by_place = ()
+            inner = {n: p for n, p in inner.items() if n in named}
+        if _dispatches(layer) and not any(p.kind is p.POSITIONAL_ONLY for p in inner.values()):
+            self.by_place = places[:1]
+        self._needed |= named.keys()
+        found = dict(inner)
+        for name, p in named.items():
+            if name not in inner:
+                found[name] = p
+                if p.annotation is not p.empty:
+                    self.hints[name] = p.annotation
+                continue
+            if p.default is not p.empty:
+                found[name] = found[name].replace(default=p.default)
+            if p.kind is p.POSITIONAL_ONLY:
+                found[name] = found[name].replace(kind=p.kind)
+        return found
+
+    def _note_keywords(self, wrapper: Any) -> None:
+        function = layers.own_function(wrapper)
+        if function is not None:
+            self._may_fill = True
+            self._needs_defaults = self._needs_defaults or _indexes_keywords(function)
+
+
+def _innermost_signature(layer: Any) -> inspect.Signature:
+    try:
+        return inspect.signature(layer)
+    except (TypeError, ValueError):  # a built-in may have none
+        return layers.own_signature(layer)
+
+
+def _for_callers(own: dict[str, Parameter], inner: dict[str, Parameter]) -> dict[str, Parameter]:
+    """Picks the parameters of a wrapper that callers fill, under the names that they use.
+
+    An optional one that only the wrapper has, such as a switch that skips a check, isn't theirs.
+    """
+    takes_any = any(p.kind is p.VAR_KEYWORD for p in inner.values())
+    has_keywords = any(p.kind is p.VAR_KEYWORD for p in own.values())
+    only_by_place = [n for n, p in inner.items() if p.kind is p.POSITIONAL_ONLY]
+    found = {}
+    for place, (name, p) in enumerate(_named(own).items()):
+        if place < len(only_by_place) and p.kind in _BY_PLACE:
+            found[only_by_place[place]] = p
+        elif name in inner or p.default is p.empty or (takes_any and not has_keywords):
+            found[name] = p
+    return found
+
+
+def _named(parameters: dict[str, Parameter]) -> dict[str, Parameter]:
+    return {name: p for name, p in parameters.items() if p.kind not in _VARIADIC}
+
+
+def _unbound(signature: inspect.Signature, bound: int) -> dict[str, Parameter]:
+    listed = enumerate(signature.parameters.values())
+    return {p.name: p for i, p in listed if i >= bound or p.kind not in _BY_PLACE}
+
+
+def _dispatches(layer: Any) -> bool:
+    """Recognizes functools.singledispatch, which reads the first argument by its place."""
+    is_method = isinstance(layer, functools.singledispatchmethod)
+    return is_method or {"dispatch", "registry"} <= getattr(layer, "__dict__", {}).keys()
+
+
+def _indexes_keywords(function: Any) -> bool:
+    """Reports whether a wrapper reads ``kwargs[…]``, and so counts on getting every parameter."""
+    keywords = inspect.getargs(function.__code__).varkw or "kwargs"
+    steps = list(dis.get_instructions(function.__code__))
+    for i, step in enumerate(steps):
+        if step.opname == "BINARY_SUBSCR" or step.argrepr in ("[]", "pop"):
+            loaded = [
+                s.argval if type(s.argval) is tuple else (s.argval,) for s in steps[i - 2 : i]
+            ]
+            if any(keywords in some for some in loaded):
+                return True
+    return False
+
+
+def _described(chain: list[Any]) -> Any:
+    """Gives the layer that has the hints: the outermost one to which they were copied."""
+    found = chain[-1]
+    for layer in reversed(chain[:-1]):
+        if not hasattr(layer, "__wrapped__"):
+            break
+        if inspect.isfunction(layer):
+            found = layer
+    return found if inspect.isfunction(found) else layers.own_function(found) or found
+
+
+def _yields(function: Any) -> bool:
+    return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+
+
+def _is_async(functions: list[Any]) -> bool | None:
+    """Finds the outermost layer that decides. A plain ``def`` passes on what it has got."""
+    for function in functions:
+        if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
+            return True
+        if function is not functions[-1] and (_yields(function) or _runs_a_loop(function)):
+            return False
+    return None
+
+
+def _runs_a_loop(function: Any, depth: int = 2) -> bool:
+    """Reports whether a wrapper runs an event loop itself, which it can't do on a running one."""
+    used = {*function.__code__.co_names, *function.__code__.co_freevars}
+    if used & _ASK_FOR_THE_LOOP:
+        return False
+    if used & _RUN_A_LOOP or ("run" in used and used & _HAVE_RUN):
+        return True
+    helpers = [function.__globals__.get(name) for name in used] if depth else []
+    return any(inspect.isfunction(f) and _helper_runs_a_loop(f, depth - 1) for f in helpers)
+
+
+def _helper_runs_a_loop(function: Any, depth: int) -> bool:
+    if function.__name__ == "run" and str(function.__module__).partition(".")[0] in _HAVE_RUN:
+        return True
+    return not inspect.iscoroutinefunction(function) and _runs_a_loop(function, depth)
+
+
+def _resolved(
+    tool: str,
+    written: dict[str, Any],
+    innermost: Any,
+    owner: type | None,
+    unresolved: list[tuple[str, str]],
+) -> dict[str, Any]:
+    scope = _names_of(innermost, owner)
+    hints = {}
+    for name, hint in written.items():
+
+        def unknown(why: str, name: str = name) -> None:
+            unresolved.append((name, why))
+
+        try:
+            hints[name] = scope.resolve(hint, unknown, lenient=name == "return")
+        except names.ERRORS as e:
+            if name == "return":
+                unknown(str(e))
+                continue
+            msg = (
+                f"tool {tool!r}: a type hint can't be resolved: {e}; what it names must be "
+                "defined in its module, or imported there"
+            )
+            raise DefinitionError(msg) from e
+    return hints
+
+
+def _names_of(innermost: Any, owner: type | None) -> names.Names:
+    function = innermost if inspect.isfunction(innermost) else layers.own_function(innermost)
+    classes = () if owner is None else owner.__mro__[::-1]
+    generics = (*classes, function)
+    variables = {t.__name__: t for g in generics for t in _type_parameters(g)}
+    # What a class has counts last, because a tool may have the name of a type.
+    in_classes = {c.__name__: c for c in classes}
+    in_classes |= {name: value for c in classes for name, value in vars(c).items()}
+    module = getattr(function, "__globals__", {})
+    return names.Names(module, local_names(function) | variables, in_classes)
+
+
+def _type_parameters(generic: object) -> tuple[Any, ...]:
+    found = getattr(generic, "__type_params__", ())
+    return found if type(found) is tuple else ()

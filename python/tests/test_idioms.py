@@ -1,0 +1,454 @@
+"""Decorators around @tool, overrides, and hints that are resolved late."""
+
+import itertools
+import json
+import sys
+import textwrap
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from snakepit import DefinitionError, _adapter, _target, errors
+from snakepit.testing import Harness
+
+HEAD = """
+from __future__ import annotations
+import asyncio, contextlib, dataclasses, functools, inspect
+from typing import TYPE_CHECKING, Annotated
+import backoff, pydantic, stamina, tenacity, wrapt
+from snakepit import Adapter, tool
+
+ran = []
+
+def wraps(f):
+    @functools.wraps(f)
+    def wrapper(*args, **kwargs):
+        ran.append(1)
+        return f(*args, **kwargs)
+    return wrapper
+
+def bare(f):
+    def wrapper(*args, **kwargs):
+        ran.append(1)
+        return f(*args, **kwargs)
+    return wrapper
+
+def by_place(f):
+    @functools.wraps(f)
+    def wrapper(*args):
+        ran.append(1)
+        return f(*args)
+    return wrapper
+
+def awaiting(f):
+    @functools.wraps(f)
+    async def wrapper(*args, **kwargs):
+        ran.append(1)
+        value = f(*args, **kwargs)
+        return await value if inspect.isawaitable(value) else value
+    return wrapper
+
+def running(f):
+    @functools.wraps(f)
+    def wrapper(*args, **kwargs):
+        ran.append(1)
+        return asyncio.run(f(*args, **kwargs))
+    return wrapper
+
+class Unbound:
+    def __init__(self, f):
+        self.f = f
+    def __call__(self, *args, **kwargs):
+        ran.append(1)
+        return self.f(*args, **kwargs)
+
+class Bound(Unbound):
+    def __get__(self, instance, owner):
+        return functools.partial(self, instance)
+
+class Updated(Bound):
+    def __init__(self, f):
+        self.f = f
+        functools.update_wrapper(self, f)
+
+@wrapt.decorator
+def proxied(wrapped, instance, args, kwargs):
+    ran.append(1)
+    return wrapped(*args, **kwargs)
+
+@contextlib.contextmanager
+def managed():
+    ran.append(1)
+    yield
+"""
+OWN = ["wraps", "bare", "by_place", "awaiting", "Bound", "Updated", "proxied", "managed()"]
+RETRIES = [
+    "tenacity.retry(stop=tenacity.stop_after_attempt(2))",
+    "backoff.on_exception(backoff.constant, KeyError, max_tries=2, interval=0, logger=None)",
+    "stamina.retry(on=KeyError, attempts=2, wait_initial=0, wait_jitter=0, wait_max=0)",
+]
+OTHERS = ["functools.cache", "functools.lru_cache(maxsize=2)", "pydantic.validate_call", *RETRIES]
+ORDERS = pytest.mark.parametrize("order", ["@tool\n@{}", "@{}\n@tool"], ids=["below", "above"])
+
+Load = Callable[..., Harness]
+numbers = itertools.count()
+
+
+@pytest.fixture
+def load(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Load]:
+    monkeypatch.syspath_prepend(tmp_path)
+    harnesses = []
+
+    def load(source: str, name: str = "") -> Harness:
+        path = tmp_path / f"idiom_{next(numbers)}.py"
+        ran_tool = "\n@tool\ndef runs() -> int:\n    return len(ran)\n"
+        path.write_text(HEAD + textwrap.dedent(source) + ran_tool)
+        harnesses.append(Harness(f"{path}:{name}" if name else str(path)))
+        return harnesses[-1]
+
+    yield load
+    for harness in harnesses:
+        harness.close()
+
+
+def described(tools: Harness, name: str) -> tuple[str, list[str]]:
+    found = tools._toolbox.tools[name]
+    return found.description, list(json.loads(found.signature.input_schema)["properties"])
+
+
+def names(tools: Harness) -> set[str]:
+    return tools._toolbox.tools.keys() - {"runs"}
+
+
+def in_class(source: str) -> str:
+    return "class A(Adapter):\n" + textwrap.indent(source, "    ")
+
+
+@ORDERS
+@pytest.mark.parametrize("method", [False, True], ids=["function", "method"])
+@pytest.mark.parametrize("decorator", OWN + OTHERS)
+def test_decorator_runs(load: Load, decorator: str, order: str, method: bool) -> None:
+    first = "self, " if method else ""
+    function = f'def f({first}n: int, m: int = 2) -> int:\n "Doc."\n return n * m'
+    source = f"{order.format(decorator)}\n{function}"
+    tools = load(in_class(source) if method else source)
+    assert tools.call("f", n=3) == 6
+    assert tools.call("runs") == (decorator in OWN)
+    assert (names(tools), described(tools, "f")) == ({"f"}, ("Doc.", ["n", "m"]))
+    with pytest.raises(errors.InvalidArgumentsError):
+        tools.call("f", n="3")
+
+
+@ORDERS
+@pytest.mark.parametrize("decorator", [*OWN, "running", "Unbound", "pydantic.validate_call"])
+def test_decorator_of_an_async_def(load: Load, decorator: str, order: str) -> None:
+    body = "async def f(n: int) -> int:\n await asyncio.sleep(0)\n return n"
+    assert load(f"{order.format(decorator)}\n{body}").call("f", n=3) == 3
+
+
+@ORDERS
+@pytest.mark.parametrize("kind", ["def", "async def"])
+@pytest.mark.parametrize("decorator", RETRIES)
+def test_retry_library_retries(load: Load, decorator: str, kind: str, order: str) -> None:
+    body = f"{kind} f() -> int:\n ran.append(1)\n return {{2: 7}}[len(ran)]"
+    assert load(f"{order.format(decorator)}\n{body}").call("f") == 7
+
+
+@ORDERS
+@pytest.mark.parametrize("kind", ["def", "async def"])
+@pytest.mark.parametrize("decorator", ["wraps", "bare", "awaiting", "Unbound", "proxied"])
+def test_decorator_of_a_generator(load: Load, decorator: str, kind: str, order: str) -> None:
+    tools = load(f"{order.format(decorator)}\n{kind} f(n: int):\n yield n\n yield n + 1")
+    assert list(tools.stream("f", n=1)) == [1, 2]
+
+
+def test_wrapper_that_joins_the_chunks_is_named(load: Load) -> None:
+    tools = load("""
+        def joined(f):
+            return functools.wraps(f)(lambda: "".join(f()))
+        @tool
+        @joined
+        def f():
+            yield "ab"
+    """)
+    with pytest.raises(errors.Error, match="decorator gave a str"):
+        tools.call("f")
+
+
+@ORDERS
+def test_descriptors_and_dispatch(load: Load, order: str) -> None:
+    parts = [
+        f"{order.format('staticmethod')}\ndef static(n: int): return n",
+        f"{order.format('classmethod')}\ndef of_class(cls, n: int): return n",
+        f"{order.format('functools.singledispatchmethod')}\ndef method(self, n: object): ...",
+        "@method.register(int)\ndef _(self, n): return n",
+        "def scaled(self, by: int, n: int): return by * n",
+        "part = tool(name='part')(functools.partialmethod(scaled, 1))",
+    ]
+    functions = [
+        f"{order.format('functools.singledispatch')}\ndef function(n: object): ...",
+        "function.register(int, lambda n: n)",
+        "def scaled(by: int, n: int, plus: int): return by * n + plus",
+        "partial = tool(name='partial')(functools.partial(scaled, 1, plus=0))",
+    ]
+    tools = load("\n".join([in_class("\n".join(parts)), *functions]))
+    assert names(tools) == {"static", "of_class", "method", "part", "function", "partial"}
+    for name in names(tools):
+        assert tools.call(name, n=3) == 3
+
+
+def test_wrappers_that_change_the_parameters(load: Load) -> None:
+    tools = load("""
+        def with_user(f):
+            @functools.wraps(f)
+            def wrapper(token, n, skip_check=False):
+                return f({"t": "ann"}[token], n)
+            return wrapper
+
+        def with_timeout(f):
+            @functools.wraps(f)
+            def wrapper(*args, **kwargs):
+                kwargs.setdefault("timeout", 5)
+                return f(*args, **kwargs)
+            return wrapper
+
+        def reading(f):
+            @functools.wraps(f)
+            def wrapper(**kwargs):
+                return kwargs["n"] + f(**kwargs)
+            return wrapper
+
+        @tool
+        @with_user
+        def greet(user: str, n: int): return user * n
+
+        @tool(cache=4)
+        @with_timeout
+        def wait(timeout: int = 1): return timeout
+
+        @tool
+        @reading
+        def twice(n: int = 1): return n
+    """)
+    assert sorted(described(tools, "greet")[1]) == ["n", "token"]
+    assert tools.call("greet", token="t", n=2) == "annann"  # noqa: S106
+    assert (tools.call("wait"), tools.call("wait", timeout=1)) == (5, 1)
+    assert tools.call("twice") == 2
+
+
+def test_wrappers_of_what_is_no_python_function(load: Load) -> None:
+    tools = load("""
+        import math
+        @dataclasses.dataclass
+        class Point:
+            x: int
+        class Model:
+            def __call__(self, n: int): return n
+        root, point = tool(wraps(math.sqrt)), tool(wraps(Point))
+        model = tool(name="model")(Model())
+
+        def renaming(f):
+            return functools.wraps(f)(lambda first: f(first))
+        @tool
+        @renaming
+        def placed(n: int, /): return n
+    """)
+    assert (tools.call("sqrt", x=4), tools.call("Point", x=1)) == (2, {"x": 1})
+    assert (tools.call("model", n=1), tools.call("placed", n=1)) == (1, 1)
+
+
+@pytest.mark.parametrize("order", ["@resource\n@{}", "@{}\n@resource"])
+def test_cached_resource(load: Load, order: str) -> None:
+    source = f"{order.format('functools.cache')}\ndef n() -> N: return N(3)"
+    head = "from snakepit import resource\nclass N(int): ..."
+    assert load(f"{head}\n{source}\n@tool\ndef f(n: N): return n + 1").call("f") == 4
+
+
+def test_plain_class_with_only_wrapped_tools_is_the_adapter(tmp_path: Path) -> None:
+    path = tmp_path / "idiom_plain_class.py"
+    path.write_text(f"{HEAD}\nclass A:\n @bare\n @tool\n def f(self): return 1")
+    with Harness(str(path)) as tools:
+        assert tools.call("f") == 1
+
+
+def test_validate_call_counts_once(load: Load) -> None:
+    tools = load("""
+        Doubled = Annotated[int, pydantic.AfterValidator(lambda n: 2 * n)]
+        @tool
+        @pydantic.validate_call
+        def f(a: Doubled, b: list[Doubled], c: int = pydantic.Field(1, alias="d")):
+            return [a, b, c]
+    """)
+    assert tools.call("f", a=1, b=[2], d=3) == [2, [4], 3]
+
+
+def test_other_names_for_a_tool_are_no_tools(load: Load, caplog: pytest.LogCaptureFixture) -> None:
+    tools = load("""
+        from unittest.mock import Mock
+        @tool
+        def f(n: int): return n
+        fast, three, logged, mock = functools.cache(f), functools.partial(f, 3), bare(f), Mock()
+
+        @tool
+        def g(n: int): return n
+        unguarded = g
+        g = bare(g)
+    """)
+    assert names(tools) == {"f", "g"}
+    assert (tools.call("f", n=1), tools.call("runs")) == (1, 0)
+    assert (tools.call("g", n=1), tools.call("runs")) == (1, 1)
+    assert not caplog.records
+
+
+@pytest.mark.parametrize("decorator", ["bare", "functools.cache", "Unbound"])
+def test_wrapped_function_is_an_adapter_by_itself(load: Load, decorator: str) -> None:
+    assert load(f"@{decorator}\n@tool\ndef f(n: int): return n", "f").call("f", n=1) == 1
+
+
+@pytest.mark.parametrize(
+    ("source", "says"),
+    [
+        ("@(lambda f: None)\n@tool\ndef f(): ...", "decorator"),
+        ("@bare\n@tool\ndef f(*numbers): ...", "use a list"),
+        ("class A(Adapter):\n @(lambda f: 1)\n @tool\n def f(self): ...", "decorator"),
+        ("class A(Adapter):\n @property\n @tool\n def f(self): ...", "property"),
+        ("class A(Adapter):\n @Unbound\n @tool\n def f(self): ...", "__get__"),
+        ("class A(Adapter):\n @tool\n def f(self): ...\nclass B(A):\n f = None", "None"),
+        ("class A(Adapter): ...\nclass B:\n @bare\n @tool\n def f(self): ...", "B.f"),
+    ],
+)
+def test_tool_that_is_not_served_is_named(
+    load: Load, caplog: pytest.LogCaptureFixture, source: str, says: str
+) -> None:
+    assert names(load(source)) == set()
+    (record,) = caplog.records
+    assert "tool 'f' isn't served" in record.message
+    assert says in record.message
+
+
+def test_override_is_the_tool(load: Load, caplog: pytest.LogCaptureFixture) -> None:
+    tools = load("""
+        @dataclasses.dataclass
+        class Point:
+            x: int
+
+        class Base:
+            @tool(name="first")
+            def f(self, p: Point) -> int:
+                "Base."
+            @tool
+            async def g(self, n: int = 1) -> int:
+                return n
+            @tool
+            def h(self) -> int: ...
+
+        class Derived(Base):
+            def f(self, p, more: int = 1):
+                return p.x + more
+            def g(self, *args, **kwargs):
+                return super().g(*args, **kwargs)
+            @functools.cache
+            async def h(self) -> int:
+                "Derived."
+                return 3
+    """)
+    assert [tools.call("first", p={"x": 1}), tools.call("g", n=5), tools.call("h")] == [2, 5, 3]
+    assert described(tools, "first") == ("Base.", ["p", "more"])
+    assert described(tools, "h")[0] == "Derived."
+    assert not caplog.records
+
+
+def test_method_that_init_has_wrapped(load: Load) -> None:
+    tools = load("""
+        class A:
+            def __init__(self):
+                self.f = bare(self.f)
+            @tool
+            def f(self, n: int): return n
+    """)
+    assert (tools.call("f", n=2), tools.call("runs")) == (2, 1)
+
+
+def test_names_for_type_checkers(load: Load, caplog: pytest.LogCaptureFixture) -> None:
+    tools = load("""
+        if TYPE_CHECKING:
+            import absent.part
+            from collections.abc import Iterator
+            from pathlib import Path
+            from _typeshed import StrPath
+            from snakepit import Context
+            Paths = list[Path]
+
+        @dataclasses.dataclass
+        class Job:
+            path: Path
+
+        @tool
+        def f(ctx: Context, paths: Paths, job: Job, a: list[StrPath], b: absent.part.B[int] | None):
+            return [ctx.tool, paths[0].name, job.path.name, a, b]
+
+        @tool
+        def g() -> Iterator[Nowhere]:
+            return iter([1])
+    """)
+    given = {"paths": ["a/b"], "job": {"path": "c/d"}, "b": 2}
+    assert tools.call("f", a=[1], **given) == ["f", "b", "d", [1], 2]
+    with pytest.raises(errors.InvalidArgumentsError, match="Expected `array`"):
+        tools.call("f", a=1, **given)
+    assert list(tools.stream("g")) == [1]
+    for name in ("StrPath", "absent", "Nowhere"):
+        assert name in caplog.text
+
+
+def test_classes_of_a_function(load: Load) -> None:
+    tools = load("""
+        Point = str
+        def make():
+            @dataclasses.dataclass
+            class Part:
+                x: int
+            @dataclasses.dataclass
+            class Point:
+                part: Part
+            @tool
+            @wraps
+            def f(p: Point): return p.part.x
+            return f
+        f = make()
+    """)
+    assert tools.call("f", p={"part": {"x": 1}}) == 1
+
+
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="the syntax is Python 3.12's")
+def test_type_statements_and_generics(load: Load) -> None:
+    tools = load("""
+        from collections.abc import Iterator
+        from snakepit import Context
+        type Call = Context
+        type Many[T] = list[T]
+        type Chunks = Iterator[int]
+
+        @dataclasses.dataclass
+        class Box[T]:
+            item: T
+
+        class A[K: str]:
+            @tool
+            def f[T: int](self, ctx: Call, a: Many[T], b: Box[int], k: K) -> Chunks:
+                return iter([*a, b.item])
+            @tool(batch=2, wait=0)
+            def g(self, n: Many[int]) -> Many[int]:
+                return n
+    """)
+    assert list(tools.stream("f", a=[1], b={"item": 2}, k="")) == [1, 2]
+    assert tools.call("g", n=1) == 1
+    with pytest.raises(errors.InvalidArgumentsError):
+        tools.call("f", a=["1"], b={"item": 2}, k="")
+
+
+def test_adapter_whose_only_tool_is_lost_says_why(tmp_path: Path) -> None:
+    path = tmp_path / "idiom_lost.py"
+    path.write_text("from snakepit import tool\n@(lambda f: None)\n@tool\ndef f(): ...")
+    with pytest.raises(DefinitionError, match=r"has no tools.*'f'.*decorator"):
+        _adapter.collect(_target.find(str(path)))
