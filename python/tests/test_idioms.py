@@ -237,6 +237,52 @@ def test_wrappers_that_change_the_parameters(load: Load) -> None:
     assert tools.call("twice") == 2
 
 
+@pytest.mark.parametrize(
+    ("body", "result"),
+    [
+        ("kwargs.setdefault('db', 'own'); return f(*args, **kwargs)", "own"),
+        ("return f(*args, db='own', **kwargs)", "own"),
+        ("return f(**{'db': 'own', **kwargs})", "own"),
+        ("return f(**({'db': 'own'} | kwargs))", "own"),
+        ("return f(**kwargs) if 'db' in kwargs else f('own')", "own"),
+        ("return '{db}'.format(**kwargs)", "default"),
+        ("return inspect.signature(f).bind(*args, **kwargs).arguments['db']", "default"),
+        ("kwargs.setdefault('other', 1); return kwargs['db']", "default"),
+    ],
+)
+def test_wrapper_gets_the_defaults_unless_it_fills_them(load: Load, body: str, result: str) -> None:
+    tools = load(f"""
+        def decorator(f):
+            @functools.wraps(f)
+            def wrapper(*args, **kwargs):
+                {body}
+            return wrapper
+        @tool
+        @decorator
+        def f(db: str = "default"): return db
+    """)
+    assert tools.call("f") == result
+
+
+def test_wrapped_constructor_gets_its_defaults(tmp_path: Path) -> None:
+    path = tmp_path / "idiom_constructor.py"
+    path.write_text(
+        textwrap.dedent("""
+            import functools
+            from snakepit import tool
+            def filling(f):
+                return functools.wraps(f)(lambda *args, **kwargs: f(*args, **{"a": 0} | kwargs))
+            class A:
+                @filling
+                def __init__(self, a: int, b: int = 2): self.sum = a + b
+                @tool
+                def f(self): return self.sum
+        """)
+    )
+    with Harness(str(path), adapter_args={"a": "1"}) as tools:
+        assert tools.call("f") == 3
+
+
 def test_wrappers_of_what_is_no_python_function(load: Load) -> None:
     tools = load("""
         import math

@@ -7,6 +7,7 @@ import json
 import re
 import types
 import typing
+from dataclasses import replace
 from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 import msgspec
@@ -65,7 +66,9 @@ def read(name: str, function: Callable[..., Any], owner: type | None = None) -> 
     Raises:
         DefinitionError: a parameter or a type hint isn't possible in a tool.
     """
-    return signature_of(name, shape_of(name, function, owner))
+    shape = shape_of(name, function, owner)
+    # The caller passes on all that bind gives, so no parameter may be LEFT_OUT.
+    return signature_of(name, replace(shape, left_out=frozenset()))
 
 
 def signature_of(name: str, shape: Shape) -> Signature:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dis
 import functools
 import inspect
 from dataclasses import dataclass, field, replace
@@ -14,17 +13,13 @@ from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.hints import names
+from snakepit._tools.wrappercode import fills_keywords, indexes_keywords, runs_a_loop
 
 if TYPE_CHECKING:
     from collections.abc import Container, Mapping
 
 _BY_PLACE: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
 _VARIADIC: Final = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
-_HAVE_RUN: Final = frozenset({"asyncio", "anyio", "trio", "uvloop", "Runner"})
-_RUN_A_LOOP: Final = frozenset({"run_until_complete", "async_to_sync", "AsyncToSync"})
-_ASK_FOR_THE_LOOP: Final = frozenset(
-    {"get_running_loop", "is_running", "nest_asyncio", "to_thread", "run_in_executor"}
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -195,8 +190,8 @@ class _Walk:
     def _note_keywords(self, wrapper: Any) -> None:
         function = layers.own_function(wrapper)
         if function is not None:
-            self._may_fill = True
-            self._needs_defaults = self._needs_defaults or _indexes_keywords(function)
+            self._may_fill = self._may_fill or fills_keywords(function)
+            self._needs_defaults = self._needs_defaults or indexes_keywords(function)
 
 
 def _innermost_signature(layer: Any) -> inspect.Signature:
@@ -238,20 +233,6 @@ def _dispatches(layer: Any) -> bool:
     return is_method or {"dispatch", "registry"} <= getattr(layer, "__dict__", {}).keys()
 
 
-def _indexes_keywords(function: Any) -> bool:
-    """Reports whether a wrapper reads ``kwargs[…]``, and so counts on getting every parameter."""
-    keywords = inspect.getargs(function.__code__).varkw or "kwargs"
-    steps = list(dis.get_instructions(function.__code__))
-    for i, step in enumerate(steps):
-        if step.opname == "BINARY_SUBSCR" or step.argrepr in ("[]", "pop"):
-            loaded = [
-                s.argval if type(s.argval) is tuple else (s.argval,) for s in steps[i - 2 : i]
-            ]
-            if any(keywords in some for some in loaded):
-                return True
-    return False
-
-
 def _described(chain: list[Any]) -> Any:
     """Gives the layer that has the hints: the outermost one to which they were copied."""
     found = chain[-1]
@@ -272,26 +253,9 @@ def _is_async(functions: list[Any]) -> bool | None:
     for function in functions:
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
             return True
-        if function is not functions[-1] and (_yields(function) or _runs_a_loop(function)):
+        if function is not functions[-1] and (_yields(function) or runs_a_loop(function)):
             return False
     return None
-
-
-def _runs_a_loop(function: Any, depth: int = 2) -> bool:
-    """Reports whether a wrapper runs an event loop itself, which it can't do on a running one."""
-    used = {*function.__code__.co_names, *function.__code__.co_freevars}
-    if used & _ASK_FOR_THE_LOOP:
-        return False
-    if used & _RUN_A_LOOP or ("run" in used and used & _HAVE_RUN):
-        return True
-    helpers = [function.__globals__.get(name) for name in used] if depth else []
-    return any(inspect.isfunction(f) and _helper_runs_a_loop(f, depth - 1) for f in helpers)
-
-
-def _helper_runs_a_loop(function: Any, depth: int) -> bool:
-    if function.__name__ == "run" and str(function.__module__).partition(".")[0] in _HAVE_RUN:
-        return True
-    return not inspect.iscoroutinefunction(function) and _runs_a_loop(function, depth)
 
 
 def _resolved(
