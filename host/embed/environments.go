@@ -62,7 +62,7 @@ func loadWithEnvironments(ctx context.Context, cfg Config, over config.Overrides
 		return s, err
 	}
 	for i, p := range s.loaded.Pools {
-		env, err := s.environmentOf(i).Ensure(ctx, cfg.progress())
+		env, err := ensureObserved(ctx, p.Name, s.environmentOf(i), cfg.progress())
 		if err != nil {
 			return s, withPool(err, p, s.loaded.Multi)
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/buildwatch"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -45,6 +46,7 @@ type Host struct {
 	listener net.Listener   // nil: no API
 	shared   *socket.Shared // the socket of the knob socket; nil: none
 	watchers []watched
+	builds   runningBuilds
 	backups  *backups.Schedule // nil: none are written
 
 	telemetry *telemetry.Hub
@@ -58,6 +60,7 @@ type Host struct {
 	inherited *upgrade.Inheritance              // nil: the host doesn't take over from another process
 	upgrading atomic.Bool                       // Upgrade is starting a successor, or has started one
 	successor atomic.Pointer[upgrade.Successor] // nil: no process takes over
+	starting  sync.Mutex                        // held while Upgrade waits for the new process
 	heirless  atomic.Bool                       // no process may take over any more
 
 	quit     chan struct{} // closed by the first Shutdown
@@ -133,7 +136,7 @@ func (h *Host) awaitPredecessor(ctx context.Context) error {
 
 // prepare checks the configuration, then locks the folders.
 func prepare(ctx context.Context, cfg Config) (*Host, error) {
-	set, err := loadWithEnvironments(ctx, cfg, nil)
+	set, err := loadAtStart(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -145,12 +148,7 @@ func prepare(ctx context.Context, cfg Config) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	base, err := datadir.Absolute(cmp.Or(cfg.DataDir, set.loaded.DataDirectory()))
-	if err != nil {
-		return nil, err
-	}
-	base = StateDir(base, userfile.Home(os.Getenv), ".", set.loaded.Folder())
-	if cfg.DataDir, err = InstanceDir(base, cmp.Or(cfg.Instance, set.host.Instance)); err != nil {
+	if cfg.DataDir, err = set.dataDir(cfg); err != nil {
 		return nil, err
 	}
 	in, err := upgrade.Inherit(cfg.Inherit, cfg.DataDir)
@@ -171,6 +169,7 @@ func prepare(ctx context.Context, cfg Config) (*Host, error) {
 		complete: make(chan struct{}), quit: make(chan struct{}), done: make(chan struct{}),
 		configLock: make(chan struct{}, 1), overridesChanged: make(chan struct{}, 1),
 	}
+	h.builds.observer = buildwatch.Of(ctx)
 	identify(&h.record)
 	if h.shared, err = h.openSharedSocket(); err != nil {
 		if in != nil {
@@ -183,6 +182,16 @@ func prepare(ctx context.Context, cfg Config) (*Host, error) {
 	h.applyLogPolicy(set)
 	h.logWarnings(set.loaded.Warnings)
 	return h, nil
+}
+
+// dataDir returns the data directory of the host's instance; empty: the host is private.
+func (s *settings) dataDir(cfg Config) (string, error) {
+	base, err := datadir.Absolute(cmp.Or(cfg.DataDir, s.loaded.DataDirectory()))
+	if err != nil {
+		return "", err
+	}
+	base = StateDir(base, userfile.Home(os.Getenv), ".", s.loaded.Folder())
+	return InstanceDir(base, cmp.Or(cfg.Instance, s.host.Instance))
 }
 
 // openDirs locks the host's folders, or takes over the locks that it has inherited.

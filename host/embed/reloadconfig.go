@@ -18,7 +18,8 @@ import (
 // knobs of pools change at once. For a change of what a worker is, ReloadConfig
 // replaces the workers and waits for that. Knobs that need a restart, and pools that
 // were added or removed, are listed among the changes and stay as they are. Overrides
-// that are set for all hosts still apply.
+// that are set for all hosts still apply. If a pool needs a new environment, ReloadConfig
+// builds that first, while the old workers serve.
 //
 // Errors: invalid_config with everything that is wrong, and then nothing has changed;
 // conflict while another reload is running; draining; the cause of ctx's end.
@@ -35,7 +36,12 @@ func (h *Host) ReloadConfig(ctx context.Context) (config.Reload, error) {
 		return config.Reload{}, err
 	}
 	defer release()
-	next, err := loadWithEnvironments(ctx, h.cfg, h.overrides())
+	loading, loaded := h.untilShutdown(ctx)
+	next, err := loadWithEnvironments(loading, h.cfg, h.overrides())
+	loaded()
+	if err != nil && h.stopping() {
+		return config.Reload{}, errdefs.New(errdefs.Draining, "this host was told to stop")
+	}
 	if err == nil {
 		err = next.checkOpenFiles(maxOpenFiles())
 	}

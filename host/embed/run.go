@@ -78,6 +78,9 @@ func (h *Host) run(forced context.Context) {
 	}
 	endAPI()
 	err = errors.Join(err, <-apiDone)
+	if h.stopping() {
+		h.awaitStartingSuccessor()
+	}
 	if h.handsOver() {
 		err = errors.Join(err, h.launcher.Leave(max(h.set.host.OrphanGrace, successorGrace)))
 	}

@@ -13,7 +13,8 @@ const successorGrace = 30 * time.Second
 
 // Upgrade starts a new process with Config.Successor. It takes over this host's data
 // directory, listener, workers and sessions. Upgrade blocks until the new process has
-// checked its configuration, and returns its pid; ctx bounds that. From then on this
+// checked its configuration and built its environments, and returns its pid; ctx bounds
+// that, and this host serves meanwhile. From then on this
 // host accepts no calls, and new calls wait for the new process. This host ends by
 // itself after its running calls, or after upgrade_wait.
 //
@@ -32,7 +33,7 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	case h.upgrading.Swap(true):
 		return 0, errdefs.New(errdefs.Conflict, "an upgrade is under way already")
 	}
-	next, err := upgrade.Start(ctx, upgrade.Handover{Listener: h.listener, Shared: h.shared, Locks: h.dirs.Locks()}, h.cfg.Successor)
+	next, err := h.startSuccessor(ctx)
 	if err != nil {
 		h.upgrading.Store(false)
 		return 0, err
@@ -49,6 +50,27 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	}
 	h.beginShutdown()
 	return next.PID(), nil
+}
+
+// startSuccessor starts the new process and waits until it's prepared. If this host begins to stop
+// meanwhile, the new process is ended.
+func (h *Host) startSuccessor(ctx context.Context) (*upgrade.Successor, error) {
+	h.starting.Lock()
+	defer h.starting.Unlock()
+	ctx, release := h.untilShutdown(ctx)
+	defer release()
+	next, err := upgrade.Start(ctx, upgrade.Handover{Listener: h.listener, Shared: h.shared, Locks: h.dirs.Locks()}, h.cfg.Successor)
+	if err != nil && h.stopping() {
+		return nil, errdefs.New(errdefs.Draining, "this host was told to stop: no process takes over")
+	}
+	return next, err
+}
+
+// awaitStartingSuccessor returns when no startSuccessor runs. The host has begun to stop, so a new
+// process that isn't prepared yet has ended by then, and holds no lock of the data directory.
+func (h *Host) awaitStartingSuccessor() {
+	h.starting.Lock()
+	defer h.starting.Unlock()
 }
 
 // Heir returns the pid of the process that takes over from this host, or has taken

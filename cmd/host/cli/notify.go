@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/buildwatch"
 )
 
 // notifier talks to the service manager that started the host and wants to know the host's state, in
@@ -86,6 +87,19 @@ const maxStatus = 400
 
 // stopping says that the host ends, and how long its running calls may take.
 func (m notifier) stopping(atMost time.Duration) { m.tell("STOPPING=1", extension(atMost)) }
+
+// extendForBuilds returns an observer that asks for more time as long as an environment is built,
+// and then for the time afterwards, which the rest of a start, reload or upgrade may take.
+func (m notifier) extendForBuilds(afterwards time.Duration) buildwatch.Observer {
+	return func(pool string) (ended func()) {
+		status := "STATUS=" + output.Cell(buildwatch.Notice(pool))
+		stop := buildwatch.Repeat(extendEvery, func() { m.tell(extension(extendBy), status) })
+		return func() {
+			stop()
+			m.tell(extension(afterwards), "STATUS=")
+		}
+	}
+}
 
 func extension(d time.Duration) string {
 	return "EXTEND_TIMEOUT_USEC=" + strconv.FormatInt(d.Microseconds(), 10)

@@ -181,3 +181,21 @@ func TestTheWatchdogOfAnotherProcessIsNotServed(t *testing.T) {
 		}
 	}
 }
+
+func TestABuildIsGivenTimeUntilItEnds(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var m messages
+		ended := m.manager(0).extendForBuilds(time.Minute)("ml")
+		time.Sleep(time.Hour + time.Second)
+		got := m.take()
+		if len(got) != 361 || got[360] != "EXTEND_TIMEOUT_USEC=30000000\nSTATUS=an environment is being built for pool ml" {
+			t.Errorf("within an hour the service manager got %d messages, the first %q", len(got), got[0])
+		}
+		ended()
+		time.Sleep(time.Hour)
+		if got := m.take(); !slices.Equal(got, []string{"EXTEND_TIMEOUT_USEC=60000000\nSTATUS="}) {
+			t.Errorf("after the build the service manager got %q", got)
+		}
+	})
+}

@@ -18,7 +18,9 @@ type hangupReload struct {
 }
 
 func (p *program) reloadConfig(ctx context.Context, e backend.Host) error {
+	stopShowing := p.showBuilds(ctx, e)
 	r, err := e.ReloadConfig(ctx)
+	stopShowing()
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,9 @@ finish within the knob upgrade_wait. New HTTP requests are refused for a moment.
 can't take over, for example because its configuration is wrong, the command fails and nothing
 changes.
 
+If the new process has to build a Python environment, the command waits for that, and the running
+host goes on serving. Ctrl-C ends the build, and nothing changes.
+
 The command prints the new pid once the new process serves. Sending SIGUSR2 to the host starts an
 upgrade too.`,
 		Example:           `  snakepit upgrade`,
@@ -44,7 +47,9 @@ func (p *program) upgrade(ctx context.Context, e backend.Host) error {
 	if err != nil {
 		return err
 	}
+	stopShowing := p.showBuilds(ctx, e)
 	pid, err := e.Upgrade(ctx)
+	stopShowing()
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 
 // WriteRecord replaces host.json in one step.
 func (d *Dirs) WriteRecord(r discover.Record) error {
-	b, err := json.Marshal(r)
+	b, err := json.Marshal(storedRecord{Record: r, AwaitsBuilds: r.OwnProcess})
 	if err != nil {
 		return err
 	}
@@ -22,4 +22,23 @@ func (d *Dirs) WriteRecord(r discover.Record) error {
 		return dirError(d.data, err)
 	}
 	return nil
+}
+
+// storedRecord is the content of host.json.
+type storedRecord struct {
+	discover.Record
+
+	// AwaitsBuilds says that the host, in an upgrade, understands its successor's lines about builds.
+	AwaitsBuilds bool `json:"awaits_builds,omitempty"`
+}
+
+// AwaitsBuilds reports whether the host of a data directory waits for a successor that builds an
+// environment. It's false for older versions, and if host.json can't be read.
+func AwaitsBuilds(data string) bool {
+	text, err := os.ReadFile(filepath.Join(data, recordFile))
+	if err != nil {
+		return false
+	}
+	var r storedRecord
+	return json.Unmarshal(text, &r) == nil && r.AwaitsBuilds
 }

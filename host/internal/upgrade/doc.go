@@ -7,6 +7,11 @@
 // closed its files. Other versions of the program speak this protocol too, so the lines and the
 // order of the files must not change.
 //
+// While the new process builds an environment, it sends "building POOL" every second, and then
+// "built", through a [Predecessor]. Each line gives it another 30 s. Older versions give up at such a
+// line, so the new process sends these lines only if the old process has said in host.json that it
+// awaits builds.
+//
 // A [Successor] owns the new process until Release, and the connection to it.
 //
 // # Concurrency

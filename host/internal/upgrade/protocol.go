@@ -7,8 +7,19 @@ const (
 	// is the answer of the old process once everything belongs to the successor.
 	preparedLine = "prepared\n"
 	goLine       = "go\n"
-	// prepareTimeout bounds the wait for preparedLine.
+	// buildingPrefix and a pool's name are the line that a successor sends every buildingEvery while
+	// it builds that pool's environment. builtLine follows when the build has ended.
+	buildingPrefix = "building "
+	builtLine      = "built\n"
+	buildingEvery  = time.Second
+	// stillBuildingLine is for a predecessor that doesn't await builds, which quotes 40 characters of an
+	// unknown line. The line is sent explainAhead before that predecessor would give up.
+	stillBuildingLine = "still building: run `snakepit setup`\n"
+	explainAhead      = time.Second
+	// prepareTimeout bounds the wait for the successor's next line.
 	prepareTimeout = 30 * time.Second
+	// buildStopWait is how long a successor may take to end its build and remove the build's files.
+	buildStopWait = 12 * time.Second
 	// killWait bounds the wait for the death of a process that was killed.
 	killWait = 5 * time.Second
 )

@@ -2,25 +2,29 @@ package upgrade
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/socket"
+	"github.com/snakepit-go/snakepit/internal/buildwatch"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // Successor is the process that takes over from this host.
 type Successor struct {
-	process *os.Process
-	pid     int
-	control net.Conn
+	process  *os.Process
+	pid      int
+	control  net.Conn
+	building bool // The process builds an environment. Only Start uses this.
 
 	mu    sync.Mutex // guards phase and stop
 	phase phase
@@ -37,9 +41,10 @@ const (
 	phaseReleased              // The successor has them, and has been told so.
 )
 
-// Start starts the new process and waits until it's prepared, for at most prepareTimeout. ctx bounds
-// the wait too. start gets the files that the new process passes to [Inherit]. A process that
-// isn't prepared in time is killed.
+// Start starts the new process and waits until it's prepared, for at most prepareTimeout beyond
+// the time of its builds, which the buildwatch.Observer of ctx hears of. ctx bounds the whole wait.
+// start gets the files that the new process passes to [Inherit]. A process that isn't prepared in
+// time is killed.
 func Start(ctx context.Context, with Handover, start func(files []*os.File) (*os.Process, error)) (*Successor, error) {
 	ours, theirs, err := controlPair()
 	if err != nil {
@@ -67,6 +72,7 @@ func Start(ctx context.Context, with Handover, start func(files []*os.File) (*os
 	_ = theirs.Close() // while it's open here, the new process's death isn't noticed
 	next := &Successor{process: process, pid: process.Pid, control: ours}
 	if err := next.awaitPrepared(ctx); err != nil {
+		next.endBuild()
 		next.kill()
 		return nil, err
 	}
@@ -76,23 +82,77 @@ func Start(ctx context.Context, with Handover, start func(files []*os.File) (*os
 // PID is the id of the successor's process.
 func (s *Successor) PID() int { return s.pid }
 
-// awaitPrepared waits for preparedLine, for at most prepareTimeout. ctx bounds it too.
+// awaitPrepared waits for preparedLine, and tells the observer of ctx of the builds before that.
 func (s *Successor) awaitPrepared(ctx context.Context) error {
-	if err := s.control.SetReadDeadline(time.Now().Add(prepareTimeout)); err != nil {
-		return err
-	}
 	stop := context.AfterFunc(ctx, func() { _ = s.control.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
-	line, err := bufio.NewReader(s.control).ReadString('\n')
-	if err == nil && line != preparedLine {
-		err = fmt.Errorf("it sent %.40q", line)
+	lines := bufio.NewReader(s.control)
+	for {
+		line, err := s.nextLine(ctx, lines)
+		if pool, ok := strings.CutPrefix(line, buildingPrefix); ok {
+			if err := s.awaitBuilt(ctx, lines, strings.TrimSpace(pool)); err != nil {
+				return unfit(err)
+			}
+			continue
+		}
+		if err == nil && line != preparedLine {
+			err = fmt.Errorf("it sent %.40q", line)
+		}
+		if err != nil {
+			return unfit(err)
+		}
+		return nil
 	}
+}
+
+// awaitBuilt waits for builtLine.
+func (s *Successor) awaitBuilt(ctx context.Context, lines *bufio.Reader, pool string) error {
+	ended := buildwatch.Of(ctx)(pool)
+	defer ended()
+	s.building = true
+	for {
+		line, err := s.nextLine(ctx, lines)
+		switch {
+		case err != nil:
+			return fmt.Errorf("while it built the environment of pool %s: %w", pool, err)
+		case line == builtLine:
+			s.building = false
+			return nil
+		case !strings.HasPrefix(line, buildingPrefix):
+			return fmt.Errorf("it sent %.40q", line)
+		}
+	}
+}
+
+// nextLine waits for a line, for at most prepareTimeout. The buffer of lines bounds its length.
+func (s *Successor) nextLine(ctx context.Context, lines *bufio.Reader) (string, error) {
+	if err := s.control.SetReadDeadline(time.Now().Add(prepareTimeout)); err != nil {
+		return "", err
+	}
+	if ctx.Err() != nil { // The new deadline may have replaced the one that the end of ctx has set.
+		return "", context.Cause(ctx)
+	}
+	line, err := lines.ReadSlice('\n')
 	if err != nil {
-		e := errdefs.New(errdefs.StartFailed, "the new process isn't fit to take over: this one goes on (%v)", err)
-		e.Hint = "what it said is in the log of this host"
-		return e
+		return "", cmp.Or(context.Cause(ctx), err)
 	}
-	return nil
+	return string(line), nil
+}
+
+func unfit(why error) error {
+	e := errdefs.New(errdefs.StartFailed, "the new process isn't fit to take over: this one goes on (%v)", why)
+	e.Hint = "what it said is in the log of this host"
+	return e
+}
+
+// endBuild asks a process that builds an environment to stop, so that it removes the build's files.
+// It returns at the process's death, or after buildStopWait.
+func (s *Successor) endBuild() {
+	if !s.building || s.process.Signal(syscall.SIGTERM) != nil {
+		return
+	}
+	_ = s.control.SetReadDeadline(time.Now().Add(buildStopWait))
+	_, _ = io.Copy(io.Discard, s.control) // returns at its death
 }
 
 // Claim gives the workers to the successor. It reports false if the successor was dropped.

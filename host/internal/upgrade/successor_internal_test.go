@@ -1,13 +1,21 @@
 package upgrade
 
 import (
+	"bufio"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/buildwatch"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -26,4 +34,78 @@ func TestUpgradeWaitsNoLongerThanItsContext(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// awaitScript runs awaitPrepared against a successor that script plays, in a bubble. It returns the
+// beginnings and ends of builds that were observed.
+func awaitScript(t *testing.T, script func(send func(line string))) (observed []string, took time.Duration, err error) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		var successor sync.WaitGroup
+		successor.Go(func() { script(func(line string) { _, _ = io.WriteString(theirs, line) }) })
+		ctx := buildwatch.With(t.Context(), func(pool string) func() {
+			observed = append(observed, pool)
+			return func() { observed = append(observed, "ended") }
+		})
+		began := time.Now()
+		err = (&Successor{control: ours}).awaitPrepared(ctx)
+		took = time.Since(began)
+		_ = ours.Close()
+		successor.Wait()
+	})
+	return observed, took, err
+}
+
+func TestUpgradeWaitsAsLongAsTheSuccessorBuilds(t *testing.T) {
+	t.Parallel()
+	observed, took, err := awaitScript(t, func(send func(string)) {
+		for _, pool := range []string{"ml", "web"} {
+			stop := buildwatch.Repeat(buildingEvery, func() { send(buildingPrefix + pool + "\n") })
+			<-time.After(10 * time.Minute) // in the bubble of awaitScript
+			stop()
+			send(builtLine)
+		}
+		send(preparedLine)
+	})
+	if err != nil || took != 20*time.Minute || !slices.Equal(observed, []string{"ml", "ended", "web", "ended"}) {
+		t.Errorf("after %s: %v, %q", took, err, observed)
+	}
+}
+
+func TestASilentSuccessorIsGivenUpBeforeDuringAndAfterABuild(t *testing.T) {
+	t.Parallel()
+	for lines, want := range map[string]string{
+		"":                     "i/o timeout",
+		"building ml\n":        "while it built the environment of pool ml",
+		"building ml\nbuilt\n": "i/o timeout",
+	} {
+		observed, took, err := awaitScript(t, func(send func(string)) { send(lines) })
+		if err == nil || !strings.Contains(err.Error(), want) || took != prepareTimeout || len(observed)%2 != 0 {
+			t.Errorf("%q: after %s: %v, %q", lines, took, err, observed)
+		}
+	}
+}
+
+func TestASuccessorsLineIsBounded(t *testing.T) {
+	t.Parallel()
+	observed, took, err := awaitScript(t, func(send func(string)) { send(buildingPrefix + strings.Repeat("x", 1<<20)) })
+	if errdefs.ReasonOf(err) != errdefs.StartFailed || took != 0 || len(observed) != 0 {
+		t.Errorf("after %s: %v, %q", took, err, observed)
+	}
+}
+
+func TestAPredecessorThatAwaitsNoBuildsGetsALineThatItCanQuote(t *testing.T) {
+	t.Parallel()
+	ours, theirs, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = ours.Close(), theirs.Close() })
+	p := Predecessor{Files: []*os.File{theirs}, Started: time.Now().Add(explainAhead - prepareTimeout), Gone: func() {}}
+	defer p.ExplainTimeout()()
+	line, err := bufio.NewReader(ours).ReadString('\n')
+	if quoted := fmt.Sprintf("%.40q", line); err != nil || !strings.Contains(quoted, "`snakepit setup`") {
+		t.Errorf("the predecessor quotes %s, %v", quoted, err)
+	}
 }

@@ -1,0 +1,122 @@
+package embed
+
+import (
+	"context"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/internal/upgrade"
+	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// ensureObserved is spec.Ensure, and tells the observer of ctx if that builds the environment.
+func ensureObserved(ctx context.Context, pool string, spec environment.Spec, progress io.Writer) (environment.Environment, error) {
+	if env, err := spec.Find(ctx); !env.Missing {
+		return env, err
+	}
+	ended := buildwatch.Of(ctx)(pool)
+	defer ended()
+	return spec.Ensure(ctx, progress)
+}
+
+// loadAtStart is loadWithEnvironments for a host that starts. In an upgrade the predecessor hears
+// of each build, and a build ends when the predecessor is gone.
+func loadAtStart(ctx context.Context, cfg Config) (settings, error) {
+	if len(cfg.Inherit) == 0 {
+		return loadWithEnvironments(ctx, cfg, nil)
+	}
+	building, cancel := context.WithCancel(ctx)
+	defer cancel()
+	predecessor := upgrade.Predecessor{Files: cfg.Inherit, Started: time.Now(), Gone: cancel}
+	building = buildwatch.With(building, func(pool string) (ended func()) {
+		if predecessorAwaitsBuilds(cfg) {
+			return predecessor.AnnounceBuild(pool)
+		}
+		_, _ = io.WriteString(cfg.progress(), impatientPredecessor) // progress may be lost
+		return predecessor.ExplainTimeout()
+	})
+	set, err := loadWithEnvironments(building, cfg, nil)
+	if building.Err() != nil && ctx.Err() == nil {
+		return set, errdefs.New(errdefs.StartFailed, "the old process is gone: the build of the environment was ended")
+	}
+	return set, err
+}
+
+const impatientPredecessor = "the running host waits at most 30 s for this build: if it gives up, run `snakepit setup`, and upgrade again\n"
+
+// predecessorAwaitsBuilds asks the host.json of the data directory that cfg names.
+func predecessorAwaitsBuilds(cfg Config) bool {
+	set, err := loadSettings(cfg, nil)
+	if err != nil {
+		return false
+	}
+	dir, err := set.dataDir(cfg)
+	return err == nil && datadir.AwaitsBuilds(dir)
+}
+
+// runningBuilds are the builds that a running host waits for: those of a reload of its
+// configuration, and those of its successor.
+type runningBuilds struct {
+	observer buildwatch.Observer // that of the context of Start
+
+	mu    sync.Mutex // guards pools
+	pools []string
+}
+
+// begin is a buildwatch.Observer.
+func (b *runningBuilds) begin(pool string) (ended func()) {
+	b.mu.Lock()
+	b.pools = append(b.pools, pool)
+	b.mu.Unlock()
+	observed := b.observer(pool)
+	return func() {
+		observed()
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		i := slices.Index(b.pools, pool)
+		b.pools = slices.Delete(b.pools, i, i+1)
+	}
+}
+
+// notices returns a sentence for each build.
+func (b *runningBuilds) notices() (all []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, pool := range b.pools {
+		all = append(all, buildwatch.Notice(pool))
+	}
+	return all
+}
+
+// untilShutdown returns a context that also ends when the host begins to stop. The host's builds
+// observe the builds of that context.
+func (h *Host) untilShutdown(ctx context.Context) (_ context.Context, release func()) {
+	ctx, cancel := context.WithCancel(buildwatch.With(ctx, h.builds.begin))
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		select {
+		case <-h.quit:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() {
+		cancel()
+		waiting.Wait()
+	}
+}
+
+// stopping reports whether the host has begun to stop.
+func (h *Host) stopping() bool {
+	select {
+	case <-h.quit:
+		return true
+	default:
+		return false
+	}
+}
