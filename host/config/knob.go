@@ -188,6 +188,9 @@ func (k Knob) allow(v any, text string) error {
 			return err
 		}
 	}
+	if err := checkMaskedURLs(v); err != nil {
+		return err
+	}
 	if k.check != nil {
 		return k.check(v)
 	}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/snakepit-go/snakepit/internal/credentials"
 )
 
 // parseCounts reads "a:1,b:2", or a JSON object. A name may have colons.
@@ -30,6 +32,9 @@ func parseCounts(text string) (map[string]int, error) {
 			return nil, fmt.Errorf("%q isn't name:value", clip(part))
 		}
 		n, err := parseInt(part[i+1:])
+		if err != nil && len(credentials.In(part)) > 0 { // err quotes a piece of the URL, which clip doesn't recognize.
+			return nil, fmt.Errorf("%q isn't name:value", clip(part))
+		}
 		if err != nil {
 			return nil, err
 		}

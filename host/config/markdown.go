@@ -107,8 +107,11 @@ func intro() string {
 		"\n" +
 		"A relative path in a file starts at that file's folder. In `adapter`, `python`, `data_dir` and `tls_dir`, a leading `~/` means your home folder.\n" +
 		"\n" +
-		"`snakepit config show` hides secrets behind `********`. It does so for `join_token`, for passwords in URLs, and for entries of `env` and `adapter_args` whose\n" +
-		"names look like secrets. A host refuses a configuration that has this mask. So if you reuse that output, write the secret itself, or `${NAME}` to take it\n" +
+		"`snakepit config show` hides secrets behind `********`. It does so for `join_token`, for the credentials in the URLs of any knob, and for entries of `env` and\n" +
+		"`adapter_args` whose names look like secrets. Credentials are a password, a query parameter with a name such as `token` or `signature`, and the user name of an\n" +
+		"HTTP URL if no password follows it or it has 16 characters or more. Errors and the changes that a reload lists hide them too.\n" +
+		"\n" +
+		"A host refuses a configuration that has this mask. So if you reuse that output, write the secret itself, or `${NAME}` to take it\n" +
 		"from a variable.\n" +
 		"\n" +
 		"A file must be in UTF-8, or in UTF-16 as Windows writes it.\n" +

@@ -7,34 +7,48 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/snakepit-go/snakepit/internal/credentials"
 )
 
 // masked stands in the place of a secret where a configuration is shown.
-const masked = "********"
+const masked = credentials.Mask
 
-// hide masks the value of a secret knob. In a map it masks each value whose name suggests a secret, each JSON
-// argument with such a name inside, and the passwords in URLs.
+// hide masks the value of a secret knob, and the credentials in the URLs of any knob.
 func hide(k Knob, v any) any {
 	if k.Secret && v != "" {
 		return masked
 	}
-	named, ok := v.(map[string]string)
-	if !ok {
-		return v
+	switch v := v.(type) {
+	case string:
+		return credentials.Hide(v)
+	case []string:
+		shown := slices.Clone(v)
+		for i, text := range v {
+			shown[i] = credentials.Hide(text)
+		}
+		return shown
+	case map[string]string:
+		return hideNamed(k, v)
 	}
+	return v
+}
+
+// hideNamed also masks each value whose name suggests a secret, and each JSON argument with such a name inside.
+func hideNamed(k Knob, named map[string]string) map[string]string {
 	shown := maps.Clone(named)
 	for name, value := range named {
 		if isSecret(name) || (k.Kind == ValueMap && hasSecret(value)) {
 			shown[name] = masked
 			continue
 		}
-		shown[name] = hidePassword(value)
+		shown[name] = hidePassword(credentials.Hide(value))
 	}
 	return shown
 }
 
-// Secrets are the values that a log must not show: the join token, and the variables and
-// arguments of pools whose names suggest a secret. environ has further variables, as os.Environ.
+// Secrets are the values that a log must not show: the join token, the credentials in packages, and the
+// variables and arguments of pools whose names suggest a secret. environ has further variables, as os.Environ.
 func (c *Config) Secrets(environ []string) []string {
 	inherited := map[string]string{}
 	for _, entry := range environ {
@@ -45,6 +59,7 @@ func (c *Config) Secrets(environ []string) []string {
 	sources := []map[string]string{inherited}
 	for _, p := range c.Pools {
 		sources = append(sources, p.Settings.Env, p.Settings.AdapterArgs)
+		all = append(all, credentials.In(strings.Join(p.Settings.Packages, " "))...)
 	}
 	for _, named := range sources {
 		for name, value := range named {
@@ -123,12 +138,24 @@ func checkMask(secret string) error {
 	return errors.New("the asterisks only hide the secret, as `snakepit config show` prints it; write the secret itself, or ${NAME} in a file to take it from a variable, or delete the entry")
 }
 
-// checkMasks refuses a mask as the value of a variable or argument whose name suggests a secret, and as the
-// password in a URL.
+// checkMaskedURLs refuses a mask as a credential in a URL of a text, or of a list of texts.
+func checkMaskedURLs(v any) error {
+	texts, _ := v.([]string)
+	if text, ok := v.(string); ok {
+		texts = []string{text}
+	}
+	if slices.Contains(credentials.In(strings.Join(texts, " ")), masked) {
+		return checkMask(masked)
+	}
+	return nil
+}
+
+// checkMasks refuses a mask as the value of a variable or argument whose name suggests a secret, and as a
+// credential in a URL.
 func checkMasks(env map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		secret := env[name]
-		if _, rest, ok := strings.Cut(secret, passwordMask); ok && rest != "" {
+		if _, rest, ok := strings.Cut(secret, passwordMask); ok && rest != "" || checkMaskedURLs(secret) != nil {
 			secret = masked
 		} else if !isSecret(name) {
 			continue

@@ -1,6 +1,8 @@
 package config_test
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,5 +49,64 @@ func TestAMaskIsNeverTakenForTheSecret(t *testing.T) {
 	}
 	if _, err := file("env: {STARS: '********', AUTH: '*'}\n"); err != nil {
 		t.Errorf("asterisks that hide nothing are refused: %v", err)
+	}
+}
+
+func TestNoKnobShowsTheCredentialsOfAURL(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("s3cret", 20)
+	for _, url := range []string{"https://me:s3cret@h.test/x.whl", "git+https://s3cret@h.test/x@v1", "https://me:" + long + "@h.test", "https://h.test/x?token=s3cret"} {
+		tried := map[config.Kind]bool{}
+		for _, k := range config.Knobs() {
+			if tried[k.Kind] {
+				continue
+			}
+			// Knobs with texts have checks of their own. Of the other kinds, one knob stands for all.
+			tried[k.Kind] = !slices.Contains([]config.Kind{config.Text, config.Texts, config.TextMap, config.ValueMap}, k.Kind)
+			for _, value := range []string{url, `"` + url + `"`, "[" + url + "]", "[x @ " + url + "]", "{A: '" + url + "'}", "['" + url} {
+				for _, src := range []config.Sources{
+					{File: "f", YAML: []byte("adapter: x\n" + k.Name + ": " + value + "\n")},
+					{Flags: []config.Flag{{Name: "--set", Pair: "adapter=x"}, {Name: "--set", Pair: k.Name + "=" + value}}},
+				} {
+					if shown := everythingShown(src); strings.Contains(shown, "s3cret") {
+						t.Errorf("%s: %s shows the secret: %.300s", k.Name, value, shown[max(strings.Index(shown, "s3cret")-100, 0):])
+					}
+				}
+			}
+		}
+	}
+}
+
+// everythingShown returns the error of a configuration, or else its values and warnings.
+func everythingShown(src config.Sources) string {
+	c, err := config.Load(src)
+	if err != nil {
+		return err.Error()
+	}
+	shown := c.YAML() + fmt.Sprint(c.Warnings)
+	for _, v := range append(c.Values(), c.Pools[0].Values()...) {
+		shown += fmt.Sprint(v.Plain)
+	}
+	return shown
+}
+
+func TestAChangedPasswordInPackagesIsAChangeThatShowsNeither(t *testing.T) {
+	t.Parallel()
+	before, err := file("adapter: x\npackages: ['x @ https://me:first-s3cret@h.test/x.whl']\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	after, err := file("adapter: x\npackages: ['x @ https://me:other-s3cret@h.test/x.whl']\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if changes := before.Changes(after); len(changes) != 1 || strings.Contains(fmt.Sprint(changes), "s3cret") {
+		t.Errorf("the changes are %v", changes)
+	}
+	if !strings.Contains(after.Pools[0].Settings.Packages[0], "other-s3cret") || !slices.Contains(after.Secrets(nil), "other-s3cret") {
+		t.Errorf("the packages are %q, and the secrets %q", after.Pools[0].Settings.Packages, after.Secrets(nil))
+	}
+	if _, err := file(after.YAML()); err == nil || !strings.Contains(err.Error(), "packages: the asterisks only hide") {
+		t.Errorf("what show prints: %v", err)
 	}
 }

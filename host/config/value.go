@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/snakepit-go/snakepit/internal/credentials"
 )
 
 // Values without a bound: what the words infinity and unlimited stand for.
@@ -133,8 +135,10 @@ func floats(ints func(func(int) bool)) []float64 {
 	return all
 }
 
+// clip shortens a text for a message. It hides credentials first, because a URL that is cut can't be recognized.
 func clip(s string) string {
 	const most = 64
+	s = credentials.Hide(s)
 	if len(s) > most {
 		return s[:most] + "…"
 	}

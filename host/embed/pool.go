@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/credentials"
 )
 
 // poolConfig translates a pool's settings into the engine's. In the engine's, zero
@@ -127,6 +128,7 @@ func commandOf(p config.Pool, folder string, besideAdapter bool) (host.Command, 
 	if err != nil {
 		return host.Command{}, err
 	}
+	cmd.Adapter = credentials.Hide(cmd.Adapter) // Statuses and errors show it, and an exec: adapter has arguments.
 	if cmd.Former == nil {
 		former := cmd
 		cmd.Former = &former

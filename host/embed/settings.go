@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/credentials"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -58,9 +59,12 @@ func loadSettings(cfg Config, over config.Overrides) (settings, error) {
 	return s, nil
 }
 
-// withPool adds the pool's name to an error, where there are several pools.
+// withPool adds the pool's name to an error, where there are several pools. It hides the
+// credentials of URLs, because the error may quote the pool's knobs.
 func withPool(err error, p config.Pool, several bool) error {
 	e := *errdefs.Of(err)
+	e.Message = credentials.Hide(e.Message)
+	e.Hint = credentials.Hide(e.Hint)
 	if several {
 		e.Message = "pool " + p.Name + ": " + e.Message
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/logcategory"
+	"github.com/snakepit-go/snakepit/internal/credentials"
 )
 
 const (
@@ -52,7 +53,7 @@ func (p *Policy) Set(categories, secrets []string) {
 	p.secrets.Store(&secrets)
 }
 
-// Redact hides the known secrets in a text, passwords in URLs, and values as in password=….
+// Redact hides the known secrets in a text, credentials in URLs, and values as in password=….
 func (p *Policy) Redact(text string) string {
 	for _, secret := range *p.secrets.Load() {
 		text = strings.ReplaceAll(text, secret, redacted)
@@ -60,6 +61,7 @@ func (p *Policy) Redact(text string) string {
 	if strings.Contains(text, "://") { // the expressions are slow, and few lines need them
 		text = p.inURL.ReplaceAllString(text, "${1}"+redacted+"@")
 	}
+	text = credentials.Replace(text, redacted)
 	if p.hasWord(text, strings.Contains) {
 		text = p.assigned.ReplaceAllString(text, "${1}"+redacted)
 	}

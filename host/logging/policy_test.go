@@ -17,6 +17,7 @@ func TestSecretsAreHiddenAndOtherTextIsNot(t *testing.T) {
 	for text, want := range map[string]string{
 		"true with opensesame-2":         "true with <redacted>",
 		"postgres://app:p@ss@db:5432/x":  "postgres://app:<redacted>@db:5432/x",
+		"https://ghp_abc@h.test/x.git":   "https://<redacted>@h.test/x.git",
 		"GET /?API_KEY=abc&n=1":          "GET /?API_KEY=<redacted>&n=1",
 		"{'password': 'a b', 'n': 1}":    "{'password': <redacted>, 'n': 1}",
 		"Authorization: Bearer abc sent": "Authorization: <redacted> sent",

@@ -46,10 +46,10 @@ func mayImport() map[string][]string {
 		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/endedstate", "host/internal/outcome", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "proto/errdefs", "proto/names"},
 		"host/backups":         {},
 		"host/boltfile":        {},
-		"host/config":          {"host/config/exs", "host/logcategory", "host/nearest", "host/userfile", "proto/errdefs", "proto/names"},
+		"host/config":          {"host/config/exs", "host/logcategory", "host/nearest", "host/userfile", "internal/credentials", "proto/errdefs", "proto/names"},
 		"host/config/exs":      {},
 		"host/discover":        {"host/config", "host/userfile", "proto/errdefs"},
-		"host/logging":         {"host/logcategory"},
+		"host/logging":         {"host/logcategory", "internal/credentials"},
 		"host/logcategory":     {},
 		"host/events":          {"proto/snakepit/v1"},
 		"host/tracing":         {"proto/errdefs", "proto/names"},
@@ -96,6 +96,7 @@ func mayImport() map[string][]string {
 		"adapters/python/environment": {"proto/errdefs", "python"},
 
 		"internal/buildwatch":       {},
+		"internal/credentials":      {},
 		"internal/callread":         {"host/driver"},
 		"internal/callrequest":      {"", "host/driver", "proto/snakepit/v1"},
 		"host/internal/endedstate":  {"host/driver", "proto/errdefs", "proto/names"},
@@ -104,7 +105,7 @@ func mayImport() map[string][]string {
 		"host/internal/toolcatalog": {"host/driver", "host/nearest", "host/pool", "proto/errdefs", "proto/names"},
 
 		"python":     {},
-		"host/embed": {"", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/datadir", "host/internal/node", "host/internal/socket", "host/internal/upgrade", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/values"},
+		"host/embed": {"", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/datadir", "host/internal/node", "host/internal/socket", "host/internal/upgrade", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/credentials", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/values"},
 
 		"host/internal/filelock": {"host/discover"},
 		"host/internal/datadir":  {"host/discover", "host/internal/filelock", "host/members", "host/userfile", "internal/workerdir", "plugin", "plugin/ledger", "plugin/shim", "proto/errdefs"},
@@ -117,7 +118,7 @@ func mayImport() map[string][]string {
 		"cmd/host/arguments":           {"cmd/host/output", "host/config", "host/nearest", "host/userfile", "proto/values"},
 		"cmd/host/backend":             {"", "cluster/link", "cmd/host/output", "host", "host/client", "host/config", "host/driver", "host/embed", "host/events", "host/members", "host/stacks", "internal/callread", "internal/callrequest", "proto/errdefs", "proto/snakepit/v1", "proto/values"},
 		"cmd/host/backend/backendtest": {"cmd/host/backend", "host"},
-		"cmd/host/doctor":              {"adapters/python/environment", "cluster/link", "cmd/host/output", "host/discover", "host/driver", "host/embed", "host/jsontool", "plugin", "plugin/arena", "plugin/hardware", "plugin/shim", "proto/errdefs"},
+		"cmd/host/doctor":              {"adapters/python/environment", "cluster/link", "cmd/host/output", "host/discover", "host/driver", "host/embed", "host/jsontool", "internal/credentials", "plugin", "plugin/arena", "plugin/hardware", "plugin/shim", "proto/errdefs"},
 		"cmd/host/flamegraph":          {"proto/errdefs"},
 		"cmd/host/loadgen":             {},
 		"cmd/host/sdk":                 {"adapters/program", "adapters/python/venv", "proto/errdefs", "python"},
