@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/importlist"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 )
 
@@ -47,6 +48,10 @@ func (p *process) environ(spec driver.Spec, more ...string) []string {
 	env = append(env, "SNAKEPIT_WORKER_ID="+string(p.id), tokenVariable+"="+p.token, logLevelVariable+"="+level)
 	env = append(env, "SNAKEPIT_WORKER_STACKS="+filepath.Join(p.base.Dir, stackFile))
 	env = append(env, "SNAKEPIT_WORKER_SCRATCH="+workerdir.ScratchLink(p.base.Dir))
+	imports := importlist.Folder(p.l.cfg.Dir, spec.Pool)
+	if _, err := os.Stat(imports); err == nil { // The host watches the pool's files.
+		env = append(env, importlist.Variable+"="+imports)
+	}
 	if p.l.cfg.Debugger != "" {
 		env = append(env, "SNAKEPIT_WORKER_DEBUGGER="+p.l.cfg.Debugger)
 	}

@@ -66,8 +66,8 @@ type Config struct {
 	// BesideAdapter changes where tools run if neither File nor the knob directory says it:
 	// in the folder of the adapter's file, not in the program's current folder.
 	BesideAdapter bool
-	// Watch reloads a pool as [Host.Reload] does when its adapter's files change.
-	// Logger gets the errors.
+	// Watch reloads a pool as [Host.Reload] does when its adapter's files change, or
+	// files that its workers have imported. Logger gets the errors.
 	Watch bool
 	// Serve opens the API on a Unix socket in the run folder. The data directory's
 	// host.json names the socket.

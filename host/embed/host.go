@@ -92,7 +92,11 @@ func Start(ctx context.Context, cfg Config) (*Host, error) {
 		return nil, errors.Join(err, h.abandon(ctx))
 	}
 	h.launchParts(ctx)
-	if err := h.ready(ctx); err != nil {
+	err = h.ready(ctx)
+	if ctx.Err() == nil {
+		err = errors.Join(h.refuseUnwatched(), err)
+	}
+	if err != nil {
 		return nil, errors.Join(err, h.Close()) // Shutdown(ctx) would kill the workers if ctx has ended the start.
 	}
 	close(h.complete)

@@ -3,10 +3,15 @@ package embed
 import (
 	"context"
 	"errors"
+	"os"
+	"slices"
+	"strings"
 	"sync"
 
+	"github.com/snakepit-go/snakepit/adapters/exec"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/watch"
+	"github.com/snakepit-go/snakepit/internal/importlist"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -48,22 +53,54 @@ type watched struct {
 
 // openWatchers watches the files of all adapters if Config.Watch is set.
 func (h *Host) openWatchers() error {
-	if !h.cfg.Watch {
-		return nil
-	}
 	for _, p := range h.set.pools {
-		if len(p.Command.Sources) == 0 {
-			e := errdefs.New(errdefs.InvalidConfig, "pool %s: the files of adapter %q can't be watched: it's installed somewhere", p.Name, p.Command.Adapter)
-			e.Hint = "start in the folder that has its code, or name a file"
-			return e
+		list := importlist.Folder(h.dirs.Run(), p.Name)
+		if !h.cfg.Watch {
+			_ = os.RemoveAll(list) // An earlier host may have watched. A list that stays is only written in vain.
+			continue
 		}
-		w, err := watch.New(p.Command.Sources)
+		if strings.HasPrefix(p.Command.Adapter, exec.Prefix) {
+			return errInstalled(p)
+		}
+		if err := os.MkdirAll(list, 0o700); err != nil {
+			return errdefs.Wrap(errdefs.InvalidConfig, err, "pool %s: the adapter's files can't be watched", p.Name)
+		}
+		w, err := watch.New(append(slices.Clone(p.Command.Sources), list))
 		if err != nil {
 			return errdefs.Wrap(errdefs.InvalidConfig, err, "pool %s: the adapter's files can't be watched", p.Name)
 		}
 		h.watchers = append(h.watchers, watched{p.Name, w})
 	}
 	return nil
+}
+
+// refuseUnwatched fails for a pool that has nothing to watch although its workers have tried to
+// start. Only the imports tell an editable install from a module in site-packages. After an upgrade
+// the host goes on, because the workers may be older than the list.
+func (h *Host) refuseUnwatched() error {
+	if !h.cfg.Watch || h.inherited != nil {
+		return nil
+	}
+	exists := func(e importlist.Entry) bool {
+		_, err := os.Stat(e.Path)
+		return err == nil
+	}
+	for _, p := range h.set.pools {
+		if len(p.Command.Sources) > 0 {
+			continue
+		}
+		entries, _ := importlist.All(importlist.Folder(h.dirs.Run(), p.Name)) // A list that can't be read has no entries.
+		if !slices.ContainsFunc(entries, exists) {
+			return errInstalled(p)
+		}
+	}
+	return nil
+}
+
+func errInstalled(p host.PoolConfig) error {
+	e := errdefs.New(errdefs.InvalidConfig, "pool %s: the files of adapter %q can't be watched: it's installed somewhere", p.Name, p.Command.Adapter)
+	e.Hint = "start in the folder that has its code, or name a file"
+	return e
 }
 
 // watch reloads pools whose files have changed, until ctx ends.

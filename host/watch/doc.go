@@ -2,6 +2,9 @@
 // editors replace files instead of writing to them. It reports a change when it's
 // complete: a save, a checkout or a deployment changes many files one after the other.
 //
+// Besides the folders of the adapter, it follows the files that workers have imported, which they
+// list as package importlist describes.
+//
 // This package isn't meant for use outside this module. Its names are kept, and none are added.
 //
 // # Concurrency

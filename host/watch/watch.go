@@ -6,10 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
+
+	"github.com/snakepit-go/snakepit/internal/importlist"
 )
 
 const (
@@ -29,22 +32,31 @@ type Watcher struct {
 	// All paths are real ones, without symbolic links before their last part.
 	sources map[string]bool // folders whose Python files count
 	alone   map[string]bool // links, and the files behind them: each counts, but not its neighbours
-	watched map[string]bool // the folders of both
+	watched map[string]bool // the folders of both, and those of imports
+
+	imports       imports
+	sourceChanged bool // an event has counted since Run last looked
 }
 
 // New watches the Python files and pyproject.toml of each root. For a folder it also
 // watches the packages in it, however deep. For a file it watches the folder with the
-// file. Symbolic links on the way to them are watched as well. It fails if a root doesn't
-// exist, or the system has no watches left.
+// file. Symbolic links on the way to them are watched as well. A root that is a folder of
+// package importlist stands for the files in that list, wherever they are. New fails if a root
+// doesn't exist, or the system has no watches left.
 func New(roots []string) (*Watcher, error) {
 	notify, err := fsnotify.NewWatcher()
 	if err != nil {
 		return nil, err
 	}
-	w := &Watcher{roots: roots, notify: notify}
+	w := &Watcher{roots: slices.Clone(roots), notify: notify}
+	if i := slices.IndexFunc(roots, importlist.IsFolder); i >= 0 {
+		w.imports = imports{list: filepath.Clean(roots[i]), contents: map[string]digest{}}
+		w.roots = slices.Delete(w.roots, i, i+1)
+	}
 	if err := w.scan(); err != nil {
 		return nil, errors.Join(err, notify.Close())
 	}
+	w.imports.edited = false // As for the roots, what was saved before New is no change.
 	return w, nil
 }
 
@@ -53,6 +65,7 @@ func New(roots []string) (*Watcher, error) {
 func (w *Watcher) scan() error {
 	before := w.notify.WatchList()
 	w.sources, w.alone, w.watched = map[string]bool{}, map[string]bool{}, map[string]bool{}
+	w.scanImports()
 	for _, root := range w.roots {
 		if err := w.addRoot(root); err != nil {
 			return err
@@ -131,21 +144,29 @@ func isPackage(folder string) bool {
 // watched. Run closes the watcher.
 func (w *Watcher) Run(ctx context.Context, changed func(ctx context.Context, blind error)) error {
 	for w.await(ctx) {
-		changed(ctx, w.scan()) // scan: there may be new packages
+		blind := w.scan() // There may be new packages, and imported files with a new content.
+		if w.sourceChanged || w.imports.edited {
+			w.sourceChanged = false
+			w.imports.edited = false
+			changed(ctx, errors.Join(blind, w.imports.blind))
+		}
 	}
 	return w.notify.Close()
 }
 
-// await blocks until a change is complete. It returns false if ctx ends before.
+// await blocks until what may be a change is complete. It returns false if ctx ends before.
 func (w *Watcher) await(ctx context.Context) bool {
 	var settled, late <-chan time.Time // nil: nothing has changed yet
 	for {
 		select {
 		case e := <-w.notify.Events:
-			if !w.counts(e) {
+			if w.counts(e) {
+				w.sourceChanged = true
+			} else if !w.touchesImports(e) {
 				continue
 			}
 		case <-w.notify.Errors: // events were lost, and any file may have changed
+			w.sourceChanged = true
 		case <-settled:
 			return true
 		case <-late:

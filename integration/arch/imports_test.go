@@ -66,14 +66,14 @@ func mayImport() map[string][]string {
 		"host/members":         {"proto/snakepit/v1"},
 		"host/nearest":         {},
 		"host/userfile":        {},
-		"host/watch":           {},
+		"host/watch":           {"internal/importlist"},
 		"host/hosttest":        {"host", "host/driver", "proto/errdefs", "proto/values"},
 		"host/input":           {""},
 		"host/inprocess":       {"", "host", "host/input", "internal/callread", "internal/callrequest", "proto/errdefs", "proto/names", "proto/values"},
 		"host/snakepittest":    {"", "host", "host/driver", "host/inprocess", "plugin/invocation", "plugin/lane", "plugin/worker", "proto/errdefs", "proto/snakepit/v1"},
 		"host/client":          {"", "host/direct", "host/discover", "host/events", "host/input", "host/toolfunc", "host/tracing", "internal/callrequest", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 		"host/rpc":             {"host", "host/access", "host/config", "host/direct", "host/driver", "host/events", "host/members", "host/stacks", "host/tracing", "internal/callread", "internal/callrequest", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
-		"plugin":               {"adapters/python/venv", "host/boltfile", "host/crashes", "host/driver", "host/stacks", "internal/workerdir", "plugin/hardware", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
+		"plugin":               {"adapters/python/venv", "host/boltfile", "host/crashes", "host/driver", "host/stacks", "internal/importlist", "internal/workerdir", "plugin/hardware", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"internal/workerdir":   {},
 		"plugin/hardware":      {},
 		"plugin/invocation":    {"host/driver", "plugin/lane", "proto/snakepit/v1"},
@@ -97,6 +97,7 @@ func mayImport() map[string][]string {
 
 		"internal/buildwatch":       {},
 		"internal/credentials":      {},
+		"internal/importlist":       {},
 		"internal/callread":         {"host/driver"},
 		"internal/callrequest":      {"", "host/driver", "proto/snakepit/v1"},
 		"host/internal/endedstate":  {"host/driver", "proto/errdefs", "proto/names"},
@@ -105,7 +106,7 @@ func mayImport() map[string][]string {
 		"host/internal/toolcatalog": {"host/driver", "host/nearest", "host/pool", "proto/errdefs", "proto/names"},
 
 		"python":     {},
-		"host/embed": {"", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/datadir", "host/internal/node", "host/internal/socket", "host/internal/upgrade", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/credentials", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/values"},
+		"host/embed": {"", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/datadir", "host/internal/node", "host/internal/socket", "host/internal/upgrade", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/credentials", "internal/importlist", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/values"},
 
 		"host/internal/filelock": {"host/discover"},
 		"host/internal/datadir":  {"host/discover", "host/internal/filelock", "host/members", "host/userfile", "internal/workerdir", "plugin", "plugin/ledger", "plugin/shim", "proto/errdefs"},

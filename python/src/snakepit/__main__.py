@@ -17,6 +17,10 @@ def main() -> None:
         from snakepit import _target  # noqa: PLC0415
 
         _target.set_argv(arguments[0])
+        if listed := os.environ.get("SNAKEPIT_WORKER_IMPORTS"):
+            from snakepit._process import imports  # noqa: PLC0415
+
+            imports.report_to(listed)
         if os.environ.get("SNAKEPIT_WORKER_FORKSERVER"):
             from snakepit._fork import forkserver  # noqa: PLC0415
 
