@@ -42,7 +42,7 @@ func TestAHostServesDuringABuildWhichEndsWithTheCommandOrTheHost(t *testing.T) {
 		}
 	}
 	p.write(t, "fake/uv", endlessUV)
-	if err := os.Chmod(filepath.Join(p.dir, "fake", "uv"), 0o700); err != nil { //nolint:gosec // it's a program
+	if err := os.Chmod(filepath.Join(p.dir, "fake", "uv"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	p.env = append(p.env, "PATH="+filepath.Join(p.dir, "fake")+":"+os.Getenv("PATH"), "XDG_CACHE_HOME="+filepath.Join(p.dir, "cache"))

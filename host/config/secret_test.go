@@ -83,11 +83,11 @@ func everythingShown(src config.Sources) string {
 	if err != nil {
 		return err.Error()
 	}
-	shown := c.YAML() + fmt.Sprint(c.Warnings)
+	shown := []string{c.YAML(), fmt.Sprint(c.Warnings)}
 	for _, v := range append(c.Values(), c.Pools[0].Values()...) {
-		shown += fmt.Sprint(v.Plain)
+		shown = append(shown, fmt.Sprint(v.Plain))
 	}
-	return shown
+	return strings.Join(shown, "\n")
 }
 
 func TestAChangedPasswordInPackagesIsAChangeThatShowsNeither(t *testing.T) {
