@@ -552,7 +552,9 @@ type Call struct {
 	// The call goes on when the lane ends, and the worker keeps what it gives under its id.
 	Keep Keep `protobuf:"varint,15,opt,name=keep,proto3,enum=snakepit.v1.Keep" json:"keep,omitempty"`
 	// Nothing is run: the worker sends what it keeps under the id, and what that call still gives.
-	Resume        bool `protobuf:"varint,16,opt,name=resume,proto3" json:"resume,omitempty"`
+	Resume bool `protobuf:"varint,16,opt,name=resume,proto3" json:"resume,omitempty"`
+	// The result and the chunks are to be what the tool's output schema says, with no other fields.
+	Declared      bool `protobuf:"varint,17,opt,name=declared,proto3" json:"declared,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -695,6 +697,13 @@ func (x *Call) GetKeep() Keep {
 func (x *Call) GetResume() bool {
 	if x != nil {
 		return x.Resume
+	}
+	return false
+}
+
+func (x *Call) GetDeclared() bool {
+	if x != nil {
+		return x.Declared
 	}
 	return false
 }
@@ -1348,7 +1357,7 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x05token\x18\t \x01(\fR\x05token\x12\x14\n" +
 	"\x05agent\x18\n" +
 	" \x01(\tR\x05agent\x12%\n" +
-	"\x0eloan_threshold\x18\v \x01(\x04R\rloanThreshold\"\x83\x04\n" +
+	"\x0eloan_threshold\x18\v \x01(\x04R\rloanThreshold\"\x9f\x04\n" +
 	"\x04Call\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x18\n" +
@@ -1367,7 +1376,8 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x04loan\x18\r \x01(\v2\x11.snakepit.v1.LoanR\x04loan\x12\x1c\n" +
 	"\trevocable\x18\x0e \x01(\bR\trevocable\x12%\n" +
 	"\x04keep\x18\x0f \x01(\x0e2\x11.snakepit.v1.KeepR\x04keep\x12\x16\n" +
-	"\x06resume\x18\x10 \x01(\bR\x06resume\x1a;\n" +
+	"\x06resume\x18\x10 \x01(\bR\x06resume\x12\x1a\n" +
+	"\bdeclared\x18\x11 \x01(\bR\bdeclared\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"6\n" +

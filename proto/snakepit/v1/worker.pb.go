@@ -24,7 +24,9 @@ const (
 
 // DescribeRequest asks what a worker offers.
 type DescribeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The host will attach with result_aliases, so the output schemas name fields by their aliases.
+	ResultAliases bool `protobuf:"varint,1,opt,name=result_aliases,json=resultAliases,proto3" json:"result_aliases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -57,6 +59,13 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_worker_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *DescribeRequest) GetResultAliases() bool {
+	if x != nil {
+		return x.ResultAliases
+	}
+	return false
 }
 
 // DescribeResponse is what a worker offers.
@@ -384,7 +393,11 @@ type WorkerSettings struct {
 	// The host resumes the calls of earlier hosts. Without it the worker cancels and forgets them.
 	ResumeCalls bool `protobuf:"varint,4,opt,name=resume_calls,json=resumeCalls,proto3" json:"resume_calls,omitempty"`
 	// How long the results of named calls are kept.
-	ResultTtl     *durationpb.Duration `protobuf:"bytes,5,opt,name=result_ttl,json=resultTtl,proto3" json:"result_ttl,omitempty"`
+	ResultTtl *durationpb.Duration `protobuf:"bytes,5,opt,name=result_ttl,json=resultTtl,proto3" json:"result_ttl,omitempty"`
+	// The fields of results have the aliases that their models give them.
+	ResultAliases bool `protobuf:"varint,6,opt,name=result_aliases,json=resultAliases,proto3" json:"result_aliases,omitempty"`
+	// A result that doesn't fit its tool's declared type is an error.
+	CheckResults  bool `protobuf:"varint,7,opt,name=check_results,json=checkResults,proto3" json:"check_results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -452,6 +465,20 @@ func (x *WorkerSettings) GetResultTtl() *durationpb.Duration {
 		return x.ResultTtl
 	}
 	return nil
+}
+
+func (x *WorkerSettings) GetResultAliases() bool {
+	if x != nil {
+		return x.ResultAliases
+	}
+	return false
+}
+
+func (x *WorkerSettings) GetCheckResults() bool {
+	if x != nil {
+		return x.CheckResults
+	}
+	return false
 }
 
 // AttachResponse tells how to open the lane.
@@ -1117,8 +1144,9 @@ var File_snakepit_v1_worker_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"\x11\n" +
-	"\x0fDescribeRequest\"\xa6\x02\n" +
+	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"8\n" +
+	"\x0fDescribeRequest\x12%\n" +
+	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xa6\x02\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
 	"\x05tools\x18\x02 \x03(\v2\x11.snakepit.v1.ToolR\x05tools\x12\x1f\n" +
@@ -1148,7 +1176,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06worker\x18\x03 \x01(\tR\x06worker\x127\n" +
-	"\bsettings\x18\x04 \x01(\v2\x1b.snakepit.v1.WorkerSettingsR\bsettings\"\xf3\x01\n" +
+	"\bsettings\x18\x04 \x01(\v2\x1b.snakepit.v1.WorkerSettingsR\bsettings\"\xbf\x02\n" +
 	"\x0eWorkerSettings\x12%\n" +
 	"\x0estrict_results\x18\x01 \x01(\bR\rstrictResults\x12\x1f\n" +
 	"\vmax_payload\x18\x02 \x01(\x04R\n" +
@@ -1156,7 +1184,9 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\fstop_timeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vstopTimeout\x12!\n" +
 	"\fresume_calls\x18\x04 \x01(\bR\vresumeCalls\x128\n" +
 	"\n" +
-	"result_ttl\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tresultTtl\"\x96\x01\n" +
+	"result_ttl\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tresultTtl\x12%\n" +
+	"\x0eresult_aliases\x18\x06 \x01(\bR\rresultAliases\x12#\n" +
+	"\rcheck_results\x18\a \x01(\bR\fcheckResults\"\x96\x01\n" +
 	"\x0eAttachResponse\x12\x1d\n" +
 	"\n" +
 	"lane_token\x18\x01 \x01(\fR\tlaneToken\x12!\n" +

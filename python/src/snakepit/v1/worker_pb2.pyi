@@ -11,8 +11,10 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class DescribeRequest(_message.Message):
-    __slots__ = ()
-    def __init__(self) -> None: ...
+    __slots__ = ("result_aliases",)
+    RESULT_ALIASES_FIELD_NUMBER: _ClassVar[int]
+    result_aliases: bool
+    def __init__(self, result_aliases: _Optional[bool] = ...) -> None: ...
 
 class DescribeResponse(_message.Message):
     __slots__ = ("adapter", "tools", "sdk_version", "runtime_version", "runtime", "slots", "capabilities", "pid", "batch_slots")
@@ -71,18 +73,22 @@ class AttachRequest(_message.Message):
     def __init__(self, host: _Optional[str] = ..., incarnation: _Optional[int] = ..., worker: _Optional[str] = ..., settings: _Optional[_Union[WorkerSettings, _Mapping]] = ...) -> None: ...
 
 class WorkerSettings(_message.Message):
-    __slots__ = ("strict_results", "max_payload", "stop_timeout", "resume_calls", "result_ttl")
+    __slots__ = ("strict_results", "max_payload", "stop_timeout", "resume_calls", "result_ttl", "result_aliases", "check_results")
     STRICT_RESULTS_FIELD_NUMBER: _ClassVar[int]
     MAX_PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     STOP_TIMEOUT_FIELD_NUMBER: _ClassVar[int]
     RESUME_CALLS_FIELD_NUMBER: _ClassVar[int]
     RESULT_TTL_FIELD_NUMBER: _ClassVar[int]
+    RESULT_ALIASES_FIELD_NUMBER: _ClassVar[int]
+    CHECK_RESULTS_FIELD_NUMBER: _ClassVar[int]
     strict_results: bool
     max_payload: int
     stop_timeout: _duration_pb2.Duration
     resume_calls: bool
     result_ttl: _duration_pb2.Duration
-    def __init__(self, strict_results: _Optional[bool] = ..., max_payload: _Optional[int] = ..., stop_timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., resume_calls: _Optional[bool] = ..., result_ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    result_aliases: bool
+    check_results: bool
+    def __init__(self, strict_results: _Optional[bool] = ..., max_payload: _Optional[int] = ..., stop_timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., resume_calls: _Optional[bool] = ..., result_ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., result_aliases: _Optional[bool] = ..., check_results: _Optional[bool] = ...) -> None: ...
 
 class AttachResponse(_message.Message):
     __slots__ = ("lane_token", "lane_address", "kept", "stacks")
