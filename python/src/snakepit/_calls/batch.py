@@ -8,7 +8,7 @@ import inspect
 import threading
 from typing import TYPE_CHECKING, Any
 
-from snakepit import errors
+from snakepit import _values, errors
 from snakepit._api.context import Context, running
 from snakepit._calls import batchresult, interrupt
 from snakepit._calls.batchport import BatchPort
@@ -102,9 +102,8 @@ class Batch:
         """Encodes a call's item. An exception fails that call alone."""
         if isinstance(item, BaseException):
             return item
-        encode = call.request.codec.encode
         try:
-            return Encoded(self._variables[call].run(encode, item, strict=call.strict))
+            return Encoded(_values.joined(self._variables[call].run(call.encode, item)))
         except Exception as e:  # noqa: BLE001  the item's own methods may raise
             return e
 

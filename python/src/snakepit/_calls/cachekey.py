@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Mapping
 
     from snakepit._calls.request import Request
+    from snakepit._tools.results.result import Knobs
     from snakepit._tools.signature import Signature
 
 # These differ from call to call with the trace, and with whether it is sampled.
@@ -26,15 +27,17 @@ _encode: Final = msgspec.msgpack.encode
 class CacheKeys:
     """The keys under which a call's result can be: they differ in what the run has read."""
 
-    def __init__(self, request: Request, arguments: bytes, *, strict: bool) -> None:
+    def __init__(self, request: Request, arguments: bytes, *, strict: bool, knobs: Knobs) -> None:
         """Takes what the keys need, before the tool can change it.
 
         Args:
             request: the call.
             arguments: the result of arguments_digest.
             strict: results that can't be encoded are errors.
+            knobs: the pool's other knobs for results.
         """
-        self._always = arguments, id(request.codec), strict  # codecs are constants
+        codec = id(request.codec)  # codecs are constants
+        self._always = arguments, codec, request.declared, strict, knobs.aliases, knobs.check
         # The host gives a new epoch to a session that is opened under the id of one that has ended.
         self._session = request.session, request.epoch, request.away
         self._metadata = sorted(e for e in request.metadata.items() if e[0] not in _TRACE_CONTEXT)

@@ -17,6 +17,7 @@ from snakepit._calls import stacks, wire
 from snakepit._calls.cachedrun import CachedRun
 from snakepit._calls.cachekey import CacheKeys, arguments_digest
 from snakepit._tools import check
+from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -164,7 +165,15 @@ class Keeping(Protocol):
 class Call:
     """A call, its tool and the link to its caller. The tool's Context uses it as its Port."""
 
-    def __init__(self, request: Request, tool: Tool, link: Link, *, strict: bool) -> None:
+    def __init__(
+        self,
+        request: Request,
+        tool: Tool,
+        link: Link,
+        *,
+        strict: bool,
+        knobs: Knobs = DEFAULT_KNOBS,
+    ) -> None:
         """Makes a call that hasn't begun.
 
         Args:
@@ -172,11 +181,13 @@ class Call:
             tool: what to run.
             link: the connection to the caller.
             strict: results that can't be encoded are errors.
+            knobs: the pool's other knobs for results.
         """
         self.request = request
         self.tool = tool
         self.link = link
         self.strict = strict
+        self.knobs = knobs
         self.reason: str | None = None
         """Why the call is being stopped; None while it may run."""
         self.started = 0.0
@@ -275,7 +286,7 @@ class Call:
         positional, named = signature.bind(given, payload)
         if self.tool.cache is not None and isinstance(context, WatchedContext):
             arguments = arguments_digest(request, payload, signature, positional, named)
-            keys = CacheKeys(request, arguments, strict=self.strict)
+            keys = CacheKeys(request, arguments, strict=self.strict, knobs=self.knobs)
             self.cached = CachedRun(self.tool.cache, keys, context)
             if signature.context:  # such a tool has results for each session, read or not
                 context.watched_reads.add("session")
@@ -324,8 +335,15 @@ class Call:
             await self._wait_async(self.link.writable)
             self.link.send(data)
 
+    def encode(self, value: object) -> _values.Parts:
+        """Encodes a result or a chunk in the form that the caller and the knobs ask for."""
+        request, result = self.request, self.tool.signature.result
+        return result.encode(
+            value, request.codec, self.knobs, strict=self.strict, declared=request.declared
+        )
+
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
-        data = self.request.codec.encode(chunk, strict=self.strict)
+        data = _values.joined(self.encode(chunk))
         if gathered is None:
             self._check_size(data)
             return data
@@ -375,10 +393,7 @@ class Call:
 
     def _encode_result(self, value: object) -> bytes:
         """Gives the payload of the end. That's empty for a large buffer that the link has lent."""
-        if isinstance(value, Encoded):
-            parts = value.data
-        else:
-            parts = self.request.codec.encode_parts(value, strict=self.strict)
+        parts = value.data if isinstance(value, Encoded) else self.encode(value)
         if not isinstance(parts, bytes) and isinstance(self.link, Lending):
             is_lent = self.link.lend(parts)
             if is_lent:

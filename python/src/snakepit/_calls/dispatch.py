@@ -19,6 +19,7 @@ from snakepit._calls.runners import LoopRunner
 from snakepit._sessions.fences import Fences
 from snakepit._telemetry import tracing
 from snakepit._tools import check, hooks, variables
+from snakepit._tools.results.result import DEFAULT_KNOBS
 from snakepit._tools.toolloop import ToolLoop
 
 if TYPE_CHECKING:
@@ -64,6 +65,8 @@ class Dispatcher:
         """
         self.toolbox = toolbox
         self.strict = strict
+        self.knobs = DEFAULT_KNOBS
+        """The pool's other knobs for results."""
         self.on_change: Callable[[], None] = lambda: None
         """Called after each change that can make expire due earlier than its last result said."""
         self.fast_path: AbstractContextManager[None] = nullcontext()
@@ -85,6 +88,10 @@ class Dispatcher:
         self._draining = False
         self._stopping = False
         self._idle: list[Callable[[], None]] = []
+
+    def new_call(self, request: Request, tool: Tool, link: Link) -> Call:
+        """Makes a call with the pool's knobs for results."""
+        return Call(request, tool, link, strict=self.strict, knobs=self.knobs)
 
     def open(self, request: Request, link: Link) -> Call | None:
         """Takes a call. The link always gets its end, a refusal included.
@@ -118,7 +125,7 @@ class Dispatcher:
             return None
         if request.tool == hooks.CLOSE.tool:
             self.toolbox.drop_cached(request.session)
-        call = Call(request, tool, link, strict=self.strict)
+        call = self.new_call(request, tool, link)
         if request.keep:
             self.kept.add(call, begun=False)
         link.call = call

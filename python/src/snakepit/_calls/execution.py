@@ -33,7 +33,7 @@ def _kept(call: Call, cached: CachedRun, value: Any) -> Encoded:
     """Encodes a result, and gives it to the cache."""
     if isinstance(value, Encoded):  # the tool has returned a generator
         return value
-    parts = call.request.codec.encode_parts(value, strict=call.strict)
+    parts = call.encode(value)
     if call.reason is None:  # a tool that was asked to stop may have returned half its work
         with call.mask_interrupt():
             cached.keep(parts, call.request.session, call.host_tools)

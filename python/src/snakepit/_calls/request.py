@@ -36,6 +36,8 @@ class Request:
     """The caller sends chunks."""
     metadata: Mapping[str, str] = field(default_factory=dict[str, str])
     codec: Codec = MSGPACK
+    declared: bool = False
+    """The result is to be what the tool's output schema says."""
     claim: Callable[[], bool] | None = None
     """Returns False if the host has revoked the call, which is about to begin.
 

@@ -11,6 +11,8 @@ from snakepit._calls.request import MAX_ID, MAX_METADATA
 from snakepit.v1 import lane_pb2
 
 FEATURE: Final = "compact"
+DECLARED: Final = "declared"
+"""The feature of a worker that reads the field declared of a compact call."""
 MARK: Final = 1 << 31
 """The bit that is set in the length prefix of a compact frame."""
 
@@ -33,6 +35,7 @@ class CompactCall(msgspec.Struct, array_like=True, gc=False):
     metadata: Annotated[dict[str, str], msgspec.Meta(max_length=MAX_METADATA)] | None = None
     loan: tuple[_Count, _Count] | None = None
     keep: Annotated[int, msgspec.Meta(ge=0, le=2)] = 0
+    declared: bool = False
 
     def deadline(self, arrived: float) -> float | None:
         """Gives the deadline on the clock by which the call has arrived."""
@@ -51,6 +54,7 @@ class CompactCall(msgspec.Struct, array_like=True, gc=False):
             away=self.away,
             metadata=self.metadata,
             keep=cast("lane_pb2.Keep", self.keep),
+            declared=self.declared,
         )
 
 

@@ -28,6 +28,8 @@ from snakepit._lane.plaincall import PlainCall, PlainLane
 from snakepit._lane.plaintool import plain_tools
 from snakepit._lane.streams import Inbound
 from snakepit._telemetry import tracing
+from snakepit._tools.results.result import DEFAULT_KNOBS
+from snakepit._values.codec import MSGPACK, TABLES
 
 if TYPE_CHECKING:
     from snakepit._calls.dispatch import Dispatcher
@@ -161,7 +163,10 @@ class FastPath:
                 end_child(None)
             if type(value) is Encoded:
                 return value.data, None
-            parts = _values.encode_parts(value, self._dispatcher.strict, asked.tables)
+            if asked.declared or self._dispatcher.knobs is not DEFAULT_KNOBS:
+                parts = self._by_hint(tool, asked, value)
+            else:
+                parts = _values.encode_parts(value, self._dispatcher.strict, asked.tables)
             # A result is kept after it's sent, when the host may use the arguments' memory again.
             if asked.keep and tool.in_place:
                 parts = _values.joined(parts)
@@ -173,6 +178,12 @@ class FastPath:
             if named is None:
                 plain.promoted().started = 0.0  # it never ran
             return b"", e
+
+    def _by_hint(self, tool: PlainTool, asked: CompactCall, value: object) -> _values.Parts:
+        codec, dispatcher = TABLES if asked.tables else MSGPACK, self._dispatcher
+        return tool.result.encode(
+            value, codec, dispatcher.knobs, strict=dispatcher.strict, declared=asked.declared
+        )
 
     def _finish(
         self, plain: PlainCall, result: _values.Parts, failure: BaseException | None
@@ -231,6 +242,6 @@ class FastPath:
 
     def _call_of(self, plain: PlainCall, inbound: Inbound) -> Call:
         tool = self._dispatcher.toolbox.tools[plain.asked.tool]
-        inbound.call = Call(inbound.request, tool, inbound, strict=self._dispatcher.strict)
+        inbound.call = self._dispatcher.new_call(inbound.request, tool, inbound)
         inbound.call.started = plain.started
         return inbound.call

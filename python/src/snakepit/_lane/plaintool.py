@@ -15,6 +15,7 @@ from snakepit._values.read import decoder
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from snakepit._tools.results.result import Result
     from snakepit._tools.toolbox import Tool
 
 _asdict: Final = msgspec.structs.asdict
@@ -32,13 +33,18 @@ class PlainTool:
     context: str
     """The name of the Context parameter; empty without one."""
     in_place: bool
+    result: Result
 
 
 def plain_tools(tools: Mapping[str, Tool]) -> dict[str, PlainTool]:
     """Picks the tools that the fast path can run."""
     return {
         name: PlainTool(
-            tool.function, _reader(tool), tool.signature.context, in_place=tool.views is not None
+            tool.function,
+            _reader(tool),
+            tool.signature.context,
+            in_place=tool.views is not None,
+            result=tool.signature.result,
         )
         for name, tool in tools.items()
         if _is_plain(tool)

@@ -325,6 +325,7 @@ def request_of(opened: lane_pb2.Call) -> Request:
         input=opened.input,
         metadata=dict(opened.metadata),
         codec=TABLES if opened.tables else MSGPACK,
+        declared=opened.declared,
         keep=0 if opened.input else opened.keep,
         resume=opened.resume,
     )

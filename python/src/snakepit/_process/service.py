@@ -19,6 +19,7 @@ from snakepit._lane.attachment import STALE
 from snakepit._lane.carrier import GrpcCarrier
 from snakepit._lane.limits import LaneError, limits_of, report_lane_error
 from snakepit._process.rpc import RpcLink, abort, forward, request_of
+from snakepit._tools.results.result import knobs_of
 from snakepit._version import __version__
 from snakepit.v1 import lane_pb2, worker_pb2
 
@@ -77,11 +78,13 @@ class WorkerService:
         self.failure_sent.set()
 
     async def Describe(  # noqa: N802
-        self, _request: worker_pb2.DescribeRequest, context: Context
+        self, request: worker_pb2.DescribeRequest, context: Context
     ) -> worker_pb2.DescribeResponse:
         """Describes the worker and its tools, once the adapter is set up."""
         dispatcher = await self.ready(context)
-        return describe(dispatcher.toolbox, lane_address=self.lane_address)
+        return describe(
+            dispatcher.toolbox, lane_address=self.lane_address, aliases=request.result_aliases
+        )
 
     async def Attach(  # noqa: N802
         self, request: worker_pb2.AttachRequest, context: Context
@@ -93,11 +96,13 @@ class WorkerService:
                 dispatcher.reopen()
         except errors.FencedError as e:
             await abort(context, e)
-        dispatcher.strict = request.settings.strict_results
+        settings = request.settings
+        dispatcher.strict = settings.strict_results
+        dispatcher.knobs = knobs_of(aliases=settings.result_aliases, check=settings.check_results)
         return worker_pb2.AttachResponse(
             lane_token=self.host.token,
             lane_address=self.lane_address,
-            kept=dispatcher.kept.attach(request.settings),
+            kept=dispatcher.kept.attach(settings),
             stacks=self.stacks,
         )
 
@@ -219,12 +224,14 @@ async def _read_frames(
         lane.close()
 
 
-def describe(toolbox: Toolbox, *, lane_address: str = "") -> worker_pb2.DescribeResponse:
+def describe(
+    toolbox: Toolbox, *, lane_address: str = "", aliases: bool = False
+) -> worker_pb2.DescribeResponse:
     """Describes what a worker offers."""
     lanes = ("lane/local", "lane/grpc") if lane_address else ("lane/grpc",)
     return worker_pb2.DescribeResponse(
         adapter=toolbox.name,
-        tools=[_tool(t) for t in toolbox.tools.values()],
+        tools=[_tool(t, aliases=aliases) for t in toolbox.tools.values()],
         sdk_version=__version__,
         runtime_version=platform.python_version(),
         runtime=sys.implementation.name,
@@ -235,12 +242,13 @@ def describe(toolbox: Toolbox, *, lane_address: str = "") -> worker_pb2.Describe
     )
 
 
-def _tool(t: Tool) -> worker_pb2.Tool:
+def _tool(t: Tool, *, aliases: bool) -> worker_pb2.Tool:
+    output = t.signature.result.schema(aliases=True) if aliases else t.signature.output_schema
     return worker_pb2.Tool(
         name=t.name,
         description=t.description,
         input_schema=t.signature.input_schema,
-        output_schema=t.signature.output_schema,
+        output_schema=output,
         stream=t.signature.stream,
         input_stream=t.signature.input,
         idempotent=t.idempotent,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import collections.abc
-import json
 import re
 import types
 import typing
@@ -27,6 +26,7 @@ from snakepit._tools.hints import (
     descriptions,
     unaliased,
 )
+from snakepit._tools.results.result import Result
 from snakepit._tools.shape import Shape, shape_of
 from snakepit._tools.signature import LEFT_OUT, Signature, Unfillable
 
@@ -50,7 +50,6 @@ _ASYNC: Final[tuple[object, ...]] = (
     collections.abc.AsyncIterable,
 )
 _SIMPLE: Final = (bool, int, float, str, type(None))
-_MAX_SCHEMA: Final = 256 << 10
 # `snakepit doctor` looks for this at the start of the $comment of an input schema.
 _PARTLY_CHECKED: Final = "ignores a part of the hint of "
 
@@ -97,6 +96,7 @@ class _Reader:
         for parameter in self._shape.parameters.values():
             self._take(parameter)
         stream, is_async, output = self._result()
+        result = Result(self._tool, output, self._shape.names)
         keys, synonyms = self._keys()
         unfillable = self._unfillable()
         checkers = [*self._checkers.values(), self._extra]
@@ -119,7 +119,8 @@ class _Reader:
             is_async=is_async,
             stream=stream,
             input_schema=self._input_schema(keys, unfillable),
-            output_schema=self._output_schema(output),
+            output_schema=result.schema(aliases=False),
+            result=result,
             name=self._tool,
             unfillable=unfillable,
             ignored=tuple(self._ignored),
@@ -256,15 +257,7 @@ class _Reader:
             schema["$comment"] = unfillable.text()
         elif self._partly_checked:
             schema["$comment"] = _PARTLY_CHECKED + ", ".join(map(repr, self._partly_checked))
-        return _written(schema, defs) or '{"type": "object"}'
-
-    def _output_schema(self, hint: Any) -> str:
-        defs = Definitions(output=True)
-        try:
-            schema = self._reader.read(hint).schema(defs)
-        except Exception:  # noqa: BLE001  a hint that only type checkers understand
-            return ""
-        return _written(schema, defs) if schema else ""
+        return defs.written(schema) or '{"type": "object"}'
 
     def _result(self) -> tuple[bool, bool, Any]:
         """Gives whether it streams, whether it's async, and the hint of its result or chunks."""
@@ -298,11 +291,3 @@ def _without_none(hint: Any) -> Any:
         left = [a for a in get_args(hint) if a is not type(None)]
         return left[0] if len(left) == 1 else hint
     return hint
-
-
-def _written(schema: dict[str, Any], defs: Definitions) -> str:
-    """Writes a schema with its definitions; gives nothing when hosts would refuse its length."""
-    if defs.schemas:
-        schema["$defs"] = defs.schemas
-    text = json.dumps(schema)
-    return text if len(text) <= _MAX_SCHEMA else ""

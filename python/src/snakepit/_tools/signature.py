@@ -15,6 +15,8 @@ from snakepit._tools.hints import as_it_is
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from snakepit._tools.results.result import Result
+
 LEFT_OUT: Final = object()
 """Stands for an argument that the function isn't given, so that its wrappers see it missing."""
 
@@ -77,6 +79,7 @@ class Signature:
     stream: bool
     input_schema: str
     output_schema: str
+    result: Result
     name: str
     """The tool's name, for errors."""
     unfillable: Unfillable | None

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from snakepit._values.build import Builder, is_plain
+from snakepit._values.build import Builder, DumpModel, is_plain
 from snakepit._values.codes import DecodeError, Marker, encoder
 from snakepit._values.convert import LARGE, buffer_parts
 from snakepit._values.inplace import decode_views
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "DecodeError",
+    "DumpModel",
     "Marker",
     "Parts",
     "Quoted",
@@ -35,7 +36,12 @@ __all__ = [
 
 
 def encode(
-    value: object, *, strict: bool = False, reprs: bool = False, tables: bool = False
+    value: object,
+    *,
+    strict: bool = False,
+    reprs: bool = False,
+    tables: bool = False,
+    dump_model: DumpModel = None,
 ) -> bytes:
     """Encode a value.
 
@@ -45,6 +51,7 @@ def encode(
         reprs: Give markers a repr, cut and redacted.
         tables: Write data frames as tables. Without it they become maps, for readers that don't
             know tables.
+        dump_model: Serializes pydantic's models and dataclasses, in place of the usual way.
 
     Raises:
         InvalidResultError: Only with ``strict``; the error has the path.
@@ -54,7 +61,8 @@ def encode(
             return encoder.encode(value)
     except (OverflowError, UnicodeEncodeError, RuntimeError):
         pass  # a big int, a lone surrogate, or a dict that another thread changed
-    return encoder.encode(Builder(strict=strict, reprs=reprs, tables=tables).build(value))
+    builder = Builder(strict=strict, reprs=reprs, tables=tables, dump_model=dump_model)
+    return encoder.encode(builder.build(value))
 
 
 Parts = bytes | tuple[bytes, bytes | memoryview]
@@ -64,7 +72,7 @@ Parts = bytes | tuple[bytes, bytes | memoryview]
 _BUFFERS: Final = (bytes, memoryview)
 
 
-def encode_parts(value: Any, strict: bool, tables: bool) -> Parts:
+def encode_parts(value: Any, strict: bool, tables: bool, dump_model: DumpModel = None) -> Parts:
     """Encode as encode does, but without a copy of large bytes or a large array."""
     kind = type(value)
     if kind is bytes and len(value) < LARGE:
@@ -73,7 +81,7 @@ def encode_parts(value: Any, strict: bool, tables: bool) -> Parts:
         parts = buffer_parts(value)
         if parts is not None:
             return parts
-    return encode(value, strict=strict, tables=tables)
+    return encode(value, strict=strict, tables=tables, dump_model=dump_model)
 
 
 def joined(parts: Parts) -> bytes:

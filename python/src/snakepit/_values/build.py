@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import re
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from msgspec.msgpack import Ext
 
@@ -17,6 +17,8 @@ from snakepit.errors import InvalidResultError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
+
+DumpModel: TypeAlias = "Callable[[Any], Any] | None"
 
 _MAX_REPR: Final = 200
 _CONTAINERS: Final = frozenset({list, dict})
@@ -45,7 +47,10 @@ def is_plain(value: Any, depth: int) -> bool:
 class Builder:
     """Turns any value into one that msgspec encodes without loss."""
 
-    def __init__(self, *, strict: bool, reprs: bool, tables: bool) -> None:
+    def __init__(
+        self, *, strict: bool, reprs: bool, tables: bool, dump_model: DumpModel = None
+    ) -> None:
+        self._dump_model = dump_model
         self._strict = strict
         self._reprs = reprs
         self._tables = tables
@@ -91,6 +96,8 @@ class Builder:
         """Build the result of the first conversion that fits the value."""
         self._enter(value)
         try:
+            if self._dump_model is not None and hasattr(type(value), "__pydantic_serializer__"):
+                return self._build(self._dump_model(value))
             frame = frame_of(value)
             if frame is not None and self._tables:
                 if self._depth > MAX_DEPTH - TABLE_DEPTH:

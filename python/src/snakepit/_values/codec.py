@@ -33,7 +33,9 @@ class Codec(Protocol):
         """Encodes a value; ``strict`` raises InvalidResultError instead of writing a marker."""
         ...
 
-    def encode_parts(self, value: object, *, strict: bool) -> _values.Parts:
+    def encode_parts(
+        self, value: object, *, strict: bool, dump_model: _values.DumpModel = None
+    ) -> _values.Parts:
         """Encodes as encode does, without a copy of a large buffer where it can."""
         ...
 
@@ -55,8 +57,10 @@ class _Msgpack:
     def encode(self, value: object, *, strict: bool) -> bytes:
         return _values.encode(value, strict=strict, tables=self._tables)
 
-    def encode_parts(self, value: object, *, strict: bool) -> _values.Parts:
-        return _values.encode_parts(value, strict, self._tables)
+    def encode_parts(
+        self, value: object, *, strict: bool, dump_model: _values.DumpModel = None
+    ) -> _values.Parts:
+        return _values.encode_parts(value, strict, self._tables, dump_model)
 
     def join(self, chunks: Sequence[bytes]) -> bytes:
         count = len(chunks)
@@ -79,12 +83,14 @@ class _Json:
             raise errors.InvalidArgumentsError(text, path="$") from None
 
     def encode(self, value: object, *, strict: bool) -> bytes:
-        # The round trip through msgpack gives the same values that a msgpack caller gets.
-        travelled = _values.decode(_values.encode(value, strict=strict))
-        return msgspec.json.encode(_readable(travelled))
+        return self.encode_parts(value, strict=strict)
 
-    def encode_parts(self, value: object, *, strict: bool) -> _values.Parts:
-        return self.encode(value, strict=strict)
+    def encode_parts(
+        self, value: object, *, strict: bool, dump_model: _values.DumpModel = None
+    ) -> bytes:
+        # The round trip through msgpack gives the same values that a msgpack caller gets.
+        travelled = _values.decode(_values.encode(value, strict=strict, dump_model=dump_model))
+        return msgspec.json.encode(_readable(travelled))
 
     def join(self, chunks: Sequence[bytes]) -> bytes:
         return b"[" + b",".join(chunks) + b"]"

@@ -42,6 +42,7 @@ from snakepit._calls.request import Request
 from snakepit._calls.runners import ThreadRunner
 from snakepit._sessions.state import GET, SET
 from snakepit._tools import hooks
+from snakepit._tools.results.result import knobs_of
 from snakepit._tools.toolloop import ToolLoop
 from snakepit.testing._memorystate import SessionRecord
 
@@ -78,6 +79,9 @@ class Harness:
         adapter_args: Mapping[str, object] | None = None,
         session: str | None = None,
         strict: bool = False,
+        declared: bool = False,
+        check_results: bool = False,
+        result_aliases: bool = False,
         timeout: float = 60.0,
     ) -> None:
         """Makes the adapter and sets it up.
@@ -89,6 +93,9 @@ class Harness:
                 are converted by the type hints of ``__init__``.
             session: the session of the calls.
             strict: results that can't be encoded are errors, as with the host's strict_results.
+            declared: results are what HTTP and MCP get: the declared fields and no others.
+            check_results: as the host's knob of this name.
+            result_aliases: as the host's knob of this name.
             timeout: how many seconds each call may take.
 
         Raises:
@@ -101,6 +108,7 @@ class Harness:
         self._host_tools: dict[str, Callable[..., object]] = {}
         self._calls = 0
         self._closed = False
+        self._declared = declared
         self.session = session
         """The session of the calls; None for calls without one. It may be changed between calls."""
         self.home = True
@@ -121,6 +129,7 @@ class Harness:
         self._dispatcher = pool.dispatcher = Dispatcher(
             self._toolbox, pool, loop=self._loop, strict=strict
         )
+        self._dispatcher.knobs = knobs_of(aliases=result_aliases, check=check_results)
 
     @property
     def adapter(self) -> Any:
@@ -317,6 +326,7 @@ class Harness:
             id=f"call-{self._calls}",
             session=session,
             deadline=time.monotonic() + self.timeout,
+            declared=self._declared,
         )
         if session:
             request.epoch = self._held(session).epoch if self.epoch is None else self.epoch

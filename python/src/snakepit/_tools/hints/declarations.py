@@ -64,10 +64,10 @@ def declared(hint: Any, default: Any) -> Declaration:
     found = Declaration(hint)
     if get_origin(hint) is Annotated:
         inner, *metadata = get_args(hint)
-        if any(map(_is_field, metadata)):
-            kept = [_take_field(item, found) if _is_field(item) else item for item in metadata]
+        if any(map(is_field, metadata)):
+            kept = [_take_field(item, found) if is_field(item) else item for item in metadata]
             found.hint = Annotated[(inner, *kept)]
-    if _is_field(default):
+    if is_field(default):
         found.hint = Annotated[found.hint, _take_field(default, found)]
         found.plain = False
     elif default is not MISSING:
@@ -85,7 +85,7 @@ def is_declaration(default: object) -> bool:
     return not declared(Any, default).plain
 
 
-def _is_field(value: object) -> bool:
+def is_field(value: object) -> bool:
     """Recognizes pydantic's Field, and FastAPI's Query and Body, which derive from it."""
     fields = sys.modules.get("pydantic.fields")
     return fields is not None and isinstance(value, fields.FieldInfo) and hasattr(value, "metadata")

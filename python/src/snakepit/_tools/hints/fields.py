@@ -70,7 +70,7 @@ def read_fields(
     except names.ERRORS as e:
         msg = f"the hints of {kind.__name__} can't be resolved: {e}"
         raise HintError(msg) from None
-    for name, key, default, required in _declared(kind, hints):
+    for name, key, default, required in listed(kind, hints):
         shown = MISSING if required else default
         found = declared(unwrapped(hints.get(name, Any)), shown)
         for why in filter(None, (*found.ignored, found.refusal)):
@@ -84,7 +84,7 @@ def read_fields(
             yield Field(name, key, node, found.default, found.required, found)
 
 
-def _declared(kind: Any, hints: Mapping[str, Any]) -> Iterable[tuple[str, str, Any, bool]]:
+def listed(kind: Any, hints: Mapping[str, Any]) -> Iterable[tuple[str, str, Any, bool]]:
     """Lists name, key, default, and whether it's required, of each field that callers may give."""
     if issubclass(kind, msgspec.Struct):
         for s in msgspec.structs.fields(kind):
@@ -130,21 +130,28 @@ def unwrapped(hint: Any) -> Any:
 
 
 def field_hints(
-    hint: Any, local_names: Mapping[str, Any], unknown: Callable[[str], None]
+    hint: Any,
+    local_names: Mapping[str, Any],
+    unknown: Callable[[str], None],
+    *,
+    lenient: bool = False,
 ) -> dict[str, Any]:
-    """Gives the hints of a class's fields, with the arguments of a generic one put in."""
+    """Gives the hints of a class's fields, with the arguments of a generic one put in.
+
+    unknown and lenient are as for Names.resolve.
+    """
     kind: Any = get_origin(hint) or hint
     try:
         resolved = typing_extensions.get_type_hints(kind, include_extras=True)
     except NameError:
-        resolved = _hints_with_more_names(kind, local_names, unknown)
+        resolved = _hints_with_more_names(kind, local_names, unknown, lenient=lenient)
     found = dict(resolved)
     _put_in(kind, get_args(hint), resolved, found)
     return found
 
 
 def _hints_with_more_names(
-    kind: type, local_names: Mapping[str, Any], unknown: Callable[[str], None]
+    kind: type, local_names: Mapping[str, Any], unknown: Callable[[str], None], *, lenient: bool
 ) -> dict[str, Any]:
     """Resolves hints that name local classes, or what only type checkers import."""
     resolved = {}
@@ -153,7 +160,7 @@ def _hints_with_more_names(
         variables = {t.__name__: t for t in vars(base).get("__type_params__", ())}
         scope = names.Names(module, variables, {base.__name__: base, **local_names, **vars(base)})
         for name, written in vars(base).get("__annotations__", {}).items():
-            resolved[name] = scope.resolve(written, unknown)
+            resolved[name] = scope.resolve(written, unknown, lenient=lenient)
     return resolved
 
 

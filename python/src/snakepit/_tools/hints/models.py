@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
+from snakepit._tools.hints.coreschema import Core, has_own_dump
+from snakepit._tools.hints.dumpschema import dump_schema
 from snakepit._tools.hints.inapplicable import validator_of
 from snakepit._tools.hints.node import (
     Definitions,
@@ -74,6 +76,9 @@ class Validated(Node):
         is_class = isinstance(self.kind, type)
         self.name = base.name if base else type_name(self.kind) if is_class else "any"
         self.described = any(getattr(m, "description", None) for m in get_args(hint)[1:])
+        self.is_annotated = base is not None
+        self.serializes = base is None or any(map(_is_serializer, get_args(hint)[1:]))
+        """pydantic makes the results, since the class is its own or the hint has a serializer."""
         self._base = base
         self._raw = raw
         self._strict = base is not None and _is_strict(get_args(hint)[1:])
@@ -136,7 +141,7 @@ class Validated(Node):
         try:
             return self._validator.validate_python(value, **self._names)
         except sys.modules["pydantic"].ValidationError as e:
-            raise _misfit(e, value) from None
+            raise misfit_of(e, value) from None
 
     def _for_pydantic(self, value: Any, tried: Tried) -> Any:
         """Converts a value by the type without its constraints, as far as those allow."""
@@ -178,34 +183,41 @@ class Validated(Node):
     @override
     def schema(self, defs: Definitions) -> Schema:
         if not defs.output:
-            return self._input_schema(defs)
-        if self._base is not None:
+            found = _with_definitions(self._argument_schema, defs)
+            return {"description": self.name} if found is None else found
+        if self._base is not None and not self.serializes:
             return self._base.schema(defs)
-        if not self._fields or _writes_itself(self.kind):
+        if has_own_dump(self.kind):
             return {}
-        if "root" in self._fields and getattr(self.kind, "__pydantic_root_model__", False):
-            return self._fields["root"].schema(defs)
-        return defs.refer(
-            self, self.kind.__name__, self.kind.__module__, lambda: self._result(defs)
-        )
+        write = functools.partial(self._result_schema, aliases=defs.aliases)
+        return _with_definitions(write, defs) or {}
 
-    def _result(self, defs: Definitions) -> Schema:
-        fields = self.kind.__pydantic_fields__
-        plain = {n: f for n, f in self._fields.items() if not _has_serializer(fields[n])}
-        properties = {name: node.schema(defs) for name, node in plain.items()}
-        return {"title": self.kind.__name__, "type": "object", "properties": properties}
+    def _argument_schema(self, ref_template: str) -> Schema:
+        return dict(self._adapter.json_schema(ref_template=ref_template))
 
-    def _input_schema(self, defs: Definitions) -> Schema:
-        for suffix in ("", "_2", "_3", "_4"):  # two modules may have models of one name
-            try:
-                schema = self._adapter.json_schema(ref_template="#/$defs/{model}" + suffix)
-            except Exception:  # noqa: BLE001  a field has a type that JSON Schema hasn't
-                break
-            more = {name + suffix: s for name, s in schema.pop("$defs", {}).items()}
-            if all(defs.schemas.get(name, s) == s for name, s in more.items()):
-                defs.schemas.update(more)
-                return dict(schema)
-        return {"description": self.name}
+    def _result_schema(self, ref_template: str, *, aliases: bool) -> Schema:
+        return dump_schema(core_schema_of(self.hint), ref_template, aliases=aliases)
+
+
+def _with_definitions(write: Callable[[str], Schema], defs: Definitions) -> Schema | None:
+    """Has pydantic write a schema, and moves its definitions to defs; None if that fails."""
+    for suffix in ("", "_2", "_3", "_4"):  # two modules may have models of one name
+        try:
+            schema = write("#/$defs/{model}" + suffix)
+        except Exception:  # noqa: BLE001  a field has a type that JSON Schema hasn't
+            break
+        more = {name + suffix: s for name, s in schema.pop("$defs", {}).items()}
+        if all(defs.schemas.get(name, s) == s for name, s in more.items()):
+            defs.schemas.update(more)
+            return schema
+    return None
+
+
+def core_schema_of(hint: Any) -> Core:
+    """Gives pydantic's core schema, also for a model that it builds only at its first use."""
+    if not getattr(hint, "__pydantic_complete__", True) and hasattr(hint, "model_rebuild"):
+        hint.model_rebuild(raise_errors=False)
+    return dict(_adapter(hint).core_schema)
 
 
 class CheckedAgain(Node):
@@ -317,21 +329,19 @@ def _validates_before(model: Any, field: str) -> bool:
     return has_init or any(v.info.mode != "after" for v in validators)
 
 
-def _writes_itself(kind: Any) -> bool:
-    """Reports whether a model's own code makes its result."""
-    decorators = getattr(kind, "__pydantic_decorators__", None)
-    return bool(decorators and (decorators.model_serializers or decorators.field_serializers))
-
-
-def _has_serializer(field: Any) -> bool:
-    return any("Serializer" in type(m).__name__ for m in field.metadata)
+def _is_serializer(item: object) -> bool:
+    """Reports whether a part of Annotated may change how pydantic serializes the value."""
+    kind = item if isinstance(item, type) else type(item)
+    if kind.__module__.partition(".")[0] != "pydantic":
+        return hasattr(kind, "__get_pydantic_core_schema__")
+    return "Serialize" in kind.__name__ or kind.__name__.startswith(("Encoded", "GetPydantic"))
 
 
 _OF_TYPE: Final = ("_type", "_parsing", "literal_error", "enum", "is_instance_of")
 """The ends of pydantic's names for the errors of a value that has another type."""
 
 
-def _misfit(e: Any, value: Any) -> Misfit:
+def misfit_of(e: Any, value: Any) -> Misfit:
     first, *more = e.errors(include_url=False, include_context=False, include_input=False)
     others = f", and {len(more)} more" if more else ""
     misfit = Misfit(first["msg"][:500] + others)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
@@ -122,12 +123,17 @@ def misfit_of(error: msgspec.ValidationError) -> Misfit:
     return Misfit(what[:_MAX_TEXT], place.split("`")[-2][1:])
 
 
+_MAX_SCHEMA: Final = 256 << 10
+
+
 class Definitions:
     """Collects the schemas of classes, which others refer to by name."""
 
-    def __init__(self, *, output: bool) -> None:
+    def __init__(self, *, output: bool, aliases: bool = False) -> None:
         self.output = output
         """The schema is for results, and says what comes. One for arguments says what to send."""
+        self.aliases = aliases
+        """The fields of results have their aliases."""
         self.schemas: dict[str, Schema] = {}
         self._names: dict[int, str] = {}
 
@@ -144,6 +150,11 @@ class Definitions:
             self.schemas[name] = {}  # keeps its place while the class refers to itself
             self.schemas[name] = write()
         return {"$ref": f"#/$defs/{name}"}
+
+    def written(self, schema: Schema) -> str:
+        """Writes a schema with its definitions; gives nothing if hosts would refuse its length."""
+        text = json.dumps(schema | {"$defs": self.schemas} if self.schemas else schema)
+        return text if len(text) <= _MAX_SCHEMA else ""
 
 
 class Node(ABC):

@@ -216,11 +216,19 @@ class Reader:
             model.read_fields(self.read)
             return model
         if fields.is_record(kind):
-            record = self._known[_key(hint)] = records.Record(hint)
-            found = fields.read_fields(hint, self.read, self._local_names, self._ignored.append)
-            record.fields.extend(found)
-            return record
+            return self._record(hint)
         return self._container(hint, kind) or self._other(hint, kind)
+
+    def _record(self, hint: Any) -> Node:
+        record = records.Record(hint)
+        self._remember(hint, record)
+        found = fields.read_fields(hint, self.read, self._local_names, self._ignored.append)
+        record.fields.extend(found)
+        return record
+
+    def _remember(self, hint: Any, node: Node) -> None:
+        """Notes the node of a class before its fields are read, since they may refer to it."""
+        self._known[_key(hint)] = node
 
     def _container(self, hint: Any, kind: Any) -> Node | None:
         arguments = get_args(hint)

@@ -1,0 +1,82 @@
+"""pydantic's core schemas: trees of dicts from which it makes serializers and JSON Schemas."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+Core: TypeAlias = dict[str, Any]
+
+_CHILDREN: Final = (
+    "schema",
+    "items_schema",
+    "keys_schema",
+    "values_schema",
+    "extras_schema",
+    "return_schema",
+    "lax_schema",
+    "strict_schema",
+    "json_schema",
+    "python_schema",
+    "choices",
+    "steps",
+    "fields",
+    "computed_fields",
+    "definitions",
+    "serialization",
+)
+
+
+def with_children(schema: Core, change: Callable[[Core], Core]) -> Core:
+    """Copies a schema, and changes each schema that is directly inside it."""
+    changed = {key: _changed(schema[key], change) for key in _CHILDREN if key in schema}
+    return schema | changed
+
+
+def children(schema: Core) -> list[Core]:
+    """Lists the schemas that are directly inside a schema."""
+    found: list[Core] = []
+
+    def note(child: Core) -> Core:
+        found.append(child)
+        return child
+
+    with_children(schema, note)
+    return found
+
+
+def _changed(part: Any, change: Callable[[Core], Core]) -> Any:
+    if isinstance(part, list | tuple):
+        return type(part)(_changed(item, change) for item in part)
+    if not isinstance(part, dict):
+        return part
+    if isinstance(part.get("type"), str):
+        return change(part)
+    return {key: _changed(item, change) for key, item in part.items()}  # by name, or by tag
+
+
+def with_result_names(schema: Core, *, aliases: bool) -> Core:
+    """Copies a schema without the aliases that results don't have.
+
+    Without aliases, only a class that sets serialize_by_alias keeps those of its own fields.
+    """
+
+    def renamed(part: Core, *, keeps: bool) -> Core:
+        if part["type"] in ("model", "dataclass", "typed-dict"):
+            keeps = bool(part.get("config", {}).get("serialize_by_alias"))
+        made = with_children(part, lambda child: renamed(child, keeps=keeps))
+        if not keeps:
+            made.pop("serialization_alias", None)
+            made.pop("alias", None)  # of a computed field
+        return made
+
+    return schema if aliases else renamed(schema, keeps=False)
+
+
+def has_own_dump(kind: Any) -> bool:
+    """Reports whether the author of a model has overridden model_dump."""
+    method = getattr(kind, "model_dump", None) if hasattr(kind, "model_fields") else None
+    library = getattr(method, "__module__", "pydantic").partition(".")[0]
+    return library not in ("pydantic", "sqlmodel")  # SQLModel passes its arguments on

@@ -1,0 +1,102 @@
+"""Reads a return hint. Its classes have other fields than as arguments, and no part is refused."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import TYPE_CHECKING, Annotated, Any, get_args, get_origin
+
+import msgspec
+import typing_extensions
+from typing_extensions import override
+
+from snakepit._tools.hints import MISSING, Definitions, Node, Reader, declared, fields, names
+from snakepit._tools.hints.declarations import is_field
+from snakepit._tools.hints.records import Record
+from snakepit._tools.hints.scalars import Anything
+
+if TYPE_CHECKING:
+    from snakepit._tools.hints.node import Schema
+
+
+class Declared(Record):
+    """A class whose fields are those that a result has."""
+
+    def __init__(self, hint: Any) -> None:
+        super().__init__(hint)
+        self.tag = self._tag
+        self.is_typed_dict = self._is_typed_dict
+        self.is_open = self._is_typed_dict and _takes_more_keys(self.kind)
+        """It's a TypedDict that declares further keys."""
+        self.excluded: set[str] = set()
+        """The names of the fields that pydantic's Field excludes. They aren't in fields."""
+        self.aliases: dict[str, str] = {}
+
+    def key_of(self, field: fields.Field, *, aliases: bool) -> str:
+        """Gives the name of a field in a result."""
+        return self.aliases.get(field.key, field.key) if aliases else field.key
+
+    @override
+    def _definition(self, title: str, defs: Definitions) -> Schema:
+        schema = super()._definition(title, defs)
+        renamed = self.aliases if defs.aliases else {}
+        schema["properties"] = {renamed.get(k, k): v for k, v in schema["properties"].items()}
+        schema["required"] = [renamed.get(key, key) for key in schema["required"]]
+        return schema
+
+
+def is_unset(value: object) -> bool:
+    """Reports whether a field with this value is left out of a result."""
+    return value is msgspec.UNSET
+
+
+def _takes_more_keys(kind: Any) -> bool:
+    config = getattr(kind, "__pydantic_config__", {})
+    nothing = getattr(typing_extensions, "NoExtraItems", None)
+    more = getattr(kind, "__extra_items__", nothing)
+    return config.get("extra") == "allow" or more not in (nothing, None, typing_extensions.Never)
+
+
+class ResultReader(Reader):
+    """Reads the hint of a result."""
+
+    @override
+    def read(self, hint: Any) -> Node:
+        """Reads a hint. A part that can't be read allows anything, so the rest still counts."""
+        try:
+            return super().read(hint)
+        except Exception:  # noqa: BLE001  the libraries that hints come from have many
+            return self.read(get_args(hint)[0]) if get_origin(hint) is Annotated else Anything()
+
+    @override
+    def _record(self, hint: Any) -> Node:
+        kind: Any = get_origin(hint) or hint
+        try:
+            hints = fields.field_hints(hint, self._local_names, lambda _: None, lenient=True)
+        except names.ERRORS:
+            hints = dict.fromkeys(kind.__annotations__, Any)
+        listed = [*fields.listed(kind, hints), *_without_init(kind)]
+        if dataclasses.is_dataclass(kind):
+            order = [f.name for f in dataclasses.fields(kind)]
+            listed.sort(key=lambda field: order.index(field[0]))
+        record = Declared(hint)
+        self._remember(hint, record)
+        for name, key, default, required in listed:
+            written = fields.unwrapped(hints.get(name, Any))
+            said = [part for part in (*get_args(written), default) if is_field(part)]
+            if any(part.exclude for part in said):
+                record.excluded.add(name)
+                continue
+            for alias in filter(None, (part.serialization_alias for part in said)):
+                record.aliases[key] = alias
+            found = declared(written, MISSING if required else default)
+            is_required = required and found.required
+            node = self.read(found.hint)
+            record.fields.append(fields.Field(name, key, node, found.default, is_required))
+        return record
+
+
+def _without_init(kind: Any) -> list[tuple[str, str, Any, bool]]:
+    """Lists the fields that the class sets itself, as fields.listed does the others."""
+    is_data = dataclasses.is_dataclass(kind)
+    every = dataclasses.fields(kind) if is_data else getattr(kind, "__attrs_attrs__", ())
+    return [(f.name, f.name, MISSING, False) for f in every if not f.init]

@@ -1,0 +1,108 @@
+"""Serializes values by a type that pydantic knows."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import sys
+from typing import Any, Final
+
+from snakepit import errors
+from snakepit._tools.hints import Misfit
+from snakepit._tools.hints.coreschema import has_own_dump, with_result_names
+from snakepit._tools.hints.models import core_schema_of
+from snakepit._tools.results import held, sources
+from snakepit._tools.results.serializer import serializer_of
+
+_MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
+
+
+class Dumper:
+    """Serializes as pydantic's JSON mode does, but with the forms of proto/VALUES.md."""
+
+    def __init__(self, hint: Any, *, aliases: bool) -> None:
+        self._hint = hint
+        self._aliases = aliases
+
+    def dump(self, value: Any) -> Any:
+        """Gives lists, dicts and what else the codecs encode.
+
+        Raises:
+            Misfit: the value is another thing than the hint says, or a serializer has failed.
+        """
+        try:
+            return self._dump(value)
+        except (Misfit, errors.Error):
+            raise
+        except Exception as e:  # the author's serializers raise anything
+            raise _misfit_of(e) from e
+
+    def _dump(self, value: Any) -> Any:
+        if has_own_dump(self._hint) and not sources.has_no_fields(value):
+            is_own = isinstance(value, self._hint)
+            value = value if is_own else sources.as_model(value, [self._hint])
+        is_instance = isinstance(self._hint, type) and isinstance(value, self._hint)
+        if is_instance and has_own_dump(type(value)):
+            return self._by_own_dump(value)
+        dumped = held.with_held(functools.partial(self._to_json, value))
+        whole = getattr(value, "root", None) if is_instance else value
+        if isinstance(whole, bytes) and dumped == held.form_of(whole, bytes):
+            return whole  # HTTP and MCP deliver it as a file
+        return dumped
+
+    def _by_own_dump(self, value: Any) -> Any:
+        """Calls the author's model_dump, and drops the fields that only a subclass has."""
+        dumped = as_python(value, aliases=self._aliases)
+        if not isinstance(dumped, dict):
+            return dumped
+        undeclared = _keys_of(type(value)) - _keys_of(self._hint)
+        if self._hint.model_config.get("extra") != "allow":
+            undeclared |= set(value.model_extra or ())
+        return {key: item for key, item in dumped.items() if key not in undeclared}
+
+    @functools.cached_property
+    def _to_json(self) -> Any:
+        schema = with_result_names(core_schema_of(self._hint), aliases=self._aliases)
+        dump_model = functools.partial(by_own_class, aliases=self._aliases)
+        to_python = serializer_of(schema, dump_model).to_python
+        options: dict[str, Any] = {"mode": "json", "by_alias": True, "warnings": False}
+        if "fallback" in inspect.signature(to_python).parameters:  # for values of a wrong type
+            options["fallback"] = functools.partial(held.json_value, dump_model=dump_model)
+        return functools.partial(to_python, **options)
+
+
+def by_own_class(model: Any, *, aliases: bool) -> Any:
+    """Serializes a model, or a dataclass of pydantic, for which nothing is declared."""
+    kind: Any = type(model)
+    return _dumper_of(kind, aliases=aliases).dump(model)
+
+
+@functools.lru_cache(maxsize=_MAX_CLASSES)
+def _dumper_of(kind: Any, *, aliases: bool) -> Dumper:
+    return Dumper(kind, aliases=aliases)
+
+
+def as_python(model: Any, *, aliases: bool) -> Any:
+    """Serializes a model in pydantic's Python mode, which keeps times, bytes and the like."""
+    options = {"by_alias": True} if aliases else {}
+    if hasattr(type(model), "model_dump"):
+        return model.model_dump(**options)
+    return type(model).__pydantic_serializer__.to_python(model, **options)
+
+
+def _keys_of(kind: Any) -> set[str]:
+    computed = kind.__pydantic_decorators__.computed_fields  # every version has it on the class
+    keys = {*kind.model_fields, *computed}
+    keys |= {field.serialization_alias or field.alias for field in kind.model_fields.values()}
+    return keys | {field.info.alias for field in computed.values()}
+
+
+def _misfit_of(failure: Exception) -> Misfit:
+    """Finds the Misfit that pydantic has wrapped, or makes one of the first cause."""
+    cause: BaseException = failure
+    wrapper = sys.modules["pydantic_core"].PydanticSerializationError
+    while isinstance(cause, wrapper) and cause.__cause__ is not None:
+        cause = cause.__cause__
+    if isinstance(cause, Misfit):
+        return cause
+    return Misfit(f"its serialization has raised {type(cause).__name__}: {str(cause)[:500]}")

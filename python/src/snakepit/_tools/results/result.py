@@ -1,0 +1,98 @@
+"""A tool's declared result: its schema, and what each caller gets of a value."""
+
+from __future__ import annotations
+
+import functools
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit import errors
+from snakepit._tools.hints import Definitions, Misfit
+from snakepit._tools.results import dumper
+from snakepit._tools.results.declared import ResultReader
+from snakepit._tools.results.fitting import Fitting
+from snakepit._tools.results.shaping import Plan, Shaping
+
+if TYPE_CHECKING:
+    from snakepit._values import Parts
+    from snakepit._values.codec import Codec
+
+
+@dataclass(frozen=True, slots=True)
+class Knobs:
+    """The pool's knobs for results."""
+
+    aliases: bool = False
+    check: bool = False
+
+
+DEFAULT_KNOBS: Final = Knobs()
+
+
+def knobs_of(*, aliases: bool, check: bool) -> Knobs:
+    """Gives DEFAULT_KNOBS itself where it can, since the fast path compares by identity."""
+    return Knobs(aliases=aliases, check=check) if aliases or check else DEFAULT_KNOBS
+
+
+class Result:
+    """The hint of a tool's result, or of each of its chunks."""
+
+    def __init__(self, tool: str, hint: Any, local_names: dict[str, Any]) -> None:
+        """Takes the tool's name for errors, the hint, and the names that Reader takes."""
+        self._tool = tool
+        self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
+        self._node = ResultReader(local_names).read(hint)
+
+    def schema(self, *, aliases: bool) -> str:
+        """Gives the JSON Schema of what a caller gets who asks for the declared result."""
+        defs = Definitions(output=True, aliases=aliases)
+        try:
+            schema = self._node.schema(defs)
+        except Exception:  # noqa: BLE001  the libraries that hints come from have many
+            return ""
+        return defs.written(schema) if schema else ""
+
+    def encode(
+        self, value: Any, codec: Codec, knobs: Knobs, *, strict: bool, declared: bool
+    ) -> Parts:
+        """Encodes a result or a chunk.
+
+        Args:
+            value: what the tool has given.
+            codec: the caller's codec.
+            knobs: the pool's knobs.
+            strict: a value that can't be encoded is an error, not a marker.
+            declared: the caller asks for what the schema says.
+
+        Raises:
+            InvalidResultError: the value doesn't fit.
+        """
+        dump_model = None
+        if declared or knobs.aliases:
+            dump = dumper.by_own_class if declared else dumper.as_python
+            dump_model = functools.partial(dump, aliases=knobs.aliases)
+        try:
+            if knobs.check:
+                self._check(value)
+            if declared:
+                value = self._shaped(value, aliases=knobs.aliases, strict=strict)
+            return codec.encode_parts(value, strict=strict, dump_model=dump_model)
+        except Misfit as e:
+            path = f"${e.path}"
+            text = f"the result of {self._tool} doesn't fit its hint: {e.text()} at {path}"
+            hint = "the tool has run; correct what it returns, or its return hint"
+            raise errors.InvalidResultError(text, path=path, hint=hint) from e.__cause__
+
+    def _check(self, value: object) -> None:
+        try:
+            Fitting().distance(self._node, value)
+        except RecursionError:
+            raise Misfit("it contains itself, or is nested too deep") from None
+
+    def _shaped(self, value: Any, *, aliases: bool, strict: bool) -> Any:
+        plan = self._plans.get(aliases)
+        if plan is None:
+            plan = self._plans[aliases] = Plan(self._node, aliases=aliases)
+        if not plan.declaring:
+            return value
+        return Shaping(plan, strict=strict).shape(self._node, value)

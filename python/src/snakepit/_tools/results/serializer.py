@@ -1,0 +1,194 @@
+"""Rewrites pydantic's core schema, so that its JSON mode writes the forms of proto/VALUES.md.
+
+pydantic does the rest: declared, excluded and computed fields, and the author's serializers.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime as dt
+import functools
+import sys
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._tools.hints.coreschema import Core, children, with_children
+from snakepit._tools.results import held, sources
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+_CONFIG: Final = {"ser_json_inf_nan": "constants"}  # else a NaN becomes None
+_FORMS: Final[dict[str, type]] = {
+    "datetime": dt.datetime,
+    "date": dt.date,
+    "time": dt.time,
+    "timedelta": dt.timedelta,
+    "bytes": bytes,
+    "complex": complex,
+}
+_CLASSES: Final = ("model", "dataclass")
+_UNIONS: Final = ("union", "tagged-union")
+# These serialize a value as the schemas inside them do.
+_WRAPPERS: Final = ("function-before", "function-after", "function-wrap", "nullable", *_UNIONS)
+_UNTYPED: Final = ("any", "function-plain", "is-subclass", "callable")
+_SEQUENCES: Final = ("list", "set", "frozenset", "deque", "generator")
+_MAPS: Final = ("dict", "ordered-dict", "frozendict")
+_OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "custom-error")
+_ANY: Final[Core] = {"type": "any"}
+
+
+def serializer_of(schema: Core, dump_model: Callable[[Any], Any]) -> Any:
+    """Makes a SchemaSerializer for JSON mode, which must run inside held.with_held.
+
+    Args:
+        schema: the core schema.
+        dump_model: serializes a model that stands where the schema allows anything.
+    """
+    rewritten = _Rewriter(dump_model).rewrite(schema)
+    make = sys.modules["pydantic_core"].SchemaSerializer
+    try:
+        return make(rewritten, _CONFIG, _use_prebuilt=False)  # else each class's own one is reused
+    except TypeError:  # a version without the parameter, for which _class does the same
+        return make(rewritten, _CONFIG)
+
+
+def _through(function: Callable[[Any], Any], then: Core = _ANY) -> Core:
+    """Makes a schema that applies a function, and serializes its result by another schema."""
+    serialization = {"type": "function-plain", "function": function, "return_schema": then}
+    return _ANY | {"serialization": serialization}
+
+
+def _unexpected() -> Exception:
+    """Makes the exception at which a union tries its next option."""
+    return sys.modules["pydantic_core"].PydanticSerializationUnexpectedValue("")  # type: ignore[no-any-return]
+
+
+class _Rewriter:
+    def __init__(self, dump_model: Callable[[Any], Any]) -> None:
+        self._json_value = functools.partial(held.json_value, dump_model=dump_model)
+        self._anything = _through(self._json_value)
+        self._definitions: dict[str, Core] = {}
+
+    def rewrite(self, schema: Core) -> Core:
+        """Rewrites a schema. Where it names models, other values are made into one first."""
+        options = list(self._options(schema))
+        kinds = [o["cls"] for o in options if o["type"] in _CLASSES]
+        if not kinds or any(o["type"] in _UNTYPED for o in options):
+            return self._as_given(schema)
+        others = [o for o in options if o["type"] not in (*_CLASSES, "none")]
+        return _through(functools.partial(_fitted, kinds, others), self._as_given(schema))
+
+    def _options(self, schema: Core) -> Iterator[Core]:
+        """Gives the schemas of which a value must fit one, without wrappers and references."""
+        kind = schema["type"]
+        if "serialization" in schema and kind not in _CLASSES:
+            yield _ANY  # a serializer may take anything
+        elif kind == "definition-ref":
+            yield from self._options(self._definitions[schema["schema_ref"]])
+        elif kind in _WRAPPERS:
+            for child in children(schema):
+                yield from self._options(child)
+        else:
+            yield schema
+
+    def _as_given(self, schema: Core) -> Core:
+        """Rewrites a schema for a value that goes to it as it is."""
+        body = self._body({k: v for k, v in schema.items() if k not in ("serialization", "ref")})
+        own = schema.get("serialization")
+        if own is None:
+            return body
+        if own["type"] == "any":
+            return self._anything
+        if own["type"] not in ("function-plain", "function-wrap"):
+            return with_children(schema, self._as_given) if "schema" in own else schema
+        changed = own | {"return_schema": self.rewrite(own.get("return_schema", _ANY))}
+        if own["type"] == "function-wrap":
+            changed["schema"] = self._as_given(own["schema"]) if "schema" in own else body
+        return body | {"serialization": changed}
+
+    def _body(self, schema: Core) -> Core:
+        kind = schema["type"]
+        if kind == "definitions":
+            return self._with_definitions(schema)
+        if kind in _UNTYPED:
+            return self._anything
+        if kind in _FORMS:
+            return _through(functools.partial(self._form, _FORMS[kind]))
+        if kind == "is-instance":
+            return _through(functools.partial(self._instance, schema["cls"]))
+        if kind == "call":  # a named tuple in older versions, which is a list in their schema
+            return _through(lambda value: self._json_value(tuple(value)))
+        if kind in _CLASSES:
+            return self._class(schema)
+        inner = self._as_given if kind in _WRAPPERS else self.rewrite
+        return with_children(_with_untyped_parts(schema), inner)
+
+    def _with_definitions(self, schema: Core) -> Core:
+        self._definitions |= {d["ref"]: d for d in schema["definitions"]}
+        definitions = [self._as_given(d) | {"ref": d["ref"]} for d in schema["definitions"]]
+        return schema | {"definitions": definitions, "schema": self.rewrite(schema["schema"])}
+
+    def _class(self, schema: Core) -> Core:
+        config = schema.get("config", {})
+        fields = schema["schema"]
+        if config.get("extra_fields_behavior") == "allow":
+            fields = _with_extras(fields)
+        made = schema | {"schema": self.rewrite(fields), "config": config | _CONFIG}
+        # For a class's schema in any other place, pydantic 2.11 reuses the class's own serializer.
+        return _ANY | {"serialization": made}
+
+    def _form(self, kind: type, value: Any) -> Any:
+        if not isinstance(value, kind):
+            raise _unexpected()
+        is_datetime = isinstance(value, dt.datetime)  # which is a date too
+        return held.form_of(value, dt.datetime if is_datetime else kind)
+
+    def _instance(self, kind: Any, value: Any) -> Any:
+        if not isinstance(value, kind):
+            raise _unexpected()
+        return self._json_value(value)
+
+
+def _with_untyped_parts(schema: Core) -> Core:
+    """Says outright that the parts which a schema leaves open may be anything."""
+    kind = schema["type"]
+    if kind in _SEQUENCES:
+        return {"items_schema": _ANY} | schema
+    if kind in _MAPS:
+        return {"keys_schema": _ANY, "values_schema": _ANY} | schema
+    if kind == "json":
+        return {"schema": _ANY} | schema
+    if kind == "typed-dict":
+        config = schema.get("config", {})
+        extra = schema.get("extra_behavior") or config.get("extra_fields_behavior")
+        return {"extras_schema": _ANY} | schema if extra == "allow" else schema
+    return schema
+
+
+def _with_extras(schema: Core) -> Core:
+    if schema["type"] in _WRAPPERS:
+        return schema | {"schema": _with_extras(schema["schema"])}
+    if schema["type"] != "model-fields":
+        return schema
+    return {"extras_schema": _ANY} | schema | {"extra_behavior": "allow"}
+
+
+def _fitted(kinds: list[Any], others: list[Core], value: Any) -> Any:
+    """Gives an instance of one of the classes, unless one of the other options is for the value."""
+    if isinstance(value, tuple(kinds)) or value is None:
+        return value
+    is_root = any(getattr(kind, "__pydantic_root_model__", False) for kind in kinds)
+    if sources.has_no_fields(value) and (others or not is_root):
+        return value
+    if any(_is_for(option, value) for option in others):
+        return value
+    return sources.as_model(value, kinds)
+
+
+def _is_for(option: Core, value: Any) -> bool:
+    """Reports whether an option that is no class may be meant for a value that may have fields."""
+    if isinstance(value, Mapping):
+        return option["type"] in (*_MAPS, "typed-dict", *_OPAQUE)
+    is_record = hasattr(type(value), "__pydantic_serializer__") or dataclasses.is_dataclass(value)
+    return not is_record or option["type"] in _OPAQUE

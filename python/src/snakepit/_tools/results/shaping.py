@@ -1,0 +1,183 @@
+"""Gives a result the fields that its hint declares, and no others.
+
+A value of a wrong type is sent as it is if it has no fields. Otherwise it's refused, since nothing
+says which of its fields a caller may see.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
+
+from snakepit._tools.hints import Misfit, Node
+from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
+from snakepit._tools.hints.models import Validated
+from snakepit._tools.hints.node import got
+from snakepit._tools.hints.unions import OneOf
+from snakepit._tools.results import sources
+from snakepit._tools.results.declared import Declared, is_unset
+from snakepit._tools.results.dumper import Dumper
+from snakepit._tools.results.fitting import Fitting, items_of, source_for
+from snakepit._values import Marker
+from snakepit._values.codes import MAX_DEPTH
+from snakepit._values.exact import TOO_DEEP
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+class Plan:
+    """What shaping needs to know of one return hint."""
+
+    def __init__(self, root: Node, *, aliases: bool) -> None:
+        self.aliases = aliases
+        self.declaring = {id(n) for n in _inside(root) if any(map(_declares, _inside(n)))}
+        """The nodes, by id, that have declared fields or a serializer at some depth."""
+        self.dumpers = {
+            id(n): Dumper(n.hint, aliases=aliases)
+            for n in _inside(root)
+            if isinstance(n, Validated) and n.serializes
+        }
+
+
+def _declares(node: Node) -> bool:
+    return isinstance(node, Declared) or (isinstance(node, Validated) and node.serializes)
+
+
+def _inside(root: Node) -> Iterator[Node]:
+    """Gives a node and the nodes inside it, apart from those that pydantic serializes."""
+    seen = {id(root)}
+    left = [root]
+    while left:
+        node = left.pop()
+        yield node
+        if isinstance(node, Validated) and node.serializes:
+            continue
+        for part in (*node.parts(), *node.alternatives()):
+            if id(part) not in seen:
+                seen.add(id(part))
+                left.append(part)
+
+
+class Shaping:
+    """Shapes one result."""
+
+    def __init__(self, plan: Plan, *, strict: bool) -> None:
+        self._plan = plan
+        self._strict = strict
+        self._fitting = Fitting()
+        self._open: set[int] = set()  # the ids of the values that are being shaped
+
+    def shape(self, node: Node, value: Any) -> Any:
+        """Gives what the codec is to encode.
+
+        Raises:
+            Misfit: the value is another thing than the hint says, or a serializer has failed.
+        """
+        if id(node) not in self._plan.declaring:
+            return value
+        dumper = self._plan.dumpers.get(id(node))
+        if dumper is not None:
+            return dumper.dump(value)
+        if isinstance(node, OneOf):
+            return self._option(node, value)
+        for inner in node.alternatives():  # of an alias, or of an Annotated hint
+            return self.shape(inner, value)
+        return value if sources.has_no_fields(value) else self._container(node, value)
+
+    def _container(self, node: Node, value: Any) -> Any:
+        if id(value) in self._open:
+            return self._marker(value, "it contains itself")
+        if len(self._open) >= MAX_DEPTH:
+            return self._marker(value, TOO_DEEP)
+        self._open.add(id(value))
+        try:
+            if isinstance(node, Declared):
+                return self._record(node, value)
+            if isinstance(node, Map):
+                return self._entries(node, value)
+            return self._items(node, value)
+        finally:
+            self._open.discard(id(value))
+
+    def _marker(self, value: object, why: str) -> Marker:
+        kind = type(value)
+        name = f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
+        if self._strict:
+            msg = f"{name} can't be encoded: {why}"
+            raise Misfit(msg)
+        return Marker(type=name, why=why)
+
+    def _option(self, node: OneOf, value: Any) -> Any:
+        options = [o for o in node.options if o.name != "null"]
+        if value is None and len(options) < len(node.options):
+            return None
+        if len(options) == 1:
+            return self.shape(options[0], value)
+        own = _option_by_class(options, value)
+        if own is None:
+            with contextlib.suppress(Misfit, RecursionError):
+                own = self._fitting.nearest(node, value)[1]
+        if own is not None:
+            return self.shape(own, value)
+        if sources.has_no_fields(value):
+            return value
+        for option in options:  # a field may have a wrong type, which isn't checked here
+            if id(option) not in self._plan.declaring:
+                continue
+            with contextlib.suppress(Misfit):
+                return self.shape(option, value)
+        raise got(node.name, value)
+
+    def _record(self, node: Declared, value: Any) -> dict[str, Any]:
+        source = source_for(node, value)
+        source.refuse_without([f.name for f in node.fields if f.required], node.kind)
+        shaped = dict(node.tag)
+        if node.is_open and isinstance(value, Mapping):
+            named = source.given.keys() | node.excluded
+            shaped = {key: item for key, item in value.items() if key not in named}
+        for f in node.fields:
+            if f.name in source.given and not is_unset(source.given[f.name]):
+                key = node.key_of(f, aliases=self._plan.aliases)
+                try:
+                    shaped[key] = self.shape(f.node, source.given[f.name])
+                except Misfit as e:
+                    raise e.in_field(key) from None
+        return shaped
+
+    def _entries(self, node: Map, value: Any) -> dict[Any, Any]:
+        if not isinstance(value, Mapping):
+            raise got(node.name, value)
+        keys, items = node.parts()
+        shaped = {}
+        for key, item in value.items():
+            try:
+                text = self.shape(keys, key)  # a key with fields stays, since a dict can't be one
+                shaped[text if sources.has_no_fields(text) else key] = self.shape(items, item)
+            except Misfit as e:
+                raise e.in_map(key) from None
+        return shaped
+
+    def _items(self, node: Node, value: Any) -> list[Any]:
+        assert isinstance(node, Sequence | FixedTuple)  # noqa: S101  no other node has parts
+        shaped = []
+        for i, item in enumerate(items_of(value, node)):
+            part = node.part_at(i)
+            if part is None:
+                msg = f"Expected `array` of length {i}, got more"
+                raise Misfit(msg)
+            try:
+                shaped.append(self.shape(part, item))
+            except Misfit as e:
+                raise e.in_item(i) from None
+        return shaped
+
+
+def _option_by_class(options: list[Node], value: object) -> Node | None:
+    """Finds the only option for the nearest of a value's classes."""
+    for kind in type(value).__mro__:
+        found = [o for o in options if getattr(o, "kind", None) is kind]
+        if found:
+            return found[0] if len(found) == 1 else None
+    return None

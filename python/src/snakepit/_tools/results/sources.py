@@ -1,0 +1,157 @@
+"""What a tool returns in the place of a declared class: a dict, a row, or another object."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import enum
+import inspect
+import sys
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._tools.hints import Misfit
+from snakepit._tools.hints.containers import listed
+from snakepit._tools.hints.node import got
+from snakepit._tools.hints.scalars import without_numpy
+from snakepit._values.contents import Unfaithful, entries_of
+from snakepit._values.exact import EXACT
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
+_WITHOUT_FIELDS: Final = (*EXACT, enum.Enum)
+_ABSENT: Final = object()
+
+
+def has_no_fields(value: object) -> bool:
+    """Reports whether a value is None, a number, a text or the like, which hides no field."""
+    return isinstance(without_numpy(value), _WITHOUT_FIELDS)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Source:
+    """The fields of a value, as far as a class declares them."""
+
+    given: dict[str, Any]
+    undeclared: int
+    """How many other fields the value has. An object counts as having one."""
+
+    def refuse_without(self, required: Iterable[str], kind: type) -> None:
+        """Refuses a value that lacks a required field and has others: it's another thing.
+
+        Raises:
+            Misfit: it is such a value.
+        """
+        missing = [name for name in required if name not in self.given]
+        if missing and self.undeclared:
+            msg = f"Expected `{kind.__name__}`, got other fields and no `{missing[0]}`"
+            raise Misfit(msg)
+
+
+def source_of(value: Any, names: Collection[str]) -> Source:
+    """Reads fields from a mapping, from what to_dict or _asdict gives, or else from attributes.
+
+    Raises:
+        Misfit: the value has items or nothing, not fields.
+    """
+    entries = _entries(value)
+    if entries is not None:
+        given = {name: entries[name] for name in names if name in entries}
+        return Source(given, len(entries) - len(given))
+    is_named = hasattr(type(value), "_fields")
+    if has_no_fields(value) or (not is_named and listed(value) is not None):
+        raise got("object", value)
+    found = {name: getattr(value, name, _ABSENT) for name in names}
+    # A field may have the name of a method, such as copy or count.
+    given = {n: v for n, v in found.items() if v is not _ABSENT and not inspect.isroutine(v)}
+    return Source(given, 1)
+
+
+def _entries(value: Any) -> Mapping[Any, Any] | None:
+    kind = type(value)
+    if kind is dict:
+        return value  # type: ignore[no-any-return]
+    if isinstance(value, Mapping):
+        try:
+            return entries_of(value)
+        except Unfaithful as e:
+            msg = f"Expected `object`, got a {kind.__name__}: {e}"
+            raise Misfit(msg) from None
+    if dataclasses.is_dataclass(kind) or hasattr(kind, "__pydantic_serializer__"):
+        return None
+    for name in ("to_dict", "_asdict"):
+        if callable(getattr(kind, name, None)):
+            made = getattr(value, name)()
+            return made if isinstance(made, Mapping) else None
+    return None
+
+
+def as_model(value: Any, kinds: Collection[Any]) -> Any:
+    """Makes an instance of the first of pydantic's classes that takes a value's fields.
+
+    If none validates them, the fields are put into an instance unchecked.
+
+    Raises:
+        Misfit: the value is another thing.
+    """
+    for kind in kinds:
+        with contextlib.suppress(sys.modules["pydantic"].ValidationError):
+            return validated(value, kind)[0]
+    refusal = got(" | ".join(kind.__name__ for kind in kinds), value)
+    for kind in kinds:
+        try:
+            return _unchecked(value, kind)
+        except Misfit as e:
+            refusal = e if len(kinds) == 1 else refusal
+    raise refusal
+
+
+def validated(value: Any, kind: Any) -> tuple[Any, int]:
+    """Validates a value's fields. It gives the instance, and how many fields that has dropped.
+
+    Raises:
+        Misfit: the value has no fields.
+        pydantic.ValidationError: they don't fit.
+    """
+    validator = _validator(kind)
+    if getattr(kind, "__pydantic_root_model__", False):
+        root = value.root if getattr(value, "__pydantic_root_model__", False) else value
+        return validator(root, from_attributes=True), 0
+    source = source_of(value, _fields(kind))
+    entries = _entries(value)
+    data = dict(entries) if entries is not None else value
+    if not hasattr(kind, "model_fields") and entries is None:  # a dataclass reads no attributes
+        data = source.given
+    if "by_name" in inspect.signature(validator).parameters:
+        return validator(data, from_attributes=True, by_name=True), source.undeclared
+    return validator(data, from_attributes=True), source.undeclared
+
+
+def _validator(kind: Any) -> Any:
+    if hasattr(kind, "model_fields"):
+        return kind.__pydantic_validator__.validate_python
+    return sys.modules["pydantic"].TypeAdapter(kind).validate_python
+
+
+def _fields(kind: Any) -> dict[str, bool]:
+    """Lists the fields of a model or a dataclass, and whether each is required."""
+    if hasattr(kind, "model_fields"):
+        return {name: field.is_required() for name, field in kind.model_fields.items()}
+    missing = dataclasses.MISSING
+    return {f.name: f.default is f.default_factory is missing for f in dataclasses.fields(kind)}
+
+
+def _unchecked(value: Any, kind: Any) -> Any:
+    if getattr(kind, "__pydantic_root_model__", False):
+        return kind.model_construct(value)
+    fields = _fields(kind)
+    source = source_of(value, fields)
+    source.refuse_without([name for name, required in fields.items() if required], kind)
+    if hasattr(kind, "model_construct"):
+        return kind.model_construct(**source.given)
+    made = object.__new__(kind)
+    for f in dataclasses.fields(kind):
+        default = None if f.default is dataclasses.MISSING else f.default
+        object.__setattr__(made, f.name, source.given.get(f.name, default))
+    return made
