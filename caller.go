@@ -111,4 +111,5 @@ type CallOptions struct {
 	Loan         *Loan                 // takes a result that is read in place; nil: the result is copied
 	OnProgress   func(Progress)
 	CallID       string // an idempotency key; empty: none
+	Declared     bool   // the result is what the tool's output schema says
 }

@@ -68,6 +68,11 @@ func Timeout(d time.Duration) CallOption { return func(o *CallOptions) { o.Timeo
 // and 4 KiB.
 func Metadata(m map[string]string) CallOption { return func(o *CallOptions) { o.Metadata = m } }
 
+// Declared asks for the result as HTTP and MCP give it: with the fields of the tool's output schema
+// and no others, through the serializers that the tool's author wrote for JSON. Use it for a result
+// that you pass on to others.
+func Declared() CallOption { return func(o *CallOptions) { o.Declared = true } }
+
 // Input sends chunks to a tool that takes them. The tool's reading paces the sequence.
 // An error in the sequence cancels the call and becomes its error. A sequence that returns
 // after the call's context has ended isn't complete: the tool is cancelled, and never reads

@@ -168,7 +168,7 @@ func checkHealth(ctx context.Context, d dispensed) error {
 
 // describe waits for the adapter's set-up.
 func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description, error) {
-	r, err := d.worker.Describe(errdefs.AskForWhole(ctx), &snakepitv1.DescribeRequest{})
+	r, err := d.worker.Describe(errdefs.AskForWhole(ctx), &snakepitv1.DescribeRequest{ResultAliases: s.spec.Settings.ResultAliases})
 	if err != nil {
 		return driver.Description{}, fmt.Errorf("describe: %w", errdefs.FromStatus(err))
 	}
@@ -189,6 +189,8 @@ func (s *startup) attach(ctx context.Context, d dispensed) (*connection, error) 
 		Worker:      string(s.spec.Worker),
 		Settings: &snakepitv1.WorkerSettings{
 			StrictResults: s.spec.Settings.StrictResults,
+			ResultAliases: s.spec.Settings.ResultAliases,
+			CheckResults:  s.spec.Settings.CheckResults,
 			MaxPayload:    uint64(max(s.spec.Settings.MaxPayload, 0)),
 			StopTimeout:   durationpb.New(s.stopTimeout()),
 			ResumeCalls:   s.l.cfg.ResumeCalls,

@@ -88,6 +88,8 @@ type Settings struct {
 	SharedMemory          int64
 	SharedMemoryThreshold int64
 	StrictResults         bool
+	CheckResults          bool
+	ResultAliases         bool
 	BLASThreads           int
 	GPUsPerWorker         int
 

@@ -259,6 +259,16 @@ func callKnobs() []Knob {
 			slot: in(func(s *Settings) *bool { return &s.StrictResults }),
 		},
 		{
+			Name: "check_results", Kind: Bool, Default: "false", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "Whether a Python tool's results and chunks are checked against its return hint, for every caller. With true, a call whose result doesn't fit fails with invalid_result, and the error has the value's path.",
+			slot: in(func(s *Settings) *bool { return &s.CheckResults }),
+		},
+		{
+			Name: "result_aliases", Kind: Bool, Default: "false", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "How the fields of pydantic models are named in results and output schemas, for every caller. With true, they have their aliases, as in FastAPI. With false, they have their names in Python, unless the model sets serialize_by_alias.",
+			slot: in(func(s *Settings) *bool { return &s.ResultAliases }),
+		},
+		{
 			Name: "host_tool_limit", Kind: Int, Default: "256", Min: "1", Max: "100000", Scope: OfHost, Layer: layer, Effect: ByRestart,
 			Text: "How many calls from workers to host tools, which are Go functions, may run at once. Further calls are refused.",
 			slot: in(func(s *Settings) *int { return &s.HostToolLimit }),

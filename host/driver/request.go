@@ -30,6 +30,8 @@ type Request struct {
 	Availability Availability
 	// Tables says that the caller reads data frames as tables (proto/VALUES.md), not as maps.
 	Tables bool
+	// Declared says that the result is to be what the tool's output schema says, with no other fields.
+	Declared bool
 	// OtherNodes says that the caller can call other nodes of the cluster. A node that can't serve
 	// a session then says so at once, instead of waiting until it can.
 	OtherNodes bool

@@ -56,6 +56,8 @@ type Hint struct {
 // WorkerSettings are a pool's knobs for its workers.
 type WorkerSettings struct {
 	StrictResults bool          // results that can't be encoded are errors instead of markers
+	ResultAliases bool          // the fields of results have the aliases that their models give them
+	CheckResults  bool          // a result that doesn't fit its tool's declared type is an error
 	MaxPayload    int64         // the largest message in either direction, in bytes; zero: 256 MiB
 	Carrier       string        // "local", "grpc", or empty for the best available
 	StopTimeout   time.Duration // how long a polite stop may take before SIGKILL; zero: 2 s
@@ -187,6 +189,7 @@ type Invocation struct {
 	Stream      bool      // the caller takes chunks
 	Input       bool      // the caller sends chunks
 	Tables      bool      // the caller reads data frames as tables, not as maps
+	Declared    bool      // as in Request
 	MorePayload [][]byte  // further parts of Payload, for a [Gatherer] alone; it has read them when Start returns
 	InPlace     bool      // as in Request
 	Revocable   bool      // a [Revoker] may end the call with ErrRevoked

@@ -62,7 +62,8 @@ func workerSettings(k config.Settings) host.WorkerSettings {
 		carrier = ""
 	}
 	return host.WorkerSettings{
-		StrictResults: k.StrictResults, MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
+		StrictResults: k.StrictResults, ResultAliases: k.ResultAliases, CheckResults: k.CheckResults,
+		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs),
 		Slots:       k.Slots, Fork: k.Start == "fork", Threads: k.BLASThreads, GPUs: k.GPUsPerWorker,

@@ -94,7 +94,7 @@ func requestOf(r *http.Request) (req driver.Request, timeout time.Duration, err 
 	h := r.Header
 	req = driver.Request{
 		Tool: cmp.Or(r.PathValue("tool"), driver.Result), Pool: cmp.Or(r.PathValue("pool"), h.Get(headerPool)), Session: driver.SessionID(h.Get(headerSession)),
-		CallID: cmp.Or(r.PathValue("id"), strings.Trim(h.Get(headerKey), `"`)), Metadata: traceOf(h),
+		CallID: cmp.Or(r.PathValue("id"), strings.Trim(h.Get(headerKey), `"`)), Metadata: traceOf(h), Declared: true,
 	}
 	req.Named = req.CallID != ""
 	n := slices.Index(priorities(), strings.ToLower(cmp.Or(h.Get(headerPriority), "normal")))

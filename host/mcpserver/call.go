@@ -51,7 +51,7 @@ func notifyProgress(ctx context.Context, r *mcp.CallToolRequest, p *driver.Progr
 }
 
 func (s *server) requestOf(t driver.OfferedTool, r *mcp.CallToolRequest) (req driver.Request, err error) {
-	req = driver.Request{Tool: t.Name, Pool: t.Pool}
+	req = driver.Request{Tool: t.Name, Pool: t.Pool, Declared: true}
 	text := r.Params.Arguments
 	var named map[string]json.RawMessage
 	if json.Unmarshal(text, &named) == nil && named[sessionArgument] != nil {

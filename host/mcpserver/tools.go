@@ -71,10 +71,19 @@ func describe(name string, t driver.Tool) *mcp.Tool {
 	tool := &mcp.Tool{Name: name, Description: t.Description, InputSchema: input, Annotations: &mcp.ToolAnnotations{IdempotentHint: t.Idempotent}}
 	if isStructured(t) {
 		result := jsontool.Output(t)
+		jsontool.Walk(result, dropTimeFormat)
 		// Clients of older revisions take only objects.
 		tool.OutputSchema = jsontool.Wrap(result, jsontool.Schema{"type": "object", "properties": jsontool.Schema{"result": result}})
 	}
 	return tool
+}
+
+// dropTimeFormat removes the formats of times. Clients refuse a result that doesn't fit its format,
+// and these formats allow neither a naive time nor the name of a zone.
+func dropTimeFormat(part jsontool.Schema) {
+	if format, _ := part["format"].(string); format == "date-time" || format == "time" {
+		delete(part, "format")
+	}
 }
 
 func isStructured(t driver.Tool) bool { return len(jsontool.Output(t)) > 0 && !jsontool.GivesFile(t) }

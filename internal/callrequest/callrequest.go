@@ -25,6 +25,7 @@ func FromOptions(tool string, o snakepit.CallOptions) driver.Request {
 		Concurrent:   o.Concurrent,
 		Availability: driver.Availability(o.Availability),
 		Tables:       true,
+		Declared:     o.Declared,
 		CallID:       o.CallID,
 		Named:        o.CallID != "",
 	}
@@ -47,6 +48,7 @@ func ToWire(r driver.Request) *snakepitv1.Invocation {
 		Concurrent:   r.Concurrent,
 		Availability: string(r.Availability),
 		Tables:       r.Tables,
+		Declared:     r.Declared,
 		OtherNodes:   r.OtherNodes,
 		CallId:       r.CallID,
 		Named:        r.Named,
@@ -72,6 +74,7 @@ func FromWire(inv *snakepitv1.Invocation, payload []byte) driver.Request {
 		Concurrent:   inv.GetConcurrent(),
 		Availability: driver.Availability(inv.GetAvailability()),
 		Tables:       inv.GetTables(),
+		Declared:     inv.GetDeclared(),
 		OtherNodes:   inv.GetOtherNodes(),
 		CallID:       inv.GetCallId(),
 		Named:        inv.GetNamed(),

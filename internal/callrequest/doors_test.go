@@ -39,7 +39,7 @@ const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
 var full = driver.Request{
 	Tool: "far", Payload: []byte{0x80}, Pool: "ml", Session: "s", MustExist: true, Idempotent: true, Stream: true, Input: true,
 	Metadata: map[string]string{"traceparent": traceparent}, Caller: "me", Priority: driver.PriorityHigh,
-	Affinity: driver.AffinityStrictQueue, Concurrent: true, Availability: driver.AvailabilityLocal, Tables: true, OtherNodes: true,
+	Affinity: driver.AffinityStrictQueue, Concurrent: true, Availability: driver.AvailabilityLocal, Tables: true, Declared: true, OtherNodes: true,
 	Awaited: true, InPlace: true, CallID: "id", Named: true, Resumable: true, Skip: 3, ResumedTool: "near",
 }
 
@@ -51,7 +51,7 @@ type door struct {
 }
 
 const (
-	byAllDoors = "Tool Payload Pool Session Metadata "
+	byAllDoors = "Tool Payload Pool Session Metadata Declared "
 	byGo       = byAllDoors + "MustExist Idempotent Caller Priority Affinity Concurrent Availability Tables "
 	byWire     = byGo + "OtherNodes CallID Named Resumable Skip ResumedTool "
 )
@@ -170,7 +170,7 @@ func dial(t *testing.T, n *node) snakepit.Caller {
 func options(more ...snakepit.CallOption) []snakepit.CallOption {
 	return append(more, snakepit.Pool(full.Pool), snakepit.Session(string(full.Session)), snakepit.MustExist(), snakepit.Idempotent(),
 		snakepit.Metadata(full.Metadata), snakepit.As(full.Caller), snakepit.Priority(int(full.Priority)),
-		snakepit.Affinity(string(full.Affinity)), snakepit.Concurrent(), snakepit.Local())
+		snakepit.Affinity(string(full.Affinity)), snakepit.Concurrent(), snakepit.Local(), snakepit.Declared())
 }
 
 func callBy(connect func(*testing.T, *node) snakepit.Caller) func(*testing.T, *node) error {

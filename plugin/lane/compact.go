@@ -11,8 +11,10 @@ import (
 // results. Python reads a whole batch of them in the time that it needs for one protobuf frame.
 const (
 	featureCompact = "compact"
-	compactMark    = 1 << 31 // is added to the length
-	loanMark       = 1 << 63 // is added to the number of a call whose result is a loan
+	// featureDeclared says that a worker reads the field declared of a compact call.
+	featureDeclared = "declared"
+	compactMark     = 1 << 31 // is added to the length
+	loanMark        = 1 << 63 // is added to the number of a call whose result is a loan
 	// compactBytes bounds a frame with several calls, so that it stays within frameSlack.
 	compactBytes = 32 << 10
 )
@@ -78,7 +80,7 @@ func appendCallsHead(out []byte, length int, first uint64, cost int64, count int
 }
 
 func appendCall(out []byte, c *snakepitv1.Call) []byte {
-	const usual, all = 6, 11 // how many fields the array has, not counting keep
+	const usual, all = 6, 11 // how many fields the array has, not counting keep and declared
 	start := len(out)
 	out = append(out, msgFixArray+usual)
 	out = appendText(out, c.GetTool())
@@ -87,7 +89,8 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 	out = appendUint(out, c.GetTimeoutUs())
 	out = appendText(out, c.GetId())
 	out = append(out, boolCode(c.GetTables()), boolCode(c.GetRevocable()))
-	if c.GetSession() == "" && c.GetEpoch() == 0 && !c.GetAway() && len(c.GetMetadata()) == 0 && c.GetLoan() == nil && c.GetKeep() == 0 {
+	hasLast := c.GetKeep() != 0 || c.GetDeclared()
+	if c.GetSession() == "" && c.GetEpoch() == 0 && !c.GetAway() && len(c.GetMetadata()) == 0 && c.GetLoan() == nil && !hasLast {
 		return out
 	}
 	out[start] = msgFixArray + all
@@ -106,11 +109,15 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 	} else {
 		out = append(out, msgNil)
 	}
-	if c.GetKeep() == 0 {
-		return out
+	if hasLast {
+		out[start]++
+		out = append(out, byte(c.GetKeep())) //nolint:gosec // 0 to 2
 	}
-	out[start]++                          // keep is one more field
-	return append(out, byte(c.GetKeep())) //nolint:gosec // 1 or 2
+	if c.GetDeclared() {
+		out[start]++
+		out = append(out, msgTrue)
+	}
+	return out
 }
 
 func appendUint(out []byte, n uint64) []byte {

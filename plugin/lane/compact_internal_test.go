@@ -93,3 +93,27 @@ func TestCompactFrameHasConsecutiveCallsAndNeverChanges(t *testing.T) {
 		t.Errorf("%x and %d frames more, want %s and 1", got, len(rest), want)
 	}
 }
+
+// A released worker refuses a compact call with a field that it doesn't know.
+func TestDeclaredGoesOnlyToAWorkerThatCanReadIt(t *testing.T) {
+	for _, c := range []struct {
+		features []string
+		want     bool
+	}{
+		{nil, true},
+		{[]string{featureCompact}, false},
+		{[]string{featureCompact, featureDeclared}, true},
+	} {
+		theirs := Limits{}.own().hello()
+		theirs.Features = c.features
+		l, err := agree(nil, Config{}, true, theirs)
+		if err != nil {
+			t.Fatal(err)
+		}
+		call := openCall(t, l, Request{Tool: "t", Declared: true})
+		if got := call.req.Declared; got != c.want {
+			t.Errorf("with the features %q, declared is %v, want %v", c.features, got, c.want)
+		}
+		l.fail(errNobody)
+	}
+}

@@ -39,17 +39,18 @@ type Config struct {
 // Lane is one channel of frames. It's safe for concurrent use.
 type Lane struct {
 	sharing
-	carrier     Carrier
-	nonBlocking nonBlocking // the same carrier, where it can write without blocking
-	cfg         Config
-	dialled     bool
-	own         Limits
-	peer        Limits
-	agent       string
-	wake        chan struct{} // capacity 1: the writer has something to do
-	done        chan struct{}
-	closedChan  chan struct{} // closed from the start
-	serving     sync.WaitGroup
+	carrier       Carrier
+	nonBlocking   nonBlocking // the same carrier, where it can write without blocking
+	cfg           Config
+	dialled       bool
+	own           Limits
+	peer          Limits
+	agent         string
+	dropsDeclared bool          // the other side reads compact calls, but not their field declared
+	wake          chan struct{} // capacity 1: the writer has something to do
+	done          chan struct{}
+	closedChan    chan struct{} // closed from the start
+	serving       sync.WaitGroup
 
 	timers sync.Pool     // stopped ones
 	pings  atomic.Uint64 // the last nonce

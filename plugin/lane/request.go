@@ -23,6 +23,7 @@ type Request struct {
 	Stream      bool              // the caller takes chunks
 	Input       bool              // the caller sends chunks
 	Tables      bool              // the caller reads data frames as tables (proto/VALUES.md), not as maps
+	Declared    bool              // the result is to be what the tool's output schema says
 	Metadata    map[string]string // at most 16 entries and 4 KiB
 	Early       time.Duration     // how long before Deadline the other side is to stop the call, so that its error arrives in time
 	Over        func()            // called once when the call is over for the other side too; may be nil. It runs under the lane's lock, so it must be brief
@@ -113,7 +114,7 @@ func (r *Request) where() errdefs.Where {
 func requestOf(c *snakepitv1.Call, now time.Time) Request {
 	r := Request{
 		ID: c.GetId(), Tool: c.GetTool(), Session: c.GetSession(), Epoch: c.GetEpoch(), Away: c.GetAway(), Stream: c.GetStream(), Input: c.GetInput(),
-		Metadata: c.GetMetadata(), Parent: c.GetParent(), Tables: c.GetTables(),
+		Metadata: c.GetMetadata(), Parent: c.GetParent(), Tables: c.GetTables(), Declared: c.GetDeclared(),
 	}
 	if us := c.GetTimeoutUs(); us > 0 {
 		r.Deadline = now.Add(time.Duration(min(us, maxTimeoutMicros)) * time.Microsecond) //nolint:gosec // bounded by the min

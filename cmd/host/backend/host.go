@@ -84,6 +84,7 @@ type Invocation struct {
 	Priority            int
 	ID                  string // an idempotency key; empty: none
 	Concurrent          bool   // of a session that it opens
+	Declared            bool   // the result is what the tool's output schema says
 	Metadata            map[string]string
 	// OnProgress gets the tool's reports, from the goroutine that reads the call.
 	OnProgress func(snakepit.Progress)
@@ -96,6 +97,9 @@ func (inv Invocation) options() []snakepit.CallOption {
 	}
 	if inv.Concurrent {
 		all = append(all, snakepit.Concurrent())
+	}
+	if inv.Declared {
+		all = append(all, snakepit.Declared())
 	}
 	if inv.Availability == string(host.AvailabilityLocal) {
 		all = append(all, snakepit.Local())

@@ -24,9 +24,10 @@ func (h ForMCP) Tools(ctx context.Context) (all []driver.OfferedTool, err error)
 
 // Run implements mcpserver.Host.
 func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Message) error) error {
-	inv := Invocation{Tool: r.Tool, Pool: r.Pool, Session: string(r.Session), Concurrent: r.Concurrent, Metadata: r.Metadata, OnProgress: func(p snakepit.Progress) {
+	inv := Invocation{Tool: r.Tool, Pool: r.Pool, Session: string(r.Session), Concurrent: r.Concurrent, Declared: r.Declared, Metadata: r.Metadata}
+	inv.OnProgress = func(p snakepit.Progress) {
 		_ = each(driver.Message{Progress: new(driver.Progress(p))}) // it may be dropped
-	}}
+	}
 	if err := values.Decode(r.Payload, &inv.Args); err != nil {
 		return err
 	}
