@@ -4,7 +4,6 @@ import dataclasses
 from collections.abc import Iterator
 
 from pydantic import BaseModel, Field, field_serializer
-
 from snakepit import tool
 
 
