@@ -167,6 +167,18 @@ def test_precision_of_a_sessions_resource_is_that_of_each_call_that_takes_it(mon
     assert contextvars.Context().run(precisions) == [5, 5, 5, 20]
 
 
+def test_default_precision_returns_with_each_call_and_no_resource_imposes_it(monkeypatch):
+    source = PRECISION.replace("decimal.getcontext().prec = 20", "decimal.Decimal(1) / 3")
+    source = source.replace("SET\n    return Money", "decimal.Decimal(1) / 3\n    return Money")
+    source = source.replace("SET", "decimal.getcontext().prec = 5")
+
+    def precisions():
+        with Harness(module_of(monkeypatch, source), session="s") as tools:
+            return [tools.call(name) for name in ("with_money", "with_money", "with_both")]
+
+    assert contextvars.Context().run(precisions) == [28, 28, 5]
+
+
 def test_async_close_resets_what_async_setup_has_set():
     model = contextvars.ContextVar("model", default="none")
 

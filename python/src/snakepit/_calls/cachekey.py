@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
+from snakepit._telemetry import spans
 from snakepit._values.codec import JSON
 
 if TYPE_CHECKING:
@@ -17,8 +18,6 @@ if TYPE_CHECKING:
     from snakepit._tools.results.result import Knobs
     from snakepit._tools.signature import Signature
 
-# These differ from call to call with the trace, and with whether it is sampled.
-_TRACE_CONTEXT: Final = ("traceparent", "tracestate", "snakepit-spans")
 _split_msgpack: Final = msgspec.msgpack.Decoder(dict[str, msgspec.Raw]).decode
 _split_json: Final = msgspec.json.Decoder(dict[str, msgspec.Raw]).decode
 _encode: Final = msgspec.msgpack.encode
@@ -40,7 +39,9 @@ class CacheKeys:
         self._always = arguments, codec, request.declared, strict, knobs.aliases, knobs.check
         # The host gives a new epoch to a session that is opened under the id of one that has ended.
         self._session = request.session, request.epoch, request.away
-        self._metadata = sorted(e for e in request.metadata.items() if e[0] not in _TRACE_CONTEXT)
+        # The trace context differs from call to call.
+        entries = request.metadata.items()
+        self._metadata = sorted(e for e in entries if e[0] not in spans.METADATA_KEYS)
 
     def after(self, reads: Container[str]) -> bytes:
         """Gives the key for a run that has read "session", "metadata", both or neither."""

@@ -13,6 +13,8 @@ from snakepit._telemetry.recorder import recorder, text
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+METADATA_KEYS: Final = ("traceparent", "tracestate", "snakepit-spans")
+"""The entries of a call's metadata that TraceContext reads."""
 _TRACEPARENT: Final = re.compile(r"[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})")
 _MAX_ATTRIBUTES: Final = 32
 _MAX_TEXT: Final = 256

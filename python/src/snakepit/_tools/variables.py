@@ -17,7 +17,7 @@ _DECIMAL_RULES: Final = ("prec", "rounding", "Emin", "Emax", "capitals", "clamp"
 
 def snapshot() -> Callable[[], contextvars.Context]:
     """Gives a function that makes a copy of the context variables as they are now."""
-    base = contextvars.copy_context()
+    base = _without_default_decimals(contextvars.copy_context())
     # The decimal module keeps its precision in an object that programs change in place, so a copy
     # of the variable alone would carry one call's precision into the next.
     decimals = {v: value.copy() for v, value in base.items() if isinstance(value, decimal.Context)}
@@ -33,9 +33,28 @@ def snapshot() -> Callable[[], contextvars.Context]:
     return copy
 
 
+def _without_default_decimals(whole: contextvars.Context) -> contextvars.Context:
+    """Leaves out a precision that nobody has changed, which spares each call a copy of it.
+
+    The decimal module makes the same one again in a call that needs it.
+    """
+    defaults, kept = _made_at_first_use(), contextvars.Context()
+    for variable, value in whole.items():
+        if not _is_same(defaults.get(variable, _UNSET), value):
+            kept.run(variable.set, value)
+    return kept
+
+
+def _made_at_first_use() -> Values:
+    """Gives the decimal module's variable, with the value that it gets where it has none."""
+    empty = contextvars.Context()
+    empty.run(decimal.getcontext)
+    return dict(empty)
+
+
 def changed_in(other: contextvars.Context) -> Values:
     """Gives the variables that have another value in a context than they have here."""
-    here = contextvars.copy_context()
+    here = _made_at_first_use() | dict(contextvars.copy_context())
     return {v: value for v, value in other.items() if not _is_same(here.get(v, _UNSET), value)}
 
 
