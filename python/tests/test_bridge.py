@@ -187,6 +187,7 @@ def test_objects_become_data():
     [
         ("none", "", None),
         ("repr_truncated", "6", "Client"),
+        ("repr_truncated", "-1", ""),
         ("repr_redacted_truncated", "", "Client(api_key=<REDACTED>, region='eu')"),
     ],
 )

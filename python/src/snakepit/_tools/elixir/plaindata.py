@@ -5,17 +5,22 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import enum
+import functools
 import math
 import os
 import re
 import uuid
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 UNSERIALIZABLE_KEY: Final = "__ffi_unserializable__"
 TYPE_KEY: Final = "__type__"
 REPR_KEY: Final = "__repr__"
 
 _MAX_DEPTH: Final = 100
+_CONVERTERS: Final = ("model_dump", "to_dict", "_asdict", "tolist", "isoformat")
 _SECRET: Final = re.compile(
     r"""(bearer\s+|\bsk-|(?:key|token|secret|password)["']?\s*[=:]\s*)"""
     r"""("[^"]*"?|'[^']*'?|[^\s"',)]+)""",
@@ -27,6 +32,8 @@ def to_plain(value: Any, _within: tuple[int, ...] = ()) -> Any:
     """Gives numbers, text, bytes, lists and dicts."""
     if value is None or isinstance(value, int | float | str | bytes):
         return value
+    if isinstance(value, bytearray):
+        return bytes(value)
     if id(value) in _within or len(_within) > _MAX_DEPTH:
         return marker_of(value)
     within = (*_within, id(value))
@@ -37,18 +44,38 @@ def to_plain(value: Any, _within: tuple[int, ...] = ()) -> Any:
     return to_plain(_simpler(value), within)
 
 
+def is_data(value: object) -> bool:
+    """Tells whether a value is a built-in container or text, or its class can convert it."""
+    kinds = (str, bytes, bytearray, dict, list, tuple, set, frozenset, enum.Enum)
+    return isinstance(value, kinds) or any(hasattr(type(value), name) for name in _CONVERTERS)
+
+
 def _simpler(value: Any) -> Any:
-    for method in ("model_dump", "to_dict", "_asdict", "tolist", "isoformat"):
+    for name in _CONVERTERS:
         with contextlib.suppress(Exception):  # the next one may do
-            if method != "tolist" or _fits(math.prod(getattr(value, "shape", ()))):
-                made = getattr(type(value), method)(value)
-                if method != "tolist" or not isinstance(made, list) or _fits(len(made)):
-                    return made
+            return _converted(value, name, functools.partial(getattr(type(value), name), value))
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {f.name: getattr(value, f.name) for f in dataclasses.fields(value)}
     if isinstance(value, enum.Enum):
         return value.value
-    return str(value) if isinstance(value, uuid.UUID) else marker_of(value)
+    if isinstance(value, uuid.UUID):
+        return str(value)
+    for name in _CONVERTERS:
+        if not hasattr(type(value), name):  # a proxy has the methods of the object behind it
+            with contextlib.suppress(Exception):
+                return _converted(value, name, getattr(value, name))
+    return marker_of(value)
+
+
+def _converted(value: object, name: str, convert: Callable[[], Any]) -> Any:
+    """Calls a value's converter, and raises OverflowError if tolist gives too many elements."""
+    if name != "tolist":
+        return convert()
+    if _fits(math.prod(getattr(value, "shape", ()))):
+        made = convert()
+        if not isinstance(made, list) or _fits(len(made)):
+            return made
+    raise OverflowError
 
 
 def _fits(elements: int) -> bool:
@@ -72,6 +99,13 @@ def marker_of(value: object) -> dict[str, object]:
                 text = repr(value)
         if "redacted" in detail:
             text = _SECRET.sub(r"\1<REDACTED>", text)
-        most = min(_number("SNAKEPIT_UNSERIALIZABLE_REPR_MAXLEN", 500), 2000)
-        marker[REPR_KEY] = text[:most]
+        marker[REPR_KEY] = text[: _longest_repr()]
     return marker
+
+
+def _longest_repr() -> int:
+    try:
+        wanted = int(os.environ.get("SNAKEPIT_UNSERIALIZABLE_REPR_MAXLEN", ""))
+    except ValueError:
+        return 500
+    return max(0, min(wanted, 2000))

@@ -2,32 +2,28 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import functools
 import inspect
 import logging
-import os
-import pickle
-import threading
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import replace
 from typing import Any, Final
 
-from snakepit import errors
 from snakepit._api.context import Context, current
 from snakepit._api.tool import DefinitionError
 from snakepit._tools import parameters
+from snakepit._tools.elixir import keywords, pickles
+from snakepit._tools.elixir.chunks import chunks_of, holds_chunks, is_chunk
 from snakepit._tools.elixir.correlation import CORRELATION_HEADER, current_id
 from snakepit._tools.elixir.metadata import tools_of
 from snakepit._tools.elixir.plaindata import to_plain
 from snakepit._tools.elixir.sessioncontext import SessionContext
+from snakepit._tools.elixir.steps import Steps
+from snakepit._tools.elixir.stub import BridgeServiceStub
 from snakepit._tools.toolbox import Toolbox, unchecked_tool
-from snakepit._tools.toolloop import ToolLoop
 
 _THREADS: Final = 10
-_END: Final = object()
-_loop: Final = ToolLoop()
 
 
 def toolbox_of(kind: type) -> Toolbox:
@@ -56,70 +52,46 @@ def _run(kind: type, signature: inspect.Signature, streams: bool, /, **given: An
     ctx = current()
     given = {name: _unpickled(ctx, name, value) for name, value in given.items()}
     session = ctx.call_id if ctx.session is None else ctx.session.id
-    context = SessionContext(ctx._port, session, ctx.metadata)  # noqa: SLF001  blocks in async code too
+    port = ctx._port  # noqa: SLF001  blocks in async code too
+    context = SessionContext(BridgeServiceStub(port), session, ctx.metadata)
     current_id.set(ctx.metadata.get(CORRELATION_HEADER, ctx.call_id))
+    adapter = kind()
+    adapter.set_session_context(context)
+    steps = Steps()
     with contextlib.ExitStack() as ending:
-        adapter = kind()
-        adapter.set_session_context(context)
-        ending.callback(_clean_up, adapter)
-        _call_if_defined(adapter, "initialize")
+        ending.callback(_clean_up, steps, adapter)
+        steps.run_if_defined(adapter, "initialize")
         if hasattr(adapter, "execute_tool"):
-            result = _awaited(adapter.execute_tool(ctx.tool, given, context))
+            result = steps.run(_execute_tool, adapter, ctx.tool, given, context)
         else:
             positional, named = parameters.bind(signature, given)
-            result = _awaited(getattr(adapter, ctx.tool)(*positional, **named))
-        if streams or isinstance(result, Iterator | AsyncIterator):
-            return _chunks(result, ending.pop_all())
-        return to_plain(result)
+            result = steps.run(getattr(adapter, ctx.tool), *positional, **named)
+        is_iterator = isinstance(result, Iterator | AsyncIterator)
+        is_asked_for = _asks_for_stream(port) and (holds_chunks(result) or is_chunk(result))
+        if streams or is_iterator or is_asked_for:
+            return chunks_of(result, steps, ending.pop_all())
+        return steps.run(to_plain, result)
+
+
+def _asks_for_stream(port: object) -> bool:
+    request = getattr(port, "request", None)  # a PlainCall has none, and is never a stream
+    return request is not None and bool(request.stream)
 
 
 def _unpickled(ctx: Context, name: str, value: Any) -> Any:
     if ctx.metadata.get(f"binary_format:{name}") != "pickle":
         return value
-    if os.environ.get("SNAKEPIT_ALLOW_PICKLE", "").lower() not in ("1", "true", "yes"):
-        hint = "if all callers may run any code, set SNAKEPIT_ALLOW_PICKLE=true in the pool's env"
-        raise errors.InvalidArgumentsError("pickles are refused", path=f"$.{name}", hint=hint)
-    return pickle.loads(value)  # noqa: S301  the operator has allowed it
+    return pickles.load(value, path=f"$.{name}")
 
 
-def _awaited(value: Any) -> Any:
-    """Waits for an awaitable on the one event loop of all calls, and cancels it with the call."""
-    if not inspect.isawaitable(value):
-        return value
-    future = asyncio.run_coroutine_threadsafe(asyncio.wait_for(value, None), _loop.start())
-    done = threading.Event()
-    future.add_done_callback(lambda _: done.set())
+def _execute_tool(adapter: Any, *values: object) -> Any:
+    if keywords.needs_keywords(adapter.execute_tool):
+        return adapter.execute_tool(**dict(zip(keywords.NAMES, values, strict=True)))
+    return adapter.execute_tool(*values)
+
+
+def _clean_up(steps: Steps, adapter: object) -> None:
     try:
-        while not done.wait(0.05):  # a thread is interrupted only between two waits
-            pass
-        return future.result()
-    finally:
-        future.cancel()
-
-
-def _call_if_defined(adapter: object, name: str) -> None:
-    method = getattr(adapter, name, None)
-    if callable(method):
-        _awaited(method())
-
-
-def _clean_up(adapter: object) -> None:
-    try:
-        _call_if_defined(adapter, "cleanup")
+        steps.run_if_defined(adapter, "cleanup")
     except Exception:
         logging.getLogger("snakepit.bridge").exception("the adapter's cleanup has failed")
-
-
-def _chunks(result: Any, ending: contextlib.ExitStack) -> Iterator[Any]:
-    with ending:
-        if not isinstance(result, Iterator | AsyncIterator):
-            result = iter(result if isinstance(result, list) else [result])
-        is_async = isinstance(result, AsyncIterator)
-        ending.callback(_call_if_defined, result, "aclose" if is_async else "close")
-        step: Any = anext if is_async else next
-        while True:
-            chunk = _awaited(step(result, _END))
-            if chunk is _END:
-                return
-            is_wrapped = hasattr(chunk, "data") and not hasattr(chunk, "tolist")
-            yield to_plain(chunk.data if is_wrapped else chunk)

@@ -1,0 +1,54 @@
+"""Decides whether ``execute_tool`` gets its arguments by keyword or by position.
+
+The Elixir project passes keywords, so its adapters may name the three parameters in any order.
+Adapters that were written for this SDK may give the parameters other names.
+"""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from types import FunctionType, MethodType
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+NAMES: Final = ("tool_name", "arguments", "context")
+
+
+def needs_keywords(execute_tool: Callable[..., Any]) -> bool:
+    """Tells whether a call by position would fail, or would differ from a call by keyword."""
+    if isinstance(execute_tool, MethodType) and isinstance(execute_tool.__func__, FunctionType):
+        return _method_needs_keywords(execute_tool.__func__)
+    return _needs_keywords(execute_tool)
+
+
+@functools.lru_cache(maxsize=64)
+def _method_needs_keywords(function: FunctionType) -> bool:
+    return _needs_keywords(MethodType(function, object()))
+
+
+def _needs_keywords(execute_tool: Callable[..., Any]) -> bool:
+    try:
+        signature = inspect.signature(execute_tool)
+        signature.bind(**dict.fromkeys(NAMES))
+    except (TypeError, ValueError):
+        return False
+    try:
+        by_position = signature.bind(*NAMES).arguments
+    except TypeError:
+        return True
+    if any(by_position.get(name) != name for name in NAMES if name in signature.parameters):
+        return True
+    innermost = inspect.unwrap(execute_tool, stop=_looks_into_keywords)
+    return _looks_into_keywords(innermost)
+
+
+def _looks_into_keywords(function: Callable[..., Any]) -> bool:
+    """Recognizes a wrapper like ``(*args, **kwargs)`` that reads ``kwargs["tool_name"]``."""
+    code = getattr(function, "__code__", None)
+    both = inspect.CO_VARARGS | inspect.CO_VARKEYWORDS
+    if code is None or code.co_flags & both != both:
+        return False
+    return any(name in code.co_consts for name in NAMES)

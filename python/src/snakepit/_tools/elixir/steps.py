@@ -1,0 +1,60 @@
+"""Runs the methods of one call's adapter, whether they are ``def`` or ``async def``."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import inspect
+import threading
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._tools.toolloop import ToolLoop
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+_loop: Final = ToolLoop()
+
+
+class Steps:
+    """Runs functions one after the other in one context.
+
+    A ContextVar that ``initialize`` sets thus reaches the tool, and an async generator can reset
+    after a ``yield`` what it has set before.
+    """
+
+    def __init__(self) -> None:
+        self._context = contextvars.copy_context()
+
+    def run(self, function: Callable[..., Any], /, *positional: Any, **named: Any) -> Any:
+        """Calls a function on this thread. If it returns an awaitable, run waits for that."""
+        value = self._context.run(function, *positional, **named)
+        return self._wait_for(value) if inspect.isawaitable(value) else value
+
+    def run_if_defined(self, owner: object, name: str) -> None:
+        """Runs a method without arguments, if the object has it."""
+        method = getattr(owner, name, None)
+        if callable(method):
+            self.run(method)
+
+    def _wait_for(self, value: Awaitable[Any]) -> Any:
+        """Waits for an awaitable on the one event loop of all calls, and cancels it with a call."""
+        future = asyncio.run_coroutine_threadsafe(_within(self._context, value), _loop.start())
+        done = threading.Event()
+        future.add_done_callback(lambda _: done.set())
+        try:
+            while not done.wait(0.05):  # a thread is interrupted only between two waits
+                pass
+            return future.result()
+        finally:
+            if future.cancel():
+                # The task may still be unwinding, and two threads can't be in one context.
+                self._context = self._context.copy()
+
+
+async def _within(context: contextvars.Context, value: Awaitable[Any]) -> Any:
+    return await asyncio.create_task(_result_of(value), context=context)
+
+
+async def _result_of(value: Awaitable[Any]) -> Any:
+    return await value
