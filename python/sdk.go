@@ -18,6 +18,7 @@ import (
 //
 //go:embed pyproject.toml README.md build_wheel.py build_environment.py
 //go:embed src/snakepit_bridge/py.typed src/snakepit_bridge/*.py src/snakepit_bridge/*/*.py src/snakepit_bridge/*/*/*.py
+//go:embed src/snakepit_bridge_pb2/*.py src/snakepit_bridge_pb2_grpc/*.py
 //go:embed src/snakepit/py.typed
 //go:embed src/snakepit/*.py src/snakepit/*/*.py src/snakepit/*/*.pyi src/snakepit/*/*/*.py
 var source embed.FS

@@ -1,6 +1,7 @@
 """Runs adapters that were written for the Elixir project. docs/migrating.md has the differences."""
 
 from snakepit import __version__
+from snakepit_bridge._missing import getattr_of
 from snakepit_bridge.base_adapter import BaseAdapter, tool
 from snakepit_bridge.base_adapter_threaded import ThreadSafeAdapter, thread_safe_method
 from snakepit_bridge.heartbeat import HeartbeatClient, HeartbeatConfig
@@ -19,3 +20,5 @@ __all__ = [
     "thread_safe_method",
     "tool",
 ]
+
+__getattr__ = getattr_of(__name__)

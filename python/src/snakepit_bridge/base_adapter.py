@@ -5,12 +5,13 @@ from __future__ import annotations
 import inspect
 from dataclasses import replace
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from snakepit._tools.elixir.metadata import MARK
 from snakepit._tools.elixir.metadata import ToolMetadata as ToolMetadata  # noqa: PLC0414  public
 from snakepit._tools.elixir.metadata import tools_of as tools_of  # noqa: PLC0414  public
 from snakepit._tools.parameters import schema_of
+from snakepit_bridge._missing import getattr_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -18,6 +19,8 @@ if TYPE_CHECKING:
     from snakepit_bridge.session_context import SessionContext
 
 F = TypeVar("F", bound="Callable[..., Any]")
+
+_LIFECYCLE: Final = frozenset({"initialize", "execute_tool", "cleanup"})
 
 
 def tool(
@@ -54,11 +57,14 @@ class BaseAdapter:
     @property
     def session_id(self) -> str | None:
         """The call's session."""
-        return None if self._session_context is None else self._session_context.session_id
+        context = self._session_context or self.session_context
+        return None if context is None else context.session_id
 
     def set_session_context(self, session_context: SessionContext) -> None:
         """Takes the call's context. The worker calls this before any other method."""
         self._session_context = session_context
+        if getattr(type(self), "session_context", None) is None:  # a subclass hides the property
+            self.session_context = session_context
 
     def get_tools(self) -> list[ToolMetadata]:
         """Lists the tools, with the name, type and necessity of each parameter."""
@@ -73,10 +79,17 @@ class BaseAdapter:
         return listed
 
     def call_tool(self, tool_name: str, **kwargs: Any) -> Any:
-        """Calls a tool, or raises AttributeError."""
+        """Calls a method that has @tool, or a public method that the subclass has added.
+
+        Raises:
+            AttributeError: there is no such method.
+        """
         method = getattr(self, tool_name, None)
-        if method is None or not hasattr(method, MARK):
-            msg = f"{type(self).__name__} has no tool {tool_name!r}"
+        msg = f"{type(self).__name__} has no tool {tool_name!r}"
+        if not callable(method):
+            raise AttributeError(msg)  # noqa: TRY004  adapters catch it to try their other tools
+        if not hasattr(method, MARK) and _is_internal(tool_name, method):
+            msg += ": a private method, or one that the worker calls, is a tool only with @tool"
             raise AttributeError(msg)
         return method(**kwargs)
 
@@ -87,3 +100,13 @@ class BaseAdapter:
     async def register_with_session_async(self, session_id: str, stub: object) -> list[str]:
         """Does what register_with_session does."""
         return self.register_with_session(session_id, stub)
+
+
+def _is_internal(name: str, method: object) -> bool:
+    """Tells whether call_tool keeps a method from callers, who usually choose the name."""
+    if name.startswith("_") or name in _LIFECYCLE or name in vars(BaseAdapter):
+        return True
+    return str(getattr(method, "__module__", "")).startswith("snakepit_bridge.base_adapter")
+
+
+__getattr__ = getattr_of(__name__)

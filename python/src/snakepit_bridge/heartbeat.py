@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from dataclasses import dataclass, fields, replace
 from types import SimpleNamespace
@@ -29,11 +30,25 @@ class HeartbeatConfig:
     def from_mapping(
         cls, options: Mapping[str, Any] | None, *, defaults: Self | None = None
     ) -> Self:
-        """Takes the options that it knows."""
+        """Takes the options that it knows, also in camel case, and also as text."""
+        base = defaults or cls()
         names = {f.name for f in fields(cls)}
-        return replace(
-            defaults or cls(), **{k: v for k, v in (options or {}).items() if k in names}
-        )
+        changes = {}
+        for key, value in (options or {}).items():
+            name = re.sub("([A-Z])", r"_\1", str(key)).lower()
+            if name in names:
+                changes[name] = _read_like(getattr(base, name), value)
+        return replace(base, **changes)
+
+
+def _read_like(default: object, value: object) -> Any:
+    """Reads text as a value of the default's type. Text that isn't one gives the default."""
+    if not isinstance(value, str) or not isinstance(default, int):
+        return value
+    text = value.strip().lower()
+    if isinstance(default, bool):
+        return text in ("1", "true", "t", "yes", "y", "on")
+    return int(text) if text.isdecimal() else default
 
 
 class HeartbeatClient:
