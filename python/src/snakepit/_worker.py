@@ -246,6 +246,8 @@ def start_failure(target: str, e: BaseException) -> errors.StartFailedError:
 def _hint(target: str, e: BaseException) -> str:
     if isinstance(e, ModuleNotFoundError) and e.name:
         package = e.name.split(".")[0]
+        if package == "snakepit_bridge":  # it's part of the SDK, and its message has the advice
+            return ""
         return f"is {package} installed for {sys.executable}?"
     where, _ = _target.split(target)
     file = where if _target.is_file(where) else ""
