@@ -8,15 +8,17 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"fmt"
 	"io/fs"
 	"os"
 	"regexp"
+	"strings"
 )
 
 // The patterns name each level: a folder's name alone would leave out files that begin
 // with an underscore, and add what Python has compiled.
 //
-//go:embed pyproject.toml README.md build_wheel.py build_environment.py
+//go:embed pyproject.toml README.md build_wheel.py build_environment/*.py
 //go:embed src/snakepit_bridge/py.typed src/snakepit_bridge/*.py src/snakepit_bridge/*/*.py src/snakepit_bridge/*/*/*.py
 //go:embed src/snakepit_bridge_pb2/*.py src/snakepit_bridge_pb2_grpc/*.py
 //go:embed src/snakepit/py.typed
@@ -36,10 +38,21 @@ func Package() fs.FS {
 // is created; its files must not exist.
 func Write(dir string) error { return os.CopyFS(dir, source) }
 
-// EnvironmentBuilder is the text of build_environment.py.
+// EnvironmentBuilder is the package build_environment as the text of one Python program.
 func EnvironmentBuilder() string {
-	text, _ := source.ReadFile("build_environment.py") // it's embedded
-	return string(text)
+	const folder, loader = "build_environment/", "bundle.py"
+	var program strings.Builder
+	text, _ := source.ReadFile(folder + loader) // it's embedded
+	program.Write(text)
+	program.WriteString("\nstart({\n")
+	modules, _ := fs.Glob(source, folder+"*.py") // the pattern is valid
+	for _, module := range modules {
+		text, _ := source.ReadFile(module)
+		// Python reads Go's quoting of ASCII in the same way.
+		fmt.Fprintf(&program, "%+q: %+q,\n", strings.TrimPrefix(module, folder), text)
+	}
+	program.WriteString("})\n")
+	return program.String()
 }
 
 // Digest changes with any file of the project.

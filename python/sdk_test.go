@@ -1,6 +1,7 @@
 package python_test
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -39,6 +40,29 @@ func TestEmbeddedPackageIsTheCommittedOne(t *testing.T) {
 	slices.Sort(got)
 	if !slices.Equal(slices.Compact(want), got) {
 		t.Errorf("embedded:\n%s\ncommitted:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestEnvironmentBuilderIsOneProgramForTheCommandLine(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	request := `{"cache": "c", "lock": "l", "named": false, "requirements": "", "packages": ["a"], "project": "", "script": "",
+		"setup": false, "upgrade": false, "sdk": "", "source": ""}`
+	interpreter := cmp.Or(os.Getenv("SNAKEPIT_TEST_PYTHON"), "../.venv/bin/python")
+	path, err := exec.LookPath(interpreter)
+	if err != nil {
+		t.Skipf("%v: run `make dev`", err)
+	}
+	if path, err = filepath.Abs(path); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), path, "-c", python.EnvironmentBuilder(), request)
+	cmd.Dir = dir
+	if _, err := cmd.StdinPipe(); err != nil { // the end of its input would interrupt the program
+		t.Fatal(err)
+	}
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != `{"missing": true}` {
+		t.Errorf("got %s, %v", out, err)
 	}
 }
 

@@ -1,9 +1,13 @@
-"""Environments as build_environment.py finds and builds them, with an installer that is a fake."""
+"""Environments as build_environment finds and builds them, with an installer that is a fake.
+
+integration/installers has the tests with the real pip and uv.
+"""
 
 import dataclasses
-import importlib.util
+import fcntl
 import json
 import os
+import shutil
 import subprocess
 import sys
 import sysconfig
@@ -13,10 +17,9 @@ from pathlib import Path
 
 import pytest
 
-BUILDER = Path(__file__).parent.parent / "build_environment.py"
-_spec = importlib.util.spec_from_file_location("build_environment", BUILDER)
-builder = importlib.util.module_from_spec(_spec)
-_spec.loader.exec_module(builder)
+from build_environment import formats, passwords, programs, prune, store, versions
+from build_environment.answer import answer
+from build_environment.request import FAILED, InstallError, Request
 
 MINOR = sys.version_info.minor
 
@@ -30,7 +33,7 @@ class Installer:
         self.constraints = []
         self.meanwhile = lambda: None
 
-    def run(self, *command):
+    def run(self, *command, **_):
         words = [str(word) for word in command]
         if "install" not in words:
             return
@@ -43,8 +46,8 @@ class Installer:
         pinned = dict(line.split("==", 1) for line in self.constraints)
         python = Path(words[words.index("--python") + 1] if "--python" in words else words[0])
         site = site_of(python.parent.parent)
-        for name in ["pip", "snakepit_sdk", *words[words.index("--") + 1 :]]:
-            record = site / f"{builder.name_of(name)}-0.dist-info"
+        for name in ["pip", "snakepit_sdk", *words[words.index("--") + 2 :]]:
+            record = site / f"{formats.name_of(name)}-0.dist-info"
             record.mkdir(parents=True, exist_ok=True)
             version = pinned.get(name, self.newest)
             (record / "METADATA").write_text(f"Name: {name}\nVersion: {version}\n")
@@ -57,15 +60,18 @@ def site_of(folder):
 @pytest.fixture
 def installer(monkeypatch):
     fake = Installer()
-    monkeypatch.setattr(builder, "run", fake.run)
-    monkeypatch.setattr(builder.shutil, "which", lambda *_, **__: "uv")
+    monkeypatch.setattr(programs, "run", fake.run)
+    for name in [name for name in os.environ if name.startswith(("PIP_", "UV_"))]:
+        monkeypatch.delenv(name)
+    monkeypatch.setattr(shutil, "which", lambda *_, **__: "uv")
     return fake
 
 
 @pytest.fixture
 def request_for(tmp_path):
     (tmp_path / "sdk").mkdir()
-    usual = builder.Request(
+    (tmp_path / "sdk/snakepit_sdk.whl").touch()
+    usual = Request(
         cache=str(tmp_path / "cache"),
         lock=str(tmp_path / "the.lock"),
         named=False,
@@ -83,7 +89,7 @@ def request_for(tmp_path):
 
 @pytest.fixture
 def ask(installer, request_for):  # noqa: ARG001
-    return lambda **fields: builder.answer(request_for(**fields))
+    return lambda **fields: answer(request_for(**fields))
 
 
 @pytest.fixture
@@ -174,25 +180,25 @@ def test_changed_requirements_are_refused_until_setup_writes_the_lock_again(ask)
 
 
 def test_pip_installs_where_there_is_no_uv_and_no_package_is_an_option(ask, installer, monkeypatch):
-    monkeypatch.setattr(builder.shutil, "which", lambda *_, **__: None)
+    monkeypatch.setattr(shutil, "which", lambda *_, **__: None)
     folder = Path(ask(packages=["a"])["dir"])
     (command,) = installer.commands
     assert Path(command[0]).resolve().is_relative_to(folder)
-    assert (command[1:4], command[-2:]) == (["-m", "pip", "install"], ["--", "a"])
+    assert (command[1:4], command[-3], command[-1]) == (["-m", "pip", "install"], "--", "a")
 
 
 def test_a_build_that_fails_leaves_nothing(ask, installer, tmp_path):
     def fail():
-        raise builder.InstallError("no such package")
+        raise InstallError("no such package")
 
     installer.meanwhile = fail
-    with pytest.raises(builder.InstallError):
+    with pytest.raises(InstallError):
         ask(packages=["a"], setup=True)
     assert list((tmp_path / "cache").iterdir()) == []
     assert not (tmp_path / "the.lock").exists()
 
 
-def test_builds_at_once_are_found_only_when_they_are_complete(ask, installer):
+def test_builds_at_once_are_found_only_when_complete_and_end_as_one(ask, installer, tmp_path):
     all_install, found_meanwhile = threading.Barrier(3, timeout=300), []
 
     def look():
@@ -204,17 +210,22 @@ def test_builds_at_once_are_found_only_when_they_are_complete(ask, installer):
         built = list(hosts.map(lambda _: ask(packages=["a"]), range(3)))
     assert found_meanwhile == [{"missing": True}] * 3
     assert [env["packages"] for env in built] == [["a==1.0"]] * 3
+    assert {env["dir"] for env in built} == {str(f) for f in (tmp_path / "cache").glob("env-*")}
+    assert len({env["dir"] for env in built}) == 1
 
 
 def test_a_build_removes_only_incomplete_folders_that_are_a_day_old(ask, tmp_path):
     complete = Path(ask(packages=["a"])["dir"])
     abandoned, in_progress = tmp_path / "cache/env-old", tmp_path / "cache/env-new"
-    abandoned.mkdir()
-    in_progress.mkdir()
-    for folder in complete, abandoned:
+    foreign = tmp_path / "cache/env-mine"
+    for folder, file in (abandoned, store.BUILDING), (in_progress, store.BUILDING), (foreign, "a"):
+        folder.mkdir()
+        (folder / file).touch()
+    for folder in complete, abandoned, foreign:
         os.utime(folder, (0, 0))
     ask(packages=["b"])
     assert [f.exists() for f in (complete, in_progress, abandoned)] == [True, True, False]
+    assert foreign.exists()
 
 
 def test_a_script_runs_in_an_interpreter_that_has_its_packages_or_was_named(ask, write):
@@ -229,13 +240,15 @@ def test_a_script_runs_in_an_interpreter_that_has_its_packages_or_was_named(ask,
     ("line", "unmet"),
     [
         ('dependencies = ["pytest<1"]', "pytest<1 (it has "),
+        ("""dependencies = ["pytest<1; os_name != 'x'"]""", "pytest<1; os_name != 'x' (it has "),
+        ("""dependencies = ["a; os_name == 'x'", "b; os_name != 'x'"]""", "b; os_name != 'x'. "),
         (f'requires-python = ">=3.{MINOR + 1}"', f"Python >=3.{MINOR + 1} (it is 3.{MINOR}."),
     ],
 )
 def test_an_interpreter_with_other_versions_serves_with_a_warning(ask, write, line, unmet):
-    answer = ask(script=write("a.py", script(line)))
-    assert answer.keys() == {"warning"}
-    assert f"which lacks {unmet}" in answer["warning"]
+    found = ask(script=write("a.py", script(line)))
+    assert found.keys() == {"warning"}
+    assert f"which lacks {unmet}" in found["warning"]
 
 
 def test_the_warning_for_another_python_names_the_knob_that_setup_needs(ask, write):
@@ -298,9 +311,6 @@ def test_a_project_gets_its_dependencies_and_dev_in_the_versions_of_uv(ask, inst
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ('[project]\ndynamic = ["dependencies"]', "export them as requirements"),
-        ('[tool.uv.sources]\na = {path = "a"}', "export them as requirements"),
-        ('[[tool.uv.index]]\nname = "own"', "export them as requirements"),
         ('[project]\ndependencies = ["Snakepit>=1"]', "another project's"),
         ("[project", r"pyproject\.toml"),
     ],
@@ -311,10 +321,25 @@ def test_a_project_that_cannot_be_honoured_is_refused(ask, installer, write, tex
     assert installer.commands == []
 
 
+@pytest.mark.parametrize(
+    ("text", "part"),
+    [
+        ('[project]\ndynamic = ["dependencies"]', "dynamic dependencies"),
+        ('[tool.uv.sources]\na = {path = "a"}', "tool.uv.sources"),
+        ('[[tool.uv.index]]\nname = "own"', "tool.uv.index"),
+    ],
+)
+def test_what_only_uv_honours_is_refused_where_there_is_none(ask, write, monkeypatch, text, part):
+    monkeypatch.setattr(shutil, "which", lambda *_, **__: None)
+    failing(monkeypatch, "install", "no route")
+    with pytest.raises(InstallError, match=f"only uv can honour {part} of .*: no route"):
+        ask(project=str(Path(write("mine/pyproject.toml", text)).parent))
+
+
 def test_an_installers_failure_has_its_last_lines_and_only_progress_is_passed_on(capsys):
     code = "print('Downloading a'); print(*range(100), sep='\\n'); raise SystemExit(1)"
-    with pytest.raises(builder.InstallError) as failure:
-        builder.run(sys.executable, "-S", "-c", code)
+    with pytest.raises(InstallError) as failure:
+        programs.run(sys.executable, "-S", "-c", code)
     assert str(failure.value).splitlines()[1:] == [str(n) for n in range(80, 100)]
     assert capsys.readouterr().err == "  Downloading a\n"
 
@@ -327,7 +352,11 @@ signal.pause()"""
     write("sdk/build_wheel.py", waits)
     request = json.dumps(dataclasses.asdict(request_for(packages=["a"])))
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-    with subprocess.Popen([sys.executable, BUILDER, request], text=True, **pipes) as process:  # noqa: S603
+    command, folder = (
+        [sys.executable, "-m", "build_environment", request],
+        Path(__file__).parents[1],
+    )
+    with subprocess.Popen(command, cwd=folder, text=True, **pipes) as process:  # noqa: S603
         assert process.stderr.readline() == "  Building it\n"
         process.stdin.close()
         assert json.load(process.stdout) == {"error": "it was interrupted", "hint": ""}
@@ -335,11 +364,11 @@ signal.pause()"""
 
 
 def failing(monkeypatch, word, output):
-    def run(*command):
+    def run(*command, **_):
         if word in command:
-            raise builder.InstallError(builder.FAILED + output)
+            raise InstallError(FAILED + output)
 
-    monkeypatch.setattr(builder, "run", run)
+    monkeypatch.setattr(programs, "run", run)
 
 
 def test_the_fallback_names_missing_packages_and_unmet_versions(ask, write, monkeypatch):
@@ -362,8 +391,8 @@ def test_the_fallback_names_missing_packages_and_unmet_versions(ask, write, monk
     ],
 )
 def test_a_version_is_compared_by_its_numbers(sign, met, unmet):
-    assert builder.meets("2.4.6+cpu", sign, met)
-    assert not builder.meets("2.4.6+cpu", sign, unmet)
+    assert versions.meets("2.4.6+cpu", sign, met)
+    assert not versions.meets("2.4.6+cpu", sign, unmet)
 
 
 @pytest.mark.parametrize(
@@ -376,3 +405,196 @@ def test_the_fallback_gives_the_reason_without_credentials(ask, write, monkeypat
     assert says in warning
     assert "https://index.test/... with url: /... 401 Unauthorized. " in warning
     assert "secret" not in warning
+
+
+@pytest.mark.parametrize(
+    ("marker", "holds"),
+    [
+        (f"python_version >= '3.{MINOR}' and python_version > '3.9'", True),
+        (f'"3.{MINOR}" != python_version', False),
+        (f"(os_name == 'x' or sys_platform == '{sys.platform}') and 'z' not in os_name", True),
+        ("os_name in 'x y'", False),
+        ("unknown == 'x'", False),
+    ],
+)
+def test_a_marker_is_evaluated(marker, holds):
+    assert versions.applies(f"a ; {marker}") == holds
+
+
+@pytest.mark.parametrize(
+    "url", ["https://me:secret@a.test/b", "git+https://secret@a.test", "http://me:se/secret@a.test"]
+)
+def test_no_password_is_shown_or_decides_a_lock(ask, installer, capsys, url):
+    ask(packages=[f"a @ {url}"], setup=True)
+    assert "secret" not in str(installer.commands)
+    assert not ask(packages=[f"a @ {url.replace('secret', 'next')}"])["built"]
+    assert "secret" not in passwords.masked(f"GET {url}/c?token=secret") + capsys.readouterr().err
+
+
+def test_a_revision_is_no_password():
+    url = "git+https://a.test:8443/b.git@v1"
+    assert passwords.anonymous(url) == passwords.masked(url) == url
+
+
+def test_a_lock_of_an_earlier_version_still_gives_its_versions(ask, write):
+    groups = '[dependency-groups]\ndev = ["b", {include-group = "more"}]\nmore = ["c"]'
+    project = Path(
+        write("mine/pyproject.toml", f'[project]\ndependencies = ["a"]\n{groups}')
+    ).parent
+    write(
+        "the.lock", "# Written by `snakepit setup`, for the requirements 3ce97be9c7c15c62\na==0.5\n"
+    )
+    assert ask(packages=["b", "a"])["packages"] == ["a==0.5", "b==1.0"]
+    found = ask(project=str(project))
+    assert (found["packages"], found.get("warning")) == (["a==0.5", "b==1.0", "c==1.0"], None)
+
+
+def test_setup_keeps_the_pins_when_a_requirement_is_added(ask, installer):
+    ask(packages=["a"], setup=True)
+    installer.newest = "2.0"
+    assert ask(packages=["a", "b"], setup=True)["packages"] == ["a==1.0", "b==2.0"]
+
+
+def test_an_upgrade_leaves_other_projects_their_environment(ask, installer, tmp_path):
+    other = {"packages": ["a"], "lock": str(tmp_path / "other.lock")}
+    first = ask(**other)["dir"]
+    assert ask(packages=["a"], setup=True, upgrade=True)["dir"] == first
+    installer.newest = "2.0"
+    upgraded = ask(packages=["a"], setup=True, upgrade=True)["dir"]
+    assert (ask(**other)["dir"], ask(packages=["a"])["dir"]) == (first, upgraded)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        *("vendor/x.whl", "x.tar.gz", "lib/x[more] ; os_name != 'x'", "x @ ./x", "x[a]@file:x"),
+        *("--editable ./x", "--editable=x", "-e x", "-f wheels", "x @ file://${PROJECT_ROOT}/x"),
+    ],
+)
+def test_a_relative_path_in_any_form_is_part_of_the_key(ask, write, monkeypatch, tmp_path, line):
+    requirements = write("requirements.txt", line)
+    monkeypatch.chdir(tmp_path)
+    ask(requirements=requirements)
+    monkeypatch.chdir(tmp_path / "sdk")
+    assert ask(requirements=requirements, source="") == {"missing": True}
+
+
+@pytest.mark.parametrize(
+    ("line", "file", "counts"),
+    [
+        ("./lib", "lib/module.py", True),
+        ("./lib", "lib/package/data.json", True),
+        ("./lib", "lib/results.json", False),
+        ("./lib", "lib/build/module.py", False),
+        ("-e ./lib", "lib/module.py", False),
+        ("-e ./lib", "lib/setup.cfg", True),
+    ],
+)
+def test_what_is_installed_of_a_folder_is_part_of_the_key(
+    ask, write, monkeypatch, tmp_path, *, line, file, counts
+):
+    monkeypatch.chdir(tmp_path)
+    requirements = write("requirements.txt", line)
+    write("lib/setup.py", "")
+    write("lib/package/__init__.py", "")
+    ask(requirements=requirements)
+    write(file, "changed")
+    assert ("missing" in ask(requirements=requirements, source="")) == counts
+
+
+@pytest.mark.parametrize("variable", ["PIP_INDEX_URL", "UV_DEFAULT_INDEX", "PIP_FIND_LINKS"])
+def test_the_index_is_part_of_the_key_and_its_password_is_not(ask, monkeypatch, variable):
+    monkeypatch.setenv(variable, "https://me:old@private.test")
+    ask(packages=["a"])
+    monkeypatch.setenv(variable, "https://me:new@private.test")
+    assert "dir" in ask(packages=["a"], source="")
+    monkeypatch.delenv(variable)
+    assert ask(packages=["a"], source="") == {"missing": True}
+
+
+def test_an_index_in_a_file_of_configuration_is_part_of_the_key(ask, write, monkeypatch):
+    ask(packages=["a"])
+    for variable, text in [
+        ("PIP_CONFIG_FILE", "[install]\nindex_url = https://private.test"),
+        ("UV_CONFIG_FILE", '[[index]]\nurl = "https://private.test"'),
+    ]:
+        with monkeypatch.context() as patch:
+            patch.setenv(variable, write("configuration", text))
+            assert ask(packages=["a"], source="") == {"missing": True}
+
+
+def test_an_index_beside_a_script_in_another_folder_is_part_of_the_key(ask, write):
+    pool = {"packages": ["a"], "script": write("far/a.py", script("dependencies = []"))}
+    ask(**pool)
+    write("far/uv.toml", 'index-url = "https://private.test"')
+    assert ask(**pool, source="") == {"missing": True}
+
+
+def test_a_host_needs_neither_the_index_nor_the_files_that_setup_had(ask, write, monkeypatch):
+    wheel = write("a.whl", "")
+    monkeypatch.setenv("PIP_INDEX_URL", "https://me:secret@private.test")
+    built = ask(packages=[wheel], setup=True)
+    monkeypatch.delenv("PIP_INDEX_URL")
+    monkeypatch.setenv("PIP_NO_INDEX", "1")
+    Path(wheel).unlink()
+    assert ask(packages=[wheel], source="") == {**built, "built": False}
+    assert ask(packages=[wheel], source="", lock=wheel + ".lock") == {"missing": True}
+    assert ask(packages=[wheel], source="", setup=True) == {"missing": True}
+
+
+def test_a_host_that_cannot_build_for_another_index_runs_with_a_warning(ask, monkeypatch):
+    built = ask(packages=["a"], setup=True)
+    monkeypatch.setenv("PIP_INDEX_URL", "https://other.test")
+    failing(monkeypatch, "install", "no route")
+    found = ask(packages=["a"])
+    assert found["dir"] == built["dir"]
+    assert "was built from other indexes" in found["warning"]
+    with pytest.raises(InstallError):
+        ask(packages=["a"], setup=True)
+
+
+@pytest.mark.parametrize("setup", [False, True])
+def test_a_damaged_environment_is_built_again(ask, setup):
+    first = ask(packages=["a"], setup=setup)["dir"]
+    shutil.rmtree(site_of(first) / "snakepit-sdk-0.dist-info")
+    second = ask(packages=["a"], setup=setup)["dir"]
+    assert first != second == ask(packages=["a"], source="")["dir"]
+
+
+@pytest.mark.parametrize(
+    ("text", "part"),
+    [
+        ('[tool.poetry.dependencies]\npython = "^3.11"\na = "^1"', "tool.poetry.dependencies"),
+        ('[[tool.pdm.source]]\nurl = "https://private.test"', "tool.pdm.source"),
+    ],
+)
+def test_packages_that_no_installer_reads_are_named_in_a_warning(ask, write, text, part):
+    project = str(Path(write("mine/pyproject.toml", text)).parent)
+    assert f"neither pip nor uv reads {part} of" in ask(project=project)["warning"]
+    assert "warning" not in ask(project=project, requirements=write("exported.txt", "a"))
+
+
+def test_pruning_removes_only_our_environments_that_nothing_uses(ask, tmp_path):
+    former = Path(ask(packages=["a"], setup=True)["dir"])
+    for note in (tmp_path / "cache").glob("setup-*"):
+        os.utime(note, (0, 0))
+    last = Path(ask(packages=["b"], setup=True)["dir"])
+    unused, held, running, fresh = (
+        Path(ask(packages=[name], lock=str(tmp_path / "none"))["dir"]) for name in "cdef"
+    )
+    foreign = tmp_path / "cache/env-training"
+    foreign.mkdir()
+    (foreign / store.PINS).touch()
+    for folder in former, last, unused, held, running, foreign:
+        os.utime(folder / store.PINS, (0, 0))
+    # No host holds this worker's environment.
+    worker = [running / "bin/python", "-c", "read line"]
+    with (
+        (held / store.PINS).open() as pins,
+        subprocess.Popen(worker, executable="/bin/sh", stdin=subprocess.PIPE),  # noqa: S603
+    ):
+        fcntl.flock(pins, fcntl.LOCK_SH)
+        prune.prune(tmp_path / "cache")
+    assert set((tmp_path / "cache").glob("env-*")) == {last, held, running, fresh, foreign}
+    assert all(path.exists() for path in (tmp_path / "cache").iterdir())
+    assert not ask(packages=["b"])["built"]

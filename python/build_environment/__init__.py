@@ -1,0 +1,13 @@
+"""Finds, builds and prunes a pool's environment, with the standard library alone.
+
+internal/envbuilder runs this package with the pool's base Python, from the text that `bundle`
+loads. `answer` has the steps of a request:
+
+1. `wanted` reads the requirements, with `documents` for projects and scripts, and `lock` the pins.
+2. `key` names the environment, with `indexes` and `local`, and `store` looks for it. Each start of
+   a host gets this far, so these modules run no program and need no network.
+3. `build` makes a missing environment. `fill` decides the commands, `installers` and `uvsync` run
+   them, and `keep` repeats them after a conflict with a pin.
+
+`interpreter` is about scripts that run without an environment, and `prune` removes environments.
+"""

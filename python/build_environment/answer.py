@@ -1,0 +1,119 @@
+"""Answers a request: finds the environment, has it built, or lets a script do without."""
+
+import shutil
+from pathlib import Path
+
+from . import store
+from .key import Key
+from .lock import Pins, moved, pins_of, write_lock
+from .passwords import masked
+from .request import CannotBuildError, InstallError, Request
+from .wanted import Needs, needs_of
+
+
+def answer(r: Request) -> dict[str, object]:
+    """Gives the fields of Environment in Go."""
+    if r.setup or r.requirements or r.packages or r.project or Path(r.lock).exists():
+        return environment(r)
+    from . import interpreter  # noqa: PLC0415 - it's slow to import
+
+    lacks = interpreter.lacking(r)
+    if lacks == []:  # the script runs in this interpreter, and needs no environment
+        warning = "" if r.named else interpreter.warning_of_versions(r)
+        return {"warning": masked(warning)} if warning else {}
+    try:
+        return environment(r, can_do_without=lacks is not None)
+    except (CannotBuildError, OSError) as why:
+        if lacks is None or not r.source:
+            raise
+        return {"warning": masked(interpreter.warning_of_failure(r, lacks, why))}
+
+
+def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object]:
+    """Finds the environment, or builds it if the request has the SDK's source."""
+    needs = needs_of(r)
+    pins, key, warnings = pins_of(r, needs), Key(r, needs), needs.warnings()
+    folder = None if r.upgrade else find(r, key, pins)
+    built = False
+    if folder is None:
+        if not r.source:
+            return {"missing": True}
+        from .build import build  # noqa: PLC0415 - finding an environment doesn't need it
+
+        try:
+            folder = build(r, needs, pins, can_do_without=can_do_without)
+            # A build backend can write files into a local project, which later keys then have.
+            folder = settle(r, [key, Key(r, needs)], pins, folder)
+            built = True
+        except (InstallError, OSError) as why:
+            folder = last_resort(r, key, pins, why, warnings)
+    record = store.record_of(folder)
+    if record is None:
+        msg = f"{folder} was removed just now: try again"
+        raise ValueError(msg)
+    if r.setup:
+        remember(r, needs, pins, folder, record)
+    elif changed := moved(pins.lines, record.pins):
+        warnings.append(f"{', '.join(changed)} of {r.lock} can't be kept: run `snakepit setup`")
+    lock = r.lock if Path(r.lock).exists() else ""
+    found = {"dir": str(folder), "built": built, "packages": record.packages, "lock": lock}
+    warning = masked(". ".join(warnings + record.warnings))
+    return found | {"warning": warning} if warning else found
+
+
+def find(r: Request, key: Key, pins: Pins) -> Path | None:
+    """Gives the intact environment that `setup` has given to the pool, or else the key's."""
+    note = store.note_at(key.note(pins))
+    candidates = [Path(r.cache, note.folder)] if note and key.accepts(note) else []
+    for folder in [*candidates, key.link(pins)]:
+        if store.is_intact(folder, thorough=r.setup):
+            return folder.resolve()
+    return None
+
+
+def settle(r: Request, keys: list[Key], pins: Pins, folder: Path) -> Path:
+    """Publishes a new environment, or removes it and gives the one that was complete first."""
+    record = store.record_of(folder)
+    resolved = Pins(record.pins if record else [], current=True)
+    # The links for the resolved versions serve later requests whose lock has them.
+    links = [key.link(p) for p in (pins, resolved) for key in keys]
+    rivals = [links[0], links[-1]]
+    if r.upgrade:  # a URL can give other code in the same version
+        rivals = [links[-1]] if record and record.packages == record.pins else []
+    with store.exclusively(Path(r.cache)):
+        intact = [link for link in links if store.is_intact(link, thorough=True)]
+        winner = next((link.resolve() for link in rivals if link in intact), folder)
+        for link in links if winner == folder else links[: len(keys)]:
+            if link not in intact:
+                store.publish(winner, link)
+    if winner != folder:
+        shutil.rmtree(folder)
+    return winner
+
+
+def last_resort(r: Request, key: Key, pins: Pins, why: Exception, warnings: list[str]) -> Path:
+    """Gives a host that can't build what `setup` has built, with a warning. Else it raises why."""
+    from .programs import reason_of  # noqa: PLC0415 - finding an environment doesn't need it
+
+    note = store.note_at(key.note(pins))
+    if r.setup or note is None or store.record_of(Path(r.cache, note.folder)) is None:
+        raise why
+    folder = Path(r.cache, note.folder).resolve()
+    fault = "is damaged" if key.accepts(note) else "was built from other indexes or local files"
+    warnings.append(
+        f"the pool runs in {folder}, which {fault}. A new environment can't be built: "
+        f"{reason_of(why)}. Run `snakepit setup`"
+    )
+    return folder
+
+
+def remember(r: Request, needs: Needs, pins: Pins, folder: Path, record: store.Record) -> None:
+    """Writes the lock unless it's right, and the note by which the pool's hosts find the folder."""
+    wanted = needs.plain()
+    has_packages = wanted.packages or wanted.files or needs.beyond_pip() or needs.sdk_extras()
+    is_right = pins.current and pins.lines and not moved(pins.lines, record.packages)
+    if not is_right and (has_packages or Path(r.lock).exists()):
+        write_lock(r, needs, record.pins)
+        pins = Pins(record.pins, current=True)
+    key = Key(r, needs)
+    store.write_note(key.note(pins), store.Note(r.lock, folder.name, key.inputs))

@@ -1,0 +1,177 @@
+"""Reads a project or a script as far as keys and pip need it. uv reads the whole by itself."""
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from functools import cached_property
+from pathlib import Path
+
+from .formats import Table, extras_of, name_of, script_of, table_if_any, text_of, toml_of, uv_table
+from .versions import check_python
+
+# The keys of [tool.uv] that decide where a package comes from.
+ORIGINS = {"sources", "index", "index-url", "extra-index-url", "find-links", "no-index"}
+# The keys of [tool.uv] that pip can do without.
+HARMLESS = {"package", "managed", "dev-dependencies", "build-backend", "required-version"}
+HARMLESS |= {"cache-dir", "cache-keys", "link-mode", "compile-bytecode", "python-preference"}
+HARMLESS |= {"python-downloads", "concurrent-builds", "concurrent-downloads", "concurrent-installs"}
+HARMLESS |= {"pip", "no-cache", "native-tls", "add-bounds", "preview", "keyring-provider"}
+HARMLESS |= {"publish-url", "check-url", "trusted-publishing", "allow-insecure-host"}
+
+
+@dataclass
+class Document:
+    """A pyproject.toml, or a script with metadata."""
+
+    path: Path
+    table: Table
+    lock: Path
+    """uv's lock file, which may not exist."""
+    name: str = ""
+    """The normal form of a project's name."""
+    workspace: Table = field(default_factory=dict)
+    """The pyproject.toml beside the lock, if the project is a member of a workspace there."""
+    is_script: bool = False
+
+    @cached_property
+    def locked(self) -> list[Table]:
+        """The packages that uv's lock takes from an index."""
+        if not self.lock.exists():
+            return []
+        packages = toml_of(text_of(self.lock), self.lock).get("package", [])
+        return [p for p in packages if "registry" in p["source"]]
+
+    @cached_property
+    def uv(self) -> Table:
+        """What uv is told by the document, by its workspace, and by a project's uv.toml."""
+        beside = {} if self.is_script else table_if_any(self.lock.with_name("uv.toml"))
+        told = uv_table(self.workspace) | uv_table(self.table) | beside
+        return {key: value for key, value in told.items() if key not in HARMLESS}
+
+    @property
+    def is_dynamic(self) -> bool:
+        """Whether only the project's build backend knows its dependencies."""
+        dynamic = self.table.get("project", {}).get("dynamic", ())
+        names_itself = self.name in map(name_of, self.listed())
+        return "dependencies" in dynamic or (names_itself and "optional-dependencies" in dynamic)
+
+    def beyond_pip(self) -> str:
+        """Names what only uv can honour. The result is empty if pip can build the document."""
+        parts = [f"tool.uv.{key}" for key in sorted(self.uv)]
+        if self.is_dynamic:
+            parts.append("dynamic dependencies")
+        if self.is_script and self.lock.exists():
+            parts.append(self.lock.name)
+        return f"{', '.join(parts)} of {self.path}" if parts else ""
+
+    def only_uv_finds_its_packages(self) -> bool:
+        """Tells whether a plain list of requirements would give other packages, or none."""
+        origins = self.uv.keys() & ORIGINS
+        # A workspace has the sources of all its members, and this member may need none of them.
+        if "sources" in origins and "sources" not in uv_table(self.table):
+            sourced = set(map(name_of, self.uv["sources"]))
+            if sourced.isdisjoint(map(name_of, self.requirements())):
+                origins.remove("sources")
+        return self.is_dynamic or bool(origins)
+
+    def written(self) -> list[str]:
+        """Gives the requirements that stand in `dependencies` and in the group dev."""
+        if self.is_script:
+            return list(self.table.get("dependencies", []))
+        dev = self.table.get("dependency-groups", {}).get("dev", [])
+        both = self.table.get("project", {}).get("dependencies", []) + dev
+        return [p for p in both if isinstance(p, str)]
+
+    def listed(self) -> list[str]:
+        """Gives `written`, the groups that dev includes, and uv's dev-dependencies."""
+        groups = {name_of(k): v for k, v in self.table.get("dependency-groups", {}).items()}
+        older = uv_table(self.table).get("dev-dependencies", [])
+        return [*self.written(), *group_of(groups, "dev", set()), *older]
+
+    def requirements(self) -> list[str]:
+        """Gives `listed`, in which the project's own name is replaced by its extras' content."""
+        return list(self.expanded(self.listed(), (), frozenset()))
+
+    def expanded(
+        self, listed: list[str], markers: tuple[str, ...], seen: frozenset[str]
+    ) -> Iterator[str]:
+        """Expands requirements that count only under the markers, inside the extras of seen."""
+        optional = self.table.get("project", {}).get("optional-dependencies", {})
+        extras = {name_of(extra): content for extra, content in optional.items()}
+        for requirement in listed:
+            bare, _, own = requirement.partition(";")
+            conditions = (*markers, f"({own.strip()})") if own else markers
+            if self.name and name_of(requirement) == self.name:
+                for extra in sorted(set(extras_of(requirement)) - seen):
+                    yield from self.expanded(extras.get(extra, []), conditions, seen | {extra})
+            elif markers:
+                yield f"{bare.strip()} ; {' and '.join(conditions)}"
+            else:
+                yield requirement
+
+    def constraints(self) -> list[str]:
+        """Gives the versions of uv's lock as constraints for pip."""
+        lines = []
+        for p in self.locked:
+            markers = " or ".join(f"({m})" for m in p.get("resolution-markers", []))
+            lines.append(f"{p['name']}=={p['version']}; {markers}".rstrip("; "))
+        return lines
+
+    def unread(self) -> str:
+        """Names the lists of packages and of indexes that neither pip nor uv reads."""
+        tool, project = self.table.get("tool", {}), self.table.get("project", {})
+        poetry = dict(tool.get("poetry", {}))
+        in_poetry = set(map(name_of, poetry.get("dependencies", {}))) - {"python"}
+        if self.is_dynamic or in_poetry <= set(map(name_of, self.listed())):
+            poetry.pop("dependencies", None)
+        lists = ("dependencies", "dev-dependencies", "group", "source")
+        parts = [f"tool.poetry.{key}" for key in lists if poetry.get(key)]
+        parts += [f"tool.pdm.{key}" for key in lists if tool.get("pdm", {}).get(key)]
+        if not self.is_script and not project:
+            setups = map(self.path.with_name, ("setup.py", "setup.cfg"))
+            parts += [f.name for f in setups if f.exists() and "install_requires" in text_of(f)]
+        return ", ".join(parts)
+
+
+def group_of(groups: Table, name: str, seen: set[str]) -> Iterator[str]:
+    """Gives the requirements of a dependency group and of the groups that it includes."""
+    seen.add(name)
+    for entry in groups.get(name, []):
+        if isinstance(entry, str):
+            yield entry
+        elif name_of(entry.get("include-group", name)) not in seen:
+            yield from group_of(groups, name_of(entry["include-group"]), seen)
+
+
+def read_script(path: Path) -> Document:
+    """Reads a script, and checks its requires-python."""
+    table = script_of(path)
+    check_python(table, str(path))
+    return Document(path, table, path.with_name(path.name + ".lock"), is_script=True)
+
+
+def read_project(folder: Path) -> Document:
+    """Reads a project, and checks its requires-python."""
+    path = folder / "pyproject.toml"
+    table = toml_of(text_of(path), path)
+    project = table.get("project", {})
+    check_python(project, str(path))
+    document = Document(path, table, folder / "uv.lock", name_of(project.get("name", "")))
+    if "workspace" in uv_table(table):
+        return document
+    # uv looks no further than the nearest project above.
+    root = next((f for f in folder.parents if (f / path.name).is_file()), None)
+    if root and folder in members_of(root):
+        document.lock, document.workspace = root / "uv.lock", table_if_any(root / path.name)
+    return document
+
+
+def members_of(root: Path) -> list[Path]:
+    """Lists the folders of a workspace's members, without the root."""
+    workspace = uv_table(table_if_any(root / "pyproject.toml")).get("workspace", {})
+
+    def matches(key: str) -> set[Path]:
+        patterns = (re.sub(r"^(\./)+|^\.$", "", p) for p in workspace.get(key, []))
+        return {f for p in patterns if p and not Path(p).is_absolute() for f in root.glob(p)}
+
+    return sorted(f for f in matches("members") - matches("exclude") if f.is_dir())

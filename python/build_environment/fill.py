@@ -1,0 +1,104 @@
+"""Installs a pool's packages into an empty environment, with as few commands as they allow."""
+
+import platform
+import re
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+from . import uvsync
+from .formats import name_of
+from .installers import Installer
+from .request import SDK
+from .wanted import Needs, without_sdk
+
+PLAIN_LIMIT = re.compile(r"\s*([\w.-]+)\s*(?:\[[^]]*])?\s*([<>=!~][\w\s.,*+<>=!~]*?)\s*(\\?$|--)")
+TOOLS = {SDK, "pip", "setuptools"}  # no lock has them
+
+
+@dataclass
+class Filler:
+    """Fills one environment. A method can be called again with other pins if it has failed."""
+
+    installer: Installer
+    needs: Needs
+    wheel: Path
+    """The SDK."""
+    scratch: Path
+    """A folder that only this user can read, and that is removed after the build."""
+    overruled: set[str]
+    """The packages whose versions in uv's lock don't count."""
+
+    def by_uv_sync(self, pins: list[str]) -> None:
+        """Lets uv read the project and the script, and then installs what the knobs name."""
+        self.installer.create()
+        others = self.needs.packages + ([] if self.needs.pylock else self.needs.files)
+        # uv resolves for all machines, and the pins are those of one.
+        here = f"python_full_version == '{platform.python_version()}'"
+        here += f" and sys_platform == '{sys.platform}'"
+        for d in self.needs.documents:
+            locked = {f"{p['name']}=={p['version']}" for p in d.locked}
+            decided = {d.name, *map(name_of, locked)}
+            limits = [p for p in pins + self.kept() if p not in locked and name_of(p) != d.name]
+            beside = [p for it in self.needs.documents if it is not d for p in it.requirements()]
+            named = filter(None, map(PLAIN_LIMIT.match, without_sdk(others + beside)))
+            limits += [m[1] + m[2] for m in named if name_of(m[1]) not in decided]
+            limits = [f"{limit} ; {here}" for limit in limits]
+            uvsync.sync(self.installer, d, self.sdk(), limits, self.scratch)
+        if self.needs.packages or self.needs.lines:
+            self.install(without_sdk(self.needs.packages), pins + self.kept())
+
+    def by_lists(self, pins: list[str]) -> None:
+        """Installs the project and the script as plain lists of requirements."""
+        wanted = self.needs.plain()
+        pinned = {*map(name_of, pins), *self.overruled}
+        self.install(
+            wanted.packages, pins + [c for c in wanted.constraints if name_of(c) not in pinned]
+        )
+        for d in self.needs.documents:
+            # A package can require the project, and the index's package of that name isn't it.
+            own = self.installer.installed().get(d.name)
+            if own and not own.read_text("direct_url.json"):
+                self.installer.uninstall(d.name)
+
+    def install(self, packages: list[str], versions: list[str]) -> None:
+        """Installs the files of requirements, the packages and the SDK."""
+        files: list[object] = ["-r", self.needs.lines[0][1]] if self.needs.lines else []
+        if self.needs.pylock and not files:
+            files = ["-r", self.needs.pylock]
+        if self.files_stand_alone():
+            self.installer.install(*files)
+            self.installer.uninstall(SDK)
+            kept = self.kept()
+            decided = set(map(name_of, kept))
+            versions = kept + [v for v in versions if name_of(v) not in decided]
+            files = ["-r", self.write("indexes.txt", self.installer.lines)]
+        # A URL can have a password, which other users could read in a command line.
+        urls = [p for p in packages if "://" in p and not p.startswith("-")]
+        if urls:
+            files += ["-r", self.write("urls.txt", urls)]
+        if versions:
+            files += ["-c", self.write("pins.txt", versions)]
+        self.installer.install(*files, "--", self.sdk(), *(p for p in packages if p not in urls))
+
+    def files_stand_alone(self) -> bool:
+        """Tells whether the installer takes nothing without a hash beside the files."""
+        if self.needs.pylock or "--require-hashes" in map(str.strip, self.needs.files):
+            return True
+        return self.needs.has_hashes() and not self.installer.uv
+
+    def kept(self) -> list[str]:
+        """Gives what is installed so far as pins, so that a later command replaces none of it."""
+        installed = self.installer.installed()
+        return [f"{name}=={d.version}" for name, d in installed.items() if name not in TOOLS]
+
+    def sdk(self) -> str:
+        """Gives the requirement for the SDK's wheel."""
+        extras = ",".join(self.needs.sdk_extras())
+        return f"{SDK}[{extras}] @ {self.wheel.as_uri()}" if extras else str(self.wheel)
+
+    def write(self, name: str, lines: list[str]) -> Path:
+        """Writes a file for the installer."""
+        path = self.scratch / name
+        path.write_text("".join(f"{line}\n" for line in lines), "utf-8")
+        return path

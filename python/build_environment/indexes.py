@@ -1,0 +1,192 @@
+"""Reads which indexes pip and uv are configured with, and gives pip's to uv."""
+
+import configparser
+import contextlib
+import os
+import re
+import shutil
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+from .formats import Table, digest, table_if_any, uv_table
+from .local import hash_of, path_of
+from .passwords import anonymous
+from .wanted import Needs
+
+# The options of pip and uv that decide what is installed.
+DECISIVE = {
+    *("index", "default-index", "index-url", "extra-index-url", "find-links", "index-strategy"),
+    *("constraint", "override", "exclude", "constraint-dependencies", "override-dependencies"),
+    *("pre", "prerelease", "resolution", "exclude-newer", "uploaded-prior-to", "torch-backend"),
+    *("no-binary", "only-binary", "no-deps", "no-sources", "no-dev", "no-editable", "no-index"),
+}
+PATHS = {"find-links", "constraint", "override", "exclude"}  # their values can be relative paths
+NO_INDEX = "no-index"
+# The options that can be repeated, each with uv's variable and the separator of its values.
+LISTS = {"extra-index-url": ("UV_EXTRA_INDEX_URL", " "), "find-links": ("UV_FIND_LINKS", ",")}
+
+
+def variables(prefix: str) -> Table:
+    """Gives the options in the environment variables with a prefix."""
+    return {
+        name.removeprefix(prefix).lower().replace("_", "-"): value
+        for name, value in os.environ.items()
+        if name.startswith(prefix) and value
+    }
+
+
+def config_folders() -> tuple[list[Path], Path]:
+    """Gives the machine's folders of configuration, and the user's."""
+    if sys.platform == "win32":
+        return [Path(os.environ.get("PROGRAMDATA", ""))], Path(os.environ.get("APPDATA", ""))
+    machine = (os.environ.get("XDG_CONFIG_DIRS") or "/etc/xdg").split(os.pathsep)
+    return list(map(Path, machine)), Path(os.environ.get("XDG_CONFIG_HOME") or home() / ".config")
+
+
+def home() -> Path:
+    """Gives the user's folder. Path.home would raise for a user who has none."""
+    return Path(os.path.expanduser("~"))  # noqa: PTH111
+
+
+def pip_files() -> list[Path]:
+    """Lists pip's files of configuration. A later one overrides an earlier one."""
+    named = os.environ.get("PIP_CONFIG_FILE", "")
+    if named == os.devnull:
+        return []
+    name = "pip.ini" if sys.platform == "win32" else "pip.conf"
+    machine, user = config_folders()
+    shared = [*(folder / "pip" for folder in machine), Path("/etc")]
+    own = [home() / ".pip", user / "pip"]
+    if sys.platform == "darwin":
+        shared.append(Path("/Library/Application Support/pip"))
+        own.append(home() / "Library/Application Support/pip")
+    if os.path.exists(named):  # noqa: PTH110 - an empty Path is the working folder
+        return [*(folder / name for folder in shared), Path(named)]
+    return [folder / name for folder in shared + own]
+
+
+def pip_layers() -> list[Table]:
+    """Gives the options of `pip install`, by origin. A later one overrides an earlier one."""
+    parser = configparser.RawConfigParser()
+    for file in pip_files():
+        with contextlib.suppress(configparser.Error, UnicodeError):  # pip reports it
+            parser.read(file)
+    sections = [parser.items(name) for name in ("global", "install") if parser.has_section(name)]
+    layers = [{k.lstrip("-").replace("_", "-"): v for k, v in items if v} for items in sections]
+    return [*layers, variables("PIP_")]
+
+
+def pip_options() -> Table:
+    """Gives the options that `pip install` gets from its configuration."""
+    return {name: value for layer in pip_layers() for name, value in layer.items()}
+
+
+def uv_layers(folder: Path) -> list[Table]:
+    """Gives the options of uv in a folder, by their origins."""
+    machine, user = config_folders()
+    tables = [table_if_any(f / "uv/uv.toml") for f in (*machine, Path("/etc"), user)]
+    for parent in (folder, *folder.parents):
+        nearest = table_if_any(parent / "uv.toml") or uv_table(
+            table_if_any(parent / "pyproject.toml")
+        )
+        if nearest:
+            tables.append(nearest)
+            break
+    if is_on(os.environ.get("UV_NO_CONFIG", "")):
+        tables = []
+    if os.environ.get("UV_CONFIG_FILE"):
+        tables = [table_if_any(Path(os.environ["UV_CONFIG_FILE"]))]
+    from_variables = variables("UV_")
+    from_variables.pop(NO_INDEX, None)  # uv has no such variable
+    return [*tables, from_variables]
+
+
+def pip_tables(layers: list[Table]) -> list[Table]:
+    """Gives the tables that only `uv pip` reads."""
+    return [t["pip"] for t in layers if isinstance(t.get("pip"), dict)]
+
+
+def with_pip_tables(layers: list[Table]) -> list[Table]:
+    """Gives all options of `uv pip`."""
+    return layers + pip_tables(layers)
+
+
+def is_on(value: object) -> bool:
+    """Reads a switch as pip and uv do."""
+    return str(value).lower() in ("1", "true", "yes", "on", "y", "t")
+
+
+def configured(needs: Needs) -> Iterator[str]:
+    """Gives a digest for each option and variable that decides what is installed.
+
+    Credentials don't count. An option that turns the index off is NO_INDEX itself.
+    """
+    folders = {Path.cwd(), *(d.path.parent for d in needs.documents)}
+    of_uv = [layer for folder in folders for layer in uv_layers(folder)]
+    for layer in pip_layers() + with_pip_tables(of_uv):
+        for name in DECISIVE & layer.keys():
+            if name != NO_INDEX:
+                yield digest(name, anonymous(str(layer[name])), files_of(name, layer[name]))
+            elif is_on(layer[name]):
+                yield NO_INDEX
+    for line in needs.files + needs.packages:
+        for variable in re.findall(r"\$\{(\w+)}", anonymous(line)):
+            if variable in os.environ:
+                yield digest(variable, anonymous(os.environ[variable]))
+
+
+def files_of(name: str, value: object) -> list[tuple[str, str]]:
+    """Gives the absolute paths in an option's value, with the hashes of those that are files."""
+    words = re.split(r"[\s,]+", value) if name in PATHS and isinstance(value, str) else []
+    paths = (path_of(word, Path.cwd()) for word in words if word)
+    return [(str(path), hash_of(path)) for path in paths if path]
+
+
+def has_default(layer: Table) -> bool:
+    """Tells whether options of uv replace the public index."""
+    indexes = layer.get("index")
+    if isinstance(indexes, list) and any(index.get("default") for index in indexes):
+        return True
+    return any(layer.get(name) for name in ("default-index", "index-url", NO_INDEX))
+
+
+def pips_index_for_uv(layers: list[Table]) -> tuple[list[str], dict[str, str]]:
+    """Gives the flags and variables that lead uv to pip's indexes, unless uv has a default index.
+
+    The variables are those that rank below the indexes of a project or script.
+    """
+    if any(map(has_default, layers)):
+        return [], {}
+    pip = pip_options()
+    extra = pip.get("extra-index-url", "").split()
+    # uv asks its default index last, so pip's main index has to be the first of the others.
+    urls = [pip["index-url"], *extra] if "index-url" in pip else [*extra, ""]
+    links = pip.get("find-links", "").split()
+    given = {
+        "UV_INDEX_URL": urls[-1],
+        "UV_EXTRA_INDEX_URL": " ".join(urls[:-1]),
+        "UV_FIND_LINKS": ",".join(filter(is_there, map(os.path.expanduser, links))),
+        "UV_INSECURE_HOST": " ".join(pip.get("trusted-host", "").split()),
+        "SSL_CERT_FILE": os.path.expanduser(pip.get("cert", "")),  # noqa: PTH111
+        "SSL_CLIENT_CERT": os.path.expanduser(pip.get("client-cert", "")),  # noqa: PTH111
+        "ALL_PROXY": pip.get("proxy", ""),
+    }
+    has_others = any(layer.get("index") or layer.get("extra-index-url") for layer in layers)
+    if extra and not has_others and not any("index-strategy" in layer for layer in layers):
+        given["UV_INDEX_STRATEGY"] = "unsafe-best-match"  # pip takes the best version of any index
+    if any(urls) and wants_keyring(pip):
+        given["UV_KEYRING_PROVIDER"] = "subprocess"
+    flags = ["--no-index"] if is_on(pip.get(NO_INDEX)) and not has_others else []
+    return flags, {name: v for name, v in given.items() if v and not os.environ.get(name)}
+
+
+def is_there(location: str) -> bool:
+    """Tells whether a location is remote or exists. pip skips a missing one, and uv fails."""
+    path = path_of(location, Path.cwd())
+    return path is None or os.path.exists(path)  # noqa: PTH110 - never raises
+
+
+def wants_keyring(pip: Table) -> bool:
+    """Tells whether pip, run by hand, would ask the program keyring for credentials."""
+    return pip.get("keyring-provider") != "disabled" and shutil.which("keyring") is not None

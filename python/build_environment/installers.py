@@ -1,0 +1,159 @@
+"""The commands of pip and uv for one virtual environment, and where uv comes from."""
+
+import contextlib
+import os
+import re
+import shutil
+import sys
+import sysconfig
+from dataclasses import dataclass, field
+from importlib import metadata
+from pathlib import Path
+
+from . import indexes, programs
+from .formats import Table, name_of
+from .request import CannotBuildError, InstallError
+
+PROBE = "msgspec"  # the SDK needs it, so every index that can fill an environment has it
+UV = "uv>=0.9"  # is fetched where the machine has none
+INDEX_OPTION = re.compile(
+    r"\s*(-[if]|--(?:index-url|extra-index-url|find-links|no-index))[ =]*(.*)"
+)
+LONG_NAMES = {"-i": "--index-url", "-f": "--find-links"}
+
+
+@dataclass
+class Installer:
+    """Installs into the virtual environment in a folder, by uv if it has one and else by pip."""
+
+    folder: Path
+    uv: str | None
+    lines: list[str]
+    """The result of `index_lines` for the pool's files of requirements."""
+    rebuilds: list[str] = field(default_factory=list)
+    """The flags that keep uv from taking an earlier build of a local project from its cache."""
+
+    def path(self, name: str) -> Path:
+        """Gives one of the environment's folders by its name in sysconfig."""
+        return Path(
+            sysconfig.get_path(name, "venv", {"base": self.folder, "platbase": self.folder})
+        )
+
+    @property
+    def python(self) -> Path:
+        """The environment's interpreter."""
+        return self.path("scripts") / ("python.exe" if sys.platform == "win32" else "python")
+
+    def create(self) -> None:
+        """Makes the environment, without packages."""
+        for packages in {self.path("purelib"), self.path("scripts")}:  # of an attempt that failed
+            shutil.rmtree(packages, ignore_errors=True)
+        without_pip = ["--without-pip"] if self.uv else []
+        programs.run(sys.executable, "-m", "venv", *without_pip, self.folder)
+
+    def installed(self) -> dict[str, metadata.Distribution]:
+        """Gives the environment's packages by their names."""
+        found = map(metadata.Distribution.at, self.path("purelib").glob("*.*-info"))
+        return {name_of(d.name): d for d in found}
+
+    def install(self, *arguments: object, cwd: Path | None = None) -> None:
+        """Runs `pip install` or `uv pip install`."""
+        if not self.uv:
+            pip = "-m", "pip", "install", "--no-input", "--progress-bar", "off"
+            programs.run(self.python, *pip, *arguments, env=pip_variables(), cwd=cwd)
+            return
+        layers = indexes.with_pip_tables(indexes.uv_layers(cwd or Path.cwd()))
+        flags, env = uv_configuration([*layers, options_in(self.lines)])
+        command = "pip", "install", "--python", str(self.python), *flags, *self.rebuilds
+        programs.run(self.uv, *command, *arguments, env=env, cwd=cwd)
+
+    def uninstall(self, name: str) -> None:
+        """Removes a package, if the environment has it."""
+        if name not in self.installed():
+            return
+        if self.uv:
+            programs.run(self.uv, "pip", "uninstall", "--python", self.python, name)
+        else:
+            programs.run(self.python, "-m", "pip", "uninstall", "--yes", name)
+
+    def check_index(self) -> None:
+        """Raises CannotBuildError unless the installer's configuration leads to a working index."""
+        # pip names a connection's error only when it tries again.
+        once = ["--no-cache"] if self.uv else ["--no-cache-dir", "--retries", "1"]
+        try:
+            self.install(*once, "--no-deps", PROBE)
+        except (InstallError, OSError) as e:
+            name, reason = "uv" if self.uv else "pip", programs.reason_of(e)
+            msg = f"{name} can't install even {PROBE}, which the SDK needs: {reason}"
+            raise CannotBuildError(msg) from e
+
+
+def index_lines(lines: list[tuple[str, Path]]) -> list[str]:
+    """Gives the lines about indexes in files of requirements, with absolute paths."""
+    found = []
+    for line, file in lines:
+        option = INDEX_OPTION.match(line)
+        if option and option[2] and (file.parent / option[2]).exists():
+            found.append(f"{option[1]} {(file.parent / option[2]).as_uri()}")
+        elif option or line.lstrip().startswith("--trusted-host"):
+            found.append(line)
+    return found
+
+
+def options_in(lines: list[str]) -> Table:
+    """Gives the options about indexes that lines of requirements have, as a table of uv."""
+    options: Table = {}
+    for option in filter(None, map(INDEX_OPTION.match, lines)):
+        name = LONG_NAMES.get(option[1], option[1]).removeprefix("--")
+        value = os.path.expandvars(option[2])
+        if name in indexes.LISTS:
+            options.setdefault(name, []).append(value)
+        else:
+            options[name] = value or True
+    return options
+
+
+def pip_variables() -> dict[str, str]:
+    """Gives the variables for pip. With --no-input, pip asks keyring only if it's told to."""
+    options = indexes.pip_options()
+    if options.get("keyring-provider", "auto") == "auto" and indexes.wants_keyring(options):
+        return {"PIP_KEYRING_PROVIDER": "subprocess"}
+    return {}
+
+
+def uv_configuration(layers: list[Table]) -> tuple[list[str], dict[str, str]]:
+    """Gives the flags and variables for a uv that has these options of its own."""
+    flags, env = indexes.pips_index_for_uv(layers)
+    # A link would share its mode and any damage with uv's cache, which other users can't read.
+    return flags, env | {"UV_LINK_MODE": "copy", "UV_PYTHON_DOWNLOADS": "never"}
+
+
+def machines_uv() -> str | None:
+    """Finds uv on the PATH or beside the interpreter."""
+    found = shutil.which("uv") or shutil.which("uv", path=Path(sys.executable).parent)
+    return os.path.abspath(found) if found and os.sep in found else found  # noqa: PTH100
+
+
+def fetched_uv(cache: Path, scratch: Path) -> str:
+    """Gives the uv in the folder of environments. If there is none, pip installs it there."""
+    program = cache / "snakepit-uv" / ("uv.exe" if sys.platform == "win32" else "uv")
+    if program.exists():
+        return str(program)
+    programs.say("fetching uv with pip")
+    pip = Installer(scratch / "uv", None, [])
+    pip.create()
+    index = os.environ.get("UV_DEFAULT_INDEX") or os.environ.get("UV_INDEX_URL")
+    arguments = ["--only-binary", ":all:", UV]
+    if index and "index-url" not in indexes.pip_options():
+        (scratch / "index.txt").write_text("--index-url " + re.sub(r"^[\w-]+=", "", index))
+        arguments += ["-r", str(scratch / "index.txt")]
+    pip.install(*arguments)
+    program.parent.mkdir(exist_ok=True)
+    draft = program.with_name(os.urandom(4).hex())
+    try:
+        shutil.copy(pip.path("scripts") / program.name, draft)
+        draft.replace(program)
+    finally:
+        with contextlib.suppress(FileNotFoundError):
+            draft.unlink()
+    return str(program)

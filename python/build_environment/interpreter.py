@@ -1,0 +1,59 @@
+"""Decides whether a script runs in the base interpreter, and says what it lacks there."""
+
+import contextlib
+import platform
+import sys
+from importlib import metadata
+from pathlib import Path
+
+from .formats import Table, name_of, script_of
+from .request import SDK, Request
+from .versions import applies, check_python, fits
+
+
+def lacking(r: Request) -> list[str] | None:
+    """Lists what a script needs and this interpreter lacks; None if it lacks the SDK."""
+    have = {name_of(d.name or "") for d in metadata.distributions()}
+    needs = [] if r.named else script_of(Path(r.script)).get("dependencies", [])
+    if SDK not in have:
+        return None
+    # A requirement with a marker, after the semicolon, starts no build. `unmet` reports it.
+    return [p for p in needs if ";" not in p and name_of(p) not in have]
+
+
+def unmet(script: Table) -> list[str]:
+    """Lists requirements that are here in another version, or missing though their marker holds."""
+    found = []
+    for requirement in filter(applies, script.get("dependencies", [])):
+        have = None
+        with contextlib.suppress(metadata.PackageNotFoundError):
+            have = metadata.version(name_of(requirement))
+        if have is None and ";" in requirement:
+            found.append(requirement)
+        elif have is not None and "@" not in requirement and not fits(have, requirement):
+            found.append(f"{requirement} (it has {have})")
+    return found
+
+
+def warning_of_versions(r: Request) -> str:
+    """Says what doesn't fit in an interpreter that has a script's packages by their names."""
+    script = script_of(Path(r.script))
+    lacks = unmet(script)
+    advice = "`snakepit setup` builds an environment that fits"
+    try:
+        check_python(script, r.script)
+    except ValueError:  # setup would refuse this interpreter
+        lacks.insert(0, f"Python {script['requires-python']} (it is {platform.python_version()})")
+        advice = "Set the knob python to an interpreter that fits, and run `snakepit setup`"
+    if not lacks:
+        return ""
+    return f"{r.script} runs in {sys.executable}, which lacks {', '.join(lacks)}. {advice}"
+
+
+def warning_of_failure(r: Request, lacks: list[str], why: Exception) -> str:
+    """Says what a script lacks in this interpreter, since its environment can't be built."""
+    missing = ", ".join(lacks + unmet(script_of(Path(r.script))))
+    return (
+        f"{r.script} runs in {sys.executable}, which lacks {missing}. Its environment "
+        f"can't be built: {why}. Install what is missing there, or run `snakepit setup`"
+    )

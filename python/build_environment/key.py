@@ -1,0 +1,41 @@
+"""Names an environment by all that decides its content."""
+
+import sys
+import sysconfig
+from pathlib import Path
+
+from .formats import digest
+from .indexes import NO_INDEX, configured
+from .local import Locals, hash_of
+from .lock import Pins
+from .request import Request
+from .store import Note
+from .wanted import Needs
+
+
+class Key:
+    """The key of a pool's environment, but for its pins."""
+
+    def __init__(self, r: Request, needs: Needs) -> None:
+        self.request = r
+        self.locals = Locals(needs)
+        machine = sysconfig.get_platform(), getattr(sys, "abiflags", "")
+        interpreter = sys.version, sys.base_prefix, machine
+        self.base = needs.digest(), self.locals.paths(), r.project, r.sdk, interpreter
+        locks = filter(None, (hash_of(d.lock) for d in needs.documents))
+        self.inputs = sorted({*configured(needs), *self.locals.contents(), *locks})
+        """What a machine can lack after the build: indexes, variables, local files."""
+
+    def link(self, pins: Pins) -> Path:
+        """Gives the link that all pools with this key and these pins share."""
+        return Path(self.request.cache, digest(self.base, self.inputs, pins))
+
+    def note(self, pins: Pins) -> Path:
+        """Gives the path of this pool's note."""
+        return Path(self.request.cache, f"setup-{digest(self.base, pins, self.request.lock)}.json")
+
+    def accepts(self, note: Note) -> bool:
+        """Tells whether a note's environment is right. A host may lack inputs that `setup` had."""
+        if self.request.setup:
+            return self.inputs == note.inputs
+        return set(self.inputs) - {NO_INDEX} <= set(note.inputs)

@@ -1,0 +1,176 @@
+"""Finds the files and folders that requirements name, and digests their content."""
+
+import hashlib
+import os
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.parse import unquote
+
+from .documents import members_of
+from .formats import Table, digest, table_if_any, uv_table
+from .wanted import Needs
+
+ARCHIVES = (".whl", ".zip", ".tar", ".gz", ".tgz", ".bz2", ".tbz", ".xz", ".txz", ".lz", ".tlz")
+# The files in a project's top folder that can decide its dependencies and entry points.
+METADATA = re.compile(r"pyproject\.toml|setup\.(py|cfg)|MANIFEST\.in|requirements.*\.(txt|in)")
+CODE = re.compile(r".*\.(pyi?|pyx|pxd|c|cc|cpp|cu|h|hpp|rs|go|f|f90|toml|build)|CMakeLists\.txt")
+# Builds write these folders into the top of a project.
+PRODUCTS = {"build", "dist", "target"}
+
+
+class Locals:
+    """The local paths of a pool's requirements."""
+
+    def __init__(self, needs: Needs) -> None:
+        self.copied: set[Path] = set()
+        """Files and folders whose content is installed."""
+        self.linked: set[Path] = set()
+        """Projects that are imported where they are, so that only their metadata counts."""
+        self.searched: set[Path] = set()
+        """Folders that serve as indexes."""
+        for package in needs.packages:
+            self.add_requirement(package, Path.cwd())
+        if needs.pylock:
+            self.add_tables(table_if_any(needs.pylock).get("packages", []), needs.pylock.parent)
+        else:
+            for line, file in needs.lines:
+                self.add_line(line.strip(), file.parent)
+        for d in needs.documents:
+            for requirement in d.requirements():
+                self.add_requirement(requirement, Path.cwd())
+            self.add_tables(uv_table(d.table), d.path.parent)
+            if d.is_dynamic:
+                self.add(d.path.parent, editable=True)
+            if "workspace" in d.uv:
+                self.add(d.lock.parent, editable=True)
+
+    def add_line(self, line: str, folder: Path) -> None:
+        """Adds what a line names, which stands in a file of requirements in the folder."""
+        option = re.match(r"(--[\w-]+|-\w)[ =]*(.*)", line)
+        if option is None:
+            self.add_requirement(line, Path.cwd())
+        elif option[1] == "-e" or option[1].startswith("--ed"):
+            target = re.sub(r"^[\w.-]+\s*(\[.*?])?\s*@\s*", "", option[2])
+            self.add_location(target, Path.cwd(), editable=True)
+        elif option[1] in ("-f", "-i") or option[1].startswith(("--find", "--index", "--extra")):
+            paths = (path_of(option[2], base) for base in (folder, Path.cwd()))
+            self.searched.update(filter(None, paths))
+
+    def add_requirement(self, requirement: str, base: Path) -> None:
+        """Adds the path of a requirement, if pip takes it for one or it has one after an @."""
+        text = re.split(r";|\s+--|\s+\\$", requirement)[0].strip()
+        named = re.match(r"[\w.-]+\s*(?:\[.*?])?\s*@\s*(.+)", text)
+        bare = re.sub(r"\[[^]]*]$", "", text)
+        if named:
+            self.add_location(named[1], base, editable=False)
+        elif bare.startswith(".") or "/" in bare or os.sep in bare or bare.endswith(ARCHIVES):
+            self.add_location(text, base, editable=False)
+
+    def add_location(self, location: str, base: Path, *, editable: bool) -> None:
+        """Adds a path or a URL, unless it leads to another machine."""
+        path = path_of(location, base)
+        if path:
+            self.add(path, editable=editable)
+
+    def add_tables(self, value: object, base: Path) -> None:
+        """Adds each path below a table of uv or of a pylock.toml."""
+        if isinstance(value, list):
+            for item in value:
+                self.add_tables(item, base)
+        elif isinstance(value, dict):
+            if isinstance(value.get("path"), str):
+                self.add_location(value["path"], base, editable=bool(value.get("editable")))
+            for location in (value.get("url"), *value.get("find-links", ())):
+                if isinstance(location, str):
+                    self.searched.update(filter(None, [path_of(location, base)]))
+            self.add_tables(list(value.values()), base)
+
+    def add(self, path: Path, *, editable: bool) -> None:
+        """Adds a path, and the paths that a project there names in turn."""
+        known = self.linked if editable else self.copied
+        if path in known:
+            return
+        known.add(path)
+        table = table_if_any(path / "pyproject.toml")
+        self.add_tables(uv_table(table).get("sources"), path)
+        for requirement in table.get("project", {}).get("dependencies", []):
+            self.add_requirement(requirement, path)
+        for member in members_of(path):
+            self.add(member, editable=True)
+        for source in uv_table(table).get("sources", {}).values():
+            if isinstance(source, dict) and source.get("editable") is False:
+                self.copied.update(members_of(path) if source.get("workspace") else ())
+
+    def paths(self) -> list[str]:
+        """Lists all paths."""
+        return sorted(map(str, self.copied | self.linked | self.searched))
+
+    def contents(self) -> Iterator[str]:
+        """Gives a digest for each path that is there and whose content counts."""
+        for path in sorted(self.copied | self.linked):
+            files = sources_in(path) if path in self.copied else metadata_in(path)
+            hashes = [(str(file), hash_of(file)) for file in sorted(files)]
+            if hashes:
+                yield digest(hashes)
+
+
+def path_of(location: str, base: Path) -> Path | None:
+    """Gives the absolute path of a path or a file URL, and None for another URL."""
+    location = location.strip("\"'").replace("${PROJECT_ROOT}", str(base))
+    location = re.sub(r"(\[[^]]*])?(#\w+=.*)?$", "", os.path.expandvars(location))
+    url = re.match(r"(?:\w+\+)?file:(?://(?:localhost)?)?(.*)", location)
+    if url:
+        location = unquote(url[1])
+    elif re.match(r"[\w+]+://|git\+|\$\{", location):
+        return None
+    return Path(os.path.normpath(base / os.path.expanduser(location)))  # noqa: PTH111 - never raises
+
+
+def metadata_in(folder: Path) -> list[Path]:
+    """Lists the files that a project's metadata is made from."""
+    if not os.access(folder, os.R_OK) or not folder.is_dir():
+        return []
+    tool: Table = table_if_any(folder / "pyproject.toml").get("tool", {})
+    named = tool.get("setuptools", {}).get("dynamic", {}).get("dependencies", {}).get("file", [])
+    files = [folder / name for name in ([named] if isinstance(named, str) else named)]
+    return files + [file for file in folder.iterdir() if METADATA.fullmatch(file.name)]
+
+
+def sources_in(path: Path) -> list[Path]:
+    """Lists an archive, or a project's metadata, its code, and the data in its packages.
+
+    Other files don't count, because tools write logs and results into their project's folder.
+    """
+    if os.path.isfile(path):  # noqa: PTH113 - it takes a path that can't be reached for a missing one
+        return [path]
+    found, packages = set(metadata_in(path)), {path / "src"}
+    for parent, folders, names in os.walk(path):
+        folder = Path(parent)
+        if "pyvenv.cfg" in names:
+            folders.clear()
+            continue
+        skipped = PRODUCTS if folder == path else ()
+        folders[:] = [f for f in folders if f not in skipped and not is_generated(f)]
+        if folder != path and ("__init__.py" in names or folder.parent in packages):
+            packages.add(folder)
+        counted = (name for name in names if folder in packages or CODE.fullmatch(name))
+        found.update(folder / name for name in counted if not is_generated(name))
+    return list(found)
+
+
+def is_generated(name: str) -> bool:
+    """Tells whether a file or folder belongs to a tool, and not to a project's source."""
+    endings = ("__pycache__", "node_modules", ".egg-info", ".snakepit.lock")
+    return name.startswith(".") or name.endswith(endings)
+
+
+def hash_of(file: Path) -> str:
+    """Hashes a regular file. The result is empty for anything else, or if it can't be read."""
+    try:
+        if not file.is_file():
+            return ""
+        with file.open("rb") as content:
+            return hashlib.file_digest(content, "sha256").hexdigest()
+    except OSError:
+        return ""

@@ -1,0 +1,46 @@
+"""Reads and writes a pool's lock file: a heading, and a line name==version for each package."""
+
+from dataclasses import dataclass
+from pathlib import Path
+
+from .formats import name_of, text_of
+from .request import Request
+from .wanted import Needs
+
+HEADING = "# Written by `snakepit setup`, for the requirements "
+
+
+@dataclass
+class Pins:
+    """The versions that a build starts from."""
+
+    lines: list[str]
+    current: bool
+    """Whether the lock was written for just these requirements. If not, a pin may have to move."""
+
+
+def pins_of(r: Request, needs: Needs) -> Pins:
+    """Reads the lock's pins. There are none without a lock, or if the lock is to be replaced."""
+    if r.upgrade or not Path(r.lock).exists():
+        return Pins([], current=False)
+    first, _, rest = text_of(Path(r.lock)).partition("\n")
+    if first == HEADING + needs.digest():
+        return Pins(rest.split(), current=True)
+    if first != HEADING + needs.former_digest() and not r.setup:
+        msg = f"the requirements have changed since {r.lock} was written: run `snakepit setup`"
+        raise ValueError(msg)
+    # uv's lock decides the versions that it has. A merge can leave lines that aren't pins.
+    decided = {p["name"] for d in needs.documents for p in d.locked}
+    lines = [line for line in rest.split() if "==" in line.strip("=")]
+    return Pins([line for line in lines if name_of(line) not in decided], current=False)
+
+
+def write_lock(r: Request, needs: Needs, pins: list[str]) -> None:
+    """Writes the lock."""
+    Path(r.lock).write_text("".join(f"{line}\n" for line in [HEADING + needs.digest(), *pins]))
+
+
+def moved(pins: list[str], installed: list[str]) -> list[str]:
+    """Lists the pins whose packages are installed in other versions."""
+    names = set(map(name_of, installed))
+    return [pin for pin in pins if name_of(pin) in names and pin not in installed]

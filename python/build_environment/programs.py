@@ -1,0 +1,47 @@
+"""Runs venv, pip and uv, and reports their progress."""
+
+import os
+import re
+import subprocess
+import sys
+from collections import deque
+from pathlib import Path
+
+from .passwords import hosts_only, masked
+from .request import FAILED, InstallError
+
+PROGRESS = re.compile(r"(Collecting|Processing|Downloading|Building|Install\w+) (?!.*\.metadata)")
+
+
+def say(line: str) -> None:
+    """Reports progress."""
+    sys.stderr.write(line + "\n")
+    sys.stderr.flush()
+
+
+def run(*command: object, env: dict[str, str] | None = None, cwd: Path | None = None) -> None:
+    """Runs a program with env added to its variables, and passes on its lines of progress."""
+    last = deque[str](maxlen=20)
+    with subprocess.Popen(  # noqa: S603
+        [str(word) for word in command],
+        cwd=cwd,
+        env={**os.environ, "GIT_TERMINAL_PROMPT": "0", "PYTHONUNBUFFERED": "1", **(env or {})},
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        errors="replace",
+    ) as process:
+        for raw in process.stdout or ():
+            line = masked(raw.strip())
+            last.append(line[:500])
+            if PROGRESS.match(line):
+                say(f"  {line[:100]}")
+    if process.returncode:
+        raise InstallError(FAILED + "\n".join(last))
+
+
+def reason_of(failure: Exception) -> str:
+    """Gives a program's last lines as one, without the parts of URLs that may be secret."""
+    text = hosts_only(str(failure).removeprefix(FAILED))
+    lines = [line for line in text.splitlines() if line and not line.startswith("[notice]")]
+    return " ".join(lines[-8:]).rstrip(".") or "it gave no reason"

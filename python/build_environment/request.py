@@ -1,0 +1,34 @@
+"""What the Go code asks for, and the errors that it gets."""
+
+from dataclasses import dataclass
+
+SDK = "snakepit-sdk"
+FAILED = "the installation has failed:\n"  # the program's last lines follow
+
+
+@dataclass
+class Request:
+    """The fields of Spec in Go, and the fields that the Go code adds to them."""
+
+    cache: str
+    lock: str
+    named: bool
+    requirements: str
+    packages: list[str] | None
+    project: str
+    script: str
+    setup: bool
+    upgrade: bool
+    sdk: str
+    source: str
+    """The folder of the SDK's project. If it's empty, no environment is built."""
+
+
+class InstallError(ValueError):
+    """An installer has failed."""
+
+    hint = "check the requirements and the package index; `snakepit setup --upgrade` ignores a lock"
+
+
+class CannotBuildError(InstallError):
+    """No environment can be built, whatever its packages: venv fails, or no index gives any."""

@@ -1,0 +1,109 @@
+"""The folder of all environments.
+
+An environment is a folder with a random name. When it's complete, it gets a symbolic link by which
+later runs find it. The link's name is a digest of everything that decides the folder's content.
+`snakepit setup` also leaves a note, which names the environment that it has given to one pool.
+"""
+
+import contextlib
+import json
+import os
+import sys
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any
+
+PINS = "pins.txt"  # is written last; a host holds a shared lock on it while it uses the environment
+RECORD = "snakepit.json"  # has a Record
+FILES = "snakepit-files.txt"  # lists all files of the installed packages
+BUILDING = "snakepit-building"  # marks a folder that isn't complete
+
+
+@dataclass
+class Record:
+    """What a build has installed."""
+
+    packages: list[str]
+    """Each package as name==version."""
+    pins: list[str]
+    """The packages that come from an index."""
+    landmarks: list[str]
+    """The few paths that each start looks for."""
+    warnings: list[str]
+
+
+@dataclass
+class Note:
+    """The environment that `snakepit setup` has given to a pool."""
+
+    lock: str
+    folder: str
+    inputs: list[str]
+    """The digests of the indexes and of the local files that the environment was built from."""
+
+
+def json_of(path: Path) -> Any:
+    """Reads JSON, or gives None."""
+    try:
+        return json.loads(path.read_bytes())
+    except (OSError, ValueError):
+        return None
+
+
+def record_of(folder: Path) -> Record | None:
+    """Reads the record of a complete environment."""
+    fields = json_of(folder / RECORD)
+    return Record(**fields) if fields and (folder / PINS).exists() else None
+
+
+def is_intact(folder: Path, *, thorough: bool) -> bool:
+    """Looks for an environment's landmarks. If thorough, it looks for each file of its packages."""
+    record = record_of(folder)
+    if record is None:
+        return False
+    paths = [*record.landmarks, FILES]
+    if thorough and (folder / FILES).exists():
+        paths += os.fsdecode((folder / FILES).read_bytes()).splitlines()
+    return all(os.path.exists(f"{folder}/{path}") for path in paths)  # noqa: PTH110 - it's faster
+
+
+def note_at(path: Path) -> Note | None:
+    """Reads a note."""
+    fields = json_of(path)
+    try:
+        return Note(**fields)
+    except TypeError:
+        return None
+
+
+def write_note(path: Path, note: Note) -> None:
+    """Makes or replaces a note in one step. A folder that is another user's gets none."""
+    draft = path.with_name(f"{path.name}.{os.urandom(4).hex()}")
+    with contextlib.suppress(OSError):
+        draft.write_text(json.dumps(asdict(note)))
+        draft.replace(path)
+
+
+def publish(folder: Path, link: Path) -> None:
+    """Makes or replaces a link in one step."""
+    draft = link.with_name(f"{link.name}.{os.urandom(4).hex()}")
+    draft.symlink_to(folder.name)
+    draft.replace(link)
+
+
+@contextlib.contextmanager
+def exclusively(cache: Path) -> Iterator[None]:
+    """Keeps other builders from changing links meanwhile, where the file system has locks."""
+    if sys.platform == "win32":
+        yield
+        return
+    import fcntl  # noqa: PLC0415 - Windows lacks it
+
+    descriptor = os.open(cache, os.O_RDONLY)
+    try:
+        with contextlib.suppress(OSError):
+            fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)

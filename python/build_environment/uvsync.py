@@ -1,0 +1,99 @@
+"""Lets `uv sync` install a project or a script.
+
+uv writes a lock beside what it syncs, and the SDK has to be among the requirements. So uv works in
+a mirror: a tree of links to the user's files, with copies of the files that uv changes.
+"""
+
+import contextlib
+import json
+import os
+import shutil
+import tempfile
+from pathlib import Path
+from urllib.parse import unquote, urlsplit
+
+from . import indexes, programs
+from .documents import Document
+from .formats import uv_table
+from .installers import Installer, options_in, uv_configuration
+
+GROUP = "snakepit-sdk"  # the dependency group that the mirror's project gets
+SDK_MARKER = "python_version >= '3.11'"  # a project may support older ones, which the SDK doesn't
+# These variables would keep uv from resolving in the mirror.
+UNSET = {"UV_LOCKED": "0", "UV_FROZEN": "0"}
+
+
+def sync(installer: Installer, d: Document, sdk: str, limits: list[str], scratch: Path) -> None:
+    """Installs a document's packages and the requirement sdk, in versions within the limits."""
+    root = Path(tempfile.mkdtemp(dir=scratch)).resolve()
+    copy = mirror(d, root)
+    flags, env = configuration(installer, d)
+    env |= UNSET | dict.fromkeys(("VIRTUAL_ENV", "UV_PROJECT_ENVIRONMENT"), str(installer.folder))
+    common = ["--python", installer.python, "--directory", copy.parent, "--project", copy.parent]
+    target = ["--script", copy] if d.is_script else ["--group", GROUP]
+    programs.run(
+        installer.uv, "add", *common, *target, "--frozen", "--marker", SDK_MARKER, sdk, env=env
+    )
+    # An upgrade to a given version is the one way to pass a constraint to `uv sync`.
+    versions = [f"--upgrade-package={limit}" for limit in limits]
+    flags += installer.rebuilds
+    own = "--active" if d.is_script else "--no-install-project"
+    programs.run(
+        installer.uv, "sync", *common, *target, own, "--inexact", *flags, *versions, env=env
+    )
+    editables = [word for path in editables_in(installer, root) for word in ("-e", path)]
+    if editables:
+        installer.install("--no-deps", "--reinstall", *editables, cwd=d.path.parent)
+
+
+def configuration(installer: Installer, d: Document) -> tuple[list[str], dict[str, str]]:
+    """Gives the flags and variables that lead `uv sync` to the indexes of `uv pip install` too.
+
+    Those are named by the pool's files of requirements and by uv's tables `pip`. `uv sync` reads
+    neither, and would ask the public index.
+    """
+    layers = [*indexes.uv_layers(d.path.parent), uv_table(d.table), uv_table(d.workspace)]
+    told = options_in(installer.lines)
+    for table in indexes.pip_tables(layers):
+        told |= table
+    flags, env = uv_configuration([*layers, told])
+    if not any(map(indexes.has_default, layers)):
+        if told.get("index-url"):
+            env["UV_INDEX_URL"] = told["index-url"]
+        if told.get(indexes.NO_INDEX) and not any(layer.get("index") for layer in layers):
+            flags.append("--no-index")
+    for name, (variable, separator) in indexes.LISTS.items():
+        if told.get(name):
+            others = env.get(variable) or os.environ.get(variable, "")
+            env[variable] = separator.join(filter(None, [*told[name], others]))
+    return flags, env
+
+
+def mirror(d: Document, root: Path) -> Path:
+    """Repeats the folders down to a document below root, and gives the document's copy."""
+    copied = {d.path, d.lock}
+    if d.workspace:
+        copied.add(d.lock.with_name(d.path.name))
+    for folder in reversed(d.path.parents):
+        twin = root / folder.relative_to(folder.anchor)
+        twin.mkdir(exist_ok=True)
+        with contextlib.suppress(PermissionError):  # a folder can be closed to listing
+            for entry in folder.iterdir():
+                if entry not in copied and entry not in d.path.parents and entry.name != ".venv":
+                    (twin / entry.name).symlink_to(entry)
+    for file in filter(Path.exists, copied):
+        shutil.copyfile(file, root / file.relative_to(file.anchor))
+    return root / d.path.relative_to(d.path.anchor)
+
+
+def editables_in(installer: Installer, root: Path) -> list[Path]:
+    """Gives the real folders of the packages that are installed as editable in the mirror."""
+    found = []
+    for package in installer.installed().values():
+        origin = json.loads(package.read_text("direct_url.json") or "{}")
+        if origin.get("dir_info", {}).get("editable"):
+            path = unquote(urlsplit(origin["url"]).path)
+            path = os.path.normpath(path.lstrip("/") if root.drive else path)
+            if Path(path).is_relative_to(root):
+                found.append(Path(root.anchor) / Path(path).relative_to(root))
+    return found
