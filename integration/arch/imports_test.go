@@ -93,7 +93,8 @@ func mayImport() map[string][]string {
 		"adapters/python":      {"adapters/program", "adapters/python/venv", "host/driver", "proto/errdefs"},
 		"adapters/python/venv": {"adapters/program"},
 
-		"adapters/python/environment": {"proto/errdefs", "python"},
+		"adapters/python/environment": {"internal/envbuilder", "proto/errdefs", "python"},
+		"internal/envbuilder":         {"proto/errdefs", "python"},
 
 		"internal/buildwatch":       {},
 		"internal/credentials":      {},

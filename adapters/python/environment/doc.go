@@ -1,11 +1,12 @@
 // Package environment finds and builds the Python environments of pools. The work is done by
-// python/build_environment.py in the pool's interpreter, which has a parser for TOML.
+// python/build_environment in the pool's interpreter, which has a parser for TOML.
 //
 // This package isn't meant for use outside this module. Its names are kept, and none are added.
 //
 // # Concurrency
 //
-// Any number of processes may build at once. An environment is found only when it's complete.
+// Any number of processes may build at once. An environment is found only when it's complete,
+// and all of them get the one that was complete first.
 //
 // # Errors
 //

@@ -2,22 +2,14 @@ package environment
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"io"
 	"os"
-	"os/exec"
-	"slices"
-	"strings"
-	"time"
 
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/python"
 )
-
-// stopTime is how long an interrupted build may take to remove its folder.
-const stopTime = 10 * time.Second
 
 // Spec says what an environment has. All paths are absolute.
 type Spec struct {
@@ -41,7 +33,7 @@ type Environment struct {
 	Packages []string `json:"packages" doc:"what it has, as name==version"`
 	Built    bool     `json:"built" doc:"false: it was there already"`
 	Missing  bool     `json:"missing,omitempty" doc:"it has yet to be built"`
-	Warning  string   `json:"warning,omitempty" doc:"why a script runs without its environment, and what it lacks"`
+	Warning  string   `json:"warning,omitempty" doc:"what the pool lacks of its requirements, and why"`
 }
 
 // HasMetadata reports whether a file has a block of PEP 723.
@@ -51,7 +43,8 @@ func HasMetadata(file string) bool {
 }
 
 // Find looks for the environment, and builds nothing. The result's Dir is empty if the environment is
-// missing, or if Python serves as it is.
+// missing, or if Python serves as it is. Unless Setup is set, `snakepit setup --prune` leaves a found
+// environment alone for as long as this process runs.
 func (s Spec) Find(ctx context.Context) (Environment, error) {
 	hasRequirements := s.Requirements != "" || s.Project != "" || s.Script != "" || len(s.Packages) > 0
 	if !s.Setup && !hasRequirements {
@@ -79,48 +72,23 @@ func (s Spec) Ensure(ctx context.Context, progress io.Writer) (Environment, erro
 }
 
 func (s Spec) run(ctx context.Context, source string, progress io.Writer) (Environment, error) {
-	var answer struct {
-		Environment
-		Error string `json:"error"`
-		Hint  string `json:"hint"`
-	}
-	text, err := s.ask(ctx, source, progress)
-	err = cmp.Or(err, json.Unmarshal(text, &answer))
-	switch {
-	case ctx.Err() != nil:
-		return Environment{}, errdefs.Ended(ctx, "while the environment was built")
-	case err != nil:
-		return Environment{}, errdefs.Wrap(errdefs.InvalidConfig, err, "%s can't build an environment, which takes Python 3.11 or newer and lists of requirements", s.Python)
-	case answer.Error != "":
-		e := errdefs.New(errdefs.InvalidConfig, "the environment: %s", answer.Error)
-		e.Hint = answer.Hint
-		return Environment{}, e
-	}
-	return answer.Environment, nil
-}
-
-func (s Spec) ask(ctx context.Context, source string, progress io.Writer) ([]byte, error) {
-	request, err := json.Marshal(struct {
+	request := struct {
 		Spec
 		SDK    string `json:"sdk"`
 		Source string `json:"source"`
-	}{s, python.Digest(), source})
-	if err != nil {
-		return nil, err
+	}{s, python.Digest(), source}
+	var env Environment
+	builder := envbuilder.Builder{Python: s.Python, Dir: s.Dir, Progress: progress}
+	// Pruning can remove an environment between the answer and Hold. The second answer is then that the
+	// environment is missing, or a new environment, which is too young to be pruned.
+	for range 2 {
+		env = Environment{}
+		if err := builder.Ask(ctx, request, &env); err != nil {
+			return Environment{}, err
+		}
+		if env.Dir == "" || s.Setup || envbuilder.Hold(env.Dir) || env.Built {
+			break
+		}
 	}
-	cmd := exec.CommandContext(ctx, s.Python, "-c", python.EnvironmentBuilder(), string(request)) //nolint:gosec // the operator names it
-	alive, err := cmd.StdinPipe()
-	if err != nil {
-		return nil, err
-	}
-	env := slices.DeleteFunc(os.Environ(), func(kv string) bool {
-		return strings.HasPrefix(kv, "PYTHONPATH=") || strings.HasPrefix(kv, "SNAKEPIT_") // pip would take its packages for installed ones
-	})
-	env = append(env, "PYTHONSAFEPATH=1", "PIP_DISABLE_PIP_VERSION_CHECK=1", "NO_COLOR=1")
-	cmd.Env = env
-	cmd.Dir = s.Dir
-	cmd.Stderr = progress
-	cmd.Cancel = alive.Close
-	cmd.WaitDelay = stopTime
-	return cmd.Output()
+	return env, nil
 }

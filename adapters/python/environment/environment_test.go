@@ -6,13 +6,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -181,6 +184,46 @@ func TestBuilderGetsTheInstallersSettingsButNeitherPythonPathNorTheHostsSecrets(
 		if slices.Contains(variables, variable) != want {
 			t.Errorf("it has %s: %t", variable, !want)
 		}
+	}
+}
+
+func TestPasswordOfAPackageIsNeitherInTheBuildersCommandLineNorInItsVariables(t *testing.T) {
+	t.Parallel()
+	spec := scripted(t, map[string]string{"find.answer": missing})
+	spec.Packages = []string{"a @ https://me:hunter2@index.test/a.whl"}
+	if _, err := spec.Find(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{"find.request": true, "find.arguments": false, "find.variables": false} {
+		if strings.Contains(noted(t, spec, name), "hunter2") != want {
+			t.Errorf("%s has the password: %t", name, !want)
+		}
+	}
+}
+
+func TestFoundEnvironmentIsHeldAgainstPruning(t *testing.T) {
+	t.Parallel()
+	dir := scripted(t, map[string]string{"pins.txt": ""}).Dir
+	spec := scripted(t, map[string]string{"find.answer": fmt.Sprintf(`{"dir": %q}`, dir)})
+	if _, err := spec.Ensure(t.Context(), io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	runtime.GC() // it closes a file that nothing refers to
+	pins, err := os.Open(filepath.Join(dir, "pins.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = pins.Close() }()
+	if err := syscall.Flock(int(pins.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); !errors.Is(err, syscall.EWOULDBLOCK) {
+		t.Errorf("locking it gives %v", err)
+	}
+}
+
+func TestEnvironmentThatIsPrunedBeforeItIsHeldIsBuiltAgain(t *testing.T) {
+	t.Parallel()
+	spec := scripted(t, map[string]string{"find.answer": `{"dir": "pruned"}`, "find.next": missing, "build.answer": `{"dir": "new", "built": true}`})
+	if env, err := spec.Ensure(t.Context(), io.Discard); err != nil || env.Dir != "new" {
+		t.Errorf("got %+v, %v", env, err)
 	}
 }
 

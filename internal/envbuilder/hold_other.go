@@ -1,0 +1,6 @@
+//go:build !unix
+
+package envbuilder
+
+// Hold does nothing here, where Prune removes no environment.
+func Hold(string) bool { return true }
