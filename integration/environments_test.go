@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 type environment struct {
@@ -97,6 +98,31 @@ func TestRunningHostMovesToANewEnvironment(t *testing.T) {
 	p.must(t, "reload", "--config")
 	if got := p.must(t, "call", "version"); got != "1.16.0\n" {
 		t.Errorf("after the reload the version is %q", got)
+	}
+}
+
+func TestPruningLeavesTheEnvironmentOfARunningHost(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.useUV(t)
+	p.write(t, "tools.py", versionTool)
+	var dirs []string
+	for _, version := range []string{"1.15.0", "1.16.0", "1.17.0"} {
+		p.write(t, "snakepit.yaml", "packages: [six=="+version+"]\npool_size: 1\n")
+		dirs = append(dirs, p.setup(t, "tools.py", "-c", "snakepit.yaml").Dir)
+		if err := os.Chtimes(dirs[len(dirs)-1]+"/pins.txt", time.Time{}, time.Unix(1, 0)); err != nil {
+			t.Fatal(err)
+		}
+		if version == "1.16.0" {
+			p.serve(t, "tools.py", "-c", "snakepit.yaml")
+		}
+	}
+	p.setup(t, "tools.py", "-c", "snakepit.yaml", "--prune")
+	if left, want := p.environments(), slices.Sorted(slices.Values(dirs[1:])); !slices.Equal(left, want) {
+		t.Errorf("it leaves %v, want %v", left, want)
+	}
+	if got := p.must(t, "call", "version"); got != "1.16.0\n" {
+		t.Errorf("the running host has the version %q", got)
 	}
 }
 

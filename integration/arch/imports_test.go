@@ -127,7 +127,7 @@ func mayImport() map[string][]string {
 		"cmd/host/top":                 {"cmd/host/backend", "cmd/host/output", "host"},
 		"cmd/host":                     {"cmd/host/cli"},
 		"cmd/snakepit":                 {"cmd/host/cli"},
-		"cmd/host/cli":                 {"", "cluster/link", "cmd/host/arguments", "cmd/host/backend", "cmd/host/doctor", "cmd/host/flamegraph", "cmd/host/loadgen", "cmd/host/output", "cmd/host/sdk", "cmd/host/top", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/embed", "host/events", "host/mcpserver", "host/members", "host/nearest", "host/stacks", "host/userfile", "internal/buildwatch", "plugin/hardware", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"cmd/host/cli":                 {"", "adapters/python/venv", "cluster/link", "cmd/host/arguments", "cmd/host/backend", "cmd/host/doctor", "cmd/host/flamegraph", "cmd/host/loadgen", "cmd/host/output", "cmd/host/sdk", "cmd/host/top", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/embed", "host/events", "host/mcpserver", "host/members", "host/nearest", "host/stacks", "host/userfile", "internal/buildwatch", "internal/envbuilder", "plugin/hardware", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 
 		"examples/cluster":     {"", "host/client"},
 		"examples/digits":      {"", "host/embed"},

@@ -10,22 +10,25 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
 // noAdapter stands in for an adapter where only the interpreter and the SDK matter.
 const noAdapter = "module:keyword"
 
 func (p *program) setupCommand() *cobra.Command {
-	var upgrade bool
+	var upgrade, prune bool
 	cmd := p.command(&cobra.Command{
-		Use:   "setup [FILE.py|FILE.yaml] [--upgrade]",
+		Use:   "setup [FILE.py|FILE.yaml] [--upgrade] [--prune]",
 		Short: "Build and lock the Python environments",
 		Long: `Build the Python environment of each pool. It gets the SDK, and the packages that are named by the
 knobs requirements, packages and project, or by a "# /// script" block in the adapter. Their
 versions are written to a lock file, which you should commit. The packages are installed by uv if
-it's on PATH, and otherwise by pip. An environment that is already built stays as it is.
+it's on PATH, and otherwise by pip. An environment that is already built stays as it is, unless it's
+damaged. After a change of the requirements, each locked version stays that still fits.
 
 Without a file, the command uses snakepit.yaml, or else the pyproject.toml and requirements.txt of
 this folder. If all pools share one environment, .venv becomes a link to it, unless you already have
@@ -43,8 +46,12 @@ a .venv of your own.`,
 		if err != nil {
 			return err
 		}
-		return p.printEnvironments(all, linkEnvironment(all))
+		if err := p.printEnvironments(all, linkEnvironment(all)); err != nil || !prune {
+			return err
+		}
+		return p.pruneBeside(ctx, all)
 	})
+	cmd.Flags().BoolVar(&prune, "prune", false, "then remove the environments that no process uses and no pool is set up with")
 	cmd.Flags().BoolVar(&upgrade, "upgrade", false, "take the newest versions, not the locked ones")
 	return cmd
 }
@@ -104,6 +111,23 @@ func linkEnvironment(all []embed.PoolEnvironment) bool {
 	return os.Symlink(all[0].Dir, ".venv") == nil
 }
 
+// pruneBeside removes the unused environments from the folders that hold the pools' environments.
+func (p *program) pruneBeside(ctx context.Context, all []embed.PoolEnvironment) error {
+	pruned := map[string]bool{}
+	for _, e := range all {
+		folder := filepath.Dir(e.Dir)
+		if pruned[folder] {
+			continue
+		}
+		pruned[folder] = true
+		builder := envbuilder.Builder{Python: venv.Interpreter(e.Dir), Dir: folder, Progress: p.stderr}
+		if err := builder.Prune(ctx, folder); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (p *program) printEnvironments(all []embed.PoolEnvironment, linked bool) error {
 	if p.json() {
 		return output.JSON(p.stdout, output.Filled(all))
@@ -117,6 +141,9 @@ func (p *program) printEnvironments(all []embed.PoolEnvironment, linked bool) er
 		fmt.Fprintf(&b, "pool %s: %s %s, with %d packages\n", e.Pool, verb, e.Dir, len(e.Packages))
 		if e.Lock != "" {
 			b.WriteString("  locked by " + e.Lock + "\n")
+		}
+		if e.Warning != "" {
+			b.WriteString("  warning: " + e.Warning + "\n")
 		}
 	}
 	if linked {
