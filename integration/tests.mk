@@ -113,6 +113,7 @@ faults: need-go need-cc dev system-packages ## Chaos, systemd, more clusters, an
 .PHONY: installs
 installs: need-go need-cc dev clients ## The ways to install, and environments
 	$(BLACK_BOX) ./integration ./integration/install
+	$(VENV)/bin/python -m pytest -q -n 3 -p no:cacheprovider integration/installers $(call junit,$@+installers)
 
 .PHONY: guides
 guides: need-go need-cc dev clients ## The manual's pages, the examples, and more foreign clients

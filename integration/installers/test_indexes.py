@@ -1,0 +1,173 @@
+"""Indexes, their credentials, and what other users get of a build."""
+
+import base64
+import functools
+import os
+import stat
+import threading
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+import pytest
+from machine import BuildError, own, project, script
+
+PASSWORD = "hunter2"
+OVERRIDE = '[tool.uv]\noverride-dependencies = ["other==1"]'  # makes `uv sync` read the project
+
+
+class Guarded(SimpleHTTPRequestHandler):
+    """Serves files to the user me, and notes the command lines that have the password meanwhile."""
+
+    def do_GET(self):
+        for path in Path("/proc").glob("[0-9]*/cmdline"):
+            try:
+                line = path.read_bytes()
+            except OSError:
+                continue
+            if f"{PASSWORD}@{self.headers['Host']}".encode() in line:
+                self.server.leaks.append(line)
+        token = base64.b64encode(f"me:{PASSWORD}".encode()).decode()
+        if self.headers["Authorization"] == f"Basic {token}":
+            super().do_GET()
+        else:
+            self.send_error(401)
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture
+def host(bare):
+    """The address of a server that has the machine's indexes behind a password."""
+    handler = functools.partial(Guarded, directory=bare.root)
+    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        server.leaks = []
+        thread = threading.Thread(target=server.serve_forever, args=(0.01,))
+        thread.start()
+        yield f"127.0.0.1:{server.server_port}"
+        server.shutdown()
+        thread.join()
+    assert server.leaks == []
+
+
+def only_pip_has(machine, **options):
+    del machine.env["UV_DEFAULT_INDEX"], machine.env["PIP_INDEX_URL"]
+    lines = (f"{name.replace('_', '-')} = {value}\n" for name, value in options.items())
+    machine.write({"../home/.config/pip/pip.conf": "[global]\n" + "".join(lines)})
+
+
+@pytest.mark.parametrize("pool", [{"packages": ["alpha", "beta"]}, {"project": "."}])
+def test_uv_gets_the_indexes_of_pip_and_prefers_as_pip_does(with_uv, pool):
+    with_uv.publish("alpha", "1.0")
+    with_uv.publish("alpha", "1.0", index="private")
+    with_uv.publish("beta", "2.0")
+    with_uv.publish("beta", "1.0", index="private")
+    with_uv.write({"pyproject.toml": project("mine", "alpha", "beta")})
+    only_pip_has(with_uv, index_url="ROOT/private", extra_index_url="ROOT/public")
+    built = with_uv.ask(**pool)
+    assert (with_uv.word(built, "alpha"), with_uv.word(built, "beta")) == ("private", "public")
+
+
+@pytest.mark.parametrize("pool", [{"packages": ["alpha"]}, {"project": "."}])
+def test_uv_gets_the_folders_of_a_pip_without_an_index(with_uv, pool):
+    with_uv.publish("alpha", "1.0")
+    with_uv.write({"pyproject.toml": project("mine", "alpha")})
+    folders = [f"ROOT/public/{name}" for name in ("alpha", "msgspec", "protobuf", "missing")]
+    only_pip_has(with_uv, no_index="true", find_links=" ".join(folders))
+    built = with_uv.ask(**pool)
+    assert (own(built), built.get("warning")) == (["alpha==1.0"], None)
+
+
+@pytest.mark.parametrize("default", ["true", "false"])
+def test_an_index_of_a_script_ranks_above_those_of_pip(with_uv, default):
+    with_uv.stock("private")
+    with_uv.publish("alpha", "1.0", index="private")
+    with_uv.publish("alpha", "9.0")
+    only_pip_has(with_uv, index_url="ROOT/public", extra_index_url="ROOT/public")
+    index = f'[[tool.uv.index]]\nurl = "ROOT/private"\ndefault = {default}'
+    with_uv.write({"a.py": script("alpha", more=index)})
+    built = with_uv.ask(script="a.py")
+    assert (with_uv.word(built, "alpha"), with_uv.word(built, "msgspec")) == ("private", "private")
+
+
+@pytest.mark.parametrize(
+    ("more", "file", "text"),
+    [
+        ("", "requirements.txt", "--index-url ROOT/private"),
+        (OVERRIDE, "requirements.txt", "--index-url ROOT/private"),
+        (OVERRIDE, "requirements.txt", "--extra-index-url ROOT/private"),
+        ("", "../home/.config/uv/uv.toml", '[pip]\nindex-url = "ROOT/private"'),
+    ],
+)
+def test_a_project_gets_the_index_that_only_uv_pip_reads(with_uv, more, file, text):
+    with_uv.stock("private")
+    with_uv.publish("alpha", "1.0", index="private")
+    with_uv.publish("alpha", "9.0")
+    with_uv.write({"pyproject.toml": project("mine", "alpha", more=more), file: text})
+    only_pip_has(with_uv, index_url="ROOT/public")
+    knobs = {"requirements": file} if file.endswith(".txt") else {}
+    built = with_uv.ask(project=".", **knobs)
+    assert (with_uv.word(built, "alpha"), built.get("warning")) == ("private", None)
+
+
+def test_the_password_of_a_package_stays_secret(either, host):
+    wheel = either.publish("alpha", "1.0")
+    url = f"http://me:{PASSWORD}@{host}/public/alpha/{wheel.name}"
+    assert own(either.ask(packages=[f"alpha @ {url}"], setup=True)) == ["alpha==1.0"]
+    assert PASSWORD not in either.progress
+    for path in [*either.cache.rglob("*"), either.work / "the.lock"]:
+        assert not path.is_file() or f"{PASSWORD}@".encode() not in path.read_bytes()
+    for wrong in f"alpha @ {url.replace('1.0', '2.0')}", f"alpha alpha @ {url}":
+        with pytest.raises(BuildError) as failure:
+            either.ask(packages=[wrong], setup=True)
+        assert PASSWORD not in str(failure.value) + either.progress
+
+
+def test_a_named_index_gets_its_credentials_from_uvs_variables(with_uv, host):
+    with_uv.publish("alpha", "1.0", index="private")
+    index = f'[[tool.uv.index]]\nname = "own"\nurl = "http://{host}/private"'
+    with_uv.write({"a.py": script("alpha", more=index)})
+    with_uv.env |= {"UV_INDEX_OWN_USERNAME": "me", "UV_INDEX_OWN_PASSWORD": PASSWORD}
+    built = with_uv.ask(script="a.py", setup=True)
+    with_uv.env = {}
+    assert with_uv.ask(script="a.py", source="") == {**built, "built": False}
+
+
+def test_keyring_gives_an_index_its_password(either, host):
+    either.publish("alpha", "1.0")
+    only_pip_has(either, index_url=f"http://me@{host}/public")
+    keyring = either.root / "bin/keyring"
+    as_json = f'{{"username": "me", "password": "{PASSWORD}"}}'
+    keyring.write_text(
+        f"#!/bin/sh\ncase \"$*\" in *json*) echo '{as_json}';; *) echo {PASSWORD};; esac\n"
+    )
+    keyring.chmod(0o755)
+    assert own(either.ask(packages=["alpha"])) == ["alpha==1.0"]
+
+
+def test_git_has_no_terminal_to_ask_for_a_password(either):
+    notes = either.root / "notes"
+    git = either.root / "bin/git"
+    git.write_text(
+        f"#!{either.python}\nimport os\n"
+        f"print(os.environ['GIT_TERMINAL_PROMPT'], os.getsid(0), file=open('{notes}', 'w'))\n"
+        "raise SystemExit(1)\n"
+    )
+    git.chmod(0o755)
+    with pytest.raises(BuildError):
+        either.ask(packages=[f"alpha @ git+file://localhost{either.root}/absent"])
+    prompt, session = notes.read_text().split()
+    assert (prompt, int(session) == os.getsid(0)) == ("0", False)
+
+
+def test_modes_follow_the_umask_whatever_the_installers_cache_has(either):
+    either.publish("alpha", "1.0")
+    either.env["UV_LINK_MODE"] = "symlink"
+    for umask in 0o077, 0o022:
+        cache = either.root / f"for-{umask}/environments"
+        built = either.ask(packages=["alpha"], setup=True, umask=umask, cache=str(cache))
+        paths = [path for path in (cache, *cache.rglob("*")) if not path.is_symlink()]
+        modes = {stat.S_IMODE(path.stat().st_mode) for path in paths}
+        assert modes == {0o777 & ~umask, 0o666 & ~umask}
+        (module,) = Path(built["dir"]).rglob("alpha.py")
+        assert (module.is_symlink(), module.stat().st_nlink) == (False, 1)

@@ -1,0 +1,247 @@
+"""What the real installers make of requirements, locks and local paths."""
+
+import re
+import shutil
+
+import pytest
+from machine import BACKEND, UV, BuildError, own, project, script, sha256
+from tiny_backend import write_wheel
+
+EXPLICIT = """[[tool.uv.index]]
+name = "own"
+url = "ROOT/private"
+explicit = true
+[tool.uv.sources]
+alpha = {index = "own"}"""
+
+
+def publish_uv(machine):
+    program = {"uv-9.0.data/scripts/uv": f'#!/bin/sh\nexec {UV} "$@"\n'}
+    machine.publish("uv", "9.0", files=program)
+
+
+def test_uv_is_fetched_once_and_only_for_what_pip_cannot_honour(bare):
+    publish_uv(bare)
+    bare.publish("alpha", "9.0")
+    bare.publish("alpha", "1.0", index="private")
+    bare.write({"a.py": script("alpha", more=EXPLICIT), "b.py": script("alpha>0", more=EXPLICIT)})
+    assert bare.word(bare.ask(script="a.py"), "alpha") == "private"
+    assert "fetching uv" in bare.progress
+    assert bare.word(bare.ask(script="b.py"), "alpha") == "private"
+    assert "fetching uv" not in bare.progress
+    bare.ask(packages=["alpha"])
+    assert "with pip and" in bare.progress
+    assert re.search(r"(?m)^  (Collecting|Processing) .*alpha", bare.progress)
+
+
+def test_without_any_uv_a_script_with_sources_is_refused_by_name(bare):
+    bare.publish("alpha", "9.0")
+    bare.write({"a.py": script("alpha", more=EXPLICIT)})
+    with pytest.raises(BuildError, match=r"only uv can honour tool.uv.index, tool.uv.sources of"):
+        bare.ask(script="a.py")
+
+
+def test_without_any_uv_a_project_that_pip_can_list_starts_with_a_warning(bare):
+    bare.publish("alpha", "1.0")
+    bare.write(
+        {"pyproject.toml": project("mine", "alpha", more='[tool.uv]\nresolution = "lowest"')}
+    )
+    built = bare.ask(project=".")
+    assert own(built) == ["alpha==1.0"]
+    assert "only uv can honour tool.uv.resolution" in built["warning"]
+    assert bare.ask(project=".", source="")["warning"] == built["warning"]
+
+
+def test_a_project_that_uv_cannot_sync_starts_with_its_lists_and_a_warning(with_uv):
+    with_uv.publish("alpha", "1.0")
+    groups = '[dependency-groups]\ndocs = ["absent"]'
+    with_uv.write({"pyproject.toml": project("mine", "alpha", more=groups)})
+    built = with_uv.ask(project=".")
+    assert own(built) == ["alpha==1.0"]
+    assert "absent" in built["warning"]
+
+
+def test_a_project_with_sources_never_falls_back_to_the_default_index(with_uv):
+    with_uv.publish("alpha", "9.0")
+    with_uv.publish("other", "1.0", index="private")
+    with_uv.write({"pyproject.toml": project("mine", "alpha", more=EXPLICIT)})
+    with pytest.raises(BuildError, match="alpha"):
+        with_uv.ask(project=".")
+
+
+@pytest.mark.parametrize("pool", [{"project": "."}, {"script": "a.py"}])
+def test_the_sdk_is_the_programs_own_and_gets_its_extras(either, pool):
+    either.publish("snakepit-sdk", "9.0", files={"stranger.py": ""})
+    either.publish("cryptography", "1.0")
+    either.publish("protobuf", "8.0")
+    needs = "snakepit-sdk[tls]>=0.1", "protobuf"
+    either.write({"pyproject.toml": project("mine", *needs), "a.py": script(*needs)})
+    built = either.ask(**pool)
+    assert built["packages"] == ["cryptography==1.0", "msgspec==1.0", "protobuf==7.0"]
+    assert "warning" not in built
+    either.run(f"{built['dir']}/bin/python", "-c", "import snakepit")
+
+
+def test_all_sources_of_a_pool_are_combined(with_uv):
+    for name in "alpha", "beta", "gamma", "delta":
+        with_uv.publish(name, "1.0")
+        with_uv.publish(name, "2.0")
+    with_uv.publish("alpha", "0.5", index="private")
+    with_uv.write(
+        {
+            "pyproject.toml": project("mine", "beta", "gamma"),
+            "a.py": script("alpha", "delta", more=EXPLICIT),
+            "requirements.txt": "gamma<2\n",
+        }
+    )
+    built = with_uv.ask(
+        project=".", script="a.py", packages=["beta<2"], requirements="requirements.txt"
+    )
+    assert own(built) == ["alpha==0.5", "beta==1.0", "delta==2.0", "gamma==1.0"]
+
+
+def test_a_plain_script_limits_the_versions_of_its_project(with_uv):
+    with_uv.publish("alpha", "1.0")
+    with_uv.publish("alpha", "2.0")
+    with_uv.write({"pyproject.toml": project("mine", "alpha"), "a.py": script("alpha<2")})
+    built = with_uv.ask(project=".", script="a.py")
+    assert (own(built), built.get("warning")) == (["alpha==1.0"], None)
+
+
+def test_a_uv_lock_that_the_sdk_cannot_run_with_names_the_command_that_mends_it(either):
+    either.publish("protobuf", "6.0")
+    either.write({"pyproject.toml": project("mine", "protobuf<7")})
+    either.uv("lock")
+    either.write({"pyproject.toml": project("mine", "protobuf")})
+    with pytest.raises(BuildError, match=r"hint: run `uv lock -P protobuf`"):
+        either.ask(project=".", setup=True, upgrade=True)
+    either.uv("lock", "-P", "protobuf")
+    assert "protobuf==7.0" in either.ask(project=".")["packages"]
+
+
+def test_the_lock_of_a_workspace_gives_way_to_the_sdk_with_a_warning(either):
+    either.publish("protobuf", "6.0")
+    either.publish("alpha", "1.0")
+    root = '[tool.uv.workspace]\nmembers = ["app", "old"]\n[tool.uv.sources]\nold.workspace = true'
+    either.write({"pyproject.toml": root, "app/pyproject.toml": project("mine", "alpha")})
+    either.write({"old/pyproject.toml": project("old", "protobuf<7")})
+    either.uv("lock")
+    either.publish("alpha", "2.0")
+    built = either.ask("app", project=".")
+    assert built["packages"] == ["alpha==1.0", "msgspec==1.0", "protobuf==7.0"]
+    assert "run `uv lock -P protobuf`" in built["warning"]
+
+
+def test_a_path_among_the_requirements_satisfies_a_name_in_the_project(with_uv):
+    with_uv.publish("lib", "9.0")
+    with_uv.write({"lib/pyproject.toml": project("lib", more=BACKEND), "lib/lib.py": "WORD = 1"})
+    with_uv.write({"pyproject.toml": project("mine", "lib"), "requirements.txt": "./lib"})
+    built = with_uv.ask(project=".", requirements="requirements.txt")
+    assert (own(built), built.get("warning")) == (["lib==1"], None)
+
+
+def test_a_uv_lock_keeps_its_versions_on_a_mirror_of_its_index(with_uv):
+    with_uv.publish("alpha", "1.0")
+    with_uv.write({"pyproject.toml": project("mine", "alpha")})
+    with_uv.uv("lock")
+    with_uv.publish("alpha", "2.0")
+    shutil.copytree(with_uv.root / "public", with_uv.root / "mirror")
+    del with_uv.env["UV_DEFAULT_INDEX"]
+    with_uv.env["PIP_INDEX_URL"] = with_uv.url("mirror")
+    assert own(with_uv.ask(project=".")) == ["alpha==1.0"]
+
+
+def test_a_changed_uv_lock_wins_over_the_pools_lock(either):
+    either.publish("alpha", "1.0")
+    either.write({"pyproject.toml": project("mine", "alpha")})
+    either.uv("lock")
+    either.ask(project=".", setup=True)
+    either.publish("alpha", "2.0")
+    either.uv("lock", "--upgrade")
+    assert own(either.ask(project=".", setup=True)) == ["alpha==2.0"]
+
+
+@pytest.mark.parametrize("option", ["", "--require-hashes\n"])
+def test_hashes_are_checked_and_the_files_index_serves_the_sdk_too(either, option):
+    either.stock("private")
+    wheel = either.publish("alpha", "1.0", index="private")
+    for variable in "PIP_INDEX_URL", "UV_DEFAULT_INDEX":
+        del either.env[variable]
+    lines = f"{option}--index-url ROOT/private\nalpha==1.0 \\\n    --hash=sha256:"
+    either.write({"right.txt": lines + sha256(wheel), "wrong.txt": lines + "0" * 64})
+    assert either.word(either.ask(requirements="right.txt"), "msgspec") == "private"
+    with pytest.raises(BuildError, match=r"(?i)hash"):
+        either.ask(requirements="wrong.txt")
+
+
+@pytest.mark.parametrize("file", ["pylock.toml", "requirements.txt"])
+def test_what_uv_exports_is_installed(either, file):
+    publish_uv(either)
+    either.publish("beta", "1.0")
+    sources = '[tool.uv.sources]\nlib = {path = "lib", editable = true}'
+    either.write({"pyproject.toml": project("mine", "lib", more=sources)})
+    either.write({"lib/pyproject.toml": project("lib", "beta", more=BACKEND)})
+    either.uv("export", "-o", file)
+    either.publish("beta", "2.0")
+    assert own(either.ask(requirements=file, setup=True)) == ["beta==1.0", "lib==1"]
+
+
+@pytest.mark.parametrize("source", ["packages", "project"])
+def test_a_changed_requirement_moves_only_the_pins_that_no_longer_fit(either, source):
+    def set_up(*requirements):
+        either.write({"pyproject.toml": project("mine", *requirements)})
+        pool = {"packages": requirements} if source == "packages" else {"project": "."}
+        return own(either.ask(**pool, setup=True))
+
+    for name in "alpha", "beta", "gone":
+        either.publish(name, "1.0")
+    either.publish("user", "1.0", "beta")
+    set_up("alpha", "user", "gone")
+    for name in "alpha", "beta", "user":
+        either.publish(name, "2.0")
+    either.publish("new", "1.0", "beta>=2")
+    expected = ["alpha==1.0", "beta==2.0", "new==1.0", "user==1.0"]
+    assert set_up("alpha", "user", "new") == expected
+    assert "have moved: beta==1.0\n" in either.progress
+    assert set(expected) < set((either.work / "the.lock").read_text().split())
+
+
+def test_a_lock_whose_version_is_gone_is_an_error(either):
+    either.publish("alpha", "1.0")
+    either.ask(packages=["alpha"], setup=True)
+    shutil.rmtree(either.root / "public/alpha")
+    shutil.rmtree(either.cache)
+    either.publish("alpha", "2.0")
+    with pytest.raises(BuildError, match="alpha"):
+        either.ask(packages=["alpha"])
+
+
+def test_each_project_runs_its_own_wheel_and_a_replaced_wheel_is_installed(either):
+    for folder, word in ("a", "first"), ("b", "second"), ("a", "third"):
+        write_wheel(either.work / folder / "vendor", "lib", "1", {"lib.py": f"WORD = {word!r}"})
+        either.write({f"{folder}/requirements.txt": "vendor/lib-1-py3-none-any.whl"})
+        assert either.word(either.ask(folder, requirements="requirements.txt"), "lib") == word
+
+
+def test_a_local_project_is_not_pinned_and_its_changes_are_installed(either):
+    either.write({"lib/pyproject.toml": project("lib", more=BACKEND), "lib/lib.py": "WORD = 1"})
+    either.write({"requirements.txt": "./lib"})
+    pool = {"requirements": "requirements.txt"}
+    either.ask(**pool, setup=True)
+    lock = either.work / "the.lock"
+    assert "lib" not in lock.read_text()
+    either.write({"lib/lib.py": "WORD = 2"})
+    assert either.word(either.ask(**pool), "lib") == "2"
+    lock.write_text(lock.read_text() + "lib==1\n")  # as earlier versions of Snakepit wrote it
+    either.write({"lib/pyproject.toml": project("lib", more=BACKEND, version="2")})
+    assert own(either.ask(**pool)) == ["lib==2"]
+
+
+def test_an_editable_source_is_imported_where_it_is(with_uv):
+    sources = '[tool.uv.sources]\nlib = {path = "my lib", editable = true}'
+    with_uv.write({"pyproject.toml": project("mine", "lib", more=sources)})
+    with_uv.write({"my lib/pyproject.toml": project("lib", more=BACKEND)})
+    built = with_uv.ask(project=".")
+    with_uv.write({"my lib/lib.py": "WORD = 'new'"})
+    assert with_uv.ask(project=".", source="")["dir"] == built["dir"]
+    assert with_uv.word(built, "lib") == "new"
