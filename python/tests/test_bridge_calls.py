@@ -102,6 +102,10 @@ def test_execute_tool_gets_each_value_in_its_parameter(execute_tool):
 class Unmarked(ThreadSafeAdapter):
     size = 3
 
+    def __init__(self):
+        super().__init__()
+        self.run_sql = lambda: "secret"
+
     def execute_tool(self, tool_name, arguments, context):  # noqa: ARG002
         return self.call_tool(tool_name, **arguments)
 
@@ -129,7 +133,17 @@ def test_call_tool_takes_public_methods_without_the_decorator():
 
 
 @pytest.mark.parametrize(
-    "name", ["_secret", "__init__", "cleanup", "call_tool", "set_thread_local", "size", "absent"]
+    "name",
+    [
+        "_secret",
+        "__init__",
+        "cleanup",
+        "call_tool",
+        "set_thread_local",
+        "size",
+        "run_sql",
+        "absent",
+    ],
 )
 def test_call_tool_keeps_the_rest_from_callers(name):
     with pytest.raises(AttributeError, match="has no tool"):

@@ -88,8 +88,9 @@ class BaseAdapter:
         msg = f"{type(self).__name__} has no tool {tool_name!r}"
         if not callable(method):
             raise AttributeError(msg)  # noqa: TRY004  adapters catch it to try their other tools
-        if not hasattr(method, MARK) and _is_internal(tool_name, method):
-            msg += ": a private method, or one that the worker calls, is a tool only with @tool"
+        is_attribute = tool_name in vars(self)  # such as a client or a function that it was given
+        if not hasattr(method, MARK) and (is_attribute or _is_internal(tool_name, method)):
+            msg += ": without @tool, only the public methods that its class has added are tools"
             raise AttributeError(msg)
         return method(**kwargs)
 
