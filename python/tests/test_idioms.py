@@ -248,6 +248,16 @@ def test_wrappers_that_change_the_parameters(load: Load) -> None:
         ("return '{db}'.format(**kwargs)", "default"),
         ("return inspect.signature(f).bind(*args, **kwargs).arguments['db']", "default"),
         ("kwargs.setdefault('other', 1); return kwargs['db']", "default"),
+        ("kwargs.setdefault('other', 1); return kwargs.get('db')", "default"),
+        ("return kwargs.get('db') if 'db' in kwargs else 'unguarded'", "default"),
+        ("'debug' in kwargs and print(); return kwargs.get('db')", "default"),
+        ("record = {'tool': 'f', **kwargs}; f(**kwargs); return record.get('db')", "default"),
+        ("return '{who}{db}'.format(who='', **kwargs)", "default"),
+        ("return kwargs.get('db') or f(**{'db': 'filled'} | kwargs)", "default"),
+        ("return f(**kwargs) if 'db' in kwargs else f(db='filled', **kwargs)", "filled"),
+        ("kwargs = {'db': 'filled', **kwargs}; return f(**kwargs)", "filled"),
+        ("name = 'db'; kwargs.setdefault(name, 'filled'); return f(**kwargs)", "filled"),
+        ("n = 'db'; n in kwargs or kwargs.update({n: 'filled'}); return f(**kwargs)", "filled"),
     ],
 )
 def test_wrapper_gets_the_defaults_unless_it_fills_them(load: Load, body: str, result: str) -> None:

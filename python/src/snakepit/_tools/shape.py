@@ -13,7 +13,7 @@ from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.hints import names
-from snakepit._tools.wrappercode import fills_keywords, indexes_keywords, runs_a_loop
+from snakepit._tools.wrappercode import KeywordUse, runs_a_loop
 
 if TYPE_CHECKING:
     from collections.abc import Container, Mapping
@@ -126,15 +126,12 @@ class _Walk:
         """Those of the parameters that wrappers add."""
         self.dropped: set[str] = set()
         """The parameters that a wrapper fills itself."""
-        self._may_fill = False
-        self._needs_defaults = False
+        self._filled: set[str] = set()
         self._needed: set[str] = set()
 
     def left_out(self, parameters: dict[str, Parameter]) -> set[str]:
-        if not self._may_fill or self._needs_defaults:
-            return set()
         named = {n for n, p in parameters.items() if p.kind is not p.POSITIONAL_ONLY}
-        return named - self._needed - set(self.by_place)
+        return (named & self._filled) - self._needed - set(self.by_place)
 
     def parameters(self, chain: list[Any], bound: int) -> dict[str, Parameter]:
         layer, *inside = chain
@@ -163,7 +160,7 @@ class _Walk:
         places = tuple(n for n, p in inner.items() if p.kind is p.POSITIONAL_OR_KEYWORD)
         named = _for_callers(own, inner)
         if Parameter.VAR_KEYWORD in kinds:
-            self._note_keywords(layer)
+            self._note_keywords(layer, inner)
         elif Parameter.VAR_POSITIONAL in kinds:
             self.by_place = places
             return inner
@@ -187,11 +184,12 @@ class _Walk:
                 found[name] = found[name].replace(kind=p.kind)
         return found
 
-    def _note_keywords(self, wrapper: Any) -> None:
+    def _note_keywords(self, wrapper: Any, inner: dict[str, Parameter]) -> None:
         function = layers.own_function(wrapper)
         if function is not None:
-            self._may_fill = self._may_fill or fills_keywords(function)
-            self._needs_defaults = self._needs_defaults or indexes_keywords(function)
+            use = KeywordUse(function, inner)
+            self._filled |= use.filled()
+            self._needed |= use.needed()
 
 
 def _innermost_signature(layer: Any) -> inspect.Signature:

@@ -10,7 +10,7 @@ import inspect
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable
 
 _HAVE_RUN: Final = frozenset({"asyncio", "anyio", "trio", "uvloop", "Runner"})
 _RUN_A_LOOP: Final = frozenset({"run_until_complete", "async_to_sync", "AsyncToSync"})
@@ -19,37 +19,95 @@ _ASK_FOR_THE_LOOP: Final = frozenset(
 )
 
 
-def fills_keywords(function: Any) -> bool:
-    """Reports whether a wrapper gives arguments that its ``**kwargs`` lack.
+class KeywordUse:
+    """What a wrapper does with its ``**kwargs``."""
 
-    The forms are ``kwargs.setdefault(…)``, ``"x" in kwargs``, ``defaults | kwargs``,
-    ``{**defaults, **kwargs}`` and ``f(x=…, **kwargs)``.
-    """
-    for before, after in _around_keywords(function):
-        step = after[0]
-        if step.argval == "setdefault" or step.argrepr == "|":
-            return True
-        if step.opname in ("CONTAINS_OP", "DICT_UPDATE"):
-            return True
-        if step.opname == "DICT_MERGE" and before.opname.endswith("_MAP") and before.arg:
-            return True
-    return False
+    def __init__(self, function: Any, parameters: Iterable[str]) -> None:
+        """Reads the code of a wrapper, which passes these parameters on."""
+        self._all = frozenset(parameters)
+        self._steps = list(dis.get_instructions(function.__code__))
+        self._name = inspect.getargs(function.__code__).varkw or "kwargs"  # wrapt has a dict
+        self._uses = [i for i, step in enumerate(self._steps) if self._loads_keywords(step)]
+        self._is_rebound = any(_stores(step, self._name) for step in self._steps)
 
+    def filled(self) -> set[str]:
+        """Gives the parameters that it fills where ``**kwargs`` lack them.
 
-def indexes_keywords(function: Any) -> bool:
-    """Reports whether a wrapper reads ``kwargs[…]``, and so counts on getting the defaults."""
-    steps = (step for _, after in _around_keywords(function) for step in after)
-    return any(step.opname == "BINARY_SUBSCR" or step.argrepr == "[]" for step in steps)
+        The forms are ``kwargs.setdefault(…)``, ``"x" in kwargs`` unless it goes on to read x,
+        ``f(x=…, **kwargs)``, and ``defaults | kwargs`` or ``{**defaults, **kwargs}``, passed on.
+        """
+        tested = self._keys(self._tests())
+        by_name = self._keys(self._calls_of("setdefault")) | self._given_beside()
+        by_name |= (tested - self._keys(self._value_reads())) | (tested & self._written())
+        keyed = self._calls_of("setdefault") + (self._tests() if self._written() else [])
+        fills_any = self._merges() or not all(self._keys([place]) for place in keyed)
+        return by_name | (self._all - self._looked_at() if fills_any else set())
 
+    def needed(self) -> set[str]:
+        """Gives the parameters whose defaults it counts on: it reads and doesn't fill them."""
+        following = (step for i in self._uses for step in self._steps[i + 1 : i + 3])
+        if any(step.opname == "BINARY_SUBSCR" or step.argrepr == "[]" for step in following):
+            return set(self._all)
+        return self._looked_at() - self.filled()
 
-def _around_keywords(function: Any) -> Iterator[tuple[dis.Instruction, list[dis.Instruction]]]:
-    """Gives the instruction before each use of ``**kwargs``, and the two after it."""
-    name = inspect.getargs(function.__code__).varkw or "kwargs"  # wrapt passes them as a dict
-    steps = list(dis.get_instructions(function.__code__))
-    for i, step in enumerate(steps[:-1]):
+    def _loads_keywords(self, step: dis.Instruction) -> bool:
         loaded = step.argval if type(step.argval) is tuple else (step.argval,)
-        if step.opname.startswith(("LOAD_FAST", "LOAD_DEREF")) and name in loaded:
-            yield steps[i - 1], steps[i + 1 : i + 3]
+        is_load = "LOAD_FAST" in step.opname or step.opname == "LOAD_DEREF"
+        return is_load and self._name in loaded
+
+    def _followed_by(self, opname: str) -> list[int]:
+        return [i for i in self._uses if self._steps[i + 1].opname == opname]
+
+    def _calls_of(self, method: str) -> list[int]:
+        """Gives the places of the first arguments of ``kwargs.method(…)``."""
+        return [i + 2 for i in self._uses if self._steps[i + 1].argval == method]
+
+    def _tests(self) -> list[int]:
+        """Gives the places of the keys in ``key in kwargs``."""
+        return [i - 1 for i in self._followed_by("CONTAINS_OP")]
+
+    def _value_reads(self) -> list[int]:
+        return self._calls_of("get") + self._calls_of("pop")
+
+    def _reads(self) -> list[int]:
+        return self._tests() + self._value_reads()
+
+    def _looked_at(self) -> set[str]:
+        return self._keys(self._reads())
+
+    def _keys(self, places: Iterable[int]) -> set[str]:
+        """Gives the constant texts that the steps at these places load."""
+        loaded = [self._steps[i].argval for i in places if self._steps[i].opname == "LOAD_CONST"]
+        flat = (part for one in loaded for part in (one if type(one) is tuple else (one,)))
+        return {part for part in flat if type(part) is str}
+
+    def _written(self) -> set[str]:
+        """Gives the keys that it may put into ``**kwargs``."""
+        if self._is_rebound or self._calls_of("update") or self._followed_by("STORE_SUBSCR"):
+            return set(self._all)
+        written: set[str] = set()
+        for i in self._uses:
+            if any(step.opname == "STORE_SUBSCR" for step in self._steps[i + 2 : i + 3]):
+                written |= self._keys([i + 1]) or self._all
+        return written
+
+    def _given_beside(self) -> set[str]:
+        """Gives the names that may be x in ``f(x=…, **kwargs)``, which fails if both have it."""
+        before = (self._steps[i - 1] for i in self._followed_by("DICT_MERGE"))
+        if not any(step.opname.endswith("_MAP") and step.arg for step in before):
+            return set()
+        return self._keys(set(range(len(self._steps))) - set(self._reads()))
+
+    def _merges(self) -> bool:
+        """Reports whether it passes on another map with ``**kwargs`` in it, in their place."""
+        by_operator = any(self._steps[i + 1].argrepr == "|" for i in self._uses)
+        is_merged = by_operator or bool(self._followed_by("DICT_UPDATE"))
+        return is_merged and (self._is_rebound or not self._followed_by("DICT_MERGE"))
+
+
+def _stores(step: dis.Instruction, name: str) -> bool:
+    stored = step.argval[0] if type(step.argval) is tuple and step.argval else step.argval
+    return step.opname.startswith(("STORE_FAST", "STORE_DEREF")) and stored == name
 
 
 def runs_a_loop(function: Any, depth: int = 2) -> bool:
