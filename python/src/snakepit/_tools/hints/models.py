@@ -28,7 +28,7 @@ from snakepit._tools.hints.node import (
 from snakepit._tools.hints.unquoting import copied
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Mapping
 
 
 def is_model(kind: Any) -> bool:
@@ -89,16 +89,25 @@ class Validated(Node):
             self._validator = validator_of(self._adapter, base, raw=raw)
         accepted = inspect.signature(self._adapter.validate_python).parameters
         # Results have the names of fields, also of those with an alias.
-        self._names = dict.fromkeys({"by_name", "by_alias"} & accepted.keys(), True)
+        self._options = dict.fromkeys({"by_name", "by_alias"} & accepted.keys(), True)
         self._fields: dict[str, Node] = {}
+        self._infos: Mapping[str, Any] = {}  # pydantic's FieldInfo, by the field's name
+        is_root = getattr(self.kind, "__pydantic_root_model__", False)
+        has_fields = hasattr(self.kind, "__pydantic_fields__") and not is_root
+        # A validator that sees the whole map may read any key.
+        self.drops_keys = has_fields and not _validates_before(self.kind, "")
 
     def read_fields(self, read: Callable[[Any], Node]) -> None:
         """Reads the hints of a model's fields."""
-        for name, field in getattr(self.kind, "__pydantic_fields__", {}).items():
+        self._infos = self._declared_fields()
+        for name, field in self._infos.items():
             with contextlib.suppress(HintError):  # pydantic may know what others don't
                 self._fields[name] = read(field.annotation)
         if getattr(self.kind, "__pydantic_root_model__", False):
             self.reads_text = self.reads_text_at("root")
+
+    def _declared_fields(self) -> Mapping[str, Any]:
+        return getattr(self.kind, "__pydantic_fields__", {})
 
     @override
     def parts(self) -> Iterable[Node]:
@@ -109,19 +118,33 @@ class Validated(Node):
         return self._fields.get(self._field_at(key))
 
     @override
+    def reads_key(self, key: object) -> bool:
+        is_open = config_of(self.kind).get("extra") == "allow"
+        return is_open or key in self._keys or key in self._path_starts
+
+    @override
     def reads_text_at(self, key: object) -> bool:
         name = self._field_at(key)
         if not name:
             return False
-        metadata = self.kind.__pydantic_fields__[name].metadata
+        metadata = self._infos[name].metadata
         return _reads_text(metadata) or _validates_before(self.kind, name)
 
     def _field_at(self, key: object) -> str:
         """Gives the name of the field that a caller's key fills; empty if there is none."""
-        for name, field in getattr(self.kind, "__pydantic_fields__", {}).items():
-            if key in (name, field.alias, field.validation_alias):
-                return str(name)
-        return ""
+        return self._keys.get(key, "")
+
+    @functools.cached_property
+    def _keys(self) -> dict[object, str]:
+        """The names of the fields, by the keys that fill them. An alias wins over a name."""
+        keys: dict[object, str] = {name: name for name in self._infos}
+        for name, field in self._infos.items():
+            keys |= {path[0]: name for path in paths_of(field) if len(path) == 1}
+        return keys
+
+    @functools.cached_property
+    def _path_starts(self) -> set[object]:
+        return {path[0] for field in self._infos.values() for path in paths_of(field)}
 
     @override
     def alternatives(self) -> Iterable[Node]:
@@ -139,7 +162,7 @@ class Validated(Node):
         elif type(value) is dict:
             value = self._with_bytes(value, tried)
         try:
-            return self._validator.validate_python(value, **self._names)
+            return self._validator.validate_python(value, **self._options)
         except sys.modules["pydantic"].ValidationError as e:
             raise misfit_of(e, value) from None
 
@@ -155,21 +178,30 @@ class Validated(Node):
     def _with_bytes(self, value: dict[Any, Any], tried: Tried) -> dict[Any, Any]:
         """Converts the fields whose JSON form pydantic reads as something else."""
         given = dict(value)
-        for name, node in self._misread.items():
-            if name in given:
-                try:
-                    given[name] = node.convert(given[name], tried)
-                except Misfit as e:
-                    raise e.in_field(name) from None
+        for key, node in self._misread.items():
+            if key not in given:
+                continue
+            try:
+                given[key] = node.convert(given[key], tried)
+            except Misfit as e:
+                if key in self._fields:  # under an alias, released programs send plain text too
+                    raise e.in_field(str(key)) from None
         return given
 
     @functools.cached_property
-    def _misread(self) -> dict[str, Node]:
-        return {
-            name: node
-            for name, node in self._fields.items()
-            if any(part.hint in (bytes, bytearray, complex) for part in reachable(node))
-        }
+    def _misread(self) -> dict[object, Node]:
+        misread = set(filter(self._is_misread, self._fields))
+        return {key: self._fields[name] for key, name in self._keys.items() if name in misread}
+
+    def _is_misread(self, name: str) -> bool:
+        """Reports whether a field holds a type whose JSON form pydantic doesn't decode."""
+        parts = reachable(self._fields[name])
+        is_binary = any(part.hint in (bytes, bytearray, complex) for part in parts)
+        return is_binary and not self._is_encoded(name)
+
+    def _is_encoded(self, name: str) -> bool:
+        field = self._infos[name]
+        return any(map(_decodes, (field.annotation, *field.metadata)))
 
     @override
     def impossible(self, seen: set[int]) -> Node | None:
@@ -197,6 +229,30 @@ class Validated(Node):
 
     def _result_schema(self, ref_template: str, *, aliases: bool) -> Schema:
         return dump_schema(core_schema_of(self.hint), ref_template, aliases=aliases)
+
+
+def config_of(kind: Any) -> Mapping[str, Any]:
+    """Gives pydantic's config of a model, a dataclass or a TypedDict."""
+    config = getattr(kind, "model_config", None) or getattr(kind, "__pydantic_config__", None)
+    return config if isinstance(config, dict) else {}
+
+
+def paths_of(field: Any) -> list[list[Any]]:
+    """Lists the aliases under which pydantic looks for a field's value, each as a path of keys."""
+    alias = field.validation_alias or field.alias
+    choices = getattr(alias, "choices", [alias] if alias else [])
+    return [getattr(choice, "path", [choice]) for choice in choices]
+
+
+def _decodes(hint: Any) -> bool:
+    """Reports whether a hint has a part such as Base64Bytes, which must be decoded only once."""
+    return type(hint).__name__ == "EncodedBytes" or any(map(_decodes, get_args(hint)))
+
+
+def is_left_to_right(metadata: Iterable[Any]) -> bool:
+    """Reports whether a part of Annotated says that a union's first fitting option counts."""
+    parts = (part for item in metadata for part in (item, *getattr(item, "metadata", ())))
+    return any(getattr(part, "union_mode", None) == "left_to_right" for part in parts)
 
 
 def _with_definitions(write: Callable[[str], Schema], defs: Definitions) -> Schema | None:

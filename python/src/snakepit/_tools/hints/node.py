@@ -179,6 +179,8 @@ class Node(ABC):
     """The hint's code reads the value as it was sent, so a quoted number stays text."""
     casts: bool = False
     """The hint is an array's and names a dtype, to which convert casts."""
+    drops_keys: bool = False
+    """The hint is a class that ignores the keys of a map for which it has no field."""
     sample: Any = NOT_NATIVE
     """Some value of the type, against which bounds are tried."""
 
@@ -201,6 +203,10 @@ class Node(ABC):
     def part_at(self, key: object) -> Node | None:  # noqa: ARG002
         """Gives the hint of what a value has under a key or an index; None if it has none."""
         return None
+
+    def reads_key(self, key: object) -> bool:
+        """Reports whether a class with fields makes use of a map's key."""
+        return self.part_at(key) is not None
 
     def reads_text_at(self, key: object) -> bool:  # noqa: ARG002
         """Reports whether this hint's own code reads the field under a key as it was sent."""

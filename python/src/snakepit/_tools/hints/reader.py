@@ -20,6 +20,7 @@ from snakepit._tools.hints import (
     arrays,
     choices,
     classes,
+    configured,
     constraints,
     containers,
     fields,
@@ -142,6 +143,8 @@ class Reader:
         if get_origin(inner) in _UNIONS and _options_for_urls(inner, metadata):
             return self.read(_with_url_constraints_inside(inner, metadata))
         base = self.read(inner)
+        if isinstance(base, OneOf) and models.is_left_to_right(metadata):
+            base = base.in_order()
         extra = constraints.read_extra(metadata, base, self._ignored.append)
         if extra.pydantic:
             metadata = self._for_pydantic(metadata, base)
@@ -216,8 +219,22 @@ class Reader:
             model.read_fields(self.read)
             return model
         if fields.is_record(kind):
-            return self._record(hint)
+            return self._configured(hint, kind) or self._record(hint)
         return self._container(hint, kind) or self._other(hint, kind)
+
+    def _configured(self, hint: Any, kind: Any) -> Node | None:
+        """Reads a dataclass or a TypedDict that has pydantic's config or decorators."""
+        if not configured.is_configured(kind):
+            return None
+        try:
+            node = configured.Configured(hint, self._local_names)
+        except HintError as e:
+            self._ignored.append(f"the config and the decorators of {kind.__name__}, since {e}")
+            return None
+        self._remember(hint, node)
+        node.read_fields(self.read)
+        self._note_passed_over(list(node.hints.values()), f"the fields of {kind.__name__}")
+        return node
 
     def _record(self, hint: Any) -> Node:
         record = records.Record(hint)

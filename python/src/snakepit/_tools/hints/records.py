@@ -37,6 +37,8 @@ if TYPE_CHECKING:
 class Record(Node):
     """A class with fields, made of a map."""
 
+    drops_keys = True
+
     def __init__(self, hint: Any) -> None:
         """Makes a record without fields; the reader adds them, since they may refer to it."""
         self.hint = hint

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from typing_extensions import override
 
+from snakepit._tools.hints import ranking
 from snakepit._tools.hints.node import (
     NOT_NATIVE,
     Definitions,
@@ -29,12 +30,14 @@ if TYPE_CHECKING:
 class OneOf(Node):
     """A value that fits one of several hints: the first that it fits, in their order.
 
+    Among classes with fields, one that drops fewer keys of the value comes first, as in pydantic.
     Among the hints of arrays, one whose dtype loses nothing comes first.
     """
 
     def __init__(self, hint: Any, options: list[Node]) -> None:
         self.hint = hint
         self.options = options
+        self._in_order = False
         self.fixed = any(o.fixed for o in options)
         self.bounded = any(o.bounded for o in options)
         self.crashes = self.fixed and self.bounded
@@ -73,7 +76,7 @@ class OneOf(Node):
         plain = without_numpy(value)
         nearest: Misfit | None = None
         of_type = False
-        for option in sorted(self.options, key=lambda o: not o.holds(plain)):
+        for option in sorted(self._ranked(value), key=lambda o: not o.holds(plain)):
             try:
                 made = option.convert(value, tried)
             except Misfit as e:
@@ -89,6 +92,19 @@ class OneOf(Node):
         if isinstance(value, collections.abc.Mapping | list | tuple):
             tried[known] = (value, failure.copy())  # the value is kept so that its id stays its own
         raise failure
+
+    def _ranked(self, value: Any) -> list[Node]:
+        return ranking.ranked(self.options, self._rivals, value) if self._rivals else self.options
+
+    @functools.cached_property
+    def _rivals(self) -> list[Node]:
+        return [] if self._in_order else ranking.rivals_among(self.options)
+
+    def in_order(self) -> OneOf:
+        """Gives the union for pydantic's union_mode="left_to_right"."""
+        made = OneOf(self.hint, self.options)
+        made._in_order = True
+        return made
 
     def _without_loss(self, value: Any, rounded: Any, tried: Tried) -> Any:
         """Gives the first array that has the value exactly, or else the rounded one."""

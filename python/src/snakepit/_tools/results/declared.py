@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
+import sys
 from typing import TYPE_CHECKING, Annotated, Any, get_args, get_origin
 
 import msgspec
@@ -15,6 +17,8 @@ from snakepit._tools.hints.records import Record
 from snakepit._tools.hints.scalars import Anything
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from snakepit._tools.hints.node import Schema
 
 
@@ -30,10 +34,25 @@ class Declared(Record):
         self.excluded: set[str] = set()
         """The names of the fields that pydantic's Field excludes. They aren't in fields."""
         self.aliases: dict[str, str] = {}
+        self.omitted_if: dict[str, Callable[[Any], bool]] = {}
+        """The tests of Field's exclude_if, by the field's name."""
+        self.defaults: dict[str, Callable[[], Any]] = _defaults_of(self.kind)
+        """Makes the value of a dataclass's field that a dict in its place lacks."""
 
     def key_of(self, field: fields.Field, *, aliases: bool) -> str:
         """Gives the name of a field in a result."""
         return self.aliases.get(field.key, field.key) if aliases else field.key
+
+    def value_of(self, field: fields.Field, given: dict[str, Any]) -> Any:
+        """Gives a field's value in a result. is_unset is true of it if the field is left out."""
+        if field.name in given:
+            value = given[field.name]
+        elif field.name in self.defaults:
+            value = self.defaults[field.name]()
+        else:
+            return msgspec.UNSET
+        is_omitted = self.omitted_if.get(field.name)
+        return msgspec.UNSET if is_omitted is not None and is_omitted(value) else value
 
     @override
     def _definition(self, title: str, defs: Definitions) -> Schema:
@@ -49,6 +68,16 @@ def is_unset(value: object) -> bool:
     return value is msgspec.UNSET
 
 
+def _defaults_of(kind: Any) -> dict[str, Callable[[], Any]]:
+    makers: dict[str, Callable[[], Any]] = {}
+    for f in dataclasses.fields(kind) if dataclasses.is_dataclass(kind) else ():
+        if f.default_factory is not dataclasses.MISSING:
+            makers[f.name] = f.default_factory
+        elif f.default is not dataclasses.MISSING and not is_field(f.default):
+            makers[f.name] = functools.partial(getattr, f, "default")
+    return makers
+
+
 def _takes_more_keys(kind: Any) -> bool:
     config = getattr(kind, "__pydantic_config__", {})
     nothing = getattr(typing_extensions, "NoExtraItems", None)
@@ -62,6 +91,8 @@ class ResultReader(Reader):
     @override
     def read(self, hint: Any) -> Node:
         """Reads a hint. A part that can't be read allows anything, so the rest still counts."""
+        if hint is getattr(sys.modules.get("pydantic"), "BaseModel", MISSING):
+            return Anything()  # it declares nothing, so each model has its own fields
         try:
             return super().read(hint)
         except Exception:  # noqa: BLE001  the libraries that hints come from have many
@@ -88,8 +119,10 @@ class ResultReader(Reader):
                 continue
             for alias in filter(None, (part.serialization_alias for part in said)):
                 record.aliases[key] = alias
+            for test in filter(None, (getattr(part, "exclude_if", None) for part in said)):
+                record.omitted_if[name] = test
             found = declared(written, MISSING if required else default)
-            is_required = required and found.required
+            is_required = required and found.required and name not in record.omitted_if
             node = self.read(found.hint)
             record.fields.append(fields.Field(name, key, node, found.default, is_required))
         return record

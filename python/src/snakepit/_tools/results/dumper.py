@@ -7,6 +7,8 @@ import inspect
 import sys
 from typing import Any, Final
 
+from typing_extensions import is_typeddict
+
 from snakepit import errors
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import has_own_dump, with_result_names
@@ -41,7 +43,10 @@ class Dumper:
         if has_own_dump(self._hint) and not sources.has_no_fields(value):
             is_own = isinstance(value, self._hint)
             value = value if is_own else sources.as_model(value, [self._hint])
-        is_instance = isinstance(self._hint, type) and isinstance(value, self._hint)
+        is_class = isinstance(self._hint, type) and not is_typeddict(self._hint)
+        if is_class and hasattr(self._hint, "get_secret_value") and isinstance(value, str | bytes):
+            value = self._hint(value)
+        is_instance = is_class and isinstance(value, self._hint)
         if is_instance and has_own_dump(type(value)):
             return self._by_own_dump(value)
         dumped = held.with_held(functools.partial(self._to_json, value))

@@ -4,39 +4,26 @@ from __future__ import annotations
 
 import datetime as dt
 import sys
-from collections.abc import ItemsView, KeysView, Mapping, ValuesView
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 from snakepit._tools.hints import Misfit, Node
+from snakepit._tools.hints.configured import Configured
 from snakepit._tools.hints.constraints import Constrained
-from snakepit._tools.hints.containers import FixedTuple, Map, Sequence, listed
+from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.models import Validated, misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.reader import Alias
 from snakepit._tools.hints.scalars import Scalar
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results import sources
+from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 _SUBCLASS: Final = 1
 _OTHER_CLASS: Final = 2
 _NARROWER: Final[dict[Any, type]] = {int: bool, dt.date: dt.datetime}
 """Subclasses whose JSON isn't that of their base."""
-
-
-def items_of(value: Any, node: Node) -> Iterable[Any]:
-    """Gives the items of what travels as a list.
-
-    Raises:
-        Misfit: the value doesn't.
-    """
-    items = value if isinstance(value, KeysView | ValuesView | ItemsView) else listed(value)
-    if items is None:
-        raise got(node.name, value)
-    return items
 
 
 def source_for(node: Declared, value: Any) -> sources.Source:
@@ -46,7 +33,9 @@ def source_for(node: Declared, value: Any) -> sources.Source:
         return sources.Source({n: getattr(value, n) for n in names if hasattr(value, n)}, 0)
     if issubclass(node.kind, tuple) and type(value) is tuple and len(value) == len(names):
         return sources.Source(dict(zip(names, value, strict=True)), 0)
-    renamed = {f.key: f.name for f in node.fields}
+    renamed = {node.key_of(f, aliases=True): f.name for f in node.fields}
+    renamed = {alias: name for alias, name in renamed.items() if alias not in names}
+    renamed |= {f.key: f.name for f in node.fields}
     source = sources.source_of(value, {*names, *renamed, *node.tag})
     return sources.Source(
         {renamed.get(key, key): item for key, item in source.given.items()}, source.undeclared
@@ -123,7 +112,7 @@ class Fitting:
             return distance
         if node.holds(value):
             return 0 if type(value) is node.kind else _SUBCLASS
-        if not hasattr(node.kind, "__pydantic_serializer__"):
+        if not hasattr(node.kind, "__pydantic_serializer__") and not isinstance(node, Configured):
             return _simple(node, value)
         try:
             return _OTHER_CLASS + sources.validated(value, node.kind)[1]
@@ -153,7 +142,7 @@ class Fitting:
         return distance
 
     def _items(self, node: Sequence | FixedTuple, value: Any) -> int:
-        items = list(items_of(value, node))
+        items = list(items_of(value, node.name))
         if isinstance(node, Sequence):
             if isinstance(node.item, Scalar) and set(map(type, items)) <= {node.item.hint}:
                 return 0

@@ -5,6 +5,7 @@ pydantic does the rest: declared, excluded and computed fields, and the author's
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime as dt
 import functools
@@ -13,10 +14,10 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.coreschema import Core, children, with_children
-from snakepit._tools.results import held, sources
+from snakepit._tools.results import containers, held, sources
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
 _CONFIG: Final = {"ser_json_inf_nan": "constants"}  # else a NaN becomes None
 _FORMS: Final[dict[str, type]] = {
@@ -34,6 +35,8 @@ _WRAPPERS: Final = ("function-before", "function-after", "function-wrap", "nulla
 _UNTYPED: Final = ("any", "function-plain", "is-subclass", "callable")
 _SEQUENCES: Final = ("list", "set", "frozenset", "deque", "generator")
 _MAPS: Final = ("dict", "ordered-dict", "frozendict")
+_CONTAINERS: Final = ("list", "set", "frozenset", "tuple", "dict")
+_SCALARS: Final = ("str", "int", "float", "bool", "literal", "enum", "decimal", "uuid", *_FORMS)
 _OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "custom-error")
 _ANY: Final[Core] = {"type": "any"}
 
@@ -69,6 +72,8 @@ class _Rewriter:
         self._json_value = functools.partial(held.json_value, dump_model=dump_model)
         self._anything = _through(self._json_value)
         self._definitions: dict[str, Core] = {}
+        # What _classes_in gives for the unions between the present schema and its class.
+        self._rivals: tuple[Any, ...] = ()
 
     def rewrite(self, schema: Core) -> Core:
         """Rewrites a schema. Where it names models, other values are made into one first."""
@@ -77,7 +82,25 @@ class _Rewriter:
         if not kinds or any(o["type"] in _UNTYPED for o in options):
             return self._as_given(schema)
         others = [o for o in options if o["type"] not in (*_CLASSES, "none")]
-        return _through(functools.partial(_fitted, kinds, others), self._as_given(schema))
+        fit = functools.partial(_fitted, kinds, others, tuple(filter(None, self._rivals)))
+        return _through(fit, self._as_given(schema))
+
+    def _classes_in(self, schema: Core, seen: set[str]) -> Iterator[Any]:
+        """Gives the outermost classes with fields inside a schema. A TypedDict counts as None."""
+        if schema["type"] in (*_CLASSES, "typed-dict"):
+            yield schema["cls"] if schema["type"] in _CLASSES else None
+        elif schema["type"] != "definition-ref":
+            for child in children(schema):
+                yield from self._classes_in(child, seen)
+        elif schema["schema_ref"] not in seen:
+            seen.add(schema["schema_ref"])
+            yield from self._classes_in(self._definitions[schema["schema_ref"]], seen)
+
+    @contextlib.contextmanager
+    def _among(self, rivals: Iterable[Any]) -> Iterator[None]:
+        before, self._rivals = self._rivals, tuple(rivals)
+        yield
+        self._rivals = before
 
     def _options(self, schema: Core) -> Iterator[Core]:
         """Gives the schemas of which a value must fit one, without wrappers and references."""
@@ -94,18 +117,21 @@ class _Rewriter:
 
     def _as_given(self, schema: Core) -> Core:
         """Rewrites a schema for a value that goes to it as it is."""
-        body = self._body({k: v for k, v in schema.items() if k not in ("serialization", "ref")})
+        bare = {k: v for k, v in schema.items() if k not in ("serialization", "ref")}
         own = schema.get("serialization")
         if own is None:
-            return body
+            return self._body(bare)
         if own["type"] == "any":
             return self._anything
         if own["type"] not in ("function-plain", "function-wrap"):
             return with_children(schema, self._as_given) if "schema" in own else schema
+        if type(getattr(own["function"], "__self__", None)).__name__ == "EncodedBytes":
+            return schema  # the bytes that it gives are base64 already
         changed = own | {"return_schema": self.rewrite(own.get("return_schema", _ANY))}
         if own["type"] == "function-wrap":
-            changed["schema"] = self._as_given(own["schema"]) if "schema" in own else body
-        return body | {"serialization": changed}
+            handled = self.rewrite(own.get("schema", bare))
+            return _ANY | {"serialization": changed | {"schema": handled}}
+        return self._body(bare) | {"serialization": changed}
 
     def _body(self, schema: Core) -> Core:
         kind = schema["type"]
@@ -121,8 +147,28 @@ class _Rewriter:
             return _through(lambda value: self._json_value(tuple(value)))
         if kind in _CLASSES:
             return self._class(schema)
-        inner = self._as_given if kind in _WRAPPERS else self.rewrite
-        return with_children(_with_untyped_parts(schema), inner)
+        if kind in _UNIONS:
+            with self._among([*self._rivals, *self._classes_in(schema, set())]):
+                return with_children(schema, self._as_given)
+        if kind in _WRAPPERS:
+            return with_children(schema, self._as_given)
+        return self._container(schema)
+
+    def _container(self, schema: Core) -> Core:
+        """Rewrites a schema with parts. pydantic wouldn't filter a container of another type."""
+        made = with_children(_with_untyped_parts(schema), self.rewrite)
+        kind = schema["type"]
+        if kind == "typed-dict":
+            fit = functools.partial(containers.as_record, made["fields"])
+            return made if self._rivals else _through(fit, made)  # an object is for another option
+        if kind not in _CONTAINERS or not list(self._classes_in(schema, set())):
+            return made
+        if kind == "dict":
+            return _through(containers.as_dict, made)
+        if kind == "tuple":
+            return _through(functools.partial(containers.as_items, tuple), made)
+        as_list = {"type": "list", "items_schema": made["items_schema"]}
+        return _through(functools.partial(containers.as_items, list), as_list)
 
     def _with_definitions(self, schema: Core) -> Core:
         self._definitions |= {d["ref"]: d for d in schema["definitions"]}
@@ -134,7 +180,8 @@ class _Rewriter:
         fields = schema["schema"]
         if config.get("extra_fields_behavior") == "allow":
             fields = _with_extras(fields)
-        made = schema | {"schema": self.rewrite(fields), "config": config | _CONFIG}
+        with self._among(()):
+            made = schema | {"schema": self.rewrite(fields), "config": config | _CONFIG}
         # For a class's schema in any other place, pydantic 2.11 reuses the class's own serializer.
         return _ANY | {"serialization": made}
 
@@ -174,9 +221,12 @@ def _with_extras(schema: Core) -> Core:
     return {"extras_schema": _ANY} | schema | {"extra_behavior": "allow"}
 
 
-def _fitted(kinds: list[Any], others: list[Core], value: Any) -> Any:
-    """Gives an instance of one of the classes, unless one of the other options is for the value."""
-    if isinstance(value, tuple(kinds)) or value is None:
+def _fitted(kinds: list[Any], others: list[Core], rivals: tuple[Any, ...], value: Any) -> Any:
+    """Gives an instance of one of the classes, unless one of the other options is for the value.
+
+    An instance of a rival is for another option of a union further out, as in list[A] | list[B].
+    """
+    if isinstance(value, (*kinds, *rivals)) or value is None:
         return value
     is_root = any(getattr(kind, "__pydantic_root_model__", False) for kind in kinds)
     if sources.has_no_fields(value) and (others or not is_root):
@@ -191,4 +241,4 @@ def _is_for(option: Core, value: Any) -> bool:
     if isinstance(value, Mapping):
         return option["type"] in (*_MAPS, "typed-dict", *_OPAQUE)
     is_record = hasattr(type(value), "__pydantic_serializer__") or dataclasses.is_dataclass(value)
-    return not is_record or option["type"] in _OPAQUE
+    return (not is_record and option["type"] not in _SCALARS) or option["type"] in _OPAQUE

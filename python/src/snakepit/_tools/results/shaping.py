@@ -16,9 +16,10 @@ from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results import sources
+from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
-from snakepit._tools.results.fitting import Fitting, items_of, source_for
+from snakepit._tools.results.fitting import Fitting, source_for
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -138,10 +139,11 @@ class Shaping:
             named = source.given.keys() | node.excluded
             shaped = {key: item for key, item in value.items() if key not in named}
         for f in node.fields:
-            if f.name in source.given and not is_unset(source.given[f.name]):
+            item = node.value_of(f, source.given)
+            if not is_unset(item):
                 key = node.key_of(f, aliases=self._plan.aliases)
                 try:
-                    shaped[key] = self.shape(f.node, source.given[f.name])
+                    shaped[key] = self.shape(f.node, item)
                 except Misfit as e:
                     raise e.in_field(key) from None
         return shaped
@@ -162,7 +164,7 @@ class Shaping:
     def _items(self, node: Node, value: Any) -> list[Any]:
         assert isinstance(node, Sequence | FixedTuple)  # noqa: S101  no other node has parts
         shaped = []
-        for i, item in enumerate(items_of(value, node)):
+        for i, item in enumerate(items_of(value, node.name)):
             part = node.part_at(i)
             if part is None:
                 msg = f"Expected `array` of length {i}, got more"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import enum
+import functools
 import inspect
 import sys
 from collections.abc import Mapping
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 
 _WITHOUT_FIELDS: Final = (*EXACT, enum.Enum)
 _ABSENT: Final = object()
+_MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
 
 
 def has_no_fields(value: object) -> bool:
@@ -58,14 +60,27 @@ def source_of(value: Any, names: Collection[str]) -> Source:
     entries = _entries(value)
     if entries is not None:
         given = {name: entries[name] for name in names if name in entries}
-        return Source(given, len(entries) - len(given))
+        return Source(
+            _beside_to_dict(value, set(names) - given.keys()) | given, len(entries) - len(given)
+        )
     is_named = hasattr(type(value), "_fields")
     if has_no_fields(value) or (not is_named and listed(value) is not None):
         raise got("object", value)
+    return Source(_attributes(value, names), 1)
+
+
+def _attributes(value: Any, names: Iterable[str]) -> dict[str, Any]:
     found = {name: getattr(value, name, _ABSENT) for name in names}
     # A field may have the name of a method, such as copy or count.
-    given = {n: v for n, v in found.items() if v is not _ABSENT and not inspect.isroutine(v)}
-    return Source(given, 1)
+    return {n: v for n, v in found.items() if v is not _ABSENT and not inspect.isroutine(v)}
+
+
+def _beside_to_dict(value: Any, names: Iterable[str]) -> dict[str, Any]:
+    """Reads the attributes of an object whose to_dict may give only some of its fields.
+
+    The attributes of a container, such as the name of a pandas Series, aren't fields.
+    """
+    return {} if hasattr(type(value), "__getitem__") else _attributes(value, names)
 
 
 def _entries(value: Any) -> Mapping[Any, Any] | None:
@@ -120,7 +135,7 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
         return validator(root, from_attributes=True), 0
     source = source_of(value, _fields(kind))
     entries = _entries(value)
-    data = dict(entries) if entries is not None else value
+    data = source.given | dict(entries) if entries is not None else value
     if not hasattr(kind, "model_fields") and entries is None:  # a dataclass reads no attributes
         data = source.given
     if "by_name" in inspect.signature(validator).parameters:
@@ -131,13 +146,20 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
 def _validator(kind: Any) -> Any:
     if hasattr(kind, "model_fields"):
         return kind.__pydantic_validator__.validate_python
-    return sys.modules["pydantic"].TypeAdapter(kind).validate_python
+    return _adapter_of(kind).validate_python
+
+
+@functools.lru_cache(maxsize=_MAX_CLASSES)
+def _adapter_of(kind: Any) -> Any:
+    return sys.modules["pydantic"].TypeAdapter(kind)
 
 
 def _fields(kind: Any) -> dict[str, bool]:
-    """Lists the fields of a model or a dataclass, and whether each is required."""
+    """Lists the fields of a model, a dataclass or a TypedDict, and whether each is required."""
     if hasattr(kind, "model_fields"):
         return {name: field.is_required() for name, field in kind.model_fields.items()}
+    if not dataclasses.is_dataclass(kind):
+        return {name: name in kind.__required_keys__ for name in kind.__annotations__}
     missing = dataclasses.MISSING
     return {f.name: f.default is f.default_factory is missing for f in dataclasses.fields(kind)}
 

@@ -1,0 +1,109 @@
+"""Plain dataclasses and TypedDicts with pydantic's config or decorators, which pydantic checks."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import sys
+from typing import TYPE_CHECKING, Any, Final
+
+import typing_extensions
+from typing_extensions import override
+
+from snakepit._tools.hints import fields, names
+from snakepit._tools.hints.declarations import is_field
+from snakepit._tools.hints.models import Validated, config_of, core_schema_of
+from snakepit._tools.hints.node import HintError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+# The SDK converts more types than pydantic does, so these options alone don't hand a class over.
+_WITHOUT_EFFECT: Final = frozenset({"arbitrary_types_allowed", "from_attributes", "title"})
+_DECORATORS: Final = (
+    "field_validators",
+    "model_validators",
+    "field_serializers",
+    "model_serializers",
+    "computed_fields",
+)
+
+
+def is_configured(kind: Any) -> bool:
+    """Reports whether a class with fields says something that only pydantic acts on."""
+    if "pydantic" not in sys.modules:
+        return False
+    if not dataclasses.is_dataclass(kind) and not typing_extensions.is_typeddict(kind):
+        return False
+    return bool(config_of(kind).keys() - _WITHOUT_EFFECT) or any(map(_has_decorators, kind.__mro__))
+
+
+def _has_decorators(kind: type) -> bool:
+    collected = vars(kind).get("__pydantic_decorators__")  # older versions put them there
+    if any(getattr(collected, name, None) for name in _DECORATORS):
+        return True
+    return bool(_decorators_of(kind))
+
+
+def _decorators_of(kind: type) -> list[Any]:
+    return [p for p in vars(kind).values() if type(p).__name__ == "PydanticDescriptorProxy"]
+
+
+class Configured(Validated):
+    """A class for which is_configured is true."""
+
+    def __init__(self, hint: Any, local_names: Mapping[str, Any]) -> None:
+        """Makes it.
+
+        Raises:
+            HintError: pydantic doesn't know the class, or a name in its hints.
+        """
+        super().__init__(hint)
+        self.name = "object"
+        if config_of(self.kind).get("strict"):
+            # pydantic would take only an instance. The SDK checks the fields: see _is_misread.
+            self._options["strict"] = False
+        self.drops_keys = "alias_generator" not in config_of(self.kind)  # _keys lacks its names
+        try:
+            self.hints = fields.field_hints(hint, local_names, lambda _: None)
+            core_schema_of(hint)  # pydantic reports an unknown name only at the first use
+        except (*names.ERRORS, sys.modules["pydantic"].PydanticUserError) as e:
+            msg = f"pydantic can't check {hint!r}: {str(e)[:300]}"
+            raise HintError(msg) from None
+
+    @override
+    def _declared_fields(self) -> Mapping[str, Any]:
+        info = sys.modules["pydantic"].fields.FieldInfo
+        found = {}
+        for name, _, default, _ in fields.listed(self.kind, self.hints):
+            hint = fields.unwrapped(self.hints[name])
+            with contextlib.suppress(TypeError):  # its parts contradict each other
+                found[name] = (
+                    info.from_annotated_attribute(hint, default)
+                    if is_field(default)
+                    else info.from_annotation(hint)
+                )
+        return found
+
+    @override
+    def _is_misread(self, name: str) -> bool:
+        """Also has the SDK convert the fields for which pydantic takes only instances."""
+        config = config_of(self.kind)
+        if config.get("strict") or config.get("arbitrary_types_allowed"):
+            return not self.reads_text_at(name) and not self._is_encoded(name)
+        return super()._is_misread(name)
+
+    @override
+    def reads_text_at(self, key: object) -> bool:
+        """Also looks at the class's decorators, which pydantic doesn't collect on a plain class."""
+        name = self._field_at(key)
+        for decorator in (d for base in self.kind.__mro__ for d in _decorators_of(base)):
+            info = decorator.decorator_info
+            is_raw = "Validator" in type(info).__name__ and info.mode != "after"
+            if name and is_raw and {name, "*"} & set(getattr(info, "fields", "*")):
+                return True
+        return super().reads_text_at(key)
+
+    @override
+    def holds(self, value: object) -> bool:
+        return dataclasses.is_dataclass(self.kind) and super().holds(value)

@@ -1,0 +1,54 @@
+"""Gives the field of a model the container that its hint names, whatever was assigned to it.
+
+pydantic sends all that another container holds, also the fields that nothing declares. A value
+without fields stays as it is. Each function raises Misfit for a value of another shape.
+"""
+
+from __future__ import annotations
+
+from collections.abc import ItemsView, KeysView, Mapping, ValuesView
+from typing import TYPE_CHECKING, Any
+
+from snakepit._tools.hints.containers import listed
+from snakepit._tools.hints.node import got
+from snakepit._tools.results import sources
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from snakepit._tools.hints.coreschema import Core
+
+
+def items_of(value: Any, expected: str) -> Iterable[Any]:
+    """Gives the items of what travels as a list. expected names the hint in the error."""
+    items = value if isinstance(value, KeysView | ValuesView | ItemsView) else listed(value)
+    if items is None:
+        raise got(expected, value)
+    return items
+
+
+def as_items(kind: type, value: Any) -> Any:
+    """Gives a list or a tuple."""
+    if type(value) is kind or sources.has_no_fields(value):
+        return value
+    return kind(items_of(value, "array"))
+
+
+def as_dict(value: Any) -> Any:
+    """Gives a dict."""
+    if type(value) is dict or sources.has_no_fields(value):
+        return value
+    if not isinstance(value, Mapping):
+        raise got("object", value)
+    return dict(value)
+
+
+def as_record(fields: dict[str, Core], value: Any) -> Any:
+    """Gives the dict for a TypedDict, with the names of its fields in the place of aliases."""
+    if sources.has_no_fields(value):
+        return value
+    if not isinstance(value, Mapping):
+        return sources.source_of(value, fields).given
+    aliases = ((field.get("validation_alias"), name) for name, field in fields.items())
+    names = {alias: name for alias, name in aliases if type(alias) is str and name not in value}
+    return {names.get(key, key): item for key, item in value.items()}

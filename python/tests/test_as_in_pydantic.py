@@ -1,0 +1,300 @@
+"""Hints that mean here what they mean to pydantic, as arguments and as declared results."""
+
+import dataclasses
+import datetime as dt
+import json
+import types
+from collections.abc import Sequence
+from typing import Annotated, Any
+
+import jsonschema
+import numpy as np
+import pytest
+from pydantic import (
+    AliasChoices,
+    AliasPath,
+    Base64Bytes,
+    BaseModel,
+    ConfigDict,
+    Field,
+    SecretStr,
+    WrapSerializer,
+    computed_field,
+    field_serializer,
+    field_validator,
+    model_validator,
+    with_config,
+)
+from pydantic.alias_generators import to_camel
+from typing_extensions import TypedDict
+
+from snakepit import errors, tool
+from snakepit._adapter import collect
+from snakepit._values.codec import JSON
+from snakepit.testing import Harness
+
+ANN = {"name": "ann"}
+ROW = {"name": "ann", "password_hash": "secret"}
+
+
+def received(hint, value):
+    got = []
+
+    def take(x): got.append(x)  # fmt: skip
+
+    take.__annotations__ = {"x": hint}
+    with Harness(tool(take)) as tools:
+        tools.call("take", x=value)
+    return got[0]
+
+
+def sent(hint, value, *, aliases=False, **options):
+    """Gives the JSON that HTTP sends, which must fit the published schema."""
+
+    def give(): return value  # fmt: skip
+
+    give.__annotations__ = {"return": hint}
+    adapter = tool(give)
+    with Harness(adapter, declared=True, result_aliases=aliases, **options) as tools:
+        got = json.loads(JSON.encode(tools.call("give"), strict=False))
+    schema = collect(adapter).tools["give"].signature.result.schema(aliases=aliases)
+    jsonschema.validate(got, json.loads(schema or "{}"))
+    return got
+
+
+class User(BaseModel):
+    name: str
+
+
+class StoredUser(User):
+    password_hash: str
+
+
+class Staff(BaseModel):
+    name: str
+    rank: int = Field(0, validation_alias=AliasChoices("grade", AliasPath("job", "rank")))
+
+
+class Anyone(BaseModel):
+    model_config = ConfigDict(extra="allow")
+
+
+class Renaming(BaseModel):
+    title: str
+
+    @model_validator(mode="before")
+    @classmethod
+    def renamed(cls, data):
+        return {"title": data["name"]}
+
+
+@dataclasses.dataclass
+class Name:
+    name: str
+
+
+@dataclasses.dataclass
+class Ranked:
+    name: str
+    rank: int
+
+
+class Named(TypedDict):
+    name: str
+
+
+@pytest.mark.parametrize(
+    ("hint", "value", "kind"),
+    [
+        (User | Staff, ANN, User),
+        (User | Staff, ROW, User),
+        (User | Staff | None, ANN | {"rank": 1}, Staff),
+        (User | Staff, ANN | {"grade": 1}, Staff),
+        (User | Staff, ANN | {"job": {"rank": 1}}, Staff),
+        (User | Staff, ANN | {"rank": "high"}, User),
+        (User | Anyone, ROW, Anyone),
+        (Renaming | User | Staff, ANN, Renaming),
+        (Name | Ranked, ANN | {"rank": 1}, Ranked),
+        (Named | Ranked, ANN | {"rank": 1}, Ranked),
+        (Annotated[User | Staff, Field(union_mode="left_to_right")], ANN | {"rank": 1}, User),
+    ],
+)
+def test_a_union_takes_the_class_that_drops_the_fewest_keys(hint, value, kind):
+    assert type(received(hint, value)) is kind
+
+
+def test_the_keys_inside_a_list_count_for_a_union():
+    assert received(list[Name] | list[Ranked], [ANN | {"rank": 1}]) == [Ranked("ann", 1)]
+
+
+class Upload(BaseModel):
+    model_config = ConfigDict(alias_generator=to_camel)
+    data: Base64Bytes | None = None
+    raw_data: bytes = b""
+
+
+def test_base64_in_a_model_is_decoded_and_encoded_once():
+    upload = received(Upload, {"data": "YUdrPQ==", "rawData": "aGk="})
+    assert (upload.data, upload.raw_data) == (b"aGk=", b"hi")
+    assert sent(Upload, upload) == {"data": "YUdrPQ==", "raw_data": "aGk="}
+
+
+def test_bytes_under_an_alias_still_take_text_that_is_no_base64():
+    assert received(Upload, {"rawData": "hi there!"}).raw_data == b"hi there!"
+
+
+@with_config(ConfigDict(extra="forbid", alias_generator=to_camel, str_to_lower=True))
+class Login(TypedDict):
+    user_name: str
+
+
+@dataclasses.dataclass
+class Card:
+    pin: str
+    chip: bytes = b""
+
+    @field_validator("pin")
+    @classmethod
+    def four_digits(cls, pin):
+        assert len(pin) == 4
+        return pin
+
+    @field_serializer("pin")
+    def masked(self, pin) -> str:
+        return "*" * len(pin)
+
+    @computed_field
+    def valid(self) -> bool:
+        return True
+
+
+@dataclasses.dataclass
+class Series:
+    __pydantic_config__ = ConfigDict(arbitrary_types_allowed=True, extra="forbid")
+    values: np.ndarray
+    start: dt.date
+
+    @field_validator("start", mode="before")
+    @classmethod
+    def year(cls, text):
+        return f"{text}-01-01"
+
+
+def test_the_config_and_validators_of_a_plain_class_check_arguments():
+    assert received(Login, {"userName": "ANN"}) == {"user_name": "ann"}
+    assert received(Card, {"pin": "1234", "chip": "aGk="}) == Card("1234", b"hi")
+    for hint, value in [(Login, {"userName": "a", "admin": True}), (Card, {"pin": "1"})]:
+        with pytest.raises(errors.InvalidArgumentsError):
+            received(hint, value)
+
+
+def test_a_configured_class_still_gets_arrays():
+    series = received(Series, {"values": [1, 2], "start": "2024"})
+    assert (series.values.sum(), series.start) == (3, dt.date(2024, 1, 1))
+
+
+@with_config(ConfigDict(strict=True))
+@dataclasses.dataclass
+class Stay:
+    start: dt.date
+    nights: int = 1
+
+
+def test_a_strict_dataclass_takes_a_map_with_json_forms():
+    assert received(Stay, {"start": "2024-02-29"}) == Stay(dt.date(2024, 2, 29))
+    with pytest.raises(errors.InvalidArgumentsError):
+        received(Stay, {"start": "2024-02-29", "nights": "2"})
+
+
+def test_a_class_that_pydantic_cannot_check_works_with_a_warning(caplog):
+    @with_config(ConfigDict(extra="forbid"))
+    @dataclasses.dataclass
+    class Curve:
+        values: np.ndarray
+
+    assert received(Curve, {"values": [1, 2]}).values.sum() == 3
+    assert "the config and the decorators of Curve" in caplog.text
+
+
+@pytest.mark.parametrize("check", [False, True])
+def test_the_config_and_serializers_of_a_plain_class_shape_results(check):
+    card = {"pin": "****", "chip": "", "valid": True}
+    assert sent(Card, Card("1234"), check_results=check) == card
+    assert sent(list[Card], [{"pin": "1234"}], check_results=check) == [card]
+    assert sent(Login, {"user_name": "a"}, aliases=True, check_results=check) == {"userName": "a"}
+    assert sent(Login, {"userName": "a"}, check_results=check) == {"user_name": "a"}
+
+
+def holder(hint, value):
+    """Makes a model's class and an instance whose field was assigned without validation."""
+    kind = type("Holder", (BaseModel,), {"__annotations__": {"x": hint}})
+    return kind, kind.model_construct(x=value)
+
+
+STORED = StoredUser(**ROW)
+Wrapped = Annotated[User, WrapSerializer(lambda value, handler: handler(value))]
+
+
+@pytest.mark.parametrize(
+    ("hint", "value", "want"),
+    [
+        (list[User], (STORED,), [ANN]),
+        (list[User], {1: STORED}.values(), [ANN]),
+        (tuple[User, ...], [ROW], [ANN]),
+        (Sequence[User], [ROW], [ANN]),
+        (dict[str, User], types.MappingProxyType({"a": STORED}), {"a": ANN}),
+        (list[User] | int, (STORED,), [ANN]),
+        (User | str, types.SimpleNamespace(**ROW), ANN),
+        (Named, STORED, ANN),
+        (Wrapped, ROW, ANN),
+    ],
+)
+def test_what_was_assigned_to_a_field_has_only_the_declared_fields(hint, value, want):
+    assert sent(*holder(hint, value)) == {"x": want}
+
+
+@pytest.mark.parametrize("hint", [list[User], dict[str, User]])
+def test_a_model_in_the_place_of_a_container_is_refused(hint):
+    with pytest.raises(errors.InvalidResultError):
+        sent(*holder(hint, STORED))
+
+
+class Chief(Staff):
+    salary: int = 1
+
+
+@pytest.mark.parametrize("kind", [Staff, Chief])
+def test_a_field_with_a_union_keeps_the_class_of_its_value(kind):
+    value, want = kind(name="ann", grade=2), ANN | {"rank": 2}
+    assert sent(*holder(list[User] | list[Staff], [value])) == {"x": [want]}
+    assert sent(*holder(Named | Staff, value)) == {"x": want}
+    assert sent(*holder(Wrapped | Staff, value)) == {"x": want}
+
+
+def test_the_hint_base_model_gives_the_fields_of_each_model():
+    assert sent(list[BaseModel], [User(**ANN)]) == [ANN]
+
+
+def test_text_in_the_place_of_a_secret_is_masked():
+    assert sent(dict[str, SecretStr], {"token": "secret"}) == {"token": "**********"}
+
+
+def test_attributes_fill_the_fields_that_to_dict_leaves_out():
+    class Row:
+        name, rank, password_hash = "ann", 2, "secret"
+
+        def to_dict(self) -> dict[str, Any]:
+            return {"name": "Ann"}
+
+    assert sent(Staff, Row()) == sent(Ranked, Row()) == {"name": "Ann", "rank": 2}
+
+
+@dataclasses.dataclass
+class Note:
+    note_id: Annotated[int, Field(alias="noteId")]
+    tags: list[str] = dataclasses.field(default_factory=list)
+    due: Annotated[str | None, Field(exclude_if=lambda due: due is None)] = None
+
+
+def test_a_dict_for_a_dataclass_gives_what_an_instance_gives():
+    assert sent(Note, {"noteId": 1}) == sent(Note, Note(1)) == {"note_id": 1, "tags": []}
