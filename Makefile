@@ -209,6 +209,15 @@ $(BIN)/clients/venv/.ready: integration/clients/requirements.txt
 	@.ci/step "installing them" .ci/python install $(@D) --no-compile -r $<
 	@touch $@
 
+# FastAPI and FastMCP, for integration/peers. Only `make test-full` needs them.
+.PHONY: peers
+peers: $(BIN)/peers/.ready
+
+$(BIN)/peers/.ready: integration/peers/requirements.txt python/pyproject.toml
+	@.ci/step "making the environment of FastAPI and FastMCP" .ci/python venv $(@D)
+	@.ci/step "installing them" .ci/python install $(@D) --no-compile -e ./python -r $<
+	@touch $@
+
 $(BIN)/clients/.ready: integration/clients/package.json integration/clients/package-lock.json
 	@command -v npm >/dev/null || { echo "buf, the linter for JavaScript and the tests of the page need Node 20 or newer, with npm" >&2; exit 1; }
 	@mkdir -p $(@D) && cp $^ $(@D)

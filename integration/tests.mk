@@ -116,7 +116,7 @@ installs: need-go need-cc dev clients ## The ways to install, and environments
 	$(VENV)/bin/python -m pytest -q -n 3 -p no:cacheprovider integration/installers $(call junit,$@+installers)
 
 .PHONY: guides
-guides: need-go need-cc dev clients ## The manual's pages, the examples, and more foreign clients
+guides: need-go need-cc dev clients peers ## The manual's pages, the examples, more foreign clients, and the comparison with FastAPI and FastMCP
 	$(BLACK_BOX) ./integration
 
 .PHONY: releases
