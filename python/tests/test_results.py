@@ -9,7 +9,7 @@ import json
 import types
 import uuid
 import zoneinfo
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Annotated, Any, Generic, Literal, NamedTuple, NotRequired, TypeVar
 
 import attrs
@@ -433,3 +433,118 @@ def test_check_results_changes_no_result_that_fits():
     for hint, value in fitting:
         assert result(hint, value, check_results=True) == value
     assert result(str, enum.StrEnum("E", "a").a, check_results=True) == "a"
+
+
+class Contact(BaseModel):
+    name: str
+    email: str = ""
+
+
+class Excluding(Contact):
+    email: str = Field(exclude=True)
+
+
+class Masking(Contact):
+    @pydantic.field_serializer("email")
+    def mask(self, _):
+        return "***"
+
+
+class MaskingByHint(Contact):
+    email: Annotated[str, PlainSerializer(lambda _: "***")]
+
+
+class MaskingAll(Contact):
+    @pydantic.model_serializer
+    def mask(self):
+        return {"name": self.name, "email": "***", "password_hash": "secret"}
+
+
+class Unrelated(BaseModel):
+    name: str
+    email: Annotated[str, PlainSerializer(lambda _: "***")]
+
+
+class UnrelatedWithOwnDump(BaseModel):
+    name: str
+    email: str
+
+    def model_dump(self, **_):
+        return {"name": self.name, "email": "***"}
+
+
+@dataclasses.dataclass
+class PlainContact:
+    name: str
+    email: str = ""
+
+
+@pytest.mark.parametrize("hint", [Contact, PlainContact])
+@pytest.mark.parametrize(
+    "kind", [Excluding, Masking, MaskingByHint, MaskingAll, Unrelated, UnrelatedWithOwnDump]
+)
+def test_what_the_values_own_class_hides_stays_hidden(hint, kind):
+    value = kind(name="ann", email="secret")
+    (got,) = result(list[hint], [value], declared=True)
+    assert got.pop("email", "") == ("" if kind is Excluding else "***")
+    assert (got, value.email) == (ANN, "secret")
+
+
+def test_field_that_two_classes_serialize_in_different_ways_is_refused():
+    class Inheriting(Masking):
+        token: int = 1
+
+    class Overriding(Masking):
+        @pydantic.field_serializer("email")
+        def mask(self, _):
+            return "?"
+
+    assert sent(Masking, Inheriting(name="ann")) == ANN | {"email": "***"}
+    with pytest.raises(errors.InvalidResultError, match="Overriding and Masking serialize `email`"):
+        result(Masking, Overriding(name="ann"), declared=True)
+
+
+def test_validator_masks_a_row_and_never_runs_twice_on_a_dump():
+    class Price(BaseModel):
+        cents: Annotated[int, pydantic.AfterValidator(lambda euros: euros * 100)]
+
+    class Card(BaseModel):
+        number: Annotated[str, pydantic.AfterValidator(lambda text: "*" + text[-2:])]
+
+    class Order(BaseModel):
+        prices: list[Price]
+        card: Card
+
+    dump = Price(cents=5).model_dump()
+    assert sent(Price, dump | ROW) == {"cents": 500}
+    assert sent(Price, types.SimpleNamespace(cents=5)) == {"cents": 500}
+    got = sent(Order, {"prices": [dump], "card": {"number": "1234"}})
+    assert got == {"prices": [{"cents": 500}], "card": {"number": "*34"}}
+
+
+@pytest.mark.parametrize("yields", [True, False])
+@pytest.mark.parametrize(
+    "hint",
+    [UserOut, list[UserOut], list[UserOut] | None, Iterable[UserOut], tuple[UserOut, ...]],
+    ids=str,
+)
+def test_generator_under_another_hint_has_its_items_filtered(hint, yields):
+    def generate():
+        yield UserInDB(**ROW)
+
+    def give():
+        return generate()
+
+    function = generate if yields else give
+    function.__annotations__ = {"return": hint}
+    with Harness(tool(name="give")(function), declared=True) as tools:
+        assert tools.call("give") == [ANN]
+
+
+def test_generator_may_yield_the_lists_that_its_hint_names():
+    @tool
+    def pages() -> list[UserOut]:
+        yield [UserInDB(**ROW)]
+
+    with Harness(pages, declared=True, check_results=True) as tools:
+        assert list(tools.stream("pages")) == [[ANN]]

@@ -17,7 +17,7 @@ from snakepit._calls import stacks, wire
 from snakepit._calls.cachedrun import CachedRun
 from snakepit._calls.cachekey import CacheKeys, arguments_digest
 from snakepit._tools import check
-from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs
+from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -336,14 +336,17 @@ class Call:
             self.link.send(data)
 
     def encode(self, value: object) -> _values.Parts:
-        """Encodes a result or a chunk in the form that the caller and the knobs ask for."""
-        request, result = self.request, self.tool.signature.result
+        """Encodes a result in the form that the caller and the knobs ask for."""
+        return self._encode(value, self.tool.signature.result)
+
+    def _encode(self, value: object, result: Result) -> _values.Parts:
+        request = self.request
         return result.encode(
             value, request.codec, self.knobs, strict=self.strict, declared=request.declared
         )
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
-        data = _values.joined(self.encode(chunk))
+        data = _values.joined(self._encode(chunk, self.tool.signature.result.of_chunks))
         if gathered is None:
             self._check_size(data)
             return data

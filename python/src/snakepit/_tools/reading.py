@@ -95,8 +95,7 @@ class _Reader:
             self._ignore(name, why)
         for parameter in self._shape.parameters.values():
             self._take(parameter)
-        stream, is_async, output = self._result()
-        result = Result(self._tool, output, self._shape.names)
+        stream, is_async, result = self._result()
         keys, synonyms = self._keys()
         unfillable = self._unfillable()
         checkers = [*self._checkers.values(), self._extra]
@@ -259,16 +258,18 @@ class _Reader:
             schema["$comment"] = _PARTLY_CHECKED + ", ".join(map(repr, self._partly_checked))
         return defs.written(schema) or '{"type": "object"}'
 
-    def _result(self) -> tuple[bool, bool, Any]:
-        """Gives whether it streams, whether it's async, and the hint of its result or chunks."""
+    def _result(self) -> tuple[bool, bool, Result]:
+        """Gives whether it streams, whether it's async, and what its result or chunks are."""
         hint = self._hints.get("return", Any)
         plain = unaliased(hint)
         is_async, yields = self._shape.is_async, self._shape.yields
         origin: object = get_origin(plain) or plain
         if _among(origin, _STREAMS) or (yields and _among(origin, _MAYBE_STREAMS)):
             is_async = _among(origin, _ASYNC) if is_async is None else is_async
-            return True, is_async, next(iter(get_args(plain)), Any)
-        return yields, bool(is_async), Any if yields else hint
+            chunk = next(iter(get_args(plain)), Any)
+            return True, is_async, Result(self._tool, chunk, self._shape.names)
+        result = Result(self._tool, Any if yields else hint, self._shape.names, written=hint)
+        return yields, bool(is_async), result
 
 
 class _Dependency:

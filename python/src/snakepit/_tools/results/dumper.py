@@ -17,6 +17,7 @@ from snakepit._tools.results import held, sources
 from snakepit._tools.results.serializer import serializer_of
 
 _MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
+_has_own_dump: Final = functools.lru_cache(maxsize=_MAX_CLASSES)(has_own_dump)
 
 
 class Dumper:
@@ -25,6 +26,10 @@ class Dumper:
     def __init__(self, hint: Any, *, aliases: bool) -> None:
         self._hint = hint
         self._aliases = aliases
+        self._has_own_dump = has_own_dump(hint)
+        self._is_class = isinstance(hint, type) and not is_typeddict(hint)
+        self._is_secret = self._is_class and hasattr(hint, "get_secret_value")
+        self._is_root = getattr(hint, "__pydantic_root_model__", False)
 
     def dump(self, value: Any) -> Any:
         """Gives lists, dicts and what else the codecs encode.
@@ -40,17 +45,17 @@ class Dumper:
             raise _misfit_of(e) from e
 
     def _dump(self, value: Any) -> Any:
-        if has_own_dump(self._hint) and not sources.has_no_fields(value):
+        if self._has_own_dump and not sources.has_no_fields(value):
             is_own = isinstance(value, self._hint)
             value = value if is_own else sources.as_model(value, [self._hint])
-        is_class = isinstance(self._hint, type) and not is_typeddict(self._hint)
-        if is_class and hasattr(self._hint, "get_secret_value") and isinstance(value, str | bytes):
+        if self._is_secret and isinstance(value, str | bytes):
             value = self._hint(value)
-        is_instance = is_class and isinstance(value, self._hint)
-        if is_instance and has_own_dump(type(value)):
+        is_instance = self._is_class and isinstance(value, self._hint)
+        kind: Any = type(value)
+        if is_instance and _has_own_dump(kind):
             return self._by_own_dump(value)
         dumped = held.with_held(functools.partial(self._to_json, value))
-        whole = getattr(value, "root", None) if is_instance else value
+        whole = value.root if is_instance and self._is_root else value
         if isinstance(whole, bytes) and dumped == held.form_of(whole, bytes):
             return whole  # HTTP and MCP deliver it as a file
         return dumped

@@ -16,7 +16,7 @@ from snakepit._tools.hints.node import got
 from snakepit._tools.hints.reader import Alias
 from snakepit._tools.hints.scalars import Scalar
 from snakepit._tools.hints.unions import OneOf
-from snakepit._tools.results import sources
+from snakepit._tools.results import masks, sources
 from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
 
@@ -30,7 +30,8 @@ def source_for(node: Declared, value: Any) -> sources.Source:
     """Reads the fields of a value that stands for a class. They are given by their names."""
     names = [f.name for f in node.fields]
     if node.holds(value):
-        return sources.Source({n: getattr(value, n) for n in names if hasattr(value, n)}, 0)
+        given = {n: getattr(value, n) for n in names if hasattr(value, n)}
+        return sources.Source(masks.masked_fields(value, given), 0)
     if issubclass(node.kind, tuple) and type(value) is tuple and len(value) == len(names):
         return sources.Source(dict(zip(names, value, strict=True)), 0)
     renamed = {node.key_of(f, aliases=True): f.name for f in node.fields}

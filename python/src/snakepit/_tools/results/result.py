@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import functools
+import types
+from collections.abc import AsyncIterable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
 
 from snakepit import errors
-from snakepit._tools.hints import Definitions, Misfit
+from snakepit._tools.hints import Definitions, Misfit, unaliased
 from snakepit._tools.results import dumper
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
@@ -37,11 +39,29 @@ def knobs_of(*, aliases: bool, check: bool) -> Knobs:
 class Result:
     """The hint of a tool's result, or of each of its chunks."""
 
-    def __init__(self, tool: str, hint: Any, local_names: dict[str, Any]) -> None:
-        """Takes the tool's name for errors, the hint, and the names that Reader takes."""
+    def __init__(
+        self, tool: str, hint: Any, local_names: dict[str, Any], written: Any = None
+    ) -> None:
+        """Reads the hint.
+
+        Args:
+            tool: the tool's name, for errors.
+            hint: the hint of the result, or of each chunk.
+            local_names: the names that Reader takes.
+            written: the tool's return hint, unless it's that of an iterator.
+        """
         self._tool = tool
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
         self._node = ResultReader(local_names).read(hint)
+        self._written = written
+        self._local_names = local_names
+
+    @functools.cached_property
+    def of_chunks(self) -> Result:
+        """The Result for each chunk, also of a generator that the hint doesn't speak of."""
+        if self._written is None:
+            return self
+        return Result(self._tool, _item_hint(self._written), self._local_names)
 
     def schema(self, *, aliases: bool) -> str:
         """Gives the JSON Schema of what a caller gets who asks for the declared result."""
@@ -96,3 +116,22 @@ class Result:
         if not plan.declaring:
             return value
         return Shaping(plan, strict=strict).shape(self._node, value)
+
+
+def _item_hint(hint: Any) -> Any:
+    """Gives the hint of what a generator yields, from a hint that isn't an iterator's.
+
+    Authors write the list that the items make, or else the type of one item, which may be a list.
+    """
+    hint = unaliased(hint)
+    origin: Any = get_origin(hint)
+    parts = [part for part in get_args(hint) if part not in (..., type(None))]
+    if origin in (Union, types.UnionType):
+        return Union[tuple(map(_item_hint, parts))]  # noqa: UP007
+    if origin is Annotated:
+        return _item_hint(parts[0])
+    is_collection = isinstance(origin, type) and issubclass(origin, Iterable | AsyncIterable)
+    if is_collection and parts and not issubclass(origin, Mapping):
+        return Union[(*parts, list[Union[tuple(parts)]])]  # type: ignore[misc]  # noqa: UP007
+    is_bare = hint in (type(None), list, tuple, set, Iterable, AsyncIterable)
+    return Any if is_bare else hint

@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.coreschema import Core, children, with_children
-from snakepit._tools.results import containers, held, sources
+from snakepit._tools.results import containers, held, masks, sources
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -226,7 +226,12 @@ def _fitted(kinds: list[Any], others: list[Core], rivals: tuple[Any, ...], value
 
     An instance of a rival is for another option of a union further out, as in list[A] | list[B].
     """
-    if isinstance(value, (*kinds, *rivals)) or value is None:
+    if type(value) in kinds or type(value) in rivals or value is None:
+        return value
+    for base in type(value).__mro__:
+        if base in kinds:
+            return masks.masked_instance(value, base)
+    if isinstance(value, (*kinds, *rivals)):
         return value
     is_root = any(getattr(kind, "__pydantic_root_model__", False) for kind in kinds)
     if sources.has_no_fields(value) and (others or not is_root):

@@ -35,11 +35,22 @@ class Plan:
         self.aliases = aliases
         self.declaring = {id(n) for n in _inside(root) if any(map(_declares, _inside(n)))}
         """The nodes, by id, that have declared fields or a serializer at some depth."""
+        self.flat = {
+            id(n): {f.key for f in n.fields}
+            for n in _inside(root)
+            if isinstance(n, Declared) and self._is_flat(n)
+        }
+        """The keys of the classes for which a dict with just these keys needs no change."""
         self.dumpers = {
             id(n): Dumper(n.hint, aliases=aliases)
             for n in _inside(root)
             if isinstance(n, Validated) and n.serializes
         }
+
+    def _is_flat(self, node: Declared) -> bool:
+        if node.tag or node.omitted_if or node.aliases:
+            return False
+        return not any(id(f.node) in self.declaring for f in node.fields)
 
 
 def _declares(node: Node) -> bool:
@@ -77,6 +88,8 @@ class Shaping:
             Misfit: the value is another thing than the hint says, or a serializer has failed.
         """
         if id(node) not in self._plan.declaring:
+            return value
+        if type(value) is dict and value.keys() == self._plan.flat.get(id(node)):
             return value
         dumper = self._plan.dumpers.get(id(node))
         if dumper is not None:

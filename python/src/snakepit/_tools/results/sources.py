@@ -15,6 +15,7 @@ from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.containers import listed
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
+from snakepit._tools.results import masks
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
 
@@ -66,7 +67,7 @@ def source_of(value: Any, names: Collection[str]) -> Source:
     is_named = hasattr(type(value), "_fields")
     if has_no_fields(value) or (not is_named and listed(value) is not None):
         raise got("object", value)
-    return Source(_attributes(value, names), 1)
+    return Source(masks.masked_fields(value, _attributes(value, names)), 1)
 
 
 def _attributes(value: Any, names: Iterable[str]) -> dict[str, Any]:
@@ -112,7 +113,10 @@ def as_model(value: Any, kinds: Collection[Any]) -> Any:
     """
     for kind in kinds:
         with contextlib.suppress(sys.modules["pydantic"].ValidationError):
-            return validated(value, kind)[0]
+            made = validated(value, kind)[0]
+            if not isinstance(value, Mapping) or _is_stable(made, value, kind):
+                return made
+            return _unchecked(value, kind)
     refusal = got(" | ".join(kind.__name__ for kind in kinds), value)
     for kind in kinds:
         try:
@@ -120,6 +124,24 @@ def as_model(value: Any, kinds: Collection[Any]) -> Any:
         except Misfit as e:
             refusal = e if len(kinds) == 1 else refusal
     raise refusal
+
+
+def _is_stable(made: Any, given: Mapping[Any, Any], kind: Any) -> bool:
+    """Reports whether validation would have left a map as it is, had it come from model_dump.
+
+    A validator that masks a text or makes it lower case would. One that multiplies a number would
+    change a value that is right already, so its model is filled without validation.
+    """
+    if not given.keys() >= getattr(
+        made, "model_fields_set", set()
+    ):  # it has aliases, unlike a dump
+        return True
+    dump = functools.partial(_adapter_of(kind).dump_python, by_alias=False, warnings=False)
+    try:
+        once = dump(made)
+        return bool(once == given or once == dump(validated(once, kind)[0]))
+    except Exception:  # noqa: BLE001  its dump isn't valid input, or can't be compared, as an array
+        return True
 
 
 def validated(value: Any, kind: Any) -> tuple[Any, int]:
@@ -132,21 +154,21 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
     validator = _validator(kind)
     if getattr(kind, "__pydantic_root_model__", False):
         root = value.root if getattr(value, "__pydantic_root_model__", False) else value
-        return validator(root, from_attributes=True), 0
+        return validator(root), 0
     source = source_of(value, _fields(kind))
     entries = _entries(value)
     data = source.given | dict(entries) if entries is not None else value
-    if not hasattr(kind, "model_fields") and entries is None:  # a dataclass reads no attributes
+    # A dataclass reads no attributes, and a model's attributes have what the model hides.
+    if entries is None and (not hasattr(kind, "model_fields") or masks.is_pydantics(type(value))):
         data = source.given
-    if "by_name" in inspect.signature(validator).parameters:
-        return validator(data, from_attributes=True, by_name=True), source.undeclared
-    return validator(data, from_attributes=True), source.undeclared
+    return validator(data), source.undeclared
 
 
+@functools.lru_cache(maxsize=_MAX_CLASSES)
 def _validator(kind: Any) -> Any:
-    if hasattr(kind, "model_fields"):
-        return kind.__pydantic_validator__.validate_python
-    return _adapter_of(kind).validate_python
+    validate = _adapter_of(kind).validate_python
+    options = {"from_attributes", "by_name"} & inspect.signature(validate).parameters.keys()
+    return functools.partial(validate, **dict.fromkeys(options, True))
 
 
 @functools.lru_cache(maxsize=_MAX_CLASSES)
@@ -154,6 +176,7 @@ def _adapter_of(kind: Any) -> Any:
     return sys.modules["pydantic"].TypeAdapter(kind)
 
 
+@functools.lru_cache(maxsize=_MAX_CLASSES)
 def _fields(kind: Any) -> dict[str, bool]:
     """Lists the fields of a model, a dataclass or a TypedDict, and whether each is required."""
     if hasattr(kind, "model_fields"):
