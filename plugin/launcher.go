@@ -107,6 +107,7 @@ type Launcher struct {
 	wg          sync.WaitGroup // every goroutine of every worker
 	forkservers forkservers
 	limits      limitReport
+	undeclaring sync.Map // the pools that warnOfUndeclaredResults has warned of
 	gpus        gpus
 	output      *sharedOutput // nil if the workers' output is logged
 	logLevel    *logLevel

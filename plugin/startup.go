@@ -176,6 +176,7 @@ func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description
 	if err != nil {
 		return desc, fmt.Errorf("describe: %w", err)
 	}
+	s.warnOfUndeclaredResults(r)
 	desc.Process = s.proc.identity()
 	desc.Executable = s.spec.Command.Path
 	desc.StartedAt = time.Now()

@@ -24,6 +24,7 @@ func TestHostsStartOtherVersionsOfTheSDK(t *testing.T) {
 					t.Run(name+"/"+start, func(t *testing.T) { servesWithItsSDK(t, v, name+"-"+start, start) })
 				}
 			}
+			t.Run("today/warning", func(t *testing.T) { warnsOfUndeclaredResults(t, today) })
 		})
 	}
 }
@@ -35,4 +36,13 @@ func servesWithItsSDK(t *testing.T, v version, data, start string) {
 		t.Errorf("the workers run the SDK at %s, want that in %s", got, v.sdk)
 	}
 	h.stop(t)
+}
+
+func warnsOfUndeclaredResults(t *testing.T, v version) {
+	t.Helper()
+	h := v.serve(t, "warning", "--set", "check_results=true", "--set", "log_level=warn", "--workers", "2")
+	h.stop(t)
+	if got := strings.Count(h.log.String(), "doesn't know declared results"); got != 1 {
+		t.Errorf("%d warnings that the SDK ignores check_results, want 1:\n%s", got, &h.log)
+	}
 }

@@ -91,9 +91,11 @@ type DescribeResponse struct {
 	Pid int32 `protobuf:"varint,8,opt,name=pid,proto3" json:"pid,omitempty"`
 	// How many of its slots only let calls gather for a batch. With the others taken, a call of
 	// any other tool waits in the worker.
-	BatchSlots    uint32 `protobuf:"varint,9,opt,name=batch_slots,json=batchSlots,proto3" json:"batch_slots,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	BatchSlots uint32 `protobuf:"varint,9,opt,name=batch_slots,json=batchSlots,proto3" json:"batch_slots,omitempty"`
+	// It honours a call's field declared, and the knobs check_results and result_aliases.
+	DeclaresResults bool `protobuf:"varint,10,opt,name=declares_results,json=declaresResults,proto3" json:"declares_results,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *DescribeResponse) Reset() {
@@ -187,6 +189,13 @@ func (x *DescribeResponse) GetBatchSlots() uint32 {
 		return x.BatchSlots
 	}
 	return 0
+}
+
+func (x *DescribeResponse) GetDeclaresResults() bool {
+	if x != nil {
+		return x.DeclaresResults
+	}
+	return false
 }
 
 // Tool is one function that can be called by name.
@@ -1146,7 +1155,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"8\n" +
 	"\x0fDescribeRequest\x12%\n" +
-	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xa6\x02\n" +
+	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xd1\x02\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
 	"\x05tools\x18\x02 \x03(\v2\x11.snakepit.v1.ToolR\x05tools\x12\x1f\n" +
@@ -1158,7 +1167,9 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\fcapabilities\x18\a \x03(\tR\fcapabilities\x12\x10\n" +
 	"\x03pid\x18\b \x01(\x05R\x03pid\x12\x1f\n" +
 	"\vbatch_slots\x18\t \x01(\rR\n" +
-	"batchSlots\"\x96\x02\n" +
+	"batchSlots\x12)\n" +
+	"\x10declares_results\x18\n" +
+	" \x01(\bR\x0fdeclaresResults\"\x96\x02\n" +
 	"\x04Tool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12!\n" +

@@ -239,6 +239,7 @@ def describe(
         batch_slots=toolbox.capacity - toolbox.slots,
         capabilities=[*lanes, *toolbox.capabilities],
         pid=os.getpid(),
+        declares_results=True,
     )
 
 
