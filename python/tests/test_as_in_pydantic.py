@@ -4,10 +4,11 @@ import dataclasses
 import datetime as dt
 import json
 import types
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Annotated, Any
 
 import jsonschema
+import msgspec
 import numpy as np
 import pytest
 from pydantic import (
@@ -99,6 +100,14 @@ class Ranked:
     rank: int
 
 
+class Held(BaseModel):
+    user: User
+
+
+class Loose(BaseModel):
+    user: dict
+
+
 class Named(TypedDict):
     name: str
 
@@ -112,14 +121,15 @@ class Named(TypedDict):
         (User | Staff, ANN | {"grade": 1}, Staff),
         (User | Staff, ANN | {"job": {"rank": 1}}, Staff),
         (User | Staff, ANN | {"rank": "high"}, User),
-        (User | Anyone, ROW, Anyone),
+        (User | Anyone, ROW, User),
+        (Held | Loose, {"user": ROW}, Held),
         (Renaming | User | Staff, ANN, Renaming),
         (Name | Ranked, ANN | {"rank": 1}, Ranked),
         (Named | Ranked, ANN | {"rank": 1}, Ranked),
         (Annotated[User | Staff, Field(union_mode="left_to_right")], ANN | {"rank": 1}, User),
     ],
 )
-def test_a_union_takes_the_class_that_drops_the_fewest_keys(hint, value, kind):
+def test_a_union_takes_the_class_that_has_the_most_fields_filled(hint, value, kind):
     assert type(received(hint, value)) is kind
 
 
@@ -139,8 +149,24 @@ def test_base64_in_a_model_is_decoded_and_encoded_once():
     assert sent(Upload, upload) == {"data": "YUdrPQ==", "raw_data": "aGk="}
 
 
-def test_bytes_under_an_alias_still_take_text_that_is_no_base64():
-    assert received(Upload, {"rawData": "hi there!"}).raw_data == b"hi there!"
+def test_bytes_under_an_alias_are_base64_as_under_their_name():
+    with pytest.raises(errors.InvalidArgumentsError, match="rawData"):
+        received(Upload, {"rawData": "hi there!"})
+
+
+def test_a_configured_class_keeps_the_conversions_of_a_plain_one(caplog):
+    @with_config(ConfigDict(extra="forbid", alias_generator=to_camel))
+    @dataclasses.dataclass
+    class Batch:
+        raw_data: bytes = b""
+        sizes: Iterable[int] = ()
+        count: Annotated[int, msgspec.Meta(ge=0)] = 0
+
+    assert received(Batch, {"rawData": "aGk=", "sizes": [1]}) == Batch(b"hi", [1])
+    for wrong in (-1, "1"):
+        with pytest.raises(errors.InvalidArgumentsError):
+            received(Batch, {"count": wrong})
+    assert not caplog.text
 
 
 @with_config(ConfigDict(extra="forbid", alias_generator=to_camel, str_to_lower=True))

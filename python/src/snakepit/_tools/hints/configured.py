@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import sys
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typing_extensions
 from typing_extensions import override
@@ -18,8 +18,11 @@ from snakepit._tools.hints.node import HintError
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from snakepit._tools.hints.node import Tried
+
 # The SDK converts more types than pydantic does, so these options alone don't hand a class over.
 _WITHOUT_EFFECT: Final = frozenset({"arbitrary_types_allowed", "from_attributes", "title"})
+_OWN_CONSTRAINTS: Final = ("Meta", "Timezone")
 _DECORATORS: Final = (
     "field_validators",
     "model_validators",
@@ -63,7 +66,7 @@ class Configured(Validated):
         if config_of(self.kind).get("strict"):
             # pydantic would take only an instance. The SDK checks the fields: see _is_misread.
             self._options["strict"] = False
-        self.drops_keys = "alias_generator" not in config_of(self.kind)  # _keys lacks its names
+        self.drops_keys = True
         try:
             self.hints = fields.field_hints(hint, local_names, lambda _: None)
             core_schema_of(hint)  # pydantic reports an unknown name only at the first use
@@ -83,15 +86,42 @@ class Configured(Validated):
                     if is_field(default)
                     else info.from_annotation(hint)
                 )
+                if found[name].validation_alias is None:
+                    found[name].validation_alias = self._generated_alias(name)
         return found
+
+    def _generated_alias(self, name: str) -> Any:
+        generator = config_of(self.kind).get("alias_generator")
+        if generator is None or callable(generator):
+            return generator and generator(name)
+        alias, for_validation, _ = generator.generate_aliases(name)
+        return for_validation or alias
+
+    @override
+    def _hint_of(self, field: Any) -> Any:
+        """Keeps the constraints that only the SDK knows."""
+        own = [part for part in field.metadata if type(part).__name__ in _OWN_CONSTRAINTS]
+        return Annotated[(field.annotation, *own)] if own else field.annotation
+
+    def left_to_pydantic(self) -> list[Any]:
+        """Lists the hints of the fields that pydantic alone checks."""
+        converted = set(filter(self._is_misread, self._fields))
+        return [hint for name, hint in self.hints.items() if name not in converted]
 
     @override
     def _is_misread(self, name: str) -> bool:
-        """Also has the SDK convert the fields for which pydantic takes only instances."""
-        config = config_of(self.kind)
-        if config.get("strict") or config.get("arbitrary_types_allowed"):
-            return not self.reads_text_at(name) and not self._is_encoded(name)
-        return super()._is_misread(name)
+        """Has the SDK convert each field first, as in any plain class, unless code reads it raw."""
+        return not self.reads_text_at(name) and not self._is_encoded(name)
+
+    @override
+    def convert(self, value: Any, tried: Tried) -> Any:
+        made = super().convert(value, tried)
+        # pydantic checks an Iterable lazily, and it could then be read only once.
+        held = made if isinstance(made, dict) else getattr(made, "__dict__", {})
+        lazy = [name for name, item in held.items() if type(item).__name__ == "ValidatorIterator"]
+        for name in lazy:
+            held[name] = list(held[name])
+        return made
 
     @override
     def reads_text_at(self, key: object) -> bool:

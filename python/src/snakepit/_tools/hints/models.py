@@ -102,9 +102,12 @@ class Validated(Node):
         self._infos = self._declared_fields()
         for name, field in self._infos.items():
             with contextlib.suppress(HintError):  # pydantic may know what others don't
-                self._fields[name] = read(field.annotation)
+                self._fields[name] = read(self._hint_of(field))
         if getattr(self.kind, "__pydantic_root_model__", False):
             self.reads_text = self.reads_text_at("root")
+
+    def _hint_of(self, field: Any) -> Any:
+        return field.annotation
 
     def _declared_fields(self) -> Mapping[str, Any]:
         return getattr(self.kind, "__pydantic_fields__", {})
@@ -119,8 +122,7 @@ class Validated(Node):
 
     @override
     def reads_key(self, key: object) -> bool:
-        is_open = config_of(self.kind).get("extra") == "allow"
-        return is_open or key in self._keys or key in self._path_starts
+        return key in self._keys or key in self._path_starts
 
     @override
     def reads_text_at(self, key: object) -> bool:
@@ -184,8 +186,7 @@ class Validated(Node):
             try:
                 given[key] = node.convert(given[key], tried)
             except Misfit as e:
-                if key in self._fields:  # under an alias, released programs send plain text too
-                    raise e.in_field(str(key)) from None
+                raise e.in_field(str(key)) from None
         return given
 
     @functools.cached_property

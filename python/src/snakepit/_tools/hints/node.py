@@ -205,7 +205,7 @@ class Node(ABC):
         return None
 
     def reads_key(self, key: object) -> bool:
-        """Reports whether a class with fields makes use of a map's key."""
+        """Reports whether a class declares a field for a map's key."""
         return self.part_at(key) is not None
 
     def reads_text_at(self, key: object) -> bool:  # noqa: ARG002

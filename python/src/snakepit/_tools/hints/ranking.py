@@ -1,4 +1,4 @@
-"""Which option of a union a map is meant for: the class that has a field for most of its keys."""
+"""Which option of a union a map is meant for: the class of whose fields it fills the most."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ def rivals_among(options: list[Node]) -> list[Node]:
 
 
 def ranked(options: list[Node], rivals: list[Node], value: Any) -> list[Node]:
-    """Sorts the rivals by the keys of a value that each would drop. Other options stay in place."""
+    """Sorts the rivals by the fields that a value fills. Ties and other options stay in place."""
     counter = _Counter()
     try:
-        best = iter(sorted(rivals, key=lambda rival: counter.dropped(rival, value)))
+        best = iter(sorted(rivals, key=lambda rival: -counter.filled(rival, value)))
     except RecursionError:  # converting the value takes fewer frames, and may still succeed
         return options
     return [next(best) if option in rivals else option for option in options]
@@ -31,8 +31,8 @@ class _Counter:
         # By node and value. Without this the time for nested unions would double with each level.
         self._counts: dict[tuple[int, int], int] = {}
 
-    def dropped(self, node: Node, value: Any) -> int:
-        """Counts the keys, at any depth, for which a hint has no field."""
+    def filled(self, node: Node, value: Any) -> int:
+        """Counts the keys, at any depth, for which a hint declares a field."""
         if not isinstance(value, dict | list | tuple):
             return 0
         known = id(node), id(value)
@@ -42,15 +42,15 @@ class _Counter:
         return self._counts[known]
 
     def _count(self, node: Node, value: Any) -> int:
-        inner = [option for option in node.alternatives() if option.name != "null"]
+        inner = list(node.alternatives())
         if inner:
-            return min(self.dropped(option, value) for option in inner)
+            return max(self.filled(option, value) for option in inner)
         is_map = isinstance(value, dict)
         count = 0
         for key, item in value.items() if is_map else enumerate(value):
+            if is_map and node.drops_keys and node.reads_key(key):
+                count += 1
             part = node.part_at(key)
             if part is not None:
-                count += self.dropped(part, item)
-            elif is_map and node.drops_keys and not node.reads_key(key):
-                count += 1
+                count += self.filled(part, item)
         return count

@@ -233,7 +233,7 @@ class Reader:
             return None
         self._remember(hint, node)
         node.read_fields(self.read)
-        self._note_passed_over(list(node.hints.values()), f"the fields of {kind.__name__}")
+        self._note_passed_over(node.left_to_pydantic(), f"the fields of {kind.__name__}")
         return node
 
     def _record(self, hint: Any) -> Node:
