@@ -27,7 +27,9 @@ class Guarded(SimpleHTTPRequestHandler):
             if f"{PASSWORD}@{self.headers['Host']}".encode() in line:
                 self.server.leaks.append(line)
         token = base64.b64encode(f"me:{PASSWORD}".encode()).decode()
-        if self.headers["Authorization"] == f"Basic {token}":
+        if self.path.startswith("/down"):
+            self.send_error(503)
+        elif self.headers["Authorization"] == f"Basic {token}":
             super().do_GET()
         else:
             self.send_error(401)
@@ -171,3 +173,23 @@ def test_modes_follow_the_umask_whatever_the_installers_cache_has(either):
         assert modes == {0o777 & ~umask, 0o666 & ~umask}
         (module,) = Path(built["dir"]).rglob("alpha.py")
         assert (module.is_symlink(), module.stat().st_nlink) == (False, 1)
+
+
+@pytest.mark.parametrize("option", ["extra_index_url", "find_links"])
+def test_uv_skips_a_further_index_of_pip_that_is_down_with_a_warning(with_uv, host, option):
+    with_uv.publish("alpha", "1.0")
+    with_uv.env["UV_HTTP_RETRIES"] = "0"
+    down = f"http://me:{PASSWORD}@{host}/down"
+    only_pip_has(with_uv, index_url="ROOT/public", **{option: down})
+    built = with_uv.ask(packages=["alpha"])
+    assert (own(built), host in built["warning"]) == (["alpha==1.0"], True)
+    assert with_uv.ask(packages=["alpha"], source="")["warning"] == built["warning"]
+    assert PASSWORD not in built["warning"]
+
+
+def test_uv_never_skips_the_main_index_of_pip(with_uv, host):
+    with_uv.publish("alpha", "1.0")
+    with_uv.env["UV_HTTP_RETRIES"] = "0"
+    only_pip_has(with_uv, index_url=f"http://{host}/down", extra_index_url="ROOT/public")
+    with pytest.raises(BuildError, match="503"):
+        with_uv.ask(packages=["alpha"])

@@ -15,9 +15,9 @@ explicit = true
 alpha = {index = "own"}"""
 
 
-def publish_uv(machine):
+def publish_uv(machine, index="public"):
     program = {"uv-9.0.data/scripts/uv": f'#!/bin/sh\nexec {UV} "$@"\n'}
-    machine.publish("uv", "9.0", files=program)
+    machine.publish("uv", "9.0", index=index, files=program)
 
 
 def test_uv_is_fetched_once_and_only_for_what_pip_cannot_honour(bare):
@@ -245,3 +245,81 @@ def test_an_editable_source_is_imported_where_it_is(with_uv):
     with_uv.write({"my lib/lib.py": "WORD = 'new'"})
     assert with_uv.ask(project=".", source="")["dir"] == built["dir"]
     assert with_uv.word(built, "lib") == "new"
+
+
+def test_uv_is_fetched_from_the_index_of_the_requirements(bare):
+    bare.stock("private")
+    publish_uv(bare, index="private")
+    bare.publish("uv", "10.0", files={"uv-10.0.data/scripts/uv": "#!/bin/sh\nexit 1\n"})
+    more = '[tool.uv]\nconstraint-dependencies = ["alpha<5"]'
+    bare.write({"pyproject.toml": project("mine", more=more), "r.txt": "-i ROOT/private"})
+    assert "warning" not in bare.ask(project=".", requirements="r.txt")
+
+
+@pytest.mark.parametrize("folder", [".", "app"])
+def test_the_lists_of_a_project_are_installed_from_the_indexes_of_its_uv_toml(with_uv, folder):
+    with_uv.publish("alpha", "9.0")
+    with_uv.publish("alpha", "1.0", index="private")
+    extras = '[project.optional-dependencies]\ngpu = ["absent"]'
+    with_uv.write({f"{folder}/pyproject.toml": project("mine", "alpha", more=extras)})
+    with_uv.write({f"{folder}/uv.toml": 'extra-index-url = ["ROOT/private"]'})
+    built = with_uv.ask(project=folder)
+    assert (own(built), "absent" in built["warning"]) == (["alpha==1.0"], True)
+
+
+def test_a_project_with_a_uv_toml_is_resolved_together_with_the_other_sources(with_uv):
+    with_uv.publish("alpha", "1.0", index="private")
+    with_uv.publish("alpha", "2.0", index="private")
+    with_uv.publish("beta", "1.0", "alpha<2")
+    wheel = with_uv.publish("lib", "1.0", index="wheels")
+    with_uv.write({"pyproject.toml": project("mine", "alpha", "lib"), "r.txt": str(wheel)})
+    with_uv.write({"uv.toml": 'extra-index-url = ["ROOT/private"]'})
+    built = with_uv.ask(project=".", packages=["beta"], requirements="r.txt")
+    assert (own(built), built.get("warning")) == (["alpha==1.0", "beta==1.0", "lib==1.0"], None)
+
+
+def test_pip_builds_a_member_that_needs_none_of_its_workspaces_indexes(bare):
+    bare.publish("beta", "1.0")
+    root = f'[tool.uv.workspace]\nmembers = ["app"]\n{EXPLICIT}'
+    bare.write({"pyproject.toml": root, "app/pyproject.toml": project("mine", "beta")})
+    assert own(bare.ask("app", project=".")) == ["beta==1.0"]
+
+
+def test_uv_writes_nothing_into_a_workspace_of_which_it_alone_knows(with_uv):
+    with_uv.publish("alpha", "1.0")
+    root = project("root", more='[tool.uv.workspace]\nmembers = ["a[!x]*p"]')
+    with_uv.write({"pyproject.toml": root, "all/app/pyproject.toml": project("mine", "alpha")})
+    with_uv.uv("lock")
+    before = with_uv.files()
+    assert own(with_uv.ask("all/app", project=".")) == ["alpha==1.0"]
+    assert with_uv.files() == before
+
+
+def test_a_package_that_requires_the_project_gets_no_strangers_package(either):
+    either.publish("my-app", "9.0", "stranger")
+    either.publish("stranger", "1.0")
+    either.publish("alpha", "1.0")
+    either.publish("plugin", "1.0", "my-app[more]>=1")
+    extras = '[project.optional-dependencies]\nmore = ["alpha"]'
+    either.write({"pyproject.toml": project("My.App", more=extras)})
+    assert own(either.ask(project=".", packages=["plugin"])) == ["alpha==1.0", "plugin==1.0"]
+
+
+def test_a_path_among_the_requirements_installs_the_project_itself(either):
+    either.write({"pyproject.toml": project("mine", more=BACKEND), "r.txt": ".", "mine.py": ""})
+    assert own(either.ask(project=".", requirements="r.txt")) == ["mine==1"]
+
+
+def test_only_setup_moves_an_earlier_lock_to_the_versions_of_a_workspace(either):
+    either.publish("a", "1.0")
+    either.publish("b", "1.0")
+    root = '[tool.uv.workspace]\nmembers = ["none/../app"]'
+    either.write({"pyproject.toml": root, "app/pyproject.toml": project("mine", "a", "b")})
+    either.write({"none/empty": ""})
+    either.uv("lock")
+    either.publish("a", "2.0")
+    heading = "# Written by `snakepit setup`, for the requirements 3ce97be9c7c15c62"
+    either.write({"app/the.lock": f"{heading}\na==2.0\nb==1.0\n"})
+    assert own(either.ask("app", project=".")) == ["a==2.0", "b==1.0"]
+    assert own(either.ask("app", project=".", setup=True)) == ["a==1.0", "b==1.0"]
+    assert own(either.ask("app", project=".", source="")) == ["a==1.0", "b==1.0"]

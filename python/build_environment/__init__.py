@@ -7,7 +7,8 @@ loads. `answer` has the steps of a request:
 2. `key` names the environment, with `indexes` and `local`, and `store` looks for it. Each start of
    a host gets this far, so these modules run no program and need no network.
 3. `build` makes a missing environment. `fill` decides the commands, `installers` and `uvsync` run
-   them, and `keep` repeats them after a conflict with a pin.
+   them, and `keep` repeats them after a conflict with a pin. `placeholder` stands for the project
+   in a list of requirements.
 
 `interpreter` is about scripts that run without an environment, and `prune` removes environments.
 """

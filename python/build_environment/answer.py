@@ -1,11 +1,12 @@
 """Answers a request: finds the environment, has it built, or lets a script do without."""
 
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 from . import store
 from .key import Key
-from .lock import Pins, moved, pins_of, write_lock
+from .lock import Pins, moved, pins_of, update_lock
 from .passwords import masked
 from .request import CannotBuildError, InstallError, Request
 from .wanted import Needs, needs_of
@@ -39,20 +40,24 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
         if not r.source:
             return {"missing": True}
         from .build import build  # noqa: PLC0415 - finding an environment doesn't need it
+        from .prune import remove_outdated  # noqa: PLC0415
 
+        series = key.series(pins)
         try:
-            folder = build(r, needs, pins, can_do_without=can_do_without)
+            folder = build(r, needs, pins, series, can_do_without=can_do_without)
             # A build backend can write files into a local project, which later keys then have.
             folder = settle(r, [key, Key(r, needs)], pins, folder)
             built = True
         except (InstallError, OSError) as why:
             folder = last_resort(r, key, pins, why, warnings)
+        if built and series:
+            remove_outdated(folder, series)
     record = store.record_of(folder)
     if record is None:
         msg = f"{folder} was removed just now: try again"
         raise ValueError(msg)
     if r.setup:
-        remember(r, needs, pins, folder, record)
+        remember(r, needs, folder, record)
     elif changed := moved(pins.lines, record.pins):
         warnings.append(f"{', '.join(changed)} of {r.lock} can't be kept: run `snakepit setup`")
     lock = r.lock if Path(r.lock).exists() else ""
@@ -65,6 +70,8 @@ def find(r: Request, key: Key, pins: Pins) -> Path | None:
     """Gives the intact environment that `setup` has given to the pool, or else the key's."""
     note = store.note_at(key.note(pins))
     candidates = [Path(r.cache, note.folder)] if note and key.accepts(note) else []
+    if r.setup and not pins.lines:
+        candidates.append(key.upgraded())
     for folder in [*candidates, key.link(pins)]:
         if store.is_intact(folder, thorough=r.setup):
             return folder.resolve()
@@ -85,6 +92,9 @@ def settle(r: Request, keys: list[Key], pins: Pins, folder: Path) -> Path:
         winner = next((link.resolve() for link in rivals if link in intact), folder)
         for link in links if winner == folder else links[: len(keys)]:
             if link not in intact:
+                store.publish(winner, link)
+        if r.upgrade:  # hosts of other projects without a lock keep the link that they have
+            for link in links[len(keys) :] + [key.upgraded() for key in keys]:
                 store.publish(winner, link)
     if winner != folder:
         shutil.rmtree(folder)
@@ -107,13 +117,14 @@ def last_resort(r: Request, key: Key, pins: Pins, why: Exception, warnings: list
     return folder
 
 
-def remember(r: Request, needs: Needs, pins: Pins, folder: Path, record: store.Record) -> None:
-    """Writes the lock unless it's right, and the note by which the pool's hosts find the folder."""
+def remember(r: Request, needs: Needs, folder: Path, record: store.Record) -> None:
+    """Writes the lock unless it's right, and the notes that lead the pool's hosts to the folder."""
     wanted = needs.plain()
     has_packages = wanted.packages or wanted.files or needs.beyond_pip() or needs.sdk_extras()
-    is_right = pins.current and pins.lines and not moved(pins.lines, record.packages)
-    if not is_right and (has_packages or Path(r.lock).exists()):
-        write_lock(r, needs, record.pins)
-        pins = Pins(record.pins, current=True)
+    if has_packages or Path(r.lock).exists():
+        update_lock(r, needs, record)
     key = Key(r, needs)
-    store.write_note(key.note(pins), store.Note(r.lock, folder.name, key.inputs))
+    note = store.Note(r.lock, folder.name, key.inputs)
+    store.write_note(key.note(pins_of(replace(r, setup=False, upgrade=False), needs)), note)
+    if r.upgrade:  # the pool stays upgraded if its lock is deleted
+        store.write_note(key.note(Pins([], current=False)), note)

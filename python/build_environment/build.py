@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 
-from . import programs, prune, store
+from . import indexes, programs, prune, store
 from .fill import TOOLS, Filler
 from .formats import name_of, table_if_any
 from .installers import Installer, fetched_uv, index_lines, machines_uv
@@ -23,7 +23,7 @@ from .versions import fits
 from .wanted import Needs
 
 
-def build(r: Request, needs: Needs, pins: Pins, *, can_do_without: bool) -> Path:
+def build(r: Request, needs: Needs, pins: Pins, series: str, *, can_do_without: bool) -> Path:
     """Makes a complete environment, or nothing.
 
     If the pool can do without, CannotBuildError tells a broken machine from wrong requirements.
@@ -39,6 +39,7 @@ def build(r: Request, needs: Needs, pins: Pins, *, can_do_without: bool) -> Path
         with tempfile.TemporaryDirectory(prefix="snakepit-build-") as scratch:
             steps = Build(r, needs, pins, folder, Path(scratch))
             steps.run(overruled, can_do_without=can_do_without)
+            steps.complete(series)
     except BaseException:
         shutil.rmtree(folder)
         raise
@@ -91,10 +92,12 @@ class Build:
         lines = index_lines(needs.lines)
         self.installer = Installer(folder, machines_uv(), lines, rebuilds_of(self.locals))
         self.warnings: list[str] = []
-        self.needs_sync = any(d.only_uv_finds_its_packages() for d in needs.documents)
+        for d in needs.documents:
+            if d.has_indexes() and not d.needs_uv_sync():
+                self.installer.project = d.lock.parent
 
     def run(self, overruled: dict[str, str], *, can_do_without: bool) -> None:
-        """Fills and completes the folder. overruled is the result of `check_uv_locks`."""
+        """Fills the folder. overruled is the result of `check_uv_locks`."""
         self.warnings += overruled.values()
         source, installer = Path(self.request.source), self.installer
         programs.run(sys.executable, source / "build_wheel.py", source, source)
@@ -111,25 +114,46 @@ class Build:
             raise CannotBuildError(msg) from e
         wheel = next(source.glob("*.whl"))
         try:
-            self.fill(Filler(installer, self.needs, wheel, self.scratch, set(overruled)))
+            self.fill_skipping(Filler(installer, self.needs, wheel, self.scratch, set(overruled)))
         except InstallError:
             if can_do_without:
                 installer.check_index()
             raise
-        self.complete()
 
     def fetch_uv(self) -> None:
         """Gets uv. Without it, pip builds what it can if no package would be another one."""
+        cache = Path(self.request.cache).resolve()
         try:
-            self.installer.uv = fetched_uv(Path(self.request.cache).resolve(), self.scratch)
+            self.installer.uv = fetched_uv(cache, self.scratch, self.installer.lines)
         except InstallError as e:
             parts = "; ".join(self.needs.beyond_pip())
             msg = f"only uv can honour {parts}, and pip can't fetch uv: {programs.reason_of(e)}"
-            if self.needs_sync or self.needs.pylock:
+            if self.needs.pylock or any(
+                d.only_uv_finds_its_packages() for d in self.needs.documents
+            ):
                 failure = CannotBuildError(msg)
                 failure.hint = "install uv, or export the packages as requirements"
                 raise failure from e
             self.warnings.append(f"{msg}. Install uv, and run `snakepit setup --upgrade`")
+
+    def fill_skipping(self, filler: Filler) -> None:
+        """Fills the folder. uv fails at a further index of pip that is down, and pip skips it."""
+        while True:
+            try:
+                self.fill(filler)
+            except InstallError as e:
+                down = indexes.unreachable_in(str(e)) - self.installer.skipped
+                if not down:
+                    raise
+                self.installer.skipped |= down
+                self.warnings.append(
+                    "an index in pip's configuration has failed, so all packages come from the "
+                    f"others: {programs.reason_of(e)}. "
+                    "When it's back, run `snakepit setup --upgrade`"
+                )
+                self.installer.create()
+            else:
+                return
 
     def fill(self, filler: Filler) -> None:
         """Lets uv read the documents if it's there and `Needs.suits_uv_sync`."""
@@ -141,7 +165,7 @@ class Build:
             self.with_pins(filler.by_uv_sync)
         except InstallError as e:
             # uv resolves all groups for all machines, so it refuses projects whose lists install.
-            if self.needs_sync:
+            if any(d.needs_uv_sync() for d in documents):
                 raise
             self.installer.create()
             self.with_pins(filler.by_lists)
@@ -174,7 +198,7 @@ class Build:
             if name not in TOOLS and not (only_from_indexes and d.read_text("direct_url.json"))
         ]
 
-    def complete(self) -> None:
+    def complete(self, series: str) -> None:
         """Writes the files by which the environment is found and checked."""
         folder, site, project = (
             self.installer.folder,
@@ -192,6 +216,7 @@ class Build:
             pins=self.versions(only_from_indexes=True),
             landmarks=[str(path.relative_to(folder)) for path in landmarks],
             warnings=self.warnings,
+            series=series,
         )
         below = site.relative_to(folder)
         (folder / store.FILES).write_bytes(os.fsencode("".join(f"{below / f}\n" for f in files)))

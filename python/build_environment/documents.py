@@ -1,16 +1,27 @@
 """Reads a project or a script as far as keys and pip need it. uv reads the whole by itself."""
 
-import re
+import glob
+import os
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 
-from .formats import Table, extras_of, name_of, script_of, table_if_any, text_of, toml_of, uv_table
+from .formats import (
+    Table,
+    extras_of,
+    name_of,
+    script_of,
+    table_if_any,
+    text_of,
+    toml_of,
+    uv_options_near,
+    uv_table,
+)
 from .versions import check_python
 
-# The keys of [tool.uv] that decide where a package comes from.
-ORIGINS = {"sources", "index", "index-url", "extra-index-url", "find-links", "no-index"}
+# The keys of [tool.uv] that name indexes.
+INDEXES = {"index", "index-url", "extra-index-url", "find-links", "no-index"}
 # The keys of [tool.uv] that pip can do without.
 HARMLESS = {"package", "managed", "dev-dependencies", "build-backend", "required-version"}
 HARMLESS |= {"cache-dir", "cache-keys", "link-mode", "compile-bytecode", "python-preference"}
@@ -66,13 +77,36 @@ class Document:
 
     def only_uv_finds_its_packages(self) -> bool:
         """Tells whether a plain list of requirements would give other packages, or none."""
-        origins = self.uv.keys() & ORIGINS
-        # A workspace has the sources of all its members, and this member may need none of them.
-        if "sources" in origins and "sources" not in uv_table(self.table):
-            sourced = set(map(name_of, self.uv["sources"]))
-            if sourced.isdisjoint(map(name_of, self.requirements())):
-                origins.remove("sources")
-        return self.is_dynamic or bool(origins)
+        return self.is_dynamic or self.has_sources() or self.has_indexes()
+
+    def has_sources(self) -> bool:
+        """Tells whether the document has sources, or needs one of its workspace's."""
+        sourced = set(map(name_of, self.uv.get("sources", {})))
+        needed = sourced.intersection(map(name_of, self.requirements()))
+        return "sources" in uv_table(self.table) or bool(needed)
+
+    def has_indexes(self) -> bool:
+        """Tells whether uv is told of an index that serves packages without a source."""
+        indexes = [*self.uv.get("index", []), *uv_table(self.workspace).get("index", [])]
+        is_general = any(not i.get("explicit") or i.get("default") for i in indexes)
+        return is_general or bool(self.uv.keys() & INDEXES - {"index"})
+
+    def needs_uv_sync(self) -> bool:
+        """Tells whether even `uv pip install` of a plain list would give other packages."""
+        if self.is_dynamic or self.has_sources():
+            return True
+        if not self.has_indexes():
+            return False
+        # `uv pip` reads no script's indexes, and may miss those in a project's own table.
+        if self.is_script or "index" in uv_table(self.table):
+            return True
+        # It reads the options of one folder, and the working folder's must not get lost.
+        return uv_options_near(Path.cwd()) not in ({}, uv_options_near(self.lock.parent))
+
+    def is_list(self) -> bool:
+        """Tells whether the document has only requirements, and indexes that `uv pip` reads."""
+        has_only_indexes = self.has_indexes() and self.uv.keys() <= {*INDEXES, "index-strategy"}
+        return not self.beyond_pip() or (has_only_indexes and not self.needs_uv_sync())
 
     def written(self) -> list[str]:
         """Gives the requirements that stand in `dependencies` and in the group dev."""
@@ -171,7 +205,11 @@ def members_of(root: Path) -> list[Path]:
     workspace = uv_table(table_if_any(root / "pyproject.toml")).get("workspace", {})
 
     def matches(key: str) -> set[Path]:
-        patterns = (re.sub(r"^(\./)+|^\.$", "", p) for p in workspace.get(key, []))
-        return {f for p in patterns if p and not Path(p).is_absolute() for f in root.glob(p)}
+        patterns = [
+            os.path.normpath(Path(glob.escape(str(root)), p)) for p in workspace.get(key, [])
+        ]
+        # Path.glob takes no absolute pattern.
+        found = (glob.glob(p, recursive=True, include_hidden=True) for p in patterns)  # noqa: PTH207
+        return {Path(name) for names in found for name in names}
 
-    return sorted(f for f in matches("members") - matches("exclude") if f.is_dir())
+    return sorted(f for f in matches("members") - matches("exclude") - {root} if f.is_dir())

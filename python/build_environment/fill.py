@@ -6,9 +6,10 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from . import uvsync
+from . import placeholder, uvsync
 from .formats import name_of
 from .installers import Installer
+from .keep import keeping
 from .request import SDK
 from .wanted import Needs, without_sdk
 
@@ -55,13 +56,29 @@ class Filler:
         self.install(
             wanted.packages, pins + [c for c in wanted.constraints if name_of(c) not in pinned]
         )
-        for d in self.needs.documents:
-            # A package can require the project, and the index's package of that name isn't it.
-            own = self.installer.installed().get(d.name)
-            if own and not own.read_text("direct_url.json"):
-                self.installer.uninstall(d.name)
 
     def install(self, packages: list[str], versions: list[str]) -> None:
+        """Installs the files of requirements, the packages and the SDK, but not the project.
+
+        A package can require the project, and the index's package of that name isn't it.
+        """
+        project = next((d for d in self.needs.documents if d.name), None)
+        if project is None:
+            self.install_lists(packages, versions)
+            return
+        versions = [v for v in versions if name_of(v) != project.name]
+        pins = []
+        if project.name not in map(name_of, packages + self.needs.files):
+            folder = self.scratch / "placeholder"
+            pins.append(placeholder.write(project, folder))
+            versions.append(f"--find-links {folder.as_uri()}")
+        # The placeholder gives way to a path that leads to the project itself.
+        keeping(pins, lambda kept: self.install_lists(packages, versions + kept))
+        own = self.installer.installed().get(project.name)
+        if own and not own.read_text("direct_url.json"):
+            self.installer.uninstall(project.name)
+
+    def install_lists(self, packages: list[str], versions: list[str]) -> None:
         """Installs the files of requirements, the packages and the SDK."""
         files: list[object] = ["-r", self.needs.lines[0][1]] if self.needs.lines else []
         if self.needs.pylock and not files:

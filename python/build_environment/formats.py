@@ -40,6 +40,16 @@ def uv_table(table: Table) -> Table:
     return dict(table.get("tool", {}).get("uv", {}))
 
 
+def uv_options_near(folder: Path) -> Table:
+    """Gives the nearest uv.toml or [tool.uv] in a folder or above it."""
+    for parent in (folder, *folder.parents):
+        options = table_if_any(parent / "uv.toml")
+        options = options or uv_table(table_if_any(parent / "pyproject.toml"))
+        if options:
+            return options
+    return {}
+
+
 def script_of(path: Path) -> Table:
     """Reads the metadata of PEP 723."""
     block = re.search(r"(?ms)^# /// script *\n(.*?)^# /// *$", text_of(path))

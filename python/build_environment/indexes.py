@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from .formats import Table, digest, table_if_any, uv_table
+from .formats import Table, digest, table_if_any, uv_options_near
 from .local import hash_of, path_of
 from .passwords import anonymous
 from .wanted import Needs
@@ -86,13 +86,7 @@ def uv_layers(folder: Path) -> list[Table]:
     """Gives the options of uv in a folder, by their origins."""
     machine, user = config_folders()
     tables = [table_if_any(f / "uv/uv.toml") for f in (*machine, Path("/etc"), user)]
-    for parent in (folder, *folder.parents):
-        nearest = table_if_any(parent / "uv.toml") or uv_table(
-            table_if_any(parent / "pyproject.toml")
-        )
-        if nearest:
-            tables.append(nearest)
-            break
+    tables.append(uv_options_near(folder))
     if is_on(os.environ.get("UV_NO_CONFIG", "")):
         tables = []
     if os.environ.get("UV_CONFIG_FILE"):
@@ -151,7 +145,7 @@ def has_default(layer: Table) -> bool:
     return any(layer.get(name) for name in ("default-index", "index-url", NO_INDEX))
 
 
-def pips_index_for_uv(layers: list[Table]) -> tuple[list[str], dict[str, str]]:
+def pips_index_for_uv(layers: list[Table], skipped: set[str]) -> tuple[list[str], dict[str, str]]:
     """Gives the flags and variables that lead uv to pip's indexes, unless uv has a default index.
 
     The variables are those that rank below the indexes of a project or script.
@@ -159,10 +153,10 @@ def pips_index_for_uv(layers: list[Table]) -> tuple[list[str], dict[str, str]]:
     if any(map(has_default, layers)):
         return [], {}
     pip = pip_options()
-    extra = pip.get("extra-index-url", "").split()
+    extra = [url for url in pip.get("extra-index-url", "").split() if url not in skipped]
     # uv asks its default index last, so pip's main index has to be the first of the others.
     urls = [pip["index-url"], *extra] if "index-url" in pip else [*extra, ""]
-    links = pip.get("find-links", "").split()
+    links = [url for url in pip.get("find-links", "").split() if url not in skipped]
     given = {
         "UV_INDEX_URL": urls[-1],
         "UV_EXTRA_INDEX_URL": " ".join(urls[:-1]),
@@ -179,6 +173,17 @@ def pips_index_for_uv(layers: list[Table]) -> tuple[list[str], dict[str, str]]:
         given["UV_KEYRING_PROVIDER"] = "subprocess"
     flags = ["--no-index"] if is_on(pip.get(NO_INDEX)) and not has_others else []
     return flags, {name: v for name, v in given.items() if v and not os.environ.get(name)}
+
+
+def unreachable_in(failure: str) -> set[str]:
+    """Gives pip's further indexes and pages of links that an error of uv couldn't fetch."""
+    pip = pip_options()
+    pages = re.findall(r"\bfetch: `?([^\s`]+)", anonymous(failure))
+    failed = {page.rstrip("/") for page in pages}
+    # An index is asked for the page of a package, which ends with a slash.
+    failed |= {page.rsplit("/", 2)[0] for page in pages if page.endswith("/")}
+    urls = (url for name in LISTS for url in pip.get(name, "").split())
+    return {url for url in urls if anonymous(url).rstrip("/") in failed}
 
 
 def is_there(location: str) -> bool:

@@ -32,6 +32,10 @@ class Installer:
     """The result of `index_lines` for the pool's files of requirements."""
     rebuilds: list[str] = field(default_factory=list)
     """The flags that keep uv from taking an earlier build of a local project from its cache."""
+    project: Path | None = None
+    """The folder whose options `uv pip` reads, if it isn't the working folder."""
+    skipped: set[str] = field(default_factory=set)
+    """The indexes of pip that uv doesn't get."""
 
     def path(self, name: str) -> Path:
         """Gives one of the environment's folders by its name in sysconfig."""
@@ -62,10 +66,18 @@ class Installer:
             pip = "-m", "pip", "install", "--no-input", "--progress-bar", "off"
             programs.run(self.python, *pip, *arguments, env=pip_variables(), cwd=cwd)
             return
-        layers = indexes.with_pip_tables(indexes.uv_layers(cwd or Path.cwd()))
-        flags, env = uv_configuration([*layers, options_in(self.lines)])
+        layers = indexes.with_pip_tables(indexes.uv_layers(self.project or cwd or Path.cwd()))
+        flags, env = self.uv_configuration([*layers, options_in(self.lines)])
+        if self.project:
+            flags += ["--project", str(self.project)]
         command = "pip", "install", "--python", str(self.python), *flags, *self.rebuilds
         programs.run(self.uv, *command, *arguments, env=env, cwd=cwd)
+
+    def uv_configuration(self, layers: list[Table]) -> tuple[list[str], dict[str, str]]:
+        """Gives the flags and variables for a uv that has these options of its own."""
+        flags, env = indexes.pips_index_for_uv(layers, self.skipped)
+        # A link would share its mode and any damage with uv's cache, which other users can't read.
+        return flags, env | {"UV_LINK_MODE": "copy", "UV_PYTHON_DOWNLOADS": "never"}
 
     def uninstall(self, name: str) -> None:
         """Removes a package, if the environment has it."""
@@ -121,21 +133,17 @@ def pip_variables() -> dict[str, str]:
     return {}
 
 
-def uv_configuration(layers: list[Table]) -> tuple[list[str], dict[str, str]]:
-    """Gives the flags and variables for a uv that has these options of its own."""
-    flags, env = indexes.pips_index_for_uv(layers)
-    # A link would share its mode and any damage with uv's cache, which other users can't read.
-    return flags, env | {"UV_LINK_MODE": "copy", "UV_PYTHON_DOWNLOADS": "never"}
-
-
 def machines_uv() -> str | None:
     """Finds uv on the PATH or beside the interpreter."""
     found = shutil.which("uv") or shutil.which("uv", path=Path(sys.executable).parent)
     return os.path.abspath(found) if found and os.sep in found else found  # noqa: PTH100
 
 
-def fetched_uv(cache: Path, scratch: Path) -> str:
-    """Gives the uv in the folder of environments. If there is none, pip installs it there."""
+def fetched_uv(cache: Path, scratch: Path, lines: list[str]) -> str:
+    """Gives the uv in the folder of environments. If there is none, pip installs it there.
+
+    lines is the result of `index_lines`, whose indexes serve uv as they serve the pool's packages.
+    """
     program = cache / "snakepit-uv" / ("uv.exe" if sys.platform == "win32" else "uv")
     if program.exists():
         return str(program)
@@ -143,11 +151,10 @@ def fetched_uv(cache: Path, scratch: Path) -> str:
     pip = Installer(scratch / "uv", None, [])
     pip.create()
     index = os.environ.get("UV_DEFAULT_INDEX") or os.environ.get("UV_INDEX_URL")
-    arguments = ["--only-binary", ":all:", UV]
     if index and "index-url" not in indexes.pip_options():
-        (scratch / "index.txt").write_text("--index-url " + re.sub(r"^[\w-]+=", "", index))
-        arguments += ["-r", str(scratch / "index.txt")]
-    pip.install(*arguments)
+        lines = ["--index-url " + re.sub(r"^[\w-]+=", "", index), *lines]
+    (scratch / "index.txt").write_text("\n".join(lines), "utf-8")
+    pip.install("--only-binary", ":all:", UV, "-r", scratch / "index.txt")
     program.parent.mkdir(exist_ok=True)
     draft = program.with_name(os.urandom(4).hex())
     try:

@@ -23,12 +23,23 @@ class Key:
         interpreter = sys.version, sys.base_prefix, machine
         self.base = needs.digest(), self.locals.paths(), r.project, r.sdk, interpreter
         locks = filter(None, (hash_of(d.lock) for d in needs.documents))
-        self.inputs = sorted({*configured(needs), *self.locals.contents(), *locks})
+        self.indexes = sorted(set(configured(needs)))
+        self.inputs = sorted({*self.indexes, *self.locals.contents(), *locks})
         """What a machine can lack after the build: indexes, variables, local files."""
 
     def link(self, pins: Pins) -> Path:
         """Gives the link that all pools with this key and these pins share."""
         return Path(self.request.cache, digest(self.base, self.inputs, pins))
+
+    def upgraded(self) -> Path:
+        """Gives the link to the last upgrade, which `setup` takes for a pool without a lock."""
+        return Path(self.request.cache, digest(self.base, self.inputs, "upgraded"))
+
+    def series(self, pins: Pins) -> str:
+        """Names the environments that differ only in the content of local files, if any counts."""
+        if self.request.upgrade or not (self.locals.copied or self.locals.linked):
+            return ""
+        return digest(self.base, self.indexes, pins)
 
     def note(self, pins: Pins) -> Path:
         """Gives the path of this pool's note."""

@@ -15,6 +15,8 @@ ARCHIVES = (".whl", ".zip", ".tar", ".gz", ".tgz", ".bz2", ".tbz", ".xz", ".txz"
 # The files in a project's top folder that can decide its dependencies and entry points.
 METADATA = re.compile(r"pyproject\.toml|setup\.(py|cfg)|MANIFEST\.in|requirements.*\.(txt|in)")
 CODE = re.compile(r".*\.(pyi?|pyx|pxd|c|cc|cpp|cu|h|hpp|rs|go|f|f90|toml|build)|CMakeLists\.txt")
+# A running program changes these files, even inside a package.
+TRACES = re.compile(r".*(\.log([.-][\d_-]+)?|\.pid|-wal|-shm|-journal)")
 # Builds write these folders into the top of a project.
 PRODUCTS = {"build", "dist", "target"}
 
@@ -145,17 +147,25 @@ def sources_in(path: Path) -> list[Path]:
     if os.path.isfile(path):  # noqa: PTH113 - it takes a path that can't be reached for a missing one
         return [path]
     found, packages = set(metadata_in(path)), {path / "src"}
-    for parent, folders, names in os.walk(path):
+    followed: set[Path] = set()
+    for parent, folders, names in os.walk(path, followlinks=True):
         folder = Path(parent)
-        if "pyvenv.cfg" in names:
+        is_left_out = "pyvenv.cfg" in names
+        if folder != path and folder.is_symlink():
+            # A link to a folder without code, outside all packages, can lead to a large data set.
+            is_source = {folder, folder.parent} & packages or any(map(CODE.fullmatch, names))
+            is_left_out = is_left_out or not is_source or folder.resolve() in followed
+            if not is_left_out:
+                followed.add(folder.resolve())
+        if is_left_out:
             folders.clear()
             continue
         skipped = PRODUCTS if folder == path else ()
-        folders[:] = [f for f in folders if f not in skipped and not is_generated(f)]
+        folders[:] = sorted(f for f in folders if f not in skipped and not is_generated(f))
         if folder != path and ("__init__.py" in names or folder.parent in packages):
             packages.add(folder)
         counted = (name for name in names if folder in packages or CODE.fullmatch(name))
-        found.update(folder / name for name in counted if not is_generated(name))
+        found.update(folder / n for n in counted if not is_generated(n) and not TRACES.fullmatch(n))
     return list(found)
 
 

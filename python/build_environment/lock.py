@@ -5,6 +5,7 @@ from pathlib import Path
 
 from .formats import name_of, text_of
 from .request import Request
+from .store import Record
 from .wanted import Needs
 
 HEADING = "# Written by `snakepit setup`, for the requirements "
@@ -30,14 +31,26 @@ def pins_of(r: Request, needs: Needs) -> Pins:
         msg = f"the requirements have changed since {r.lock} was written: run `snakepit setup`"
         raise ValueError(msg)
     # uv's lock decides the versions that it has. A merge can leave lines that aren't pins.
-    decided = {p["name"] for d in needs.documents for p in d.locked}
+    # Earlier versions read no lock of a workspace or a script, and only `setup` moves their pins.
+    decided = {p["name"] for d in needs.documents for p in d.locked if r.setup}
     lines = [line for line in rest.split() if "==" in line.strip("=")]
     return Pins([line for line in lines if name_of(line) not in decided], current=False)
 
 
-def write_lock(r: Request, needs: Needs, pins: list[str]) -> None:
-    """Writes the lock."""
-    Path(r.lock).write_text("".join(f"{line}\n" for line in [HEADING + needs.digest(), *pins]))
+def update_lock(r: Request, needs: Needs, record: Record) -> None:
+    """Writes the lock, unless it has the record's versions for these requirements."""
+    path, heading = Path(r.lock), HEADING + needs.digest()
+    first, _, rest = (text_of(path) if path.exists() and not r.upgrade else "").partition("\n")
+    lines = rest.split()
+    if lines and not moved(lines, record.packages):
+        if first == heading:
+            return
+        # An earlier version has to go on reading its lock, in case of a rollback.
+        if first == HEADING + needs.former_digest():
+            if set(record.pins) <= set(lines):
+                return
+            heading = first
+    path.write_text("".join(f"{line}\n" for line in [heading, *record.pins]))
 
 
 def moved(pins: list[str], installed: list[str]) -> list[str]:

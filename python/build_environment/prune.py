@@ -34,15 +34,32 @@ def prune(cache: Path) -> None:
     remove_abandoned(cache)
     with store.exclusively(cache):
         folders = [f for f in sorted(cache.glob("env-*")) if is_ours(f)]
-        kept = set_up(cache) | running(folders)
-        for folder in folders:
-            if folder in kept or time.time() - (folder / store.PINS).stat().st_mtime < FRESH:
-                continue
-            try:
-                remove_unless_held(folder)
-            except OSError as e:
-                programs.say(f"{folder} can't be removed: {e}")
-        remove_dead_ends(cache)
+        # Earlier versions wrote neither records nor notes, so each of their links may be in use.
+        linked = {cache / path.readlink() for path in cache.iterdir() if path.is_symlink()}
+        remove_unused(cache, [f for f in folders if f not in linked or (f / store.RECORD).exists()])
+
+
+def remove_outdated(newest: Path, series: str) -> None:
+    """Removes the unused environments that were built from earlier states of local files."""
+    cache = newest.parent
+    with contextlib.suppress(OSError, ValueError), store.exclusively(cache):
+        records = {f: store.record_of(f) for f in cache.glob("env-*") if f != newest and is_ours(f)}
+        remove_unused(
+            cache, [f for f, record in records.items() if record and record.series == series]
+        )
+
+
+def remove_unused(cache: Path, folders: list[Path]) -> None:
+    """Removes those of the folders that nothing uses, and the links and notes that lead nowhere."""
+    kept = set_up(cache) | running(folders)
+    for folder in folders:
+        if folder in kept or time.time() - (folder / store.PINS).stat().st_mtime < FRESH:
+            continue
+        try:
+            remove_unless_held(folder)
+        except OSError as e:
+            programs.say(f"{folder} can't be removed: {e}")
+    remove_dead_ends(cache)
 
 
 def is_ours(folder: Path) -> bool:
@@ -76,7 +93,7 @@ def is_gone(path: Path) -> bool:
 def running(folders: list[Path]) -> set[Path]:
     """Gives the folders that a process was started from or has loaded a library from."""
     used: set[Path] = set()
-    for text in process_texts():
+    for text in process_texts() if folders else ():
         used.update(f for f in folders if os.fsencode(f"{f.name}{os.sep}") in text)
     return used
 

@@ -31,6 +31,8 @@ class Record:
     landmarks: list[str]
     """The few paths that each start looks for."""
     warnings: list[str]
+    series: str = ""
+    """The result of `Key.series`."""
 
 
 @dataclass

@@ -15,7 +15,7 @@ from urllib.parse import unquote, urlsplit
 from . import indexes, programs
 from .documents import Document
 from .formats import uv_table
-from .installers import Installer, options_in, uv_configuration
+from .installers import Installer, options_in
 
 GROUP = "snakepit-sdk"  # the dependency group that the mirror's project gets
 SDK_MARKER = "python_version >= '3.11'"  # a project may support older ones, which the SDK doesn't
@@ -56,7 +56,7 @@ def configuration(installer: Installer, d: Document) -> tuple[list[str], dict[st
     told = options_in(installer.lines)
     for table in indexes.pip_tables(layers):
         told |= table
-    flags, env = uv_configuration([*layers, told])
+    flags, env = installer.uv_configuration([*layers, told])
     if not any(map(indexes.has_default, layers)):
         if told.get("index-url"):
             env["UV_INDEX_URL"] = told["index-url"]
@@ -72,8 +72,10 @@ def configuration(installer: Installer, d: Document) -> tuple[list[str], dict[st
 def mirror(d: Document, root: Path) -> Path:
     """Repeats the folders down to a document below root, and gives the document's copy."""
     copied = {d.path, d.lock}
-    if d.workspace:
-        copied.add(d.lock.with_name(d.path.name))
+    # uv can take any folder above for the root of a workspace, and would write through a link.
+    for name in "pyproject.toml", "uv.lock":
+        files = (folder / name for folder in d.path.parents)
+        copied.update(file for file in files if os.access(file, os.R_OK) and file.is_file())
     for folder in reversed(d.path.parents):
         twin = root / folder.relative_to(folder.anchor)
         twin.mkdir(exist_ok=True)

@@ -1,7 +1,7 @@
 """Collects what the knobs, the script and the project ask for."""
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from .documents import Document, read_project, read_script
@@ -67,8 +67,9 @@ class Needs:
     def former_digest(self) -> str:
         """Gives the digest by which the lock files of earlier versions name these requirements."""
         packages = self.packages + [p for d in self.documents for p in d.written()]
-        projects = [d for d in self.documents if not d.is_script and not d.workspace]
-        constraints = [c for d in projects for c in d.constraints()]
+        projects = [d for d in self.documents if not d.is_script]
+        alone = [replace(d, lock=d.path.with_name("uv.lock")) for d in projects]
+        constraints = [c for d in alone for c in d.constraints()]
         return digest(Wanted(without_sdk(packages), constraints, self.files))
 
     def has_hashes(self) -> bool:
@@ -92,11 +93,11 @@ class Needs:
         Several plain sources go into one command, in which a path or a URL from one source
         satisfies a name in another.
         """
-        if any(d.beyond_pip() for d in self.documents):
+        if not all(d.is_list() for d in self.documents):
             return True
         if self.packages or self.lines or len(self.documents) != 1:
             return False
-        return bool(self.documents[0].name)
+        return bool(self.documents[0].name or self.documents[0].beyond_pip())
 
     def warnings(self) -> list[str]:
         """Warns of each document with packages that no installer reads, unless they're exported."""

@@ -19,9 +19,12 @@ import pytest
 
 from build_environment import formats, passwords, programs, prune, store, versions
 from build_environment.answer import answer
+from build_environment.build import Build
 from build_environment.request import FAILED, InstallError, Request
 
 MINOR = sys.version_info.minor
+# Earlier versions of Snakepit wrote this line for the packages a and b.
+FORMER_HEADING = "# Written by `snakepit setup`, for the requirements 3ce97be9c7c15c62\n"
 
 
 class Installer:
@@ -441,9 +444,7 @@ def test_a_lock_of_an_earlier_version_still_gives_its_versions(ask, write):
     project = Path(
         write("mine/pyproject.toml", f'[project]\ndependencies = ["a"]\n{groups}')
     ).parent
-    write(
-        "the.lock", "# Written by `snakepit setup`, for the requirements 3ce97be9c7c15c62\na==0.5\n"
-    )
+    write("the.lock", FORMER_HEADING + "a==0.5\n")
     assert ask(packages=["b", "a"])["packages"] == ["a==0.5", "b==1.0"]
     found = ask(project=str(project))
     assert (found["packages"], found.get("warning")) == (["a==0.5", "b==1.0", "c==1.0"], None)
@@ -485,6 +486,7 @@ def test_a_relative_path_in_any_form_is_part_of_the_key(ask, write, monkeypatch,
         ("./lib", "lib/module.py", True),
         ("./lib", "lib/package/data.json", True),
         ("./lib", "lib/results.json", False),
+        ("./lib", "lib/package/app.log.1", False),
         ("./lib", "lib/build/module.py", False),
         ("-e ./lib", "lib/module.py", False),
         ("-e ./lib", "lib/setup.cfg", True),
@@ -598,3 +600,77 @@ def test_pruning_removes_only_our_environments_that_nothing_uses(ask, tmp_path):
     assert set((tmp_path / "cache").glob("env-*")) == {last, held, running, fresh, foreign}
     assert all(path.exists() for path in (tmp_path / "cache").iterdir())
     assert not ask(packages=["b"])["built"]
+
+
+def test_pruning_keeps_what_a_link_of_an_earlier_version_names(ask, tmp_path):
+    linked, replaced = (Path(ask(packages=[name])["dir"]) for name in "ab")
+    for folder in linked, replaced:
+        (folder / store.RECORD).unlink()
+        (site_of(folder) / "snakepit_sdk-0.dist-info").mkdir()
+        os.utime(folder / store.PINS, (0, 0))
+    for link in (tmp_path / "cache").iterdir():
+        if link.is_symlink() and link.resolve() == replaced:
+            link.unlink()
+    prune.prune(tmp_path / "cache")
+    assert list((tmp_path / "cache").glob("env-*")) == [linked]
+
+
+def test_an_upgrade_outlasts_its_lock_and_serves_the_next_setup(ask, installer, tmp_path):
+    ask(packages=["a"], setup=True)
+    installer.newest = "2.0"
+    upgraded = ask(packages=["a"], setup=True, upgrade=True)["dir"]
+    (tmp_path / "the.lock").unlink()
+    assert ask(packages=["a"])["dir"] == upgraded
+    for lock in "the.lock", "other.lock":
+        assert ask(packages=["a"], setup=True, lock=str(tmp_path / lock))["dir"] == upgraded
+
+
+def test_an_upgraded_url_serves_another_checkout_with_the_same_lock(ask, monkeypatch, tmp_path):
+    def versions(_, *, only_from_indexes):
+        return ["b==1.0"] if only_from_indexes else ["a==1.0", "b==1.0"]
+
+    monkeypatch.setattr(Build, "versions", versions)
+    pool = {"packages": ["a @ https://a.test/a.whl", "b"], "setup": True}
+    first = ask(**pool)["dir"]
+    upgraded = ask(**pool, upgrade=True)["dir"]
+    other = shutil.copy(tmp_path / "the.lock", str(tmp_path / "other.lock"))
+    assert first != upgraded == ask(**pool, lock=other)["dir"]
+
+
+@pytest.mark.parametrize("pins", ["a==0.5\nb==0.5\n", "a==0.5\n"])
+def test_setup_leaves_a_lock_that_an_earlier_version_reads(ask, write, pins):
+    text = '[project]\ndependencies = ["a"]\n[tool.uv]\ndev-dependencies = ["c"]'
+    pool = {"project": str(Path(write("mine/pyproject.toml", text)).parent), "packages": ["b"]}
+    lock = Path(write("the.lock", FORMER_HEADING + pins + "c==0.5\n"))
+    built = ask(**pool, setup=True)
+    assert lock.read_text() == FORMER_HEADING + "".join(f"{p}\n" for p in built["packages"])
+    assert ask(**pool, source="") == {**built, "built": False}
+
+
+def test_a_build_removes_the_unused_builds_of_earlier_local_files(ask, write, tmp_path):
+    def build(content, **fields):
+        folder = Path(ask(packages=[write("a.whl", content)], **fields)["dir"])
+        os.utime(folder / store.PINS, (0, 0))
+        return folder
+
+    other = Path(ask(packages=["b"])["dir"])
+    os.utime(other / store.PINS, (0, 0))
+    of_setup = build("0", setup=True, lock=str(tmp_path / "other.lock"))
+    held = build("1")
+    with (held / store.PINS).open() as pins:
+        fcntl.flock(pins, fcntl.LOCK_SH)
+        build("2")
+        last = build("3")
+    assert set((tmp_path / "cache").glob("env-*")) == {other, of_setup, held, last}
+
+
+def test_code_behind_a_link_is_part_of_the_key(ask, write, tmp_path):
+    library = Path(write("lib/setup.py", "")).parent
+    write("shared/__init__.py", "")
+    (library / "shared").symlink_to("../shared")
+    (tmp_path / "shared/loop").symlink_to(".")
+    (tmp_path / "shared/again").symlink_to(".")
+    ask(packages=[str(library)])
+    assert "dir" in ask(packages=[str(library)], source="")
+    write("shared/data.json", "changed")
+    assert ask(packages=[str(library)], source="") == {"missing": True}
