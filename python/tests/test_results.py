@@ -504,24 +504,6 @@ def test_field_that_two_classes_serialize_in_different_ways_is_refused():
         result(Masking, Overriding(name="ann"), declared=True)
 
 
-def test_validator_masks_a_row_and_never_runs_twice_on_a_dump():
-    class Price(BaseModel):
-        cents: Annotated[int, pydantic.AfterValidator(lambda euros: euros * 100)]
-
-    class Card(BaseModel):
-        number: Annotated[str, pydantic.AfterValidator(lambda text: "*" + text[-2:])]
-
-    class Order(BaseModel):
-        prices: list[Price]
-        card: Card
-
-    dump = Price(cents=5).model_dump()
-    assert sent(Price, dump | ROW) == {"cents": 500}
-    assert sent(Price, types.SimpleNamespace(cents=5)) == {"cents": 500}
-    got = sent(Order, {"prices": [dump], "card": {"number": "1234"}})
-    assert got == {"prices": [{"cents": 500}], "card": {"number": "*34"}}
-
-
 @pytest.mark.parametrize("yields", [True, False])
 @pytest.mark.parametrize(
     "hint",

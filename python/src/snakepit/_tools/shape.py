@@ -7,12 +7,12 @@ import inspect
 from dataclasses import dataclass, field, replace
 from inspect import Parameter
 from types import MethodType
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
-from snakepit._tools.hints import names
+from snakepit._tools.hints import fields, names
 from snakepit._tools.wrappercode import KeywordUse, runs_a_loop
 
 if TYPE_CHECKING:
@@ -102,7 +102,9 @@ def shape_of(
     validates = any("raw_function" in getattr(layer, "__dict__", ()) for layer in chain)
     return Shape(
         parameters=parameters,
-        hints=_resolved(name, written, chain[-1], owner, unresolved),
+        hints=_with_bound_result(
+            _resolved(name, written, chain[-1], owner, unresolved), owner, chain[-1]
+        ),
         doc=described.__doc__,
         module=getattr(described, "__module__", None) or __name__,
         is_async=_is_async(functions),
@@ -282,6 +284,29 @@ def _resolved(
             )
             raise DefinitionError(msg) from e
     return hints
+
+
+def _with_bound_result(hints: dict[str, Any], owner: type | None, innermost: Any) -> dict[str, Any]:
+    """Fills the type variables in the result of a tool that ``Users(Crud[User])`` inherits."""
+    defined_in = getattr(innermost, "__qualname__", "").rpartition(".")[0]
+    values: dict[Any, dict[Any, Any]] = {}  # by generic base
+    for kind in () if owner is None else owner.__mro__:
+        own = values.get(kind, {})
+        if own and kind.__qualname__ == defined_in and "return" in hints:
+            return hints | {"return": _filled(hints["return"], own)}
+        for base in vars(kind).get("__orig_bases__", ()):
+            variables = getattr(get_origin(base), "__parameters__", ())
+            given = [fields.substitute(arg, own) for arg in get_args(base)]
+            values.setdefault(get_origin(base), dict(zip(variables, given, strict=False)))
+    return hints
+
+
+def _filled(hint: Any, values: dict[Any, Any]) -> Any:
+    """Does what fields.substitute does, also for a generic model of pydantic, which is a class."""
+    open_in_model = getattr(hint, "__pydantic_generic_metadata__", {}).get("parameters")
+    if open_in_model:
+        return hint[tuple(values.get(variable, variable) for variable in open_in_model)]
+    return fields.substitute(hint, values)
 
 
 def _names_of(innermost: Any, owner: type | None) -> names.Names:

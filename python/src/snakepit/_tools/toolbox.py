@@ -6,7 +6,7 @@ import functools
 import json
 import logging
 import operator
-from collections.abc import Sequence
+from collections.abc import AsyncIterable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from types import UnionType
 from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
@@ -158,6 +158,18 @@ def _is_view(hint: Any) -> bool:
     return hint is memoryview
 
 
+def _item_of(hint: Any) -> Any:
+    """Gives the hint of the items of a list, or of what else a batch may return."""
+    hint = unaliased(hint)
+    origin, parts = get_origin(hint), [p for p in get_args(hint) if p is not type(None)]
+    if origin is Annotated or (origin in (Union, UnionType) and len(parts) == 1):
+        return _item_of(parts[0])
+    is_iterable = isinstance(origin, type) and issubclass(origin, Iterable | AsyncIterable)
+    return (
+        next(iter(get_args(hint)), Any) if is_iterable and not issubclass(origin, Mapping) else Any
+    )
+
+
 def _item(d: Definition, name: str, hint: Any) -> Any:
     if reading.is_context(hint):
         return hint
@@ -166,7 +178,7 @@ def _item(d: Definition, name: str, hint: Any) -> Any:
     if (get_origin(hint) or hint) not in (list, Sequence) and name != "return":
         msg = f"tool {d.name!r}: in a batch {name!r} is a list, with an item for each call"
         raise DefinitionError(msg)
-    item = get_args(hint)[0] if get_origin(hint) in (list, Sequence) else Any
+    item = _item_of(hint)
     results = [t for t in get_args(item) if not (isinstance(t, type) and issubclass(t, Exception))]
     if len(results) == len(get_args(item)):
         return item

@@ -15,9 +15,9 @@ from snakepit._tools.hints.coreschema import has_own_dump, with_result_names
 from snakepit._tools.hints.models import core_schema_of
 from snakepit._tools.results import held, sources
 from snakepit._tools.results.serializer import serializer_of
+from snakepit._tools.results.traits import MAX_CLASSES
 
-_MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
-_has_own_dump: Final = functools.lru_cache(maxsize=_MAX_CLASSES)(has_own_dump)
+_has_own_dump: Final = functools.lru_cache(maxsize=MAX_CLASSES)(has_own_dump)
 
 
 class Dumper:
@@ -70,11 +70,14 @@ class Dumper:
             undeclared |= set(value.model_extra or ())
         return {key: item for key, item in dumped.items() if key not in undeclared}
 
+    def _dump_as(self, hint: Any, value: Any) -> Any:
+        return _dumper_of(hint, aliases=self._aliases).dump(value)
+
     @functools.cached_property
     def _to_json(self) -> Any:
         schema = with_result_names(core_schema_of(self._hint), aliases=self._aliases)
         dump_model = functools.partial(by_own_class, aliases=self._aliases)
-        to_python = serializer_of(schema, dump_model).to_python
+        to_python = serializer_of(schema, dump_model, self._dump_as).to_python
         options: dict[str, Any] = {"mode": "json", "by_alias": True, "warnings": False}
         if "fallback" in inspect.signature(to_python).parameters:  # for values of a wrong type
             options["fallback"] = functools.partial(held.json_value, dump_model=dump_model)
@@ -87,7 +90,7 @@ def by_own_class(model: Any, *, aliases: bool) -> Any:
     return _dumper_of(kind, aliases=aliases).dump(model)
 
 
-@functools.lru_cache(maxsize=_MAX_CLASSES)
+@functools.lru_cache(maxsize=MAX_CLASSES)
 def _dumper_of(kind: Any, *, aliases: bool) -> Dumper:
     return Dumper(kind, aliases=aliases)
 

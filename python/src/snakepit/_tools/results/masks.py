@@ -8,21 +8,14 @@ from __future__ import annotations
 
 import copy
 import functools
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import has_own_dump
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, is_pydantics, serializers_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection
-
-_MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
-_SERIALIZERS: Final = ("PlainSerializer", "WrapSerializer")
-
-
-def is_pydantics(kind: type) -> bool:
-    """Reports whether a class is a model or a dataclass of pydantic."""
-    return hasattr(kind, "__pydantic_serializer__")
 
 
 def masked_fields(value: Any, given: dict[str, Any]) -> dict[str, Any]:
@@ -30,7 +23,7 @@ def masked_fields(value: Any, given: dict[str, Any]) -> dict[str, Any]:
     kind: Any = type(value)
     if not is_pydantics(kind):
         return given
-    special = given.keys() & _fields_of(kind) if has_own_dump(kind) else _special(kind, object)
+    special = given.keys() & fields_of(kind) if has_own_dump(kind) else _special(kind, object)
     if special.isdisjoint(given):
         return given
     shown = value.model_dump() if has_own_dump(kind) else _own_dump(value)
@@ -50,7 +43,7 @@ def masked_instance(value: Any, declared: Any) -> Any:
         return value
     shown = _picked(_own_dump(value), special)
     for name in shown:
-        if _serializers(declared, name):
+        if serializers_of(declared, name):
             msg = f"{kind.__name__} and {declared.__name__} serialize `{name}` in different ways"
             raise Misfit(msg)
     made = copy.copy(value)
@@ -70,35 +63,19 @@ def _picked(dumped: Any, names: Collection[str]) -> dict[str, Any]:
     return {n: dumped[n] for n in names if n in dumped} if isinstance(dumped, dict) else {}
 
 
-@functools.lru_cache(maxsize=_MAX_CLASSES)
+@functools.lru_cache(maxsize=MAX_CLASSES)
 def _special(kind: Any, declared: Any) -> frozenset[str]:
     """Gives the fields that a class excludes or serializes otherwise than the declared class.
 
     With object as the declared class, they are all that it excludes or has a serializer for.
     """
-    names = set(_fields_of(kind))
+    names = set(fields_of(kind))
     if declared is not object:
-        names &= _fields_of(declared).keys()
+        names &= fields_of(declared).keys()
     return frozenset(n for n in names if _treatment(kind, n) not in (_treatment(declared, n), []))
 
 
 def _treatment(kind: Any, name: str) -> list[Any]:
-    field = _fields_of(kind).get(name)
+    field = fields_of(kind).get(name)
     exclusions = [getattr(field, "exclude", None), getattr(field, "exclude_if", None)]
-    return [*filter(None, exclusions), *_serializers(kind, name)]
-
-
-def _serializers(kind: Any, name: str) -> list[Any]:
-    """Lists the author's functions that decide what is sent for a field."""
-    field = _fields_of(kind).get(name)
-    if field is None:
-        return []
-    decorators = kind.__pydantic_decorators__
-    of_field = (d for d in decorators.field_serializers.values() if {name, "*"} & {*d.info.fields})
-    found = [d.func for d in (*of_field, *decorators.model_serializers.values())]
-    found += [part.func for part in field.metadata if type(part).__name__ in _SERIALIZERS]
-    return [getattr(function, "__func__", function) for function in found]  # of a classmethod
-
-
-def _fields_of(kind: Any) -> dict[str, Any]:
-    return getattr(kind, "model_fields", None) or getattr(kind, "__pydantic_fields__", {})
+    return [*filter(None, exclusions), *serializers_of(kind, name)]

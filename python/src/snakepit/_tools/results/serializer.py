@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.coreschema import Core, children, with_children
-from snakepit._tools.results import containers, held, masks, sources
+from snakepit._tools.results import containers, dicts, held, masks, sources
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -41,14 +41,17 @@ _OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "cu
 _ANY: Final[Core] = {"type": "any"}
 
 
-def serializer_of(schema: Core, dump_model: Callable[[Any], Any]) -> Any:
+def serializer_of(
+    schema: Core, dump_model: Callable[[Any], Any], dump_as: Callable[[Any, Any], Any]
+) -> Any:
     """Makes a SchemaSerializer for JSON mode, which must run inside held.with_held.
 
     Args:
         schema: the core schema.
         dump_model: serializes a model that stands where the schema allows anything.
+        dump_as: serializes its second argument by the hint in its first.
     """
-    rewritten = _Rewriter(dump_model).rewrite(schema)
+    rewritten = _Rewriter(dump_model, dump_as).rewrite(schema)
     make = sys.modules["pydantic_core"].SchemaSerializer
     try:
         return make(rewritten, _CONFIG, _use_prebuilt=False)  # else each class's own one is reused
@@ -68,7 +71,10 @@ def _unexpected() -> Exception:
 
 
 class _Rewriter:
-    def __init__(self, dump_model: Callable[[Any], Any]) -> None:
+    def __init__(
+        self, dump_model: Callable[[Any], Any], dump_as: Callable[[Any, Any], Any]
+    ) -> None:
+        self._dump_as = dump_as
         self._json_value = functools.partial(held.json_value, dump_model=dump_model)
         self._anything = _through(self._json_value)
         self._definitions: dict[str, Core] = {}
@@ -82,8 +88,17 @@ class _Rewriter:
         if not kinds or any(o["type"] in _UNTYPED for o in options):
             return self._as_given(schema)
         others = [o for o in options if o["type"] not in (*_CLASSES, "none")]
-        fit = functools.partial(_fitted, kinds, others, tuple(filter(None, self._rivals)))
+        fit = functools.partial(
+            _fitted, kinds, others, tuple(filter(None, self._rivals)), self._stand_in
+        )
         return _through(fit, self._as_given(schema))
+
+    def _stand_in(self, value: Any, kinds: list[Any]) -> Any:
+        """Gives an instance for a value of another class, or else the finished JSON."""
+        if not isinstance(value, Mapping):
+            return sources.as_model(value, kinds)
+        made = dicts.fitted(value, kinds, self._dump_as)
+        return self._json_value(made) if type(made) is dict else made
 
     def _classes_in(self, schema: Core, seen: set[str]) -> Iterator[Any]:
         """Gives the outermost classes with fields inside a schema. A TypedDict counts as None."""
@@ -221,7 +236,13 @@ def _with_extras(schema: Core) -> Core:
     return {"extras_schema": _ANY} | schema | {"extra_behavior": "allow"}
 
 
-def _fitted(kinds: list[Any], others: list[Core], rivals: tuple[Any, ...], value: Any) -> Any:
+def _fitted(
+    kinds: list[Any],
+    others: list[Core],
+    rivals: tuple[Any, ...],
+    stand_in: Callable[[Any, list[Any]], Any],
+    value: Any,
+) -> Any:
     """Gives an instance of one of the classes, unless one of the other options is for the value.
 
     An instance of a rival is for another option of a union further out, as in list[A] | list[B].
@@ -238,7 +259,7 @@ def _fitted(kinds: list[Any], others: list[Core], rivals: tuple[Any, ...], value
         return value
     if any(_is_for(option, value) for option in others):
         return value
-    return sources.as_model(value, kinds)
+    return stand_in(value, kinds)
 
 
 def _is_for(option: Core, value: Any) -> bool:

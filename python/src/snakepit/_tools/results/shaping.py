@@ -98,6 +98,8 @@ class Shaping:
             return self._option(node, value)
         for inner in node.alternatives():  # of an alias, or of an Annotated hint
             return self.shape(inner, value)
+        if getattr(type(value), "__pydantic_root_model__", False):
+            value = value.root
         return value if sources.has_no_fields(value) else self._container(node, value)
 
     def _container(self, node: Node, value: Any) -> Any:
@@ -146,7 +148,8 @@ class Shaping:
 
     def _record(self, node: Declared, value: Any) -> dict[str, Any]:
         source = source_for(node, value)
-        source.refuse_without([f.name for f in node.fields if f.required], node.kind)
+        if not node.is_open or any(f.required for f in node.fields):
+            source.refuse_without({f.name: f.required for f in node.fields}, node.kind)
         shaped = dict(node.tag)
         if node.is_open and isinstance(value, Mapping):
             named = source.given.keys() | node.excluded

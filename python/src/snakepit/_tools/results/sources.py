@@ -13,9 +13,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.containers import listed
+from snakepit._tools.hints.models import misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
 from snakepit._tools.results import masks
+from snakepit._tools.results.traits import MAX_CLASSES, is_pydantics, traits_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
 
@@ -24,7 +26,6 @@ if TYPE_CHECKING:
 
 _WITHOUT_FIELDS: Final = (*EXACT, enum.Enum)
 _ABSENT: Final = object()
-_MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
 
 
 def has_no_fields(value: object) -> bool:
@@ -40,13 +41,18 @@ class Source:
     undeclared: int
     """How many other fields the value has. An object counts as having one."""
 
-    def refuse_without(self, required: Iterable[str], kind: type) -> None:
-        """Refuses a value that lacks a required field and has others: it's another thing.
+    def refuse_without(self, fields: Mapping[str, bool], kind: type) -> None:
+        """Refuses a value with other fields that lacks a required one, or has none of the names.
+
+        Args:
+            fields: whether each of the declared fields is required, by its name.
+            kind: the declared class.
 
         Raises:
             Misfit: it is such a value.
         """
-        missing = [name for name in required if name not in self.given]
+        needed = [name for name, required in fields.items() if required or not self.given]
+        missing = [name for name in needed if name not in self.given]
         if missing and self.undeclared:
             msg = f"Expected `{kind.__name__}`, got other fields and no `{missing[0]}`"
             raise Misfit(msg)
@@ -100,23 +106,35 @@ def _entries(value: Any) -> Mapping[Any, Any] | None:
         if callable(getattr(kind, name, None)):
             made = getattr(value, name)()
             return made if isinstance(made, Mapping) else None
+    if callable(getattr(kind, "keys", None)) and hasattr(kind, "__getitem__"):  # as sqlite3.Row
+        return dict(value)
     return None
 
 
 def as_model(value: Any, kinds: Collection[Any]) -> Any:
-    """Makes an instance of the first of pydantic's classes that takes a value's fields.
-
-    If none validates them, the fields are put into an instance unchecked.
+    """Makes an instance of one of pydantic's classes of a value's fields.
 
     Raises:
         Misfit: the value is another thing.
     """
+    made = first_valid(value, kinds)
+    return unchecked(value, kinds) if made is None else made
+
+
+def first_valid(value: Any, kinds: Collection[Any]) -> Any:
+    """Gives an instance of the first class that validates a value's fields, or None."""
     for kind in kinds:
-        with contextlib.suppress(sys.modules["pydantic"].ValidationError):
-            made = validated(value, kind)[0]
-            if not isinstance(value, Mapping) or _is_stable(made, value, kind):
-                return made
-            return _unchecked(value, kind)
+        with contextlib.suppress(sys.modules["pydantic"].ValidationError, Misfit):
+            return validated(value, kind)[0]
+    return None
+
+
+def unchecked(value: Any, kinds: Collection[Any]) -> Any:
+    """Puts the fields of a value that no class validates into an instance.
+
+    Raises:
+        Misfit: the value is another thing, or the classes have code that must not be skipped.
+    """
     refusal = got(" | ".join(kind.__name__ for kind in kinds), value)
     for kind in kinds:
         try:
@@ -124,24 +142,6 @@ def as_model(value: Any, kinds: Collection[Any]) -> Any:
         except Misfit as e:
             refusal = e if len(kinds) == 1 else refusal
     raise refusal
-
-
-def _is_stable(made: Any, given: Mapping[Any, Any], kind: Any) -> bool:
-    """Reports whether validation would have left a map as it is, had it come from model_dump.
-
-    A validator that masks a text or makes it lower case would. One that multiplies a number would
-    change a value that is right already, so its model is filled without validation.
-    """
-    if not given.keys() >= getattr(
-        made, "model_fields_set", set()
-    ):  # it has aliases, unlike a dump
-        return True
-    dump = functools.partial(_adapter_of(kind).dump_python, by_alias=False, warnings=False)
-    try:
-        once = dump(made)
-        return bool(once == given or once == dump(validated(once, kind)[0]))
-    except Exception:  # noqa: BLE001  its dump isn't valid input, or can't be compared, as an array
-        return True
 
 
 def validated(value: Any, kind: Any) -> tuple[Any, int]:
@@ -159,24 +159,28 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
     entries = _entries(value)
     data = source.given | dict(entries) if entries is not None else value
     # A dataclass reads no attributes, and a model's attributes have what the model hides.
-    if entries is None and (not hasattr(kind, "model_fields") or masks.is_pydantics(type(value))):
+    if entries is None and (not hasattr(kind, "model_fields") or is_pydantics(type(value))):
         data = source.given
-    return validator(data), source.undeclared
+    made = validator(data)
+    is_model = hasattr(kind, "model_fields")
+    if not (made.model_fields_set if is_model else source.given or traits_of(kind).has_code):
+        source.refuse_without(_fields(kind), kind)  # it would be all defaults
+    return made, source.undeclared
 
 
-@functools.lru_cache(maxsize=_MAX_CLASSES)
+@functools.lru_cache(maxsize=MAX_CLASSES)
 def _validator(kind: Any) -> Any:
     validate = _adapter_of(kind).validate_python
     options = {"from_attributes", "by_name"} & inspect.signature(validate).parameters.keys()
     return functools.partial(validate, **dict.fromkeys(options, True))
 
 
-@functools.lru_cache(maxsize=_MAX_CLASSES)
+@functools.lru_cache(maxsize=MAX_CLASSES)
 def _adapter_of(kind: Any) -> Any:
     return sys.modules["pydantic"].TypeAdapter(kind)
 
 
-@functools.lru_cache(maxsize=_MAX_CLASSES)
+@functools.lru_cache(maxsize=MAX_CLASSES)
 def _fields(kind: Any) -> dict[str, bool]:
     """Lists the fields of a model, a dataclass or a TypedDict, and whether each is required."""
     if hasattr(kind, "model_fields"):
@@ -192,7 +196,14 @@ def _unchecked(value: Any, kind: Any) -> Any:
         return kind.model_construct(value)
     fields = _fields(kind)
     source = source_of(value, fields)
-    source.refuse_without([name for name, required in fields.items() if required], kind)
+    source.refuse_without(fields, kind)
+    traits = traits_of(kind)
+    if traits.validated or any(f.validation_alias != f.alias for f in traits.fields.values()):
+        # A validator may mask a field, and an alias may take it from another key.
+        try:
+            validated(value, kind)
+        except sys.modules["pydantic"].ValidationError as e:
+            raise misfit_of(e, value) from None
     if hasattr(kind, "model_construct"):
         return kind.model_construct(**source.given)
     made = object.__new__(kind)

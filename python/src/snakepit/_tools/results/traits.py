@@ -1,0 +1,102 @@
+"""Where a class of pydantic has code of its author: validators, serializers, computed fields."""
+
+from __future__ import annotations
+
+import functools
+from typing import TYPE_CHECKING, Any, Final, get_args
+
+from snakepit._tools.hints.coreschema import Core, children
+from snakepit._tools.hints.models import core_schema_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
+_SERIALIZERS: Final = ("PlainSerializer", "WrapSerializer")
+_VALIDATORS: Final = ("BeforeValidator", "AfterValidator", "PlainValidator", "WrapValidator")
+
+
+def is_pydantics(kind: type) -> bool:
+    """Reports whether a class is a model or a dataclass of pydantic."""
+    return hasattr(kind, "__pydantic_serializer__")
+
+
+def fields_of(kind: Any) -> dict[str, Any]:
+    """Gives pydantic's FieldInfo by each field's name; none for a class that isn't pydantic's."""
+    return getattr(kind, "model_fields", None) or getattr(kind, "__pydantic_fields__", {})
+
+
+def serializers_of(kind: Any, name: str) -> list[Any]:
+    """Lists the author's functions that decide what is sent for a field."""
+    if name not in fields_of(kind):
+        return []
+    decorators = kind.__pydantic_decorators__
+    found = _for_field(decorators.field_serializers, name)
+    found += [d.func for d in decorators.model_serializers.values()]
+    found += [part.func for part in _parts_of(kind, name) if type(part).__name__ in _SERIALIZERS]
+    return [getattr(function, "__func__", function) for function in found]  # of a classmethod
+
+
+def _is_validated(kind: Any, name: str) -> bool:
+    decorators = kind.__pydantic_decorators__
+    if decorators.model_validators or decorators.root_validators:
+        return True
+    if _for_field(decorators.field_validators | decorators.validators, name):
+        return True
+    return any(type(part).__name__ in _VALIDATORS for part in _parts_of(kind, name))
+
+
+def _for_field(decorators: dict[str, Any], name: str) -> list[Any]:
+    return [d.func for d in decorators.values() if {name, "*"} & set(d.info.fields)]
+
+
+def _parts_of(kind: Any, name: str) -> Iterator[Any]:
+    """Gives everything inside a field's hint, such as the parts of each Annotated."""
+    field = fields_of(kind)[name]
+    left = [field.annotation, *field.metadata]
+    while left:
+        part = left.pop()
+        yield part
+        left += get_args(part)
+
+
+class Traits:
+    """What one class says of its own fields."""
+
+    def __init__(self, kind: Any) -> None:
+        self.has_code = _has_code(core_schema_of(kind))
+        """The class, or one inside it, may send another thing than it was given."""
+        self.fields = fields_of(kind)
+        self.validated = {name for name in self.fields if _is_validated(kind, name)}
+        self.serialized = {name for name in self.fields if serializers_of(kind, name)}
+        decorators = getattr(kind, "__pydantic_decorators__", None)
+        computed = getattr(decorators, "computed_fields", {})
+        self.computed = set(computed)
+        self.has_own_form = bool(getattr(decorators, "model_serializers", None))
+        aliases = {n: f.serialization_alias for n, f in self.fields.items() if not f.exclude}
+        aliases |= {name: field.info.alias for name, field in computed.items()}
+        self.sent = {alias: name for name, alias in aliases.items() if alias}
+        """The names of the fields, by the keys that a dump may have."""
+        self.sent |= {name: name for name in aliases}
+        taken = [f.validation_alias for f in self.fields.values()]
+        self.only_sent = {key for key in self.sent if key not in self.fields and key not in taken}
+        """The keys that only a dump has."""
+        self.unsent = {n for n, f in self.fields.items() if f.exclude and f.is_required()}
+        """The keys that only a dump lacks."""
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def traits_of(kind: Any) -> Traits:
+    """Gives the Traits of a class that pydantic knows."""
+    return Traits(kind)
+
+
+def _has_code(schema: Core) -> bool:
+    if schema["type"].startswith("function-") or schema["type"] == "computed-field":
+        return True
+    if schema.get("serialization_alias") or schema.get("serialization_exclude"):
+        return True
+    fields = schema["fields"].values() if schema["type"] == "model-fields" else ()
+    if fields and all(field["schema"]["type"] == "default" for field in fields):
+        return True  # it would make a record of defaults of any dict
+    return any(map(_has_code, children(schema)))
