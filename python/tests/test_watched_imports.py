@@ -50,6 +50,7 @@ def test_own_files_are_listed_also_if_they_are_broken_or_missing(tmp_path):
         "venv/site-packages/linked/__init__.py",
     }
     assert {"src/space/missing.py", "src/space/missing"} <= listed
+    assert "src/space/part/__init__.py" in listed  # it may become a package
     assert "imports.py" not in done.stdout
 
 

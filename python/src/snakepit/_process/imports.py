@@ -32,11 +32,19 @@ def report_to(folder: str) -> None:
     # wrapper around the import itself, this function is in no traceback of the module's errors.
     def list_and_stat(loader: SourceFileLoader, path: str) -> Mapping[str, Any]:
         listed.add(path)
+        listed.add(_other_form(Path(path)))
         return path_stats(loader, path)
 
     loader_class: Any = SourceFileLoader
     loader_class.path_stats = list_and_stat
     sys.meta_path.append(_MissingModules(listed))
+
+
+def _other_form(file: Path) -> str:
+    """Gives where a module's code is once it has become a package, or a package's as a module."""
+    if file.stem == "__init__":
+        return f"{file.parent}.py"
+    return str(file.with_suffix("") / "__init__.py")
 
 
 class ImportList:
