@@ -324,3 +324,14 @@ class Note:
 
 def test_a_dict_for_a_dataclass_gives_what_an_instance_gives():
     assert sent(Note, {"noteId": 1}) == sent(Note, Note(1)) == {"note_id": 1, "tags": []}
+
+
+def test_vars_of_a_dataclass_has_the_fields_that_were_left_at_their_defaults():
+    @dataclasses.dataclass(frozen=True)
+    class Options:
+        url: str
+        verify: bool = True
+        retries: int = 0
+
+    (got,) = received(list[Options], [{"url": "u", "retries": 2}])
+    assert list(vars(got).items()) == list(vars(Options("u", retries=2)).items())

@@ -10,6 +10,7 @@ import msgspec
 from snakepit import _values, errors
 from snakepit._tools.hints import (
     NOT_NATIVE,
+    ClassDefaults,
     Impossible,
     Misfit,
     Node,
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
 class Checker:
     """Checks values against one hint, and makes of them what the hint asks for."""
 
-    __slots__ = ("native", "node", "user_code")
+    __slots__ = ("_defaults", "_hint", "native", "node", "user_code")
 
     def __init__(self, node: Node) -> None:
         """Finds out whether msgspec can do the whole check by itself.
@@ -38,8 +39,10 @@ class Checker:
         """
         self.node = node
         native = node.native()
-        self.native = native if native is NOT_NATIVE or msgspec_knows(native) else NOT_NATIVE
-        """The hint for msgspec; NOT_NATIVE where it would let wrong values pass."""
+        self._hint = native if native is NOT_NATIVE or msgspec_knows(native) else NOT_NATIVE
+        self._defaults = ClassDefaults(node)
+        self.native = NOT_NATIVE if self._defaults.is_needed else self._hint
+        """The hint for msgspec; NOT_NATIVE where that alone wouldn't give the right value."""
         self.user_code = reaches_user_code(node)
         """A check may run code of the tool's author, so a value mustn't be checked twice."""
 
@@ -49,9 +52,17 @@ class Checker:
         Raises:
             InvalidArgumentsError: the value doesn't fit; the error has the path.
         """
-        if self.native is not NOT_NATIVE:
+        return self._completed(self._converted(value, path))
+
+    def _completed(self, made: Any) -> Any:
+        if self._defaults.is_needed:
+            self._defaults.complete(made)
+        return made
+
+    def _converted(self, value: object, path: str) -> Any:
+        if self._hint is not NOT_NATIVE:
             try:
-                return msgspec.convert(value, self.native, dec_hook=as_it_is)
+                return msgspec.convert(value, self._hint, dec_hook=as_it_is)
             except (msgspec.ValidationError, UnicodeEncodeError):
                 pass  # it may still be a form that only the nodes know, and their error says more
         try:
@@ -73,7 +84,7 @@ class Checker:
         try:
             for reading in readings(self.node, value, quoted):
                 try:
-                    return self.node.convert(reading, {})
+                    return self._completed(self.node.convert(reading, {}))
                 except Misfit as e:
                     failure = _refusal(e, path)
                     if not e.of_type:  # the text was understood, and the number may mean another

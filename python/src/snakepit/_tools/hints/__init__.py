@@ -5,6 +5,7 @@ the fastest. The nodes do the rest: constraints and classes that msgspec doesn't
 that values have in JSON.
 """
 
+from snakepit._tools.hints.classdefaults import ClassDefaults
 from snakepit._tools.hints.classes import Impossible
 from snakepit._tools.hints.declarations import MISSING, Declaration, declared
 from snakepit._tools.hints.docstrings import descriptions
@@ -26,6 +27,7 @@ from snakepit._tools.hints.unquoting import readings
 __all__ = [
     "MISSING",
     "NOT_NATIVE",
+    "ClassDefaults",
     "Declaration",
     "Definitions",
     "HintError",
