@@ -2,15 +2,21 @@
 
 import dataclasses
 import datetime as dt
+import enum
+import json
+import math
 import sqlite3
 import types
 from collections.abc import Iterable, Iterator
-from typing import Annotated, Generic, TypeVar
+from typing import Annotated, Generic, NamedTuple, TypedDict, TypeVar
 
+import pandas as pd
 import pytest
 from pydantic import AfterValidator, BaseModel, Field, PlainSerializer, RootModel, computed_field
 
+import test_results
 from snakepit import Adapter, errors, tool
+from snakepit._adapter import collect
 from snakepit.testing import Harness
 from test_results import ANN, ROW, UserInDB, UserOut, result
 
@@ -181,3 +187,64 @@ def test_inherited_tool_is_filtered_by_the_type_that_its_class_was_given():
     with Harness(Users, declared=True) as tools:
         assert tools.call("every") == [ANN]
         assert tools.call("page") == {"items": [ANN], "total": 0}
+
+
+def test_dump_of_another_class_is_still_masked():
+    class CardIn(BaseModel):
+        number: str
+
+        @computed_field
+        def brand(self) -> str:
+            return "visa" if self.number[0] == "4" else "other"
+
+    class CardOut(CardIn):
+        number: Annotated[str, PlainSerializer(lambda text: "*" + text[-2:])]
+
+    assert sent(CardOut, CardIn(number="4111").model_dump()) == {"number": "*11", "brand": "visa"}
+
+
+class Point(NamedTuple):
+    x: int
+    y: int
+
+
+class Line(TypedDict):
+    start: tuple[int, int]
+
+
+class Users(list[UserOut]): ...
+
+
+@pytest.mark.parametrize(
+    ("hint", "value", "want"),
+    [
+        (tuple[int, int], Point(1, 2), [1, 2]),
+        (dict[str, list[tuple[int, int]]] | None, {"a": [Point(1, 2)]}, {"a": [[1, 2]]}),
+        (Line, {"start": Point(1, 2)}, {"start": [1, 2]}),
+        (list[float], pd.Series([1.0, 2.0]), [1.0, 2.0]),
+        (list[Point], [[1, 2]], [{"x": 1, "y": 2}]),
+        (Users, Users([UserInDB(**ROW)]), [ANN]),
+    ],
+)
+def test_lists_and_records_have_the_shape_of_their_schema(hint, value, want):
+    assert test_results.sent(hint, value) == want
+
+
+def test_schema_is_json_whatever_its_defaults_and_examples_are():
+    class Level(enum.IntEnum):
+        LOW = 1
+
+    class Fit(BaseModel, json_schema_extra={"examples": [{"day": dt.date(2020, 1, 1)}]}):
+        loss: float = math.inf
+        counts: dict[Level, int] = {Level.LOW: 1}
+
+    @tool
+    def fit(start: Fit) -> Fit:
+        return start
+
+    signature = collect(fit).tools["fit"].signature
+    for text in (signature.input_schema, signature.output_schema):
+        assert '"Infinity"' in text
+        assert "2020-01-01" in text
+        json.loads(text, parse_constant=pytest.fail)
+    assert test_results.sent(Fit, Fit()) == {"loss": "Infinity", "counts": {"1": 1}}

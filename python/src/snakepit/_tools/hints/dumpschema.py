@@ -42,6 +42,11 @@ def _generator() -> Any:
         def complex_schema(self, _schema: Core) -> Schema:
             return dict(KINDS[complex].output or {})
 
+        def dict_schema(self, schema: Core) -> Schema:
+            """Says nothing of the keys: they are text, also where pydantic lists numbers."""
+            found: Schema = super().dict_schema(schema)
+            return {key: part for key, part in found.items() if key != "propertyNames"}
+
         def ser_schema(self, schema: Core) -> Schema | None:
             """Allows anything where the author's serializer has no return hint.
 

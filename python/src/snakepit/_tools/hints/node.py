@@ -153,7 +153,11 @@ class Definitions:
 
     def written(self, schema: Schema) -> str:
         """Writes a schema with its definitions; gives nothing if hosts would refuse its length."""
-        text = json.dumps(schema | {"$defs": self.schemas} if self.schemas else schema)
+        whole = schema | {"$defs": self.schemas} if self.schemas else schema
+        try:
+            text = json.dumps(whole, allow_nan=False)
+        except (ValueError, TypeError):  # a default or an example is an infinity or a date, say
+            text = JSON.encode(whole, strict=False).decode()
         return text if len(text) <= _MAX_SCHEMA else ""
 
 

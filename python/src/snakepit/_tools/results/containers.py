@@ -19,8 +19,16 @@ if TYPE_CHECKING:
     from snakepit._tools.hints.coreschema import Core
 
 
+def is_series(value: object) -> bool:
+    """Reports whether a value is a series of pandas or polars."""
+    kind = type(value)
+    return kind.__name__ == "Series" and kind.__module__.partition(".")[0] in ("pandas", "polars")
+
+
 def items_of(value: Any, expected: str) -> Iterable[Any]:
     """Gives the items of what travels as a list. expected names the hint in the error."""
+    if is_series(value):
+        return value.to_list()  # type: ignore[no-any-return]
     items = value if isinstance(value, KeysView | ValuesView | ItemsView) else listed(value)
     if items is None:
         raise got(expected, value)

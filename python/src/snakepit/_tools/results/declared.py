@@ -99,6 +99,13 @@ class ResultReader(Reader):
             return self.read(get_args(hint)[0]) if get_origin(hint) is Annotated else Anything()
 
     @override
+    def _other(self, hint: Any, kind: Any) -> Node:
+        """Reads ``class Users(list[User])`` as its base, whose items have declared fields."""
+        bases = getattr(kind, "__orig_bases__", ())
+        generic = [base for base in bases if get_origin(base) in (list, dict)]
+        return self.read(generic[0]) if generic else super()._other(hint, kind)
+
+    @override
     def _record(self, hint: Any) -> Node:
         kind: Any = get_origin(hint) or hint
         try:

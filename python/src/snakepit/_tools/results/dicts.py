@@ -39,7 +39,7 @@ def fitted(
     for kind in kinds:
         traits = traits_of(kind)
         if traits.has_code and _is_dump(value, kind, traits):
-            return {k: _as_it_is(v, traits.sent[k], traits, dump_as) for k, v in value.items()}
+            return _of_dump(value, kind, traits, dump_as)
     made = sources.first_valid(value, kinds)
     if made is None:
         return sources.unchecked(value, kinds)
@@ -47,7 +47,7 @@ def fitted(
     traits = traits_of(chosen)
     if not traits.has_code or traits.has_own_form or _is_root(chosen):
         return made
-    doubtful = _doubtful(value, made, traits)
+    _, doubtful = _changes(value, made, traits)
     _leave_parts_open(value, made, traits)
     if not doubtful:
         return made
@@ -84,21 +84,38 @@ def _is_serializers_work(error: dict[str, Any], traits: Traits) -> bool:
     return is_given and traits.sent.get(key) in traits.serialized
 
 
-def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
-    """Finds the fields that each run of the author's code changes, if the dict may be a dump."""
+def _of_dump(
+    value: Mapping[Any, Any], kind: Any, traits: Traits, dump_as: Callable[[Any, Any], Any]
+) -> dict[Any, Any]:
+    """Gives a dump as it is, but masked: it may be that of another class with the same fields."""
+    named = {traits.sent[key]: item for key, item in value.items()}
+    made = sources.first_valid(named, [kind])
+    if made is not None:
+        named |= _changes(named, made, traits)[0]
+    return {k: _as_it_is(named[traits.sent[k]], traits.sent[k], traits, dump_as) for k in value}
+
+
+def _changes(
+    value: Mapping[Any, Any], made: Any, traits: Traits
+) -> tuple[dict[str, Any], set[str]]:
+    """Finds the fields that the author's code changes, if the dict may be a dump.
+
+    It gives the new values of those that a second run leaves alone, and the names of the others.
+    """
     coded = (traits.validated | traits.serialized) & value.keys()
     if not coded or not value.keys() <= traits.sent.keys():
-        return set()
+        return {}, set()
     dump = functools.partial(type(made).__pydantic_serializer__.to_python, **_BY_NAME)
     try:
         once = dump(made, include=coded)
         changed = {name for name in once if name in coded and once[name] != value[name]}
         if not changed:
-            return set()
+            return {}, set()
         twice = dump(sources.validated({**value, **once}, type(made))[0], include=changed)
-        return {name for name in changed if twice[name] != once[name]}
+        doubtful = {name for name in changed if twice[name] != once[name]}
     except Exception:  # noqa: BLE001  a dump wouldn't be valid, or can't be compared, as an array
-        return set()
+        return {}, set()
+    return {name: once[name] for name in changed - doubtful}, doubtful
 
 
 def _leave_parts_open(value: Mapping[Any, Any], made: Any, traits: Traits) -> None:

@@ -32,7 +32,10 @@ def source_for(node: Declared, value: Any) -> sources.Source:
     if node.holds(value):
         given = {n: getattr(value, n) for n in names if hasattr(value, n)}
         return sources.Source(masks.masked_fields(value, given), 0)
-    if issubclass(node.kind, tuple) and type(value) is tuple and len(value) == len(names):
+    is_row = type(value) is tuple or (
+        type(value) is list and all(map(sources.has_no_fields, value))
+    )
+    if issubclass(node.kind, tuple) and is_row and len(value) == len(names):
         return sources.Source(dict(zip(names, value, strict=True)), 0)
     renamed = {node.key_of(f, aliases=True): f.name for f in node.fields}
     renamed = {alias: name for alias, name in renamed.items() if alias not in names}

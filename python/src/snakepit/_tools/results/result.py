@@ -113,7 +113,7 @@ class Result:
         plan = self._plans.get(aliases)
         if plan is None:
             plan = self._plans[aliases] = Plan(self._node, aliases=aliases)
-        if not plan.declaring:
+        if not plan.declaring and not plan.lists.holding:
             return value
         return Shaping(plan, strict=strict).shape(self._node, value)
 

@@ -20,6 +20,7 @@ from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
+from snakepit._tools.results.lists import Lists
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -35,6 +36,7 @@ class Plan:
         self.aliases = aliases
         self.declaring = {id(n) for n in _inside(root) if any(map(_declares, _inside(n)))}
         """The nodes, by id, that have declared fields or a serializer at some depth."""
+        self.lists = Lists(root)
         self.flat = {
             id(n): {f.key for f in n.fields}
             for n in _inside(root)
@@ -88,9 +90,11 @@ class Shaping:
             Misfit: the value is another thing than the hint says, or a serializer has failed.
         """
         if id(node) not in self._plan.declaring:
-            return value
-        if type(value) is dict and value.keys() == self._plan.flat.get(id(node)):
-            return value
+            return self._plan.lists.as_hinted(node, value)
+        if isinstance(node, Declared) and type(value) is dict:
+            flat = self._flat(node, value)
+            if flat is not None:
+                return flat
         dumper = self._plan.dumpers.get(id(node))
         if dumper is not None:
             return dumper.dump(value)
@@ -101,6 +105,15 @@ class Shaping:
         if getattr(type(value), "__pydantic_root_model__", False):
             value = value.root
         return value if sources.has_no_fields(value) else self._container(node, value)
+
+    def _flat(self, node: Declared, value: dict[Any, Any]) -> dict[Any, Any] | None:
+        """Takes the short way for a dict with just the declared keys; None for any other."""
+        if value.keys() != self._plan.flat.get(id(node)):
+            return None
+        lists = self._plan.lists
+        if id(node) not in lists.holding:
+            return value
+        return value | {f.key: lists.as_hinted(f.node, value[f.key]) for f in node.fields}
 
     def _container(self, node: Node, value: Any) -> Any:
         if id(value) in self._open:
