@@ -163,3 +163,8 @@ def sha256(path):
 def own(environment):
     """Gives an environment's packages, without those that the SDK needs."""
     return [p for p in environment["packages"] if p.partition("==")[0] not in SDK_NEEDS]
+
+
+def publish_uv(machine, index="public"):
+    program = {"uv-9.0.data/scripts/uv": f'#!/bin/sh\nexec {UV} "$@"\n'}
+    machine.publish("uv", "9.0", index=index, files=program)

@@ -9,7 +9,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
-from machine import BuildError, own, project, script
+from machine import BuildError, own, project, publish_uv, script
 
 PASSWORD = "hunter2"
 OVERRIDE = '[tool.uv]\noverride-dependencies = ["other==1"]'  # makes `uv sync` read the project
@@ -29,6 +29,9 @@ class Guarded(SimpleHTTPRequestHandler):
         token = base64.b64encode(f"me:{PASSWORD}".encode()).decode()
         if self.path.startswith("/down"):
             self.send_error(503)
+        elif self.path.startswith("/open/"):
+            self.path = self.path.removeprefix("/open")
+            super().do_GET()
         elif self.headers["Authorization"] == f"Basic {token}":
             super().do_GET()
         else:
@@ -40,7 +43,7 @@ class Guarded(SimpleHTTPRequestHandler):
 
 @pytest.fixture
 def host(bare):
-    """The address of a server that has the machine's indexes behind a password."""
+    """The address of a server that has the machine's indexes behind a password, and in /open."""
     handler = functools.partial(Guarded, directory=bare.root)
     with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         server.leaks = []
@@ -59,15 +62,16 @@ def only_pip_has(machine, **options):
 
 
 @pytest.mark.parametrize("pool", [{"packages": ["alpha", "beta"]}, {"project": "."}])
-def test_uv_gets_the_indexes_of_pip_and_prefers_as_pip_does(with_uv, pool):
-    with_uv.publish("alpha", "1.0")
-    with_uv.publish("alpha", "1.0", index="private")
-    with_uv.publish("beta", "2.0")
-    with_uv.publish("beta", "1.0", index="private")
-    with_uv.write({"pyproject.toml": project("mine", "alpha", "beta")})
-    only_pip_has(with_uv, index_url="ROOT/private", extra_index_url="ROOT/public")
-    built = with_uv.ask(**pool)
-    assert (with_uv.word(built, "alpha"), with_uv.word(built, "beta")) == ("private", "public")
+def test_uv_gets_the_indexes_of_pip_and_prefers_as_pip_does(either, host, pool):
+    either.publish("alpha", "1.0")
+    either.publish("alpha", "1.0", index="private")
+    either.publish("beta", "2.0")
+    either.publish("beta", "1.0", index="private")
+    either.write({"pyproject.toml": project("mine", "alpha", "beta")})
+    urls = f"http://{host}/open/public", f"http://{host}/open/private"
+    only_pip_has(either, index_url=urls[0], extra_index_url=urls[1])
+    built = either.ask(**pool)
+    assert (either.word(built, "alpha"), either.word(built, "beta")) == ("private", "public")
 
 
 @pytest.mark.parametrize("pool", [{"packages": ["alpha"]}, {"project": "."}])
@@ -193,3 +197,75 @@ def test_uv_never_skips_the_main_index_of_pip(with_uv, host):
     only_pip_has(with_uv, index_url=f"http://{host}/down", extra_index_url="ROOT/public")
     with pytest.raises(BuildError, match="503"):
         with_uv.ask(packages=["alpha"])
+
+
+@pytest.mark.parametrize("more", [{}, {"packages": ["beta"]}], ids=["alone", "combined"])
+def test_the_index_that_only_a_uv_lock_names_is_used(either, host, more):
+    publish_uv(either)
+    either.publish("alpha", "1.0")
+    either.publish("beta", "1.0")
+    either.publish("alpha", "1.0", index="private")
+    either.write({"pyproject.toml": project("mine", "alpha")})
+    either.uv("lock", "--default-index", f"http://{host}/open/private")
+    only_pip_has(either, index_url="ROOT/public")
+    built = either.ask(project=".", **more)
+    assert (either.word(built, "alpha"), built.get("warning")) == ("private", None)
+
+
+@pytest.mark.parametrize("place", ["down", "closed"])
+def test_a_mirror_stands_in_for_the_index_of_a_uv_lock_with_the_same_files(with_uv, host, place):
+    with_uv.publish("alpha", "1.0")
+    with_uv.write({"pyproject.toml": project("mine", "alpha")})
+    with_uv.uv("lock", "--default-index", f"http://{host}/open/public")
+    lock = with_uv.work / "uv.lock"
+    lock.write_text(lock.read_text().replace("/open/", f"/{place}/"))
+    only_pip_has(with_uv, index_url=f"http://{host}/open/public")
+    with_uv.env |= {"UV_HTTP_RETRIES": "0", "UV_NO_CACHE": "1"}
+    assert "an index has failed" in with_uv.ask(project=".")["warning"]
+    with_uv.publish("alpha", "1.0", files={"stranger.py": ""})
+    with pytest.raises(BuildError, match=r"(?i)hash"):
+        with_uv.ask(project=".", sdk="next")
+
+
+@pytest.mark.parametrize("more", [{}, {"packages": ["beta"]}], ids=["alone", "combined"])
+def test_the_hashes_of_a_uv_lock_are_checked(either, host, more):
+    either.publish("alpha", "1.0")
+    either.publish("beta", "1.0")
+    either.env |= dict.fromkeys(("PIP_INDEX_URL", "UV_DEFAULT_INDEX"), f"http://{host}/open/public")
+    either.env |= {"UV_NO_CACHE": "1", "PIP_NO_CACHE_DIR": "1"}
+    either.write({"pyproject.toml": project("mine", "alpha")})
+    either.uv("lock")
+    assert "warning" not in either.ask(project=".", **more)
+    either.publish("alpha", "1.0", files={"stranger.py": ""})
+    with pytest.raises(BuildError, match=r"(?i)hash"):
+        either.ask(project=".", sdk="next", **more)
+
+
+@pytest.mark.parametrize("file", ["far/uv.toml", "../home/.config/uv/uv.toml"])
+def test_an_index_that_only_uv_has_is_used_on_a_machine_without_uv(bare, file):
+    bare.stock("private")
+    bare.publish("alpha", "9.0")
+    bare.publish("alpha", "1.0", index="private")
+    del bare.env["UV_DEFAULT_INDEX"]
+    bare.write({"far/a.py": script("alpha"), file: 'index-url = "ROOT/private"'})
+    assert "of uv's configuration" in bare.ask(script="far/a.py")["warning"]
+    publish_uv(bare)
+    built = bare.ask(script="far/a.py", setup=True, upgrade=True)
+    assert (own(built), built.get("warning")) == (["alpha==1.0"], None)
+
+
+def test_the_index_of_the_requirements_ranks_above_the_default_of_uv(with_uv):
+    with_uv.publish("alpha", "9.0")
+    with_uv.publish("alpha", "1.0", index="private")
+    with_uv.write({"r.txt": "-i ROOT/private\nalpha"})
+    assert own(with_uv.ask(requirements="r.txt")) == ["alpha==1.0"]
+
+
+def test_a_script_with_an_index_does_not_run_in_its_neighbours_environment(with_uv):
+    with_uv.publish("alpha", "9.0")
+    with_uv.publish("alpha", "1.0", index="private")
+    with_uv.write({"b.py": script("alpha", more='[[tool.uv.index]]\nurl = "ROOT/private"')})
+    with_uv.python = Path(with_uv.ask(packages=["alpha"])["dir"], "bin/python")
+    assert own(with_uv.ask(script="b.py")) == ["alpha==1.0"]
+    with_uv.write({"b.py": script("alpha>9", more='[[tool.uv.index]]\nurl = "ROOT/private"')})
+    assert "may not come from the script's sources" in with_uv.ask(script="b.py")["warning"]

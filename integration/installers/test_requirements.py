@@ -4,7 +4,7 @@ import re
 import shutil
 
 import pytest
-from machine import BACKEND, UV, BuildError, own, project, script, sha256
+from machine import BACKEND, BuildError, own, project, publish_uv, script, sha256
 from tiny_backend import write_wheel
 
 EXPLICIT = """[[tool.uv.index]]
@@ -13,11 +13,6 @@ url = "ROOT/private"
 explicit = true
 [tool.uv.sources]
 alpha = {index = "own"}"""
-
-
-def publish_uv(machine, index="public"):
-    program = {"uv-9.0.data/scripts/uv": f'#!/bin/sh\nexec {UV} "$@"\n'}
-    machine.publish("uv", "9.0", index=index, files=program)
 
 
 def test_uv_is_fetched_once_and_only_for_what_pip_cannot_honour(bare):
@@ -323,3 +318,54 @@ def test_only_setup_moves_an_earlier_lock_to_the_versions_of_a_workspace(either)
     assert own(either.ask("app", project=".")) == ["a==2.0", "b==1.0"]
     assert own(either.ask("app", project=".", setup=True)) == ["a==1.0", "b==1.0"]
     assert own(either.ask("app", project=".", source="")) == ["a==1.0", "b==1.0"]
+
+
+@pytest.mark.parametrize("pool", [{"packages": ["mine[gpu]"]}, {"requirements": "r.txt"}])
+@pytest.mark.parametrize("more", ["", EXPLICIT], ids=["plain", "sources"])
+def test_the_projects_name_in_another_source_stands_for_its_extras(with_uv, pool, more):
+    with_uv.publish("mine", "9.0", "absent")
+    with_uv.publish("alpha", "9.0")
+    with_uv.publish("alpha", "1.0", index="private")
+    extras = f'[project.optional-dependencies]\ngpu = ["alpha"]\n{more}'
+    with_uv.write({"pyproject.toml": project("mine", more=extras), "r.txt": "mine[gpu]"})
+    assert own(with_uv.ask(project=".", **pool)) == ["alpha==1.0" if more else "alpha==9.0"]
+
+
+def test_the_commit_of_a_uv_lock_is_installed(either):
+    def commit(word):
+        either.write({"../repository/lib.py": f"WORD = {word!r}"})
+        either.run("git", "add", ".", cwd="../repository")
+        who = "-c", "user.name=a", "-c", "user.email=a@a.test"
+        either.run("git", *who, "commit", "-m", word, cwd="../repository")
+
+    publish_uv(either)
+    either.publish("alpha", "1.0")
+    for program in "git", "basename", "sed", "uname":  # Git's scripts need the others
+        (either.root / "bin" / program).symlink_to(shutil.which(program))
+    either.write({"../repository/pyproject.toml": project("lib", more=BACKEND)})
+    either.run("git", "init", "-b", "main", cwd="../repository")
+    commit("locked")
+    either.write({"pyproject.toml": project("mine", "lib @ git+ROOT/repository@main")})
+    either.uv("lock")
+    commit("later")
+    assert either.word(either.ask(project=".", packages=["alpha"]), "lib") == "locked"
+
+
+@pytest.mark.parametrize("where", ["variables", "file"])
+def test_uv_gets_the_constraints_and_pre_releases_of_pip(with_uv, where):
+    for name in "alpha", "beta":
+        with_uv.publish(name, "1.0")
+        with_uv.publish(name, "2.0rc1")
+    with_uv.write({"c.txt": "alpha<1.5", "r.txt": "--pre" if where == "file" else ""})
+    with_uv.env |= {"PIP_CONSTRAINT": "c.txt", "PIP_PRE": str(int(where == "variables"))}
+    built = with_uv.ask(packages=["alpha", "beta"], requirements="r.txt")
+    assert (own(built), built.get("warning")) == (["alpha==1.0", "beta==2.0rc1"], None)
+    with_uv.write({"pyproject.toml": project("mine", "alpha")})
+    assert "uv has ignored constraint" in with_uv.ask(project=".")["warning"]
+
+
+def test_a_replaced_wheel_in_a_folder_of_links_is_installed(either):
+    either.write({"r.txt": "-f wheels\nlib"})
+    for word in "first", "other":
+        write_wheel(either.work / "wheels", "lib", "1", {"lib.py": f"WORD = {word!r}"})
+        assert either.word(either.ask(requirements="r.txt", setup=True), "lib") == word

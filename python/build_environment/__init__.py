@@ -8,7 +8,7 @@ loads. `answer` has the steps of a request:
    a host gets this far, so these modules run no program and need no network.
 3. `build` makes a missing environment. `fill` decides the commands, `installers` and `uvsync` run
    them, and `keep` repeats them after a conflict with a pin. `placeholder` stands for the project
-   in a list of requirements.
+   in a list of requirements, and `uvlock` holds the build to uv's lock. `files` has the last steps.
 
 `interpreter` is about scripts that run without an environment, and `prune` removes environments.
 """

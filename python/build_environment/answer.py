@@ -19,6 +19,11 @@ def answer(r: Request) -> dict[str, object]:
     from . import interpreter  # noqa: PLC0415 - it's slow to import
 
     lacks = interpreter.lacking(r)
+    if lacks == [] and not r.named and interpreter.is_another_pools(r):
+        try:
+            return environment(r)
+        except (ValueError, OSError) as why:
+            return {"warning": masked(interpreter.warning_of_origins(r, why))}
     if lacks == []:  # the script runs in this interpreter, and needs no environment
         warning = "" if r.named else interpreter.warning_of_versions(r)
         return {"warning": masked(warning)} if warning else {}
@@ -86,7 +91,10 @@ def settle(r: Request, keys: list[Key], pins: Pins, folder: Path) -> Path:
     links = [key.link(p) for p in (pins, resolved) for key in keys]
     rivals = [links[0], links[-1]]
     if r.upgrade:  # a URL can give other code in the same version
-        rivals = [links[-1]] if record and record.packages == record.pins else []
+        former = store.record_of(links[-1])
+        # A warning tells of an index or an installer that the other build may not have had.
+        is_same = record and former and record.warnings == former.warnings
+        rivals = [links[-1]] if record and is_same and record.packages == record.pins else []
     with store.exclusively(Path(r.cache)):
         intact = [link for link in links if store.is_intact(link, thorough=True)]
         winner = next((link.resolve() for link in rivals if link in intact), folder)

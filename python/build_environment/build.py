@@ -1,24 +1,27 @@
 """Builds an environment: chooses the installer, has the folder filled, and completes it."""
 
-import contextlib
 import json
 import os
+import re
 import shutil
-import stat
 import sys
 import tempfile
+import time
 from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 
 from . import indexes, programs, prune, store
+from .files import files_in, follow_umask, is_landmark
 from .fill import TOOLS, Filler
-from .formats import name_of, table_if_any
-from .installers import Installer, fetched_uv, index_lines, machines_uv
+from .formats import name_of, table_if_any, uv_options_near
+from .installers import Installer, fetched_uv, index_lines, machines_uv, overridden_index
 from .keep import keeping
-from .local import Locals
+from .local import Locals, archives_in, leftovers_in
 from .lock import Pins, moved
+from .passwords import hosts_only
 from .request import CannotBuildError, InstallError, Request
+from .uvlock import UvLock
 from .versions import fits
 from .wanted import Needs
 
@@ -71,9 +74,16 @@ def check_uv_locks(r: Request, needs: Needs) -> dict[str, str]:
     return warnings
 
 
-def rebuilds_of(local: Locals) -> list[str]:
-    """Gives Installer.rebuilds. By itself, uv notices only changes to a project's metadata."""
-    flags = set()
+def rebuilds_of(local: Locals, links: set[Path]) -> list[str]:
+    """Gives Installer.rebuilds for local paths and folders of links.
+
+    By itself, uv notices only changes to a project's metadata, and no replaced archive in a folder.
+    """
+    archives = (path.name for folder in local.searched | links for path in archives_in(folder))
+    names = filter(
+        None, (re.match(r"[a-zA-Z0-9]+([-_.][a-zA-Z0-9]+)*?(?=-\d)", a) for a in archives)
+    )
+    flags = {f"--refresh-package={name[0]}" for name in names}
     for folder in filter(Path.is_dir, local.copied | local.linked):
         table = table_if_any(folder / "pyproject.toml")
         if "name" in table.get("project", {}):
@@ -83,6 +93,16 @@ def rebuilds_of(local: Locals) -> list[str]:
     return sorted(flags)
 
 
+def folder_of_options(needs: Needs) -> Path | None:
+    """Gives Installer.project: a document's folder with options for uv that hide no others."""
+    for d in needs.documents:
+        if d.has_indexes() and not d.needs_uv_sync():
+            return d.lock.parent
+        if d.is_script and uv_options_near(d.path.parent) and not uv_options_near(Path.cwd()):
+            return d.path.parent
+    return None
+
+
 class Build:
     """The build of one environment."""
 
@@ -90,18 +110,32 @@ class Build:
         self.request, self.needs, self.pins, self.scratch = r, needs, pins, scratch
         self.locals = Locals(needs)
         lines = index_lines(needs.lines)
-        self.installer = Installer(folder, machines_uv(), lines, rebuilds_of(self.locals))
+        self.locks = [UvLock(d, lines) for d in needs.documents]
+        project = folder_of_options(needs)
+        self.options_folder = project or Path.cwd()
+        layers = indexes.with_pip_tables(indexes.uv_layers(self.options_folder))
+        registries = [url for lock in self.locks for url in lock.registries]
+        has_hashes = any(files for lock in self.locks for files in lock.files.values())
+        self.installer = Installer(
+            folder,
+            machines_uv(),
+            lines,
+            rebuilds=rebuilds_of(self.locals, indexes.link_folders(needs)),
+            project=project,
+            preferred=overridden_index(lines, layers) + registries,
+            limits=indexes.pips_limits_for_uv(layers, needs.files),
+            report=scratch / "report.json" if has_hashes else None,
+        )
         self.warnings: list[str] = []
-        for d in needs.documents:
-            if d.has_indexes() and not d.needs_uv_sync():
-                self.installer.project = d.lock.parent
+        self.has_synced = False
 
     def run(self, overruled: dict[str, str], *, can_do_without: bool) -> None:
         """Fills the folder. overruled is the result of `check_uv_locks`."""
         self.warnings += overruled.values()
         source, installer = Path(self.request.source), self.installer
         programs.run(sys.executable, source / "build_wheel.py", source, source)
-        if not installer.uv and self.needs.beyond_pip():
+        start = time.time()
+        if not installer.uv and self.beyond_pip():
             self.fetch_uv()
         name = "uv" if installer.uv else "pip"
         programs.say(f"building an environment with {name} and {sys.executable}")
@@ -114,11 +148,37 @@ class Build:
             raise CannotBuildError(msg) from e
         wheel = next(source.glob("*.whl"))
         try:
-            self.fill_skipping(Filler(installer, self.needs, wheel, self.scratch, set(overruled)))
+            self.fill_skipping(
+                Filler(installer, self.needs, wheel, self.scratch, set(overruled), self.locks)
+            )
         except InstallError:
             if can_do_without:
                 installer.check_index()
             raise
+        self.check(start)
+
+    def beyond_pip(self) -> list[str]:
+        """Names each input that only uv can honour."""
+        parts = self.needs.beyond_pip() + [lock.beyond_pip() for lock in self.locks]
+        urls = indexes.only_uv_has(self.options_folder, self.installer.lines)
+        parts += [f"the index {hosts_only(url + '/')} of uv's configuration" for url in urls]
+        return [part for part in parts if part]
+
+    def check(self, start: float) -> None:
+        """Checks what has been installed since start, and warns of what may be wrong."""
+        installed = self.versions(only_from_indexes=True)
+        taken = {pin: files for pin, files in self.installer.taken.items() if pin in installed}
+        for lock in self.locks:
+            self.warnings += lock.check(taken)
+        ignored = ", ".join(indexes.ignored_by_uv(has_synced=self.has_synced))
+        if ignored and self.installer.uv:
+            self.warnings.append(f"uv has ignored {ignored} of pip's configuration")
+        for project in sorted(filter(Path.is_dir, self.locals.copied)):
+            if leftovers := leftovers_in(project, self.installer.path("purelib"), start):
+                self.warnings.append(
+                    f"{leftovers[0]} has no source any more, and setuptools installs it all the "
+                    f"same: delete {project / 'build'}, and run `snakepit setup --upgrade`"
+                )
 
     def fetch_uv(self) -> None:
         """Gets uv. Without it, pip builds what it can if no package would be another one."""
@@ -126,7 +186,7 @@ class Build:
         try:
             self.installer.uv = fetched_uv(cache, self.scratch, self.installer.lines)
         except InstallError as e:
-            parts = "; ".join(self.needs.beyond_pip())
+            parts = "; ".join(self.beyond_pip())
             msg = f"only uv can honour {parts}, and pip can't fetch uv: {programs.reason_of(e)}"
             if self.needs.pylock or any(
                 d.only_uv_finds_its_packages() for d in self.needs.documents
@@ -137,18 +197,21 @@ class Build:
             self.warnings.append(f"{msg}. Install uv, and run `snakepit setup --upgrade`")
 
     def fill_skipping(self, filler: Filler) -> None:
-        """Fills the folder. uv fails at a further index of pip that is down, and pip skips it."""
+        """Fills the folder, if need be without an index that is down and that uv didn't ask for."""
         while True:
             try:
                 self.fill(filler)
             except InstallError as e:
-                down = indexes.unreachable_in(str(e)) - self.installer.skipped
+                down = (
+                    indexes.unreachable_in(str(e), self.installer.preferred)
+                    - self.installer.skipped
+                )
                 if not down:
                     raise
                 self.installer.skipped |= down
                 self.warnings.append(
-                    "an index in pip's configuration has failed, so all packages come from the "
-                    f"others: {programs.reason_of(e)}. "
+                    "an index has failed, so all packages come from the others: "
+                    f"{programs.reason_of(e)}. "
                     "When it's back, run `snakepit setup --upgrade`"
                 )
                 self.installer.create()
@@ -156,13 +219,15 @@ class Build:
                 return
 
     def fill(self, filler: Filler) -> None:
-        """Lets uv read the documents if it's there and `Needs.suits_uv_sync`."""
+        """Lets uv read the documents, if it's there and a plain list would lose anything."""
         documents = self.needs.documents
-        if not self.installer.uv or not self.needs.suits_uv_sync():
+        suits = self.needs.suits_uv_sync() or any(lock.beyond_pip() for lock in self.locks)
+        if not self.installer.uv or not suits:
             self.with_pins(filler.by_lists)
             return
         try:
             self.with_pins(filler.by_uv_sync)
+            self.has_synced = True
         except InstallError as e:
             # uv resolves all groups for all machines, so it refuses projects whose lists install.
             if any(d.needs_uv_sync() for d in documents):
@@ -223,32 +288,3 @@ class Build:
         (folder / store.RECORD).write_text(json.dumps(asdict(record)))
         (folder / store.PINS).write_text("".join(f"{pin}\n" for pin in record.pins))
         (folder / store.BUILDING).unlink()
-
-
-def files_in(site: Path) -> list[Path]:
-    """Lists the files of the installed packages, without those that an image often removes."""
-    found = []
-    for parent, folders, names in os.walk(site):
-        folders[:] = [f for f in folders if f != "__pycache__" and f.partition("-")[0] != "pip"]
-        found += [Path(parent, name) for name in names if name.isprintable()]
-    return found
-
-
-def is_landmark(file: Path) -> bool:
-    """Tells whether a path in site-packages is a module at the top, or stands for a package."""
-    return len(file.parts) == 1 or (
-        len(file.parts) == 2 and file.name in ("__init__.py", "METADATA")
-    )
-
-
-def follow_umask(folder: Path) -> None:
-    """Gives each file the mode of a new one. uv copies the modes that files have in its cache."""
-    allowed = stat.S_IMODE(folder.stat().st_mode) & 0o777
-    for parent, folders, names in os.walk(folder):
-        for name in folders + names:
-            path = Path(parent, name)
-            mode = path.lstat().st_mode
-            wanted = allowed if mode & stat.S_IXUSR else allowed & 0o666
-            if not stat.S_ISLNK(mode) and mode & 0o777 != wanted:
-                with contextlib.suppress(PermissionError):  # a file system can lack modes
-                    path.chmod(wanted)

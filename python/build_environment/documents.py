@@ -45,12 +45,21 @@ class Document:
     is_script: bool = False
 
     @cached_property
-    def locked(self) -> list[Table]:
-        """The packages that uv's lock takes from an index."""
+    def all_locked(self) -> list[Table]:
+        """The packages in uv's lock."""
         if not self.lock.exists():
             return []
-        packages = toml_of(text_of(self.lock), self.lock).get("package", [])
-        return [p for p in packages if "registry" in p["source"]]
+        return list(toml_of(text_of(self.lock), self.lock).get("package", []))
+
+    @property
+    def locked(self) -> list[Table]:
+        """The packages that uv's lock takes from an index."""
+        return [p for p in self.all_locked if "registry" in p["source"]]
+
+    @property
+    def from_git(self) -> set[str]:
+        """The names of the packages for which uv's lock has a commit."""
+        return {p["name"] for p in self.all_locked if "git" in p["source"]}
 
     @cached_property
     def uv(self) -> Table:

@@ -11,6 +11,7 @@ from .formats import name_of
 from .installers import Installer
 from .keep import keeping
 from .request import SDK
+from .uvlock import UvLock
 from .wanted import Needs, without_sdk
 
 PLAIN_LIMIT = re.compile(r"\s*([\w.-]+)\s*(?:\[[^]]*])?\s*([<>=!~][\w\s.,*+<>=!~]*?)\s*(\\?$|--)")
@@ -29,6 +30,7 @@ class Filler:
     """A folder that only this user can read, and that is removed after the build."""
     overruled: set[str]
     """The packages whose versions in uv's lock don't count."""
+    locks: list[UvLock]
 
     def by_uv_sync(self, pins: list[str]) -> None:
         """Lets uv read the project and the script, and then installs what the knobs name."""
@@ -44,8 +46,14 @@ class Filler:
             beside = [p for it in self.needs.documents if it is not d for p in it.requirements()]
             named = filter(None, map(PLAIN_LIMIT.match, without_sdk(others + beside)))
             limits += [m[1] + m[2] for m in named if name_of(m[1]) not in decided]
-            limits = [f"{limit} ; {here}" for limit in limits]
-            uvsync.sync(self.installer, d, self.sdk(), limits, self.scratch)
+            # An upgrade to a given version is the one way to pass a constraint to `uv sync`.
+            limits = [limit for limit in limits if name_of(limit) not in d.from_git]
+            choices = [f"--upgrade-package={limit} ; {here}" for limit in limits]
+            if d.name:
+                choices += [f"--extra={extra}" for extra in self.needs.own_extras()]
+            elif self.needs.project:
+                choices.append(f"--no-install-package={self.needs.project.name}")
+            uvsync.sync(self.installer, d, self.sdk(), choices, self.scratch)
         if self.needs.packages or self.needs.lines:
             self.install(without_sdk(self.needs.packages), pins + self.kept())
 
@@ -53,22 +61,27 @@ class Filler:
         """Installs the project and the script as plain lists of requirements."""
         wanted = self.needs.plain()
         pinned = {*map(name_of, pins), *self.overruled}
-        self.install(
-            wanted.packages, pins + [c for c in wanted.constraints if name_of(c) not in pinned]
-        )
+        versions = pins + [c for c in wanted.constraints if name_of(c) not in pinned]
+        self.install(wanted.packages, [self.with_hashes(line) for line in versions])
+
+    def with_hashes(self, constraint: str) -> str:
+        """Adds the hashes of uv's locks for uv. pip would then want a hash for every package."""
+        pin = constraint.partition(";")[0].strip()
+        hashes = [h for lock in self.locks for h in lock.files.get(pin, {}).values()]
+        return " --hash=".join([constraint, *hashes]) if self.installer.uv else constraint
 
     def install(self, packages: list[str], versions: list[str]) -> None:
         """Installs the files of requirements, the packages and the SDK, but not the project.
 
         A package can require the project, and the index's package of that name isn't it.
         """
-        project = next((d for d in self.needs.documents if d.name), None)
+        project = self.needs.project
         if project is None:
             self.install_lists(packages, versions)
             return
         versions = [v for v in versions if name_of(v) != project.name]
         pins = []
-        if project.name not in map(name_of, packages + self.needs.files):
+        if not self.needs.has_hashes() or project.name not in map(name_of, self.needs.files):
             folder = self.scratch / "placeholder"
             pins.append(placeholder.write(project, folder))
             versions.append(f"--find-links {folder.as_uri()}")

@@ -130,6 +130,38 @@ def configured(needs: Needs) -> Iterator[str]:
                 yield digest(variable, anonymous(os.environ[variable]))
 
 
+def link_folders(needs: Needs) -> set[Path]:
+    """Gives the local paths in the options find-links of pip and uv."""
+    found: set[Path | None] = set()
+    for folder in {Path.cwd(), *(d.lock.parent for d in needs.documents)}:
+        for layer in pip_layers() + with_pip_tables(uv_layers(folder)):
+            found.update(path_of(word, folder) for word in words_of(layer.get("find-links")))
+    return {path for path in found if path}
+
+
+def words_of(value: object) -> list[str]:
+    """Gives the locations in the value of an option that can be repeated. Tables have a url."""
+    if isinstance(value, list):
+        general = (v for v in value if not isinstance(v, dict) or not v.get("explicit"))
+        return [str(v.get("url", "") if isinstance(v, dict) else v) for v in general]
+    return re.findall(r"[^\s,]+", value) if isinstance(value, str) else []
+
+
+def is_pypi(url: str) -> bool:
+    """Tells whether a URL is that of the public index."""
+    return re.match(r"https?://pypi\.(python\.)?org(/|$)", url) is not None
+
+
+def only_uv_has(folder: Path, lines: list[str]) -> list[str]:
+    """Gives the private indexes of uv in a folder that neither pip nor the lines name."""
+    named = anonymous(repr((pip_options(), lines)))
+    options = "index", "default-index", "index-url", *LISTS
+    layers = with_pip_tables(uv_layers(folder))
+    words = [word for layer in layers for name in options for word in words_of(layer.get(name))]
+    urls = {anonymous(re.sub(r"^[\w-]+=", "", word)).rstrip("/") for word in words}
+    return sorted(url for url in urls if url not in named and not is_pypi(url))
+
+
 def files_of(name: str, value: object) -> list[tuple[str, str]]:
     """Gives the absolute paths in an option's value, with the hashes of those that are files."""
     words = re.split(r"[\s,]+", value) if name in PATHS and isinstance(value, str) else []
@@ -154,8 +186,13 @@ def pips_index_for_uv(layers: list[Table], skipped: set[str]) -> tuple[list[str]
         return [], {}
     pip = pip_options()
     extra = [url for url in pip.get("extra-index-url", "").split() if url not in skipped]
-    # uv asks its default index last, so pip's main index has to be the first of the others.
-    urls = [pip["index-url"], *extra] if "index-url" in pip else [*extra, ""]
+    has_others = any(layer.get("index") or layer.get("extra-index-url") for layer in layers)
+    like_pip = extra and not has_others and not any("index-strategy" in layer for layer in layers)
+    # Of equal versions pip takes the last index's, and uv the first's. uv's last is its default.
+    urls = [pip.get("index-url", ""), *extra]
+    if like_pip:
+        urls.reverse()
+    urls.sort(key=lambda url: not url or is_pypi(url))
     links = [url for url in pip.get("find-links", "").split() if url not in skipped]
     given = {
         "UV_INDEX_URL": urls[-1],
@@ -166,8 +203,7 @@ def pips_index_for_uv(layers: list[Table], skipped: set[str]) -> tuple[list[str]
         "SSL_CLIENT_CERT": os.path.expanduser(pip.get("client-cert", "")),  # noqa: PTH111
         "ALL_PROXY": pip.get("proxy", ""),
     }
-    has_others = any(layer.get("index") or layer.get("extra-index-url") for layer in layers)
-    if extra and not has_others and not any("index-strategy" in layer for layer in layers):
+    if like_pip:
         given["UV_INDEX_STRATEGY"] = "unsafe-best-match"  # pip takes the best version of any index
     if any(urls) and wants_keyring(pip):
         given["UV_KEYRING_PROVIDER"] = "subprocess"
@@ -175,15 +211,35 @@ def pips_index_for_uv(layers: list[Table], skipped: set[str]) -> tuple[list[str]
     return flags, {name: v for name, v in given.items() if v and not os.environ.get(name)}
 
 
-def unreachable_in(failure: str) -> set[str]:
-    """Gives pip's further indexes and pages of links that an error of uv couldn't fetch."""
+def pips_limits_for_uv(layers: list[Table], lines: list[str]) -> dict[str, str]:
+    """Gives the variables for pip's constraints and pre-releases, unless uv has its own."""
+    pip, given = pip_options(), {}
+    constraints = " ".join(filter(is_there, pip.get("constraint", "").split()))
+    if constraints and not os.environ.get("UV_CONSTRAINT"):
+        given["UV_CONSTRAINT"] = constraints
+    wants_pre = is_on(pip.get("pre")) or "--pre" in map(str.strip, lines)
+    if wants_pre and not any("prerelease" in layer for layer in layers):
+        given["UV_PRERELEASE"] = "allow"
+    return given
+
+
+def ignored_by_uv(*, has_synced: bool) -> list[str]:
+    """Names the options in pip's configuration that decide what is installed, and that uv lacks."""
+    names = ["no-binary", "only-binary", "no-deps", "uploaded-prior-to"]
+    names += ["constraint", "pre"] if has_synced else []
     pip = pip_options()
-    pages = re.findall(r"\bfetch: `?([^\s`]+)", anonymous(failure))
+    return [name for name in names if pip.get(name, "0").lower() not in ("0", "false", "no", "off")]
+
+
+def unreachable_in(failure: str, more: list[str]) -> set[str]:
+    """Gives the indexes that uv couldn't reach, of pip's further indexes and links and of more."""
+    pip = pip_options()
+    pages = re.findall(r"(?:\bfetch: `?|An index URL \()([^\s`)]+)", anonymous(failure))
     failed = {page.rstrip("/") for page in pages}
     # An index is asked for the page of a package, which ends with a slash.
     failed |= {page.rsplit("/", 2)[0] for page in pages if page.endswith("/")}
-    urls = (url for name in LISTS for url in pip.get(name, "").split())
-    return {url for url in urls if anonymous(url).rstrip("/") in failed}
+    urls = [url for name in LISTS for url in pip.get(name, "").split()]
+    return {url for url in urls + more if anonymous(url).rstrip("/") in failed}
 
 
 def is_there(location: str) -> bool:

@@ -1,6 +1,7 @@
 """The commands of pip and uv for one virtual environment, and where uv comes from."""
 
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -10,7 +11,7 @@ from dataclasses import dataclass, field
 from importlib import metadata
 from pathlib import Path
 
-from . import indexes, programs
+from . import indexes, programs, uvlock
 from .formats import Table, name_of
 from .request import CannotBuildError, InstallError
 
@@ -35,7 +36,15 @@ class Installer:
     project: Path | None = None
     """The folder whose options `uv pip` reads, if it isn't the working folder."""
     skipped: set[str] = field(default_factory=set)
-    """The indexes of pip that uv doesn't get."""
+    """The indexes that are down, and that uv doesn't get."""
+    preferred: list[str] = field(default_factory=list)
+    """The indexes that uv asks before its default index, and wouldn't ask by itself."""
+    limits: dict[str, str] = field(default_factory=dict)
+    """The variables that only `uv pip install` gets."""
+    report: Path | None = None
+    """The file to which pip reports its downloads, if their hashes are to be checked."""
+    taken: dict[str, uvlock.Files] = field(default_factory=dict)
+    """The files that pip or `uv sync` has chosen for each name==version."""
 
     def path(self, name: str) -> Path:
         """Gives one of the environment's folders by its name in sysconfig."""
@@ -52,6 +61,7 @@ class Installer:
         """Makes the environment, without packages."""
         for packages in {self.path("purelib"), self.path("scripts")}:  # of an attempt that failed
             shutil.rmtree(packages, ignore_errors=True)
+        self.taken.clear()
         without_pip = ["--without-pip"] if self.uv else []
         programs.run(sys.executable, "-m", "venv", *without_pip, self.folder)
 
@@ -64,18 +74,26 @@ class Installer:
         """Runs `pip install` or `uv pip install`."""
         if not self.uv:
             pip = "-m", "pip", "install", "--no-input", "--progress-bar", "off"
-            programs.run(self.python, *pip, *arguments, env=pip_variables(), cwd=cwd)
+            report = ["--report", self.report] if self.report else []
+            programs.run(self.python, *pip, *report, *arguments, env=pip_variables(), cwd=cwd)
+            if self.report:
+                self.taken |= uvlock.files_in_report(json.loads(self.report.read_bytes()))
             return
         layers = indexes.with_pip_tables(indexes.uv_layers(self.project or cwd or Path.cwd()))
         flags, env = self.uv_configuration([*layers, options_in(self.lines)])
         if self.project:
             flags += ["--project", str(self.project)]
         command = "pip", "install", "--python", str(self.python), *flags, *self.rebuilds
-        programs.run(self.uv, *command, *arguments, env=env, cwd=cwd)
+        programs.run(self.uv, *command, *arguments, env=env | self.limits, cwd=cwd)
 
     def uv_configuration(self, layers: list[Table]) -> tuple[list[str], dict[str, str]]:
         """Gives the flags and variables for a uv that has these options of its own."""
         flags, env = indexes.pips_index_for_uv(layers, self.skipped)
+        preferred = [url for url in self.preferred if url not in self.skipped]
+        if preferred:
+            first = options_in(self.lines).get("extra-index-url", [])
+            others = env.get("UV_EXTRA_INDEX_URL") or os.environ.get("UV_EXTRA_INDEX_URL", "")
+            env["UV_EXTRA_INDEX_URL"] = " ".join([*first, *preferred, *others.split()])
         # A link would share its mode and any damage with uv's cache, which other users can't read.
         return flags, env | {"UV_LINK_MODE": "copy", "UV_PYTHON_DOWNLOADS": "never"}
 
@@ -123,6 +141,13 @@ def options_in(lines: list[str]) -> Table:
         else:
             options[name] = value or True
     return options
+
+
+def overridden_index(lines: list[str], layers: list[Table]) -> list[str]:
+    """Gives the private --index-url of the lines, if uv would put its own default in its place."""
+    url = options_in(lines).get("index-url")
+    is_replaced = any(indexes.has_default(layer) for layer in layers)
+    return [url] if isinstance(url, str) and is_replaced and not indexes.is_pypi(url) else []
 
 
 def pip_variables() -> dict[str, str]:

@@ -6,8 +6,11 @@ import sys
 from importlib import metadata
 from pathlib import Path
 
+from .documents import Document
 from .formats import Table, name_of, script_of
+from .programs import reason_of
 from .request import SDK, Request
+from .store import PINS
 from .versions import applies, check_python, fits
 
 
@@ -35,6 +38,27 @@ def unmet(script: Table) -> list[str]:
     return found
 
 
+def has_origins(r: Request) -> bool:
+    """Tells whether a script says where its packages come from."""
+    table = script_of(Path(r.script))
+    d = Document(Path(r.script), table, Path(f"{r.script}.lock"), is_script=True)
+    return bool(table.get("dependencies")) and (d.has_sources() or d.has_indexes())
+
+
+def is_another_pools(r: Request) -> bool:
+    """Tells whether Snakepit has built this interpreter, regardless of a script's origins."""
+    return Path(sys.prefix, PINS).exists() and has_origins(r)
+
+
+def warning_of_origins(r: Request, why: Exception | None) -> str:
+    """Says that a script's sources and indexes don't count. why is the failure of its build."""
+    failure = f"Its environment can't be built: {reason_of(why)}. " if why else ""
+    return (
+        f"{r.script} runs in {sys.executable}, whose packages may not come from the script's "
+        f"sources and indexes. {failure}`snakepit setup` builds an environment from those"
+    )
+
+
 def warning_of_versions(r: Request) -> str:
     """Says what doesn't fit in an interpreter that has a script's packages by their names."""
     script = script_of(Path(r.script))
@@ -46,7 +70,7 @@ def warning_of_versions(r: Request) -> str:
         lacks.insert(0, f"Python {script['requires-python']} (it is {platform.python_version()})")
         advice = "Set the knob python to an interpreter that fits, and run `snakepit setup`"
     if not lacks:
-        return ""
+        return warning_of_origins(r, None) if has_origins(r) else ""
     return f"{r.script} runs in {sys.executable}, which lacks {', '.join(lacks)}. {advice}"
 
 

@@ -5,9 +5,10 @@ import sysconfig
 from pathlib import Path
 
 from .formats import digest
-from .indexes import NO_INDEX, configured
-from .local import Locals, hash_of
+from .indexes import NO_INDEX, configured, link_folders
+from .local import Locals, digest_of_archives, hash_of
 from .lock import Pins
+from .passwords import anonymous
 from .request import Request
 from .store import Note
 from .wanted import Needs
@@ -21,10 +22,13 @@ class Key:
         self.locals = Locals(needs)
         machine = sysconfig.get_platform(), getattr(sys, "abiflags", "")
         interpreter = sys.version, sys.base_prefix, machine
-        self.base = needs.digest(), self.locals.paths(), r.project, r.sdk, interpreter
+        extras = anonymous(repr(needs.extras()))  # any package can require them
+        self.base = needs.digest(), extras, self.locals.paths(), r.project, r.sdk, interpreter
         locks = filter(None, (hash_of(d.lock) for d in needs.documents))
         self.indexes = sorted(set(configured(needs)))
-        self.inputs = sorted({*self.indexes, *self.locals.contents(), *locks})
+        archives = map(digest_of_archives, self.locals.searched | link_folders(needs))
+        self.contents = {*self.locals.contents(), *filter(None, archives)}
+        self.inputs = sorted({*self.indexes, *self.contents, *locks})
         """What a machine can lack after the build: indexes, variables, local files."""
 
     def link(self, pins: Pins) -> Path:
@@ -37,7 +41,7 @@ class Key:
 
     def series(self, pins: Pins) -> str:
         """Names the environments that differ only in the content of local files, if any counts."""
-        if self.request.upgrade or not (self.locals.copied or self.locals.linked):
+        if self.request.upgrade or not self.contents:
             return ""
         return digest(self.base, self.indexes, pins)
 

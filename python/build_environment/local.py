@@ -1,5 +1,6 @@
 """Finds the files and folders that requirements name, and digests their content."""
 
+import contextlib
 import hashlib
 import os
 import re
@@ -8,12 +9,15 @@ from pathlib import Path
 from urllib.parse import unquote
 
 from .documents import members_of
-from .formats import Table, digest, table_if_any, uv_table
+from .formats import Table, digest, table_if_any, text_of, uv_table
 from .wanted import Needs
 
 ARCHIVES = (".whl", ".zip", ".tar", ".gz", ".tgz", ".bz2", ".tbz", ".xz", ".txz", ".lz", ".tlz")
 # The files in a project's top folder that can decide its dependencies and entry points.
 METADATA = re.compile(r"pyproject\.toml|setup\.(py|cfg)|MANIFEST\.in|requirements.*\.(txt|in)")
+# The names of the files from which a setup.py or a setup.cfg can read dependencies.
+MENTIONED = re.compile(r"(?<![\w./-])[\w.][\w./-]*\.(?:txt|in|pip|cfg|toml|json|ya?ml)\b")
+TAIL = 1 << 16  # bytes at the end of an archive, where it has the checksums of its content
 CODE = re.compile(r".*\.(pyi?|pyx|pxd|c|cc|cpp|cu|h|hpp|rs|go|f|f90|toml|build)|CMakeLists\.txt")
 # A running program changes these files, even inside a package.
 TRACES = re.compile(r".*(\.log([.-][\d_-]+)?|\.pid|-wal|-shm|-journal)")
@@ -136,6 +140,10 @@ def metadata_in(folder: Path) -> list[Path]:
     tool: Table = table_if_any(folder / "pyproject.toml").get("tool", {})
     named = tool.get("setuptools", {}).get("dynamic", {}).get("dependencies", {}).get("file", [])
     files = [folder / name for name in ([named] if isinstance(named, str) else named)]
+    for setup in filter(Path.is_file, (folder / "setup.py", folder / "setup.cfg")):
+        with contextlib.suppress(OSError):
+            files += [folder / name for name in MENTIONED.findall(text_of(setup))]
+    files += folder.glob("requirements/*")
     return files + [file for file in folder.iterdir() if METADATA.fullmatch(file.name)]
 
 
@@ -167,6 +175,37 @@ def sources_in(path: Path) -> list[Path]:
         counted = (name for name in names if folder in packages or CODE.fullmatch(name))
         found.update(folder / n for n in counted if not is_generated(n) and not TRACES.fullmatch(n))
     return list(found)
+
+
+def leftovers_in(project: Path, site: Path, start: float) -> list[Path]:
+    """Lists setuptools' copies from before start that are installed in site, and have no source."""
+    copies = [
+        copy
+        for folder in project.glob("build/lib*")
+        for copy in folder.rglob("*.py")
+        if hash_of(copy) == hash_of(site / copy.relative_to(folder)) != ""
+        and copy.stat().st_mtime < start
+    ]
+    sources = set(map(hash_of, sources_in(project))) if copies else set()
+    return sorted(copy for copy in copies if hash_of(copy) not in sources)
+
+
+def archives_in(folder: Path) -> list[Path]:
+    """Lists the archives in a folder, if it can be read."""
+    try:
+        return sorted(f for f in folder.iterdir() if f.name.endswith(ARCHIVES) and f.is_file())
+    except OSError:
+        return []
+
+
+def digest_of_archives(folder: Path) -> str:
+    """Digests the archives in a folder by their names, sizes and ends. It's empty without any."""
+    found = []
+    for path in archives_in(folder):
+        with contextlib.suppress(OSError), path.open("rb") as archive:
+            start = archive.seek(max(path.stat().st_size - TAIL, 0))
+            found.append((str(path), start, hashlib.sha256(archive.read()).hexdigest()))
+    return digest(found) if found else ""
 
 
 def is_generated(name: str) -> bool:

@@ -9,10 +9,11 @@ import json
 import os
 import shutil
 import tempfile
+from dataclasses import replace
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
-from . import indexes, programs
+from . import indexes, programs, uvlock
 from .documents import Document
 from .formats import uv_table
 from .installers import Installer, options_in
@@ -23,8 +24,8 @@ SDK_MARKER = "python_version >= '3.11'"  # a project may support older ones, whi
 UNSET = {"UV_LOCKED": "0", "UV_FROZEN": "0"}
 
 
-def sync(installer: Installer, d: Document, sdk: str, limits: list[str], scratch: Path) -> None:
-    """Installs a document's packages and the requirement sdk, in versions within the limits."""
+def sync(installer: Installer, d: Document, sdk: str, choices: list[str], scratch: Path) -> None:
+    """Installs a document's packages and the requirement sdk. choices are flags of `uv sync`."""
     root = Path(tempfile.mkdtemp(dir=scratch)).resolve()
     copy = mirror(d, root)
     flags, env = configuration(installer, d)
@@ -34,13 +35,13 @@ def sync(installer: Installer, d: Document, sdk: str, limits: list[str], scratch
     programs.run(
         installer.uv, "add", *common, *target, "--frozen", "--marker", SDK_MARKER, sdk, env=env
     )
-    # An upgrade to a given version is the one way to pass a constraint to `uv sync`.
-    versions = [f"--upgrade-package={limit}" for limit in limits]
     flags += installer.rebuilds
     own = "--active" if d.is_script else "--no-install-project"
     programs.run(
-        installer.uv, "sync", *common, *target, own, "--inexact", *flags, *versions, env=env
+        installer.uv, "sync", *common, *target, own, "--inexact", *flags, *choices, env=env
     )
+    for p in replace(d, lock=root / d.lock.relative_to(d.lock.anchor)).locked:
+        installer.taken.setdefault(f"{p['name']}=={p['version']}", uvlock.files_of(p))
     editables = [word for path in editables_in(installer, root) for word in ("-e", path)]
     if editables:
         installer.install("--no-deps", "--reinstall", *editables, cwd=d.path.parent)

@@ -5,9 +5,10 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from .documents import Document, read_project, read_script
-from .formats import digest, extras_of, lines_of, name_of
+from .formats import Table, digest, extras_of, lines_of, name_of
 from .passwords import anonymous
 from .request import SDK, Request
+from .versions import applies
 
 
 @dataclass
@@ -41,11 +42,34 @@ class Needs:
         """The lines of the files of requirements."""
         return [line for line, _ in self.lines]
 
+    @property
+    def project(self) -> Document | None:
+        """The project, if the pool has one with a name."""
+        return next((d for d in self.documents if d.name), None)
+
     def plain(self) -> Wanted:
         """Gives the lists for an installer that doesn't read the documents."""
         packages = self.packages + [p for d in self.documents for p in d.requirements()]
         constraints = [c for d in self.documents for c in d.constraints()]
+        if self.project:
+            own = [p for p in packages if name_of(p) == self.project.name and "@" not in p]
+            packages = [p for p in packages if p not in own]
+            packages += self.project.expanded(own, (), frozenset())
         return Wanted(without_sdk(packages), constraints, self.files)
+
+    def own_extras(self) -> list[str]:
+        """Gives the project's extras that the pool's other sources ask for."""
+        if self.project is None:
+            return []
+        scripts = [p for d in self.documents if d.is_script for p in d.requirements()]
+        own = [p for p in self.packages + self.files + scripts if name_of(p) == self.project.name]
+        asked = {extra for p in filter(applies, own) for extra in extras_of(p)}
+        return sorted(asked.intersection(map(name_of, self.extras())))
+
+    def extras(self) -> Table:
+        """Gives the project's optional dependencies."""
+        project = self.project.table["project"] if self.project else {}
+        return dict(project.get("optional-dependencies", {}))
 
     def sdk_extras(self) -> list[str]:
         """Gives the extras with which a list names the SDK."""

@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from build_environment import formats, passwords, programs, prune, store, versions
+from build_environment import formats, indexes, passwords, programs, prune, store, versions
 from build_environment.answer import answer
 from build_environment.build import Build
 from build_environment.request import FAILED, InstallError, Request
@@ -674,3 +674,60 @@ def test_code_behind_a_link_is_part_of_the_key(ask, write, tmp_path):
     assert "dir" in ask(packages=[str(library)], source="")
     write("shared/data.json", "changed")
     assert ask(packages=[str(library)], source="") == {"missing": True}
+
+
+def test_a_script_with_an_index_is_warned_of_in_the_users_interpreter(ask, write):
+    lines = 'dependencies = ["pytest"]', "[[tool.uv.index]]", 'url = "https://private.test"'
+    path = write("a.py", script(*lines))
+    assert "may not come from the script's sources" in ask(script=path)["warning"]
+    assert ask(script=path, named=True) == {}
+
+
+@pytest.mark.parametrize("file", ["deps.in", "requirements/base.txt"])
+def test_the_files_that_a_setup_py_reads_are_part_of_the_key(ask, write, tmp_path, file):
+    write("lib/setup.py", "read('deps.in'), read('requirements', 'base.txt')")
+    requirements = write("requirements.txt", f"-e {tmp_path}/lib")
+    write(f"lib/{file}", "a")
+    ask(requirements=requirements)
+    write(f"lib/{file}", "b")
+    assert ask(requirements=requirements, source="") == {"missing": True}
+
+
+def test_the_archives_in_a_configured_folder_of_links_are_part_of_the_key(ask, write, monkeypatch):
+    wheel = Path(write("wheels/a-1-py3-none-any.whl", "first"))
+    monkeypatch.setenv("PIP_FIND_LINKS", str(wheel.parent))
+    ask(packages=["a"], setup=True)
+    wheel.write_text("other")
+    assert ask(packages=["a"], source="") == {"missing": True}
+    wheel.unlink()
+    assert "dir" in ask(packages=["a"], source="")
+
+
+def test_a_deleted_module_that_setuptools_has_kept_is_named_in_a_warning(
+    ask, installer, write, tmp_path
+):
+    def install_copies():
+        (building,) = (tmp_path / "cache").glob(f"env-*/{store.BUILDING}")
+        shutil.copytree(tmp_path / "lib/build/lib", site_of(building.parent))
+
+    write("lib/here.py", "here")
+    (tmp_path / "lib/build").mkdir()
+    for name in "here", "gone":
+        os.utime(write(f"lib/build/lib/{name}.py", name), (0, 0))
+    assert "warning" not in ask(packages=[str(tmp_path / "lib")], sdk="another backend")
+    installer.meanwhile = install_copies
+    assert "gone.py has no source any more" in ask(packages=[str(tmp_path / "lib")])["warning"]
+    (tmp_path / "lib/build/lib/gone.py").unlink()
+    assert "warning" not in ask(packages=[str(tmp_path / "lib")], setup=True, upgrade=True)
+
+
+@pytest.mark.usefixtures("installer")
+def test_the_public_index_loses_every_tie(monkeypatch):
+    monkeypatch.setattr(indexes, "is_pypi", lambda url: url == "https://public.test")
+    monkeypatch.setenv("PIP_INDEX_URL", "https://private.test")
+    monkeypatch.setenv("PIP_EXTRA_INDEX_URL", "https://public.test")
+    _, env = indexes.pips_index_for_uv([], set())
+    assert (env["UV_EXTRA_INDEX_URL"], env["UV_INDEX_URL"]) == (
+        "https://private.test",
+        "https://public.test",
+    )
