@@ -14,7 +14,8 @@ func (s *startup) warnOfUndeclaredResults(r *snakepitv1.DescribeResponse) {
 	if r.GetDeclaresResults() || !asked && !isPythonWithRecords(r) {
 		return
 	}
-	if _, warned := s.l.undeclaring.LoadOrStore(s.spec.Pool, true); !warned {
+	_, warned := s.l.undeclaring.LoadOrStore(s.spec.Pool, struct{}{})
+	if !warned {
 		s.logger.Warn("the workers' SDK doesn't know declared results: HTTP and MCP get all fields that a tool returns, " +
 			"and check_results and result_aliases have no effect; for Python, install this version's SDK with `snakepit install-sdk`")
 	}
