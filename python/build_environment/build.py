@@ -15,7 +15,7 @@ from . import indexes, programs, prune, store
 from .files import files_in, follow_umask, is_landmark
 from .fill import TOOLS, Filler
 from .formats import name_of, table_if_any, uv_options_near
-from .installers import Installer, fetched_uv, index_lines, machines_uv, overridden_index
+from .installers import Installer, fetched_uv, index_lines, overridden_index
 from .keep import keeping
 from .local import Locals, archives_in, leftovers_in
 from .lock import Pins, moved
@@ -118,7 +118,7 @@ class Build:
         has_hashes = any(files for lock in self.locks for files in lock.files.values())
         self.installer = Installer(
             folder,
-            machines_uv(),
+            programs.machines_uv(),
             lines,
             rebuilds=rebuilds_of(self.locals, indexes.link_folders(needs)),
             project=project,

@@ -12,6 +12,7 @@ from pathlib import Path
 from .formats import Table, digest, table_if_any, uv_options_near
 from .local import hash_of, path_of
 from .passwords import anonymous
+from .public import is_public
 from .wanted import Needs
 
 # The options of pip and uv that decide what is installed.
@@ -147,11 +148,6 @@ def words_of(value: object) -> list[str]:
     return re.findall(r"[^\s,]+", value) if isinstance(value, str) else []
 
 
-def is_pypi(url: str) -> bool:
-    """Tells whether a URL is that of the public index."""
-    return re.match(r"https?://pypi\.(python\.)?org(/|$)", url) is not None
-
-
 def only_uv_has(folder: Path, lines: list[str]) -> list[str]:
     """Gives the private indexes of uv in a folder that neither pip nor the lines name."""
     named = anonymous(repr((pip_options(), lines)))
@@ -159,7 +155,7 @@ def only_uv_has(folder: Path, lines: list[str]) -> list[str]:
     layers = with_pip_tables(uv_layers(folder))
     words = [word for layer in layers for name in options for word in words_of(layer.get(name))]
     urls = {anonymous(re.sub(r"^[\w-]+=", "", word)).rstrip("/") for word in words}
-    return sorted(url for url in urls if url not in named and not is_pypi(url))
+    return sorted(url for url in urls if url not in named and not is_public(url))
 
 
 def files_of(name: str, value: object) -> list[tuple[str, str]]:
@@ -192,7 +188,7 @@ def pips_index_for_uv(layers: list[Table], skipped: set[str]) -> tuple[list[str]
     urls = [pip.get("index-url", ""), *extra]
     if like_pip:
         urls.reverse()
-    urls.sort(key=lambda url: not url or is_pypi(url))
+    urls.sort(key=lambda url: not url or is_public(url))
     links = [url for url in pip.get("find-links", "").split() if url not in skipped]
     given = {
         "UV_INDEX_URL": urls[-1],

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from . import indexes, programs, uvlock
 from .formats import Table, name_of
+from .public import is_public
 from .request import CannotBuildError, InstallError
 
 PROBE = "msgspec"  # the SDK needs it, so every index that can fill an environment has it
@@ -147,7 +148,7 @@ def overridden_index(lines: list[str], layers: list[Table]) -> list[str]:
     """Gives the private --index-url of the lines, if uv would put its own default in its place."""
     url = options_in(lines).get("index-url")
     is_replaced = any(indexes.has_default(layer) for layer in layers)
-    return [url] if isinstance(url, str) and is_replaced and not indexes.is_pypi(url) else []
+    return [url] if isinstance(url, str) and is_replaced and not is_public(url) else []
 
 
 def pip_variables() -> dict[str, str]:
@@ -156,12 +157,6 @@ def pip_variables() -> dict[str, str]:
     if options.get("keyring-provider", "auto") == "auto" and indexes.wants_keyring(options):
         return {"PIP_KEYRING_PROVIDER": "subprocess"}
     return {}
-
-
-def machines_uv() -> str | None:
-    """Finds uv on the PATH or beside the interpreter."""
-    found = shutil.which("uv") or shutil.which("uv", path=Path(sys.executable).parent)
-    return os.path.abspath(found) if found and os.sep in found else found  # noqa: PTH100
 
 
 def fetched_uv(cache: Path, scratch: Path, lines: list[str]) -> str:

@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 from collections import deque
@@ -38,6 +39,12 @@ def run(*command: object, env: dict[str, str] | None = None, cwd: Path | None = 
                 say(f"  {line[:100]}")
     if process.returncode:
         raise InstallError(FAILED + "\n".join(last))
+
+
+def machines_uv() -> str | None:
+    """Finds uv on the PATH or beside the interpreter."""
+    found = shutil.which("uv") or shutil.which("uv", path=Path(sys.executable).parent)
+    return os.path.abspath(found) if found and os.sep in found else found  # noqa: PTH100
 
 
 def reason_of(failure: Exception) -> str:

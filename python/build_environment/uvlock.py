@@ -7,6 +7,7 @@ from . import indexes
 from .documents import Document
 from .formats import Table, name_of, uv_table
 from .passwords import anonymous
+from .public import is_public
 from .request import InstallError
 
 Files = dict[str, str]  # the hash of each file, by the file's name
@@ -35,7 +36,7 @@ class UvLock:
                 continue
             pin = f"{package['name']}=={package['version']}"
             self.files.setdefault(pin, {}).update(files_of(package))
-            if is_remote and not is_named and not indexes.is_pypi(registry):
+            if is_remote and not is_named and not is_public(registry):
                 self.registries.append(registry)
         self.registries = list(dict.fromkeys(self.registries))
 

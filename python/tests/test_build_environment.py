@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from build_environment import formats, indexes, passwords, programs, prune, store, versions
+from build_environment import formats, indexes, passwords, programs, prune, public, store, versions
 from build_environment.answer import answer
 from build_environment.build import Build
 from build_environment.request import FAILED, InstallError, Request
@@ -723,7 +723,7 @@ def test_a_deleted_module_that_setuptools_has_kept_is_named_in_a_warning(
 
 @pytest.mark.usefixtures("installer")
 def test_the_public_index_loses_every_tie(monkeypatch):
-    monkeypatch.setattr(indexes, "is_pypi", lambda url: url == "https://public.test")
+    monkeypatch.setattr(indexes, "is_public", lambda url: url == "https://public.test")
     monkeypatch.setenv("PIP_INDEX_URL", "https://private.test")
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", "https://public.test")
     _, env = indexes.pips_index_for_uv([], set())
@@ -731,3 +731,11 @@ def test_the_public_index_loses_every_tie(monkeypatch):
         "https://private.test",
         "https://public.test",
     )
+
+
+def test_the_public_index_is_the_installers_default_whatever_is_configured(monkeypatch):
+    monkeypatch.setenv("PIP_INDEX_URL", "https://private.test/simple")
+    host = public.public_host.__wrapped__()
+    assert host not in ("", "private.test")
+    assert public.is_public(f"https://{host}/simple/")
+    assert not public.is_public(f"https://{host}.private.test/simple")
