@@ -70,18 +70,56 @@ def read_fields(
     except names.ERRORS as e:
         msg = f"the hints of {kind.__name__} can't be resolved: {e}"
         raise HintError(msg) from None
-    for name, key, default, required in listed(kind, hints):
+    init_vars = list(_init_vars(kind, hints))
+    for name, key, default, required in (*listed(kind, hints), *init_vars):
+        written = hints.get(name, Any)
+        is_init_var = _is_init_var(written)
+        if is_init_var:
+            written = _inside_init_var(written, hint, local_names, ignore)
         shown = MISSING if required else default
-        found = declared(unwrapped(hints.get(name, Any)), shown)
+        found = declared(unwrapped(written), shown)
         for why in filter(None, (*found.ignored, found.refusal)):
             ignore(f"the field {name}: {why}")
-        node = read(found.hint)
+        try:
+            node = read(found.hint)
+        except HintError as e:
+            if not is_init_var:
+                raise
+            ignore(f"the field {name}: {e}")
+            continue
         if found.plain:
             yield Field(name, key, node, shown, required)
         elif not required and not is_declaration(default):  # the class's own default counts
             yield Field(name, key, node, shown, required, Declaration(Any, aliases=found.aliases))
         else:
             yield Field(name, key, node, found.default, found.required, found)
+
+
+def _is_init_var(hint: Any) -> bool:
+    return hint is dataclasses.InitVar or isinstance(hint, dataclasses.InitVar)
+
+
+def _init_vars(kind: Any, hints: Mapping[str, Any]) -> Iterator[tuple[str, str, Any, bool]]:
+    """Lists what only __init__ takes, as listed does the fields. No result has these."""
+    for name, d in getattr(kind, "__dataclass_fields__", {}).items():
+        if d.init and _is_init_var(hints.get(name)):
+            yield name, name, d.default, d.default is dataclasses.MISSING
+
+
+def _inside_init_var(
+    init_var: Any, owner: Any, local_names: Mapping[str, Any], unknown: Callable[[str], None]
+) -> Any:
+    """Gives an InitVar's type, in which typing resolves neither names nor type variables."""
+    kind: Any = get_origin(owner) or owner
+    module = getattr(sys.modules.get(kind.__module__), "__dict__", {})
+    scope = names.Names(module, {}, {kind.__name__: kind, **local_names})
+    try:
+        inside = scope.resolve(getattr(init_var, "type", Any), unknown, lenient=True)
+    except names.ERRORS as e:
+        unknown(str(e))
+        return Any
+    variables = getattr(kind, "__parameters__", ())
+    return substitute(inside, dict(zip(variables, get_args(owner), strict=False)))
 
 
 def listed(kind: Any, hints: Mapping[str, Any]) -> Iterable[tuple[str, str, Any, bool]]:

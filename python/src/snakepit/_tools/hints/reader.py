@@ -25,6 +25,7 @@ from snakepit._tools.hints import (
     containers,
     fields,
     frames,
+    initializers,
     metatest,
     models,
     records,
@@ -238,6 +239,7 @@ class Reader:
 
     def _record(self, hint: Any) -> Node:
         record = records.Record(hint)
+        record.needs_init = initializers.does_more(record.kind)
         self._remember(hint, record)
         found = fields.read_fields(hint, self.read, self._local_names, self._ignored.append)
         record.fields.extend(found)

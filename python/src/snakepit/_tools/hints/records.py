@@ -13,6 +13,7 @@ import typing_extensions
 from typing_extensions import override
 
 from snakepit import errors
+from snakepit._tools.hints import initializers
 from snakepit._tools.hints.docstrings import descriptions
 from snakepit._tools.hints.node import (
     Definitions,
@@ -44,6 +45,8 @@ class Record(Node):
         self.hint = hint
         self.kind: Any = get_origin(hint) or hint
         self.fields: list[Field] = []
+        self.needs_init = False
+        """Only __init__ makes the instance that the class's author means."""
         self._is_tuple = issubclass(self.kind, tuple)
         self._is_typed_dict = typing_extensions.is_typeddict(self.kind)
         self.user_code = not self._is_typed_dict
@@ -55,7 +58,13 @@ class Record(Node):
 
     @override
     def is_exact(self) -> bool:
-        return self._taken
+        return self._taken and not self.needs_init
+
+    @functools.cached_property
+    def _calls_init(self) -> bool:
+        if self._is_tuple or not self._taken:
+            return True
+        return self.needs_init and initializers.takes(self.kind, (f.name for f in self.fields))
 
     @functools.cached_property
     def _taken(self) -> bool:
@@ -134,18 +143,27 @@ class Record(Node):
     def _make(self, made: dict[str, Any]) -> Any:
         if self._is_typed_dict:
             return made
-        if self._taken and not self._is_tuple:
-            try:  # msgspec sets fields that __init__ doesn't take, and calls __post_init__
-                return msgspec.convert(self._sent(made), self.hint, dec_hook=as_it_is)
-            except msgspec.ValidationError as e:
-                raise misfit_of(e) from None
         try:
-            # The parameters of attrs have names without the leading underscore.
-            names = {a.name: a.alias for a in getattr(self.kind, "__attrs_attrs__", ())}
-            given = {names.get(f.name, f.name): made[f.key] for f in self.fields if f.key in made}
-            return self.kind(**given)
+            return self._by_init(made) if self._calls_init else self._by_msgspec(made)
+        except msgspec.ValidationError as e:
+            raise misfit_of(e) from None
         except (ValueError, TypeError) as e:
             raise Misfit(str(e)[:500]) from None
+
+    def _by_init(self, made: dict[str, Any]) -> Any:
+        names = initializers.parameter_names(self.kind)
+        given = {names.get(f.name, f.name): made[f.key] for f in self.fields if f.key in made}
+        try:
+            return self.kind(**given)
+        except (TypeError, AttributeError):
+            converted = initializers.without_parsers(self.kind, made) if self._taken else None
+            if converted is None:
+                raise
+        return self._by_msgspec(converted)
+
+    def _by_msgspec(self, made: dict[str, Any]) -> Any:
+        """Sets the fields without __init__, and calls __post_init__ and the validators of attrs."""
+        return msgspec.convert(self._sent(made), self.hint, dec_hook=as_it_is)
 
     def _sent(self, made: dict[str, Any]) -> Any:
         if not self._by_place:
