@@ -6,7 +6,7 @@ import json
 import threading
 from collections import UserDict, deque
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Annotated, Any, NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -223,9 +223,9 @@ class Output(pydantic.BaseModel):
 COLUMNS = {"label": ["a", "b"], "score": [1, 2]}
 
 
-def giving(result):
+def giving(result, hint=Any):
     @tool(batch=2, wait="1h")
-    def give(n: list[int]):  # noqa: ARG001
+    def give(n: list[int]) -> hint:  # noqa: ARG001
         return result
 
     return Harness(give)
@@ -240,6 +240,9 @@ def giving(result):
         (pl.DataFrame(COLUMNS), "its columns"),
         (Columns(**COLUMNS), "its fields"),
         (Output(**COLUMNS), "its fields"),
+        ((["a", "b"], [0.5, None]), "are columns"),
+        ((np.array([1, 2]), np.array([0.5, 0.25])), "are columns"),
+        ((["a", "b"], np.zeros((2, 3))), "are columns"),
         ("ab", "one text"),
         (b"ab", "of bytes"),
         ({1, 2}, "no order"),
@@ -263,6 +266,32 @@ def test_result_that_is_no_sequence_of_results_is_refused(result, why):
 def test_result_may_be_any_sequence(kind):
     with giving(kind([5, 6])) as tools:
         assert results(tools, "give", range(2)) == [5, 6]
+
+
+@pytest.mark.parametrize(
+    "hint", [tuple[list[int], list[int]], Annotated[tuple[list, list], "two"] | None]
+)
+def test_tuple_of_a_fixed_length_is_refused(hint):
+    with giving(([1, 2], [3, 4]), hint) as tools:
+        for call in [tools.start("give", n=n) for n in range(2)]:
+            with pytest.raises(errors.InvalidResultError, match="are columns"):
+                call.result()
+
+
+@pytest.mark.parametrize(
+    ("result", "hint"),
+    [
+        (([1, 2], [0.5, 1.5]), Any),
+        ((["a", 1], ["b", 2]), Any),
+        ((["a", "b"], [None, None]), Any),
+        ((["a", "b"], [1, 2]), tuple[list, ...]),
+        ((5, 6), tuple[int]),
+        ([["a", "b"], ["c", "d"]], tuple[Any, Any]),
+    ],
+)
+def test_results_are_not_taken_for_columns(result, hint):
+    with giving(result, hint) as tools:
+        assert results(tools, "give", range(2)) == list(result)
 
 
 def test_model_that_loops_over_its_root_is_a_sequence():

@@ -96,7 +96,7 @@ class Batch:
         if inspect.isawaitable(result):
             result = loop.run(result)
         encoders = [functools.partial(self._encoded, call) for call in rows]
-        return batchresult.items_of(result, self.tool.name, encoders)
+        return batchresult.items_of(result, self.tool, encoders)
 
     def _encoded(self, call: Call, item: Any) -> Encoded | BaseException:
         """Encodes a call's item. An exception fails that call alone."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import itertools
+import numbers
 from collections import UserString
 from collections.abc import Mapping, MappingView, Set
 from typing import TYPE_CHECKING, Any
@@ -13,13 +14,15 @@ from snakepit import errors
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from snakepit._tools.toolbox import Tool, TupleHolds
 
-def items_of(result: Any, tool: str, encoders: Sequence[Callable[[Any], Any]]) -> list[Any]:
+
+def items_of(result: Any, tool: Tool, encoders: Sequence[Callable[[Any], Any]]) -> list[Any]:
     """Gives the items of a result.
 
     Args:
         result: what the tool has returned.
-        tool: its name, for errors.
+        tool: the tool.
         encoders: for each call, what encodes its item. An iterator's item is encoded before the
             next one is made, which may reuse its memory.
 
@@ -27,9 +30,11 @@ def items_of(result: Any, tool: str, encoders: Sequence[Callable[[Any], Any]]) -
         InvalidResultError: the result isn't a sequence of results, or hasn't one for each call.
     """
     why = _why_no_sequence(result)
+    if not why and isinstance(result, tuple) and _has_columns(result, tool.tuple_holds):
+        why = "its items are columns, not the calls' results; return list(zip(*columns))"
     if why:
         kind = errors.qualified_name(type(result))
-        text = f"{tool} gave a {kind} for a batch, where it must give a list: {why}"
+        text = f"{tool.name} gave a {kind} for a batch, where it must give a list: {why}"
         raise errors.InvalidResultError(text, hint="return a list with one item for each call")
     count, iterator = len(encoders), iter(result)
     if type(result) in (list, tuple) or hasattr(result, "ndim"):  # these have all items at once
@@ -42,7 +47,7 @@ def items_of(result: Any, tool: str, encoders: Sequence[Callable[[Any], Any]]) -
     given: int | str = len(items)
     if len(items) > count:
         given = len(result) if hasattr(result, "__len__") else f"more than {count}"
-    text = f"{tool} gave {given} results for a batch of {count}"
+    text = f"{tool.name} gave {given} results for a batch of {count}"
     raise errors.InvalidResultError(text)
 
 
@@ -64,3 +69,28 @@ def _why_no_sequence(result: object) -> str:
     if dimensions == 0 or not (hasattr(kind, "__iter__") or hasattr(kind, "__getitem__")):
         return "it has no items"
     return ""
+
+
+def _has_columns(result: tuple[Any, ...], hinted: TupleHolds) -> bool:
+    """Tells ``labels, scores`` from ``tuple(results)``.
+
+    Without a hint, columns pass for results only if they are as many as the calls, and so as many
+    as each one's items. The results of one tool are alike, and columns mostly aren't.
+    """
+    if hinted != "unknown":
+        return hinted == "columns"
+    kinds = {_kind_of_column(item, len(result)) for item in result}
+    return len(kinds) > 1 and None not in kinds
+
+
+def _kind_of_column(column: Any, length: int) -> object:
+    """Says what a list or an array of this length holds; None for any other value."""
+    is_array = hasattr(column, "dtype") and len(getattr(column, "shape", ())) > 0
+    if not (is_array or isinstance(column, list | tuple)) or len(column) != length:
+        return None
+    if is_array:
+        return getattr(column.dtype, "kind", str(column.dtype)), len(column.shape)
+    # One caller's numbers may be whole where another's aren't.
+    kinds = {numbers.Number if isinstance(v, numbers.Number) else type(v) for v in column}
+    kinds.discard(type(None))
+    return kinds.pop() if len(kinds) == 1 else None

@@ -9,7 +9,17 @@ import operator
 from collections.abc import AsyncIterable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from types import UnionType
-from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
+from typing import (
+    TYPE_CHECKING,
+    Annotated,
+    Any,
+    Final,
+    Literal,
+    TypeAlias,
+    Union,
+    get_args,
+    get_origin,
+)
 
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._tools import calling, reading
@@ -27,6 +37,8 @@ if TYPE_CHECKING:
     from snakepit._tools.signature import Signature
 
 MAX_SLOTS: Final = 1024
+
+TupleHolds: TypeAlias = Literal["results", "columns", "unknown"]
 
 _logger: Final = logging.getLogger("snakepit")
 
@@ -49,6 +61,8 @@ class Tool:
     views: frozenset[str] | None = None
     """With in_place, the parameters that take bytes as a memoryview; None without it."""
     cache: Cache | None = None
+    tuple_holds: TupleHolds = "unknown"
+    """What the return hint says of a tuple that a batch gives."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,6 +147,8 @@ def make_tool(
     made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
+    if d.batch:
+        made = replace(made, tuple_holds=_tuple_holds(shape.hints.get("return")))
     if d.cache:
         made = replace(made, cache=Cache(d.cache, d.ttl))
     return replace(made, views=_views(d, hints)) if d.in_place else made
@@ -158,12 +174,27 @@ def _is_view(hint: Any) -> bool:
     return hint is memoryview
 
 
-def _item_of(hint: Any) -> Any:
-    """Gives the hint of the items of a list, or of what else a batch may return."""
+def _bare(hint: Any) -> Any:
+    """Gives a hint without its alias, its Annotated and its None."""
     hint = unaliased(hint)
     origin, parts = get_origin(hint), [p for p in get_args(hint) if p is not type(None)]
     if origin is Annotated or (origin in (Union, UnionType) and len(parts) == 1):
-        return _item_of(parts[0])
+        return _bare(parts[0])
+    return hint
+
+
+def _tuple_holds(hint: Any) -> TupleHolds:
+    """Reads a batch's return hint. ``tuple[int]`` is a common slip for ``tuple[int, ...]``."""
+    hint = _bare(hint)
+    if get_origin(hint) is not tuple or not get_args(hint):
+        return "unknown"
+    return "results" if get_args(hint)[1:] in ((), (...,)) else "columns"
+
+
+def _item_of(hint: Any) -> Any:
+    """Gives the hint of the items of a list, or of what else a batch may return."""
+    hint = _bare(hint)
+    origin = get_origin(hint)
     is_iterable = isinstance(origin, type) and issubclass(origin, Iterable | AsyncIterable)
     return (
         next(iter(get_args(hint)), Any) if is_iterable and not issubclass(origin, Mapping) else Any
