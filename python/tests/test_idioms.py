@@ -508,3 +508,29 @@ def test_adapter_whose_only_tool_is_lost_says_why(tmp_path: Path) -> None:
     path.write_text("from snakepit import tool\n@(lambda f: None)\n@tool\ndef f(): ...")
     with pytest.raises(DefinitionError, match=r"has no tools.*'f'.*decorator"):
         _adapter.collect(_target.find(str(path)))
+
+
+KEEPING = """
+class Keeping:
+    def __init__(self, f):
+        functools.update_wrapper(self, f)
+    def __set_name__(self, owner, name):
+        self.name = name
+    def __get__(self, instance, owner):
+        @functools.wraps(self.__wrapped__)
+        def bound(*args, **kwargs):
+            ran.append(1)
+            return self.__wrapped__(instance, *args, **kwargs)
+        return vars(instance).setdefault(self.name, bound)
+"""
+
+
+@ORDERS
+@pytest.mark.parametrize("init", ["pass", "self.f", "self.f = functools.cache(self.f)"])
+def test_descriptor_may_keep_its_wrapper_on_the_instance(load: Load, order: str, init: str) -> None:
+    method = 'def f(this, n: int, m: int = 2) -> int:\n "Doc."\n return n * m'
+    source = f"def __init__(self):\n {init}\n{order.format('Keeping')}\n{method}"
+    tools = load(KEEPING + in_class(source))
+    assert described(tools, "f") == ("Doc.", ["n", "m"])
+    assert tools.call("f", n=3) == 6
+    assert tools.call("runs") == 1

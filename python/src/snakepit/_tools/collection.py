@@ -157,6 +157,21 @@ def _shape_of(m: Marked, owner: type | None) -> Shape:
     return shape if m.overridden is None else shape.overriding(_shape_of(m.overridden, owner))
 
 
+def _shape_on_instance(m: Marked, function: object, owner: type | None, in_class: Shape) -> Shape:
+    """Reads what __init__ or a descriptor has put in the place of a method.
+
+    A descriptor's wrapper, such as that of cachetools.cachedmethod, has the instance already, but
+    it names the plain function as what it wraps.
+    """
+    name = m.definition.name
+    shape = shape_of(name, function, owner)
+    unbound = shape_of(name, m.value, owner).parameters
+    receivers = [p for p in unbound if p not in in_class.parameters][:1]
+    if receivers and list(shape.parameters)[:1] == receivers:
+        shape = shape_of(name, function, owner, bound=1)
+    return shape.overriding(in_class)
+
+
 class _Tools:
     """Makes tools, and logs each that can't be served."""
 
@@ -192,8 +207,8 @@ class _Tools:
         if not callable(function):
             msg = f"{m.attribute} is a {type(function).__name__} here, not a function"
             raise DefinitionError(msg)
-        if m.attribute in getattr(adapter, "__dict__", ()):  # __init__ has wrapped the method
-            shape, known = shape_of(m.definition.name, function, owner).overriding(shape), None
+        if m.attribute in getattr(adapter, "__dict__", ()):
+            shape, known = _shape_on_instance(m, function, owner, shape), None
         return make_tool(m.definition, function, shape, self._resources, known)
 
     def report_lost(self, lost: Iterable[marked.Lost]) -> None:
