@@ -261,3 +261,26 @@ def test_array_gets_the_dtype_that_loses_least(hint: Any, sent: Any, made: Any) 
 )
 def test_value_that_fits_no_dtype_of_the_hint_is_refused(scalar: Any, sent: object) -> None:
     assert refusal(npt.NDArray[scalar], sent).path == "$.x"
+
+
+@pytest.mark.parametrize(
+    ("scalar", "sent", "dtype"),
+    [
+        (int, [1.0], "i8"),
+        (int, [], "i8"),
+        (int, np.array([1], "i4"), "i4"),
+        (float, [1], "f8"),
+        (float, np.array([1], "f4"), "f4"),
+        (bool, np.array([0, 1]), "?"),
+        (complex, [1], "c16"),
+        (str, ["a"], "U1"),
+        (int | float, [1.5], "f8"),
+    ],
+)
+def test_type_of_python_names_a_kind_of_dtype(scalar: Any, sent: Any, dtype: str) -> None:
+    assert take(npt.NDArray[scalar], sent).dtype == np.dtype(dtype)
+
+
+@pytest.mark.parametrize(("scalar", "sent"), [(int, [1.5]), (float, ["a"]), (bool, [2])])
+def test_type_of_python_refuses_other_items(scalar: Any, sent: Any) -> None:
+    assert refusal(npt.NDArray[scalar], sent).path.startswith("$.x")

@@ -48,6 +48,15 @@ _ABSTRACT: Final = {
     "unsignedinteger": "u8",
     "complexfloating": "c16",
 }
+_OF_PYTHON: Final[dict[type, str]] = {
+    bool: "bool_",
+    int: "integer",
+    float: "floating",
+    complex: "complexfloating",
+    str: "str_",
+    bytes: "bytes_",
+}
+"""The class of numpy that ``NDArray[int]`` and its like stand for. Python's types have no width."""
 _WIDE: Final = {
     "number": ("f8", "i8", "u8", "c16"),
     "inexact": ("f8", "c16"),
@@ -78,7 +87,8 @@ def _scalar_classes(scalar: Any) -> tuple[type, ...]:
     np = numpy()
     is_union = get_origin(scalar) in (Union, types.UnionType)
     options = get_args(scalar) if is_union else (scalar,)
-    classes = tuple(get_origin(option) or option for option in options)
+    written = (get_origin(option) or option for option in options)
+    classes = tuple(getattr(np, _OF_PYTHON[c]) if c in tuple(_OF_PYTHON) else c for c in written)
     known = all(isinstance(c, type) and issubclass(c, np.generic) for c in classes)
     return classes if known and np.generic not in classes else ()
 
