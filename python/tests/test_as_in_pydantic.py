@@ -1,17 +1,20 @@
 """Hints that mean here what they mean to pydantic, as arguments and as declared results."""
 
+import contextlib
 import dataclasses
 import datetime as dt
 import json
 import types
 from collections.abc import Iterable, Sequence
-from typing import Annotated, Any
+from decimal import Decimal
+from typing import Annotated, Any, Literal
 
 import jsonschema
 import msgspec
 import numpy as np
 import pytest
 from pydantic import (
+    AfterValidator,
     AliasChoices,
     AliasPath,
     Base64Bytes,
@@ -19,8 +22,11 @@ from pydantic import (
     ConfigDict,
     Field,
     SecretStr,
+    TypeAdapter,
+    ValidationError,
     WrapSerializer,
     computed_field,
+    create_model,
     field_serializer,
     field_validator,
     model_validator,
@@ -29,6 +35,7 @@ from pydantic import (
 from pydantic.alias_generators import to_camel
 from typing_extensions import TypedDict
 
+from hinted import signature_of
 from snakepit import errors, tool
 from snakepit._adapter import collect
 from snakepit._values.codec import JSON
@@ -131,6 +138,30 @@ class Named(TypedDict):
 )
 def test_a_union_takes_the_class_that_has_the_most_fields_filled(hint, value, kind):
     assert type(received(hint, value)) is kind
+
+
+KEYS = [int, float, bool, str, dt.date, Decimal, int | None, Literal["007"], list[int], list[str]]
+KEYS += [set[str], dict[int, int], dict[str, int], Any]
+
+
+@pytest.mark.parametrize("first", KEYS, ids=str)
+def test_a_tie_in_fields_goes_to_the_model_that_pydantic_takes(first):
+    for second in KEYS:
+        hint = create_model("First", key=(first, ...)) | create_model("Second", key=(second, ...))
+        ours, theirs = signature_of(hint), TypeAdapter(hint)
+        for key in ("007", "2024-02-29", 1, 1.0, True, ["7"], [7], {"7": 7}):
+            with contextlib.suppress(ValidationError):
+                wanted = theirs.validate_python({"key": key})
+                assert ours.bind({"x": {"key": key}})[1]["x"] == wanted, (second, key)
+
+
+def test_a_tie_in_fields_runs_only_the_validators_of_the_winner_and_those_once():
+    ran = []
+    noted = AfterValidator(lambda key: ran.append(key) or key)
+    by_id = create_model("ById", key=(Annotated[int, noted], ...))
+    by_code = create_model("ByCode", key=(Annotated[str, noted], ...))
+    assert received(list[by_id] | list[by_code], [{"key": "007"}])[0].key == "007"
+    assert ran == ["007"]
 
 
 def test_the_keys_inside_a_list_count_for_a_union():

@@ -232,6 +232,13 @@ class Node(ABC):
         """Reports whether a value is of this very type, so that a union needn't look further."""
         return False
 
+    def coerces(self, value: object) -> bool:
+        """Reports whether the hint takes a value only as another type, if at all.
+
+        Its parts answer for themselves. A class of a map, and a float of an int, are no coercions.
+        """
+        return self.drops_keys and not isinstance(value, dict) and not self.holds(value)
+
     def loses(self, value: Any, made: Any) -> bool:  # noqa: ARG002
         """Reports whether convert has cast a value with a loss, which another dtype may avoid."""
         return False

@@ -1,13 +1,20 @@
-"""Which option of a union a map is meant for: the class of whose fields it fills the most."""
+"""Which option of a union a map is meant for, as pydantic finds it.
+
+It's the class of whose fields the map fills the most, and among those one that converts no value.
+The hints and the value decide alone, so no validator runs for it.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from snakepit._tools.hints.node import reachable
 
 if TYPE_CHECKING:
     from snakepit._tools.hints.node import Node
+
+_Fit: TypeAlias = tuple[int, bool]
+"""For how many keys, at any depth, a hint declares a field; and whether it coerces nothing."""
 
 
 def rivals_among(options: list[Node]) -> list[Node]:
@@ -17,40 +24,46 @@ def rivals_among(options: list[Node]) -> list[Node]:
 
 
 def ranked(options: list[Node], rivals: list[Node], value: Any) -> list[Node]:
-    """Sorts the rivals by the fields that a value fills. Ties and other options stay in place."""
-    counter = _Counter()
+    """Sorts the rivals by how well a value fits. Ties and other options stay in place."""
+    fits = _Fits()
     try:
-        best = iter(sorted(rivals, key=lambda rival: -counter.filled(rival, value)))
+        best = iter(sorted(rivals, key=lambda rival: fits.of(rival, value), reverse=True))
     except RecursionError:  # converting the value takes fewer frames, and may still succeed
         return options
     return [next(best) if option in rivals else option for option in options]
 
 
-class _Counter:
+class _Fits:
     def __init__(self) -> None:
         # By node and value. Without this the time for nested unions would double with each level.
-        self._counts: dict[tuple[int, int], int] = {}
+        self._known: dict[tuple[int, int], _Fit] = {}
 
-    def filled(self, node: Node, value: Any) -> int:
-        """Counts the keys, at any depth, for which a hint declares a field."""
-        if not isinstance(value, dict | list | tuple):
-            return 0
+    def of(self, node: Node, value: Any) -> _Fit:
+        """Says how well a value fits a hint."""
+        is_container = isinstance(value, dict | list | tuple)
+        if not is_container and node.holds(value):
+            return 0, True
         known = id(node), id(value)
-        if known not in self._counts:
-            self._counts[known] = 0  # an alias may be one of its own options
-            self._counts[known] = self._count(node, value)
-        return self._counts[known]
+        if known not in self._known:
+            self._known[known] = 0, False  # an alias may be one of its own options
+            self._known[known] = self._measure(node, value)
+        return self._known[known]
 
-    def _count(self, node: Node, value: Any) -> int:
+    def _measure(self, node: Node, value: Any) -> _Fit:
         inner = list(node.alternatives())
         if inner:
-            return max(self.filled(option, value) for option in inner)
+            count, is_exact = max(self.of(option, value) for option in inner)
+            return count, is_exact or node.reads_text
+        count, is_exact = 0, not node.coerces(value)
+        if not isinstance(value, dict | list | tuple):
+            return count, is_exact
         is_map = isinstance(value, dict)
-        count = 0
         for key, item in value.items() if is_map else enumerate(value):
             if is_map and node.drops_keys and node.reads_key(key):
                 count += 1
             part = node.part_at(key)
             if part is not None:
-                count += self.filled(part, item)
-        return count
+                filled, is_part_exact = self.of(part, item)
+                count += filled
+                is_exact = is_exact and (is_part_exact or node.reads_text_at(key))
+        return count, is_exact

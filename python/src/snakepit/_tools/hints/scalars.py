@@ -90,6 +90,10 @@ class Scalar(Node):
     def holds(self, value: object) -> bool:
         return type(value) is self.hint or (value is None and self.hint is type(None))
 
+    @override
+    def coerces(self, value: object) -> bool:
+        return not self.holds(value) and not (self.hint is float and type(value) is int)
+
 
 def without_numpy(value: Any) -> Any:
     """Gives the Python value of numpy's scalars, and any other value as it is."""

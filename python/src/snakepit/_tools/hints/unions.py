@@ -30,7 +30,8 @@ if TYPE_CHECKING:
 class OneOf(Node):
     """A value that fits one of several hints: the first that it fits, in their order.
 
-    Among classes with fields, one of which the value fills more comes first, as in pydantic.
+    Among classes with fields, one of which the value fills more comes first, and then one that
+    coerces nothing, as in pydantic.
     Among the hints of arrays, one whose dtype loses nothing comes first.
     """
 
