@@ -144,3 +144,53 @@ def test_failed_close_keeps_no_other_one_open(load):
 def test_wrong_resource_is_refused_at_the_start(load, text, message):
     with pytest.raises(DefinitionError, match=message):
         collect(load(f"{text}\n@tool\ndef f() -> None: ..."))
+
+
+FAILING = """
+from snakepit import Adapter, errors
+
+@resource(scope="session")
+def cart() -> Iterator[Cart]:
+    yield Cart()
+    raise {failure}
+
+class Shop(Adapter):
+    @tool
+    def size(self, cart: Cart) -> int:
+        return len(cart)
+
+    {define} on_session_close(self, session, moved):
+        log.append("hook")
+        {then}
+"""
+DEFINES = pytest.mark.parametrize("define", ["def", "async def"])
+
+
+@DEFINES
+@pytest.mark.parametrize(
+    ("failure", "raised"),
+    [("OSError('no')", errors.ToolFailedError), ("errors.FencedError('no')", errors.FencedError)],
+)
+def test_close_hook_runs_after_a_resource_has_failed(load, define, failure, raised):
+    shop = load(FAILING.format(define=define, failure=failure, then=""))
+    with Harness(shop, session="ann") as tools:
+        tools.call("size")
+        with pytest.raises(raised, match=r"resource cart has failed after its yield: .*no") as e:
+            tools.close_session()
+        assert shop.log == ["hook"]
+    if raised is errors.ToolFailedError:
+        assert type(e.value.__cause__.__cause__) is OSError
+        assert "in cart" in e.value.exception.traceback
+
+
+@DEFINES
+def test_failures_of_a_resource_and_of_the_close_hook_are_both_seen(load, define, caplog):
+    shop = load(
+        FAILING.format(define=define, failure="OSError('no')", then="assert 'done' in log, 'own'")
+    )
+    with Harness(shop, session="ann") as tools:
+        tools.call("size")
+        with pytest.raises(errors.ToolFailedError, match="own"):
+            tools.close_session()
+        assert "the resource cart has failed after its yield: OSError: no" in caplog.text
+        shop.log.append("done")

@@ -43,7 +43,7 @@ def toolbox_of(source: object, arguments: Mapping[str, object]) -> Toolbox:
     resources = Resources(source)
     toolbox = replace(_collect(source, arguments, resources), resources=resources)
     if resources.has_sessions():
-        return with_session_end(toolbox, resources.close_session, hooks.STOP)
+        return with_session_end(toolbox, resources.end_session, hooks.STOP)
     return toolbox
 
 

@@ -208,6 +208,18 @@ class Resources:
         if scope is not None:
             scope.exits.close()
 
+    def end_session(self, session: str) -> None:
+        """Is close_session for a hook, whose error would otherwise pass for on_session_close's."""
+        try:
+            self.close_session(session)
+        except Exception as e:
+            where = getattr(e, "__notes__", ["a resource has failed"])[-1]
+            if isinstance(e, errors.Error):
+                e.message = f"{where}: {e.message}"
+                raise
+            text = f"{where}: {errors.qualified_name(type(e))}: {e}"
+            raise RuntimeError(text) from e
+
     def inject(
         self, function: Callable[..., Any], needs: Mapping[str, _Provider], *, is_async: bool
     ) -> Callable[..., Any]:
@@ -284,7 +296,11 @@ class Resources:
         """Ends a resource as a part of the running call, if there is one."""
         here = contextvars.copy_context()
         own.run(variables.assign, {v: value for v, value in here.items() if v not in changed})
-        self._step(steps, own, None)
+        try:
+            self._step(steps, own, None)
+        except Exception as e:
+            e.add_note(f"the resource {steps.__name__} has failed after its yield")
+            raise
 
 
 def at_home() -> Session:

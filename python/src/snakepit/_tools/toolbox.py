@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import json
 import logging
@@ -30,7 +31,7 @@ from snakepit._tools.resources import Resources
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Awaitable, Callable, Iterator
 
     from snakepit._api.context import Context
     from snakepit._tools.shape import Shape
@@ -237,18 +238,53 @@ def with_session_end(toolbox: Toolbox, end: Callable[[str], object], *more: Hook
 
 
 def _ending(hook: Hook, own: Tool | None, end: Callable[[str], object]) -> Tool:
+    """Makes a hook that calls end, and then the adapter's own hook, also if end has failed."""
+    is_async = own is not None and own.signature.is_async
+
     def run(ctx: Context, **given: Any) -> Any:
-        if ctx.session is not None:
-            end(ctx.session.id)
-        return None if own is None else own.function(ctx=ctx, **given)
+        failure = None if ctx.session is None else _failure_of(end, ctx.session.id, hook)
+        with _logged_if_overtaken(failure):
+            value: Any = None if own is None else own.function(ctx=ctx, **given)
+        if failure is None:
+            return value
+        if is_async:
+            return _raise_after(value, failure)
+        raise failure
 
     async def run_async(ctx: Context, **given: Any) -> Any:
         # end may block, so run gets a thread. It returns the coroutine of the adapter's own hook.
         own_hook = await to_thread(lambda: run(ctx, **given))
         return await own_hook
 
-    is_async = own is not None and own.signature.is_async
     return hook_tool(hook, run_async if is_async else run, is_async=is_async)
+
+
+def _failure_of(end: Callable[[str], object], session: str, hook: Hook) -> Exception | None:
+    """Calls end. A session that arrives doesn't fail for what is left of its last stay."""
+    try:
+        end(session)
+    except Exception as e:
+        if hook not in (OPEN, RESTORE):
+            return e
+        _logger.exception("the last end of the session %r has failed", session)
+    return None
+
+
+@contextlib.contextmanager
+def _logged_if_overtaken(failure: Exception | None) -> Iterator[None]:
+    """Logs a failure if the block raises another one, since a call ends with only one."""
+    try:
+        yield
+    except BaseException:
+        if failure is not None:
+            _logger.error("%s", failure, exc_info=failure)  # noqa: TRY400  not the one caught
+        raise
+
+
+async def _raise_after(own_hook: Awaitable[Any], failure: Exception) -> None:
+    with _logged_if_overtaken(failure):
+        await own_hook
+    raise failure
 
 
 def unchecked_tool(

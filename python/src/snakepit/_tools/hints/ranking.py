@@ -58,7 +58,7 @@ class _Fits:
         if not isinstance(value, dict | list | tuple):
             return count, is_exact
         is_map = isinstance(value, dict)
-        for key, item in value.items() if is_map else enumerate(value):
+        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
             if is_map and node.drops_keys and node.reads_key(key):
                 count += 1
             part = node.part_at(key)
