@@ -7,6 +7,7 @@ import json
 import types
 from collections.abc import Iterable, Sequence
 from decimal import Decimal
+from pathlib import Path
 from typing import Annotated, Any, Literal
 
 import jsonschema
@@ -141,7 +142,7 @@ def test_a_union_takes_the_class_that_has_the_most_fields_filled(hint, value, ki
 
 
 KEYS = [int, float, bool, str, dt.date, Decimal, int | None, Literal["007"], list[int], list[str]]
-KEYS += [set[str], dict[int, int], dict[str, int], Any]
+KEYS += [set[str], dict[int, int], dict[str, int], Path, Any]
 
 
 @pytest.mark.parametrize("first", KEYS, ids=str)

@@ -6,12 +6,14 @@ The hints and the value decide alone, so no validator runs for it.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from snakepit._tools.hints.node import reachable
 
 if TYPE_CHECKING:
     from snakepit._tools.hints.node import Node
+
+_CONTAINERS: Final = (dict, list, tuple)
 
 _Fit: TypeAlias = tuple[int, bool]
 """For how many keys, at any depth, a hint declares a field; and whether it coerces nothing."""
@@ -40,9 +42,8 @@ class _Fits:
 
     def of(self, node: Node, value: Any) -> _Fit:
         """Says how well a value fits a hint."""
-        is_container = isinstance(value, dict | list | tuple)
-        if not is_container and node.holds(value):
-            return 0, True
+        if not isinstance(value, _CONTAINERS) and not node.alternatives():
+            return 0, not node.coerces(value)
         known = id(node), id(value)
         if known not in self._known:
             self._known[known] = 0, False  # an alias may be one of its own options
@@ -53,12 +54,11 @@ class _Fits:
         inner = list(node.alternatives())
         if inner:
             count, is_exact = max(self.of(option, value) for option in inner)
-            return count, is_exact or node.reads_text
+            is_exact = is_exact and not node.coerces(value)
+            return count, is_exact or node.reads_text or node.holds(value)
         count, is_exact = 0, not node.coerces(value)
-        if not isinstance(value, dict | list | tuple):
-            return count, is_exact
         is_map = isinstance(value, dict)
-        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+        for key, item in value.items() if is_map else enumerate(value):
             if is_map and node.drops_keys and node.reads_key(key):
                 count += 1
             part = node.part_at(key)
