@@ -141,8 +141,18 @@ def test_a_union_takes_the_class_that_has_the_most_fields_filled(hint, value, ki
     assert type(received(hint, value)) is kind
 
 
-KEYS = [int, float, bool, str, dt.date, Decimal, int | None, Literal["007"], list[int], list[str]]
-KEYS += [set[str], dict[int, int], dict[str, int], Path, Any]
+KEYS = [
+    int,
+    float,
+    bool,
+    str,
+    int | None,
+    Literal["007"],
+    list[int],
+    list[str],
+    dict[str, int],
+    Any,
+]
 
 
 @pytest.mark.parametrize("first", KEYS, ids=str)
@@ -150,10 +160,25 @@ def test_a_tie_in_fields_goes_to_the_model_that_pydantic_takes(first):
     for second in KEYS:
         hint = create_model("First", key=(first, ...)) | create_model("Second", key=(second, ...))
         ours, theirs = signature_of(hint), TypeAdapter(hint)
-        for key in ("007", "2024-02-29", 1, 1.0, True, ["7"], [7], {"7": 7}):
+        for key in ("007", "2024-02-29", 1, 1.5, True, ["7"], [7], {"7": 7}):
             with contextlib.suppress(ValidationError):
                 wanted = theirs.validate_python({"key": key})
                 assert ours.bind({"x": {"key": key}})[1]["x"] == wanted, (second, key)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "key"),
+    [
+        (dt.date, str, "2024-02-29"),
+        (Decimal, str, "1.50"),
+        (Path, str, "a"),
+        (set[str], list[str], ["7"]),
+        (dict[int, int], dict[str, int], {"7": 7}),
+    ],
+)
+def test_a_json_form_keeps_the_order_of_a_union(first, second, key):
+    hint = create_model("First", key=(first, ...)) | create_model("Second", key=(second, ...))
+    assert type(received(hint, {"key": key})).__name__ == "First"
 
 
 def test_a_tie_in_fields_runs_only_the_validators_of_the_winner_and_those_once():

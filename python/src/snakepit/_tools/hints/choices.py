@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from typing import Any, Final, get_args
+from typing import Any, Final
 
 import msgspec
 from typing_extensions import override
@@ -57,11 +57,6 @@ class Choice(Node):
         raise failure or Misfit("Invalid enum value")
 
     @override
-    def coerces(self, value: object) -> bool:
-        is_like_literal = any(isinstance(option, type(value)) for option in get_args(self.hint))
-        return not is_like_literal and not self.holds(value)
-
-    @override
     def holds(self, value: object) -> bool:
         return isinstance(self.hint, type) and isinstance(value, self.hint)
 
@@ -102,10 +97,6 @@ class Flags(Node):
         except ValueError:
             msg = f"Invalid enum value {number}"
             raise Misfit(msg) from None
-
-    @override
-    def coerces(self, value: object) -> bool:
-        return not isinstance(value, self.hint)
 
     @override
     def schema(self, defs: Definitions) -> Schema:

@@ -154,10 +154,6 @@ class Made(Node):
             raise Misfit(msg) from None
 
     @override
-    def coerces(self, value: object) -> bool:
-        return not self.holds(value)
-
-    @override
     def holds(self, value: object) -> bool:
         return isinstance(value, self.kind)
 

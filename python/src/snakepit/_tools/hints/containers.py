@@ -102,10 +102,6 @@ class Sequence(Node):
         return (self.item,)
 
     @override
-    def coerces(self, value: object) -> bool:
-        return not isinstance(value, self._kind)
-
-    @override
     def part_at(self, key: object) -> Node | None:
         return self.item
 
@@ -179,10 +175,6 @@ class FixedTuple(Node):
         return self._items
 
     @override
-    def coerces(self, value: object) -> bool:
-        return not isinstance(value, tuple)
-
-    @override
     def part_at(self, key: object) -> Node | None:
         return self._items[key] if isinstance(key, int) and 0 <= key < len(self._items) else None
 
@@ -238,10 +230,6 @@ class Map(Node):
     @override
     def parts(self) -> Iterable[Node]:
         return (self._key, self._value)
-
-    @override
-    def coerces(self, value: object) -> bool:
-        return not isinstance(value, self._kind) or any(map(self._key.coerces, value))
 
     @override
     def part_at(self, key: object) -> Node | None:

@@ -233,9 +233,9 @@ class Node(ABC):
         return False
 
     def coerces(self, value: object) -> bool:
-        """Reports whether the hint takes a value only as another type, if at all.
+        """Reports whether only pydantic's lax mode would take a value, such as "007" for an int.
 
-        Its parts answer for themselves. A class of a map, and a float of an int, are no coercions.
+        Its parts answer for themselves. A JSON form, such as the text of a date, is no coercion.
         """
         return self.drops_keys and not isinstance(value, dict) and not self.holds(value)
 

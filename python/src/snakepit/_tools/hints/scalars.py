@@ -92,7 +92,9 @@ class Scalar(Node):
 
     @override
     def coerces(self, value: object) -> bool:
-        return not self.holds(value) and not (self.hint is float and type(value) is int)
+        if self.hint in (int, float):
+            return isinstance(value, str | bool)
+        return self.hint in (bool, type(None)) and not self.holds(value)
 
 
 def without_numpy(value: Any) -> Any:
