@@ -40,10 +40,15 @@ func (d doors) overStdio(t *testing.T, tool string) string {
 	}
 	defer func() { _, _ = in.Close(), cmd.Wait() }()
 	answers := bufio.NewScanner(out)
-	fmt.Fprintln(in, `{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-06-18","capabilities":{},"clientInfo":{"name":"test","version":"1"}}}`)
+	send := func(line string) {
+		if _, err := fmt.Fprintln(in, line); err != nil {
+			t.Fatal(err)
+		}
+	}
+	send(`{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-06-18","capabilities":{},"clientInfo":{"name":"test","version":"1"}}}`)
 	answers.Scan()
-	fmt.Fprintln(in, `{"jsonrpc":"2.0","method":"notifications/initialized"}`)
-	fmt.Fprintf(in, `{"jsonrpc":"2.0","id":2,"method":"tools/call","params":{"name":%q}}`+"\n", tool)
+	send(`{"jsonrpc":"2.0","method":"notifications/initialized"}`)
+	send(fmt.Sprintf(`{"jsonrpc":"2.0","id":2,"method":"tools/call","params":{"name":%q}}`, tool))
 	for answers.Scan() {
 		if strings.Contains(answers.Text(), `"id":2`) {
 			break
