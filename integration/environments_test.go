@@ -99,6 +99,13 @@ func TestRunningHostMovesToANewEnvironment(t *testing.T) {
 	if got := p.must(t, "call", "version"); got != "1.16.0\n" {
 		t.Errorf("after the reload the version is %q", got)
 	}
+	p.write(t, "snakepit.yaml", "requirements: needs.txt\npool_size: 1\n")
+	p.write(t, "needs.txt", "six==1.16.0\n")
+	p.must(t, "reload", "--config")
+	p.write(t, "needs.txt", "six==1.15.0\n")
+	if got := p.must(t, "reload", "--config"); !strings.HasPrefix(got, "default.python: ") {
+		t.Errorf("a reload that changes only the environment prints %q", got)
+	}
 }
 
 func TestPruningLeavesTheEnvironmentOfARunningHost(t *testing.T) {

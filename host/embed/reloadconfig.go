@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/adapters/exec"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/events"
@@ -69,7 +71,22 @@ func (h *Host) changes(next settings) []config.Change {
 	byRestart := func(c config.Change) bool { return c.Effect == config.ByRestart }
 	held := slices.DeleteFunc(h.applied.Load().loaded.Changes(next.loaded), byRestart)
 	waiting := slices.DeleteFunc(h.set.loaded.Changes(next.loaded), func(c config.Change) bool { return !byRestart(c) })
+	if len(held) == 0 {
+		held = h.movedInterpreters(next)
+	}
 	return slices.Concat(held, waiting)
+}
+
+// movedInterpreters returns a change for each pool that gets another environment. No knob shows
+// that if only a file of requirements or a local package has changed.
+func (h *Host) movedInterpreters(next settings) (all []config.Change) {
+	for _, was := range h.applied.Load().pools {
+		i := slices.IndexFunc(next.pools, func(p host.PoolConfig) bool { return p.Name == was.Name })
+		if i >= 0 && !strings.HasPrefix(was.Command.Adapter, exec.Prefix) && next.pools[i].Command.Path != was.Command.Path {
+			all = append(all, config.Change{Pool: was.Name, Knob: "python", Old: was.Command.Path, New: next.pools[i].Command.Path, Effect: config.ByWorkers})
+		}
+	}
+	return all
 }
 
 // keptPools returns the pools that the host has, each with its new configuration if there
