@@ -160,21 +160,6 @@ class Document:
             lines.append(f"{p['name']}=={p['version']}; {markers}".rstrip("; "))
         return lines
 
-    def unread(self) -> str:
-        """Names the lists of packages and of indexes that neither pip nor uv reads."""
-        tool, project = self.table.get("tool", {}), self.table.get("project", {})
-        poetry = dict(tool.get("poetry", {}))
-        in_poetry = set(map(name_of, poetry.get("dependencies", {}))) - {"python"}
-        if self.is_dynamic or in_poetry <= set(map(name_of, self.listed())):
-            poetry.pop("dependencies", None)
-        lists = ("dependencies", "dev-dependencies", "group", "source")
-        parts = [f"tool.poetry.{key}" for key in lists if poetry.get(key)]
-        parts += [f"tool.pdm.{key}" for key in lists if tool.get("pdm", {}).get(key)]
-        if not self.is_script and not project:
-            setups = map(self.path.with_name, ("setup.py", "setup.cfg"))
-            parts += [f.name for f in setups if f.exists() and "install_requires" in text_of(f)]
-        return ", ".join(parts)
-
 
 def group_of(groups: Table, name: str, seen: set[str]) -> Iterator[str]:
     """Gives the requirements of a dependency group and of the groups that it includes."""

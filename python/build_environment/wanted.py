@@ -8,6 +8,7 @@ from .documents import Document, read_project, read_script
 from .formats import Table, digest, extras_of, lines_of, name_of
 from .passwords import anonymous
 from .request import SDK, Request
+from .unread import warnings_of_packages, warnings_of_python
 from .versions import applies
 
 
@@ -124,13 +125,10 @@ class Needs:
         return bool(self.documents[0].name or self.documents[0].beyond_pip())
 
     def warnings(self) -> list[str]:
-        """Warns of each document with packages that no installer reads, unless they're exported."""
-        return [
-            f"neither pip nor uv reads {d.unread()} of {d.path}, so those packages are left out. "
-            "List them under [project], or export them to a file for the knob requirements"
-            for d in self.documents
-            if d.unread() and not self.lines
-        ]
+        """Warns of what no installer reads. Files of requirements pass for its export."""
+        unexported = [] if self.lines else self.documents
+        found = [warning for d in unexported for warning in warnings_of_packages(d)]
+        return found + [warning for d in self.documents for warning in warnings_of_python(d)]
 
 
 def without_sdk(packages: list[str]) -> list[str]:

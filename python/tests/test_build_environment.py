@@ -576,6 +576,35 @@ def test_packages_that_no_installer_reads_are_named_in_a_warning(ask, write, tex
     assert "warning" not in ask(project=project, requirements=write("exported.txt", "a"))
 
 
+@pytest.mark.parametrize(
+    ("name", "text", "part"),
+    [
+        ("", '[tool.poetry.dependencies]\nA = {path = "../a"}', "tool.poetry.dependencies.A of"),
+        ("", '[tool.poetry.dependencies]\na = "1.0"', "tool.poetry.dependencies.a of"),
+        ("", '[tool.poetry.dependencies]\na = "*"\npython = "^3.11"', ""),
+        ("", '[[tool.poetry.source]]\nname = "own"', "come from the installer's own indexes"),
+        ("", '[tool.pdm.resolution.overrides]\na = "1"', "tool.pdm.resolution.overrides of"),
+        ("poetry.lock", "", "poetry.lock of"),
+        ("pdm.lock", "", "pdm.lock of"),
+        ("Pipfile.lock", "", "Pipfile.lock of"),
+        (".python-version", "3.1\n", ".python-version names Python 3.1, and"),
+        (".python-version", "cpython@3.99\n", ".python-version names Python 3.99, and"),
+        (".python-version", f"# 2.7\n3.99\n3.{MINOR}\n", ""),
+        (".python-version", "system\n", ""),
+    ],
+)
+def test_what_only_other_tools_read_is_named_in_a_warning(ask, write, name, text, part):
+    head = '[project]\ndependencies = ["a"]\n'
+    path = write("mine/pyproject.toml", head if name else head + text)
+    if name:
+        write(f"mine/{name}", text)
+    found = ask(project=str(Path(path).parent))
+    warning = found.get("warning", "")
+    assert found["packages"] == ["a==1.0"]
+    assert part in warning if part else not warning
+    assert "left out" not in warning
+
+
 def test_pruning_removes_only_our_environments_that_nothing_uses(ask, tmp_path):
     former = Path(ask(packages=["a"], setup=True)["dir"])
     for note in (tmp_path / "cache").glob("setup-*"):
