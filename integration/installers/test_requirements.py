@@ -369,3 +369,32 @@ def test_a_replaced_wheel_in_a_folder_of_links_is_installed(either):
     for word in "first", "other":
         write_wheel(either.work / "wheels", "lib", "1", {"lib.py": f"WORD = {word!r}"})
         assert either.word(either.ask(requirements="r.txt", setup=True), "lib") == word
+
+
+def corp_behind_lib(machine, lib):
+    """Writes the local packages lib and corp. The index has another corp."""
+    machine.publish("corp", "1")
+    machine.write({"corp/pyproject.toml": project("corp", more=BACKEND)})
+    machine.write({"corp/corp.py": "WORD = 'own'", "lib/pyproject.toml": lib})
+
+
+SOURCE = '[tool.uv.sources]\ncorp = {path = "../corp"}\n'
+
+
+def test_variables_that_stop_uv_sync_have_no_effect(with_uv):
+    corp_behind_lib(with_uv, project("lib", "corp", more=SOURCE))
+    for name in "SYNC", "INSTALL_PROJECT", "INSTALL_WORKSPACE", "INSTALL_LOCAL":
+        with_uv.env[f"UV_NO_{name}"] = "1"
+    assert with_uv.word(with_uv.ask(project="lib"), "corp") == "own"
+
+
+@pytest.mark.parametrize("lacks", ["", "uv", "the folder"])
+def test_uv_is_fetched_for_the_sources_of_a_local_package(bare, lacks):
+    corp_behind_lib(bare, project("lib", "corp", more=SOURCE + BACKEND))
+    if lacks != "uv":
+        publish_uv(bare)
+    if lacks == "the folder":
+        shutil.rmtree(bare.work / "corp")
+    found = bare.ask(packages=["./lib"])
+    assert bare.word(found, "corp") == ("public" if lacks else "own")
+    assert ("tool.uv.sources of" in found.get("warning", "")) == bool(lacks)

@@ -4,6 +4,7 @@ internal/envbuilder runs this package with the pool's base Python, from the text
 loads. `answer` has the steps of a request:
 
 1. `wanted` reads the requirements, with `documents` for projects and scripts, and `lock` the pins.
+   `unread` warns of what only other tools read.
 2. `key` names the environment, with `indexes` and `local`, and `store` looks for it. Each start of
    a host gets this far, so these modules run no program and need no network.
 3. `build` makes a missing environment. `fill` decides the commands, `installers` and `uvsync` run

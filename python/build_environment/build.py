@@ -135,7 +135,8 @@ class Build:
         source, installer = Path(self.request.source), self.installer
         programs.run(sys.executable, source / "build_wheel.py", source, source)
         start = time.time()
-        if not installer.uv and self.beyond_pip():
+        can_use_pip = not installer.uv and not self.beyond_pip()
+        if not installer.uv and (self.beyond_pip() or self.local_sources()):
             self.fetch_uv()
         name = "uv" if installer.uv else "pip"
         programs.say(f"building an environment with {name} and {sys.executable}")
@@ -147,10 +148,12 @@ class Build:
             msg = f"`python -m venv` has failed: {programs.reason_of(e)}"
             raise CannotBuildError(msg) from e
         wheel = next(source.glob("*.whl"))
+        filler = Filler(installer, self.needs, wheel, self.scratch, set(overruled), self.locks)
         try:
-            self.fill_skipping(
-                Filler(installer, self.needs, wheel, self.scratch, set(overruled), self.locks)
-            )
+            if can_use_pip and installer.uv:
+                self.fill_or_leave_to_pip(filler)
+            else:
+                self.fill_skipping(filler)
         except InstallError:
             if can_do_without:
                 installer.check_index()
@@ -163,6 +166,11 @@ class Build:
         urls = indexes.only_uv_has(self.options_folder, self.installer.lines)
         parts += [f"the index {hosts_only(url + '/')} of uv's configuration" for url in urls]
         return [part for part in parts if part]
+
+    def local_sources(self) -> list[str]:
+        """Names the sources of local packages, for which pip would ask an index."""
+        own = {d.path for d in self.needs.documents}
+        return [f"tool.uv.sources of {f}" for f in self.locals.with_sources() if f not in own]
 
     def check(self, start: float) -> None:
         """Checks what has been installed since start, and warns of what may be wrong."""
@@ -186,7 +194,7 @@ class Build:
         try:
             self.installer.uv = fetched_uv(cache, self.scratch, self.installer.lines)
         except InstallError as e:
-            parts = "; ".join(self.beyond_pip())
+            parts = "; ".join(self.beyond_pip() + self.local_sources())
             msg = f"only uv can honour {parts}, and pip can't fetch uv: {programs.reason_of(e)}"
             if self.needs.pylock or any(
                 d.only_uv_finds_its_packages() for d in self.needs.documents
@@ -195,6 +203,19 @@ class Build:
                 failure.hint = "install uv, or export the packages as requirements"
                 raise failure from e
             self.warnings.append(f"{msg}. Install uv, and run `snakepit setup --upgrade`")
+
+    def fill_or_leave_to_pip(self, filler: Filler) -> None:
+        """Fills the folder by uv, or else by pip: `local_sources` can lead to missing folders."""
+        try:
+            self.fill_skipping(filler)
+        except InstallError as e:
+            self.warnings.append(
+                f"pip has ignored {'; '.join(self.local_sources())}, so those packages come from "
+                f"an index. uv has failed: {programs.reason_of(e)}"
+            )
+            self.installer.uv = None
+            self.installer.create()
+            self.fill_skipping(filler)
 
     def fill_skipping(self, filler: Filler) -> None:
         """Fills the folder, if need be without an index that is down and that uv didn't ask for."""

@@ -182,8 +182,13 @@ def read_project(folder: Path) -> Document:
     """Reads a project, and checks its requires-python."""
     path = folder / "pyproject.toml"
     table = toml_of(text_of(path), path)
-    project = table.get("project", {})
-    check_python(project, str(path))
+    check_python(table.get("project", {}), str(path))
+    return project_of(path, table)
+
+
+def project_of(path: Path, table: Table) -> Document:
+    """Gives the document for a pyproject.toml and its content, with its workspace if it has one."""
+    folder, project = path.parent, table.get("project", {})
     document = Document(path, table, folder / "uv.lock", name_of(project.get("name", "")))
     if "workspace" in uv_table(table):
         return document

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import unquote
 
-from .documents import members_of
+from .documents import members_of, project_of
 from .formats import Table, digest, table_if_any, text_of, uv_table
 from .wanted import Needs
 
@@ -111,6 +111,11 @@ class Locals:
     def paths(self) -> list[str]:
         """Lists all paths."""
         return sorted(map(str, self.copied | self.linked | self.searched))
+
+    def with_sources(self) -> list[Path]:
+        """Lists the pyproject.toml of each project for whose dependencies uv has sources."""
+        files = (folder / "pyproject.toml" for folder in sorted(self.copied | self.linked))
+        return [f for f in files if (t := table_if_any(f)) and project_of(f, t).has_sources()]
 
     def contents(self) -> Iterator[str]:
         """Gives a digest for each path that is there and whose content counts."""

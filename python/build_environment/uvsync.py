@@ -20,8 +20,9 @@ from .installers import Installer, options_in
 
 GROUP = "snakepit-sdk"  # the dependency group that the mirror's project gets
 SDK_MARKER = "python_version >= '3.11'"  # a project may support older ones, which the SDK doesn't
-# These variables would keep uv from resolving in the mirror.
-UNSET = {"UV_LOCKED": "0", "UV_FROZEN": "0"}
+# These variables would keep uv from resolving in the mirror, or from installing what it resolves.
+UNSET = {"UV_LOCKED": "0", "UV_FROZEN": "0", "UV_NO_SYNC": "0"}
+UNSET |= {f"UV_NO_INSTALL_{kind}": "0" for kind in ("PROJECT", "WORKSPACE", "LOCAL")}
 
 
 def sync(installer: Installer, d: Document, sdk: str, choices: list[str], scratch: Path) -> None:
