@@ -398,3 +398,16 @@ def test_uv_is_fetched_for_the_sources_of_a_local_package(bare, lacks):
     found = bare.ask(packages=["./lib"])
     assert bare.word(found, "corp") == ("public" if lacks else "own")
     assert ("tool.uv.sources of" in found.get("warning", "")) == bool(lacks)
+
+
+@pytest.mark.parametrize("pool", [{"packages": ["./lib"]}, {"project": "lib"}])
+def test_a_path_that_only_the_build_backend_names_is_followed(with_uv, pool):
+    head = '[project]\nname = "lib"\nversion = "1"\ndynamic = ["dependencies"]\n'
+    corp_behind_lib(with_uv, head + BACKEND)
+    with_uv.write({"lib/requirements.txt": "corp@ROOT/work/corp"})
+    assert with_uv.word(with_uv.ask(**pool), "corp") == "own"
+    assert not with_uv.ask(**pool)["built"]
+    with_uv.write({"corp/corp.py": "WORD = 'edited'"})
+    assert with_uv.word(with_uv.ask(**pool), "corp") == "edited"
+    shutil.rmtree(with_uv.work / "corp")
+    assert not with_uv.ask(**pool)["built"]

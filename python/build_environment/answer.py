@@ -114,10 +114,12 @@ def last_resort(r: Request, key: Key, pins: Pins, why: Exception, warnings: list
     from .programs import reason_of  # noqa: PLC0415 - finding an environment doesn't need it
 
     note = store.note_at(key.note(pins))
-    if r.setup or note is None or store.record_of(Path(r.cache, note.folder)) is None:
+    record = store.record_of(Path(r.cache, note.folder)) if note else None
+    if r.setup or note is None or record is None:
         raise why
     folder = Path(r.cache, note.folder).resolve()
-    fault = "is damaged" if key.accepts(note) else "was built from other indexes or local files"
+    is_current = key.accepts(note) and not store.is_stale(record)
+    fault = "is damaged" if is_current else "was built from other indexes or local files"
     warnings.append(
         f"the pool runs in {folder}, which {fault}. A new environment can't be built: "
         f"{reason_of(why)}. Run `snakepit setup`"

@@ -17,7 +17,7 @@ from .fill import TOOLS, Filler
 from .formats import name_of, table_if_any, uv_options_near
 from .installers import Installer, fetched_uv, index_lines, overridden_index
 from .keep import keeping
-from .local import Locals, archives_in, leftovers_in
+from .local import Locals, Origin, archives_in, content_of, leftovers_in, origin_of
 from .lock import Pins, moved
 from .passwords import hosts_only
 from .request import CannotBuildError, InstallError, Request
@@ -154,6 +154,7 @@ class Build:
                 self.fill_or_leave_to_pip(filler)
             else:
                 self.fill_skipping(filler)
+            self.refresh_origins(filler)
         except InstallError:
             if can_do_without:
                 installer.check_index()
@@ -203,6 +204,24 @@ class Build:
                 failure.hint = "install uv, or export the packages as requirements"
                 raise failure from e
             self.warnings.append(f"{msg}. Install uv, and run `snakepit setup --upgrade`")
+
+    def origins(self) -> dict[str, Origin]:
+        """Gives the installed packages from local paths that only a build backend has named."""
+        found = {}
+        for name, d in self.installer.installed().items():
+            direct_url = None if name in TOOLS else d.read_text("direct_url.json")
+            origin = origin_of(direct_url, self.scratch.resolve()) if direct_url else None
+            if origin and not self.locals.covers(origin):
+                found[name] = origin
+        return found
+
+    def refresh_origins(self, filler: Filler) -> None:
+        """Fills the folder again if uv can have taken an old build of an origin from its cache."""
+        copies = [name for name, o in self.origins().items() if o.path.is_dir() and not o.editable]
+        if self.installer.uv and copies and "--reinstall" not in self.installer.rebuilds:
+            self.installer.rebuilds += [f"--reinstall-package={name}" for name in copies]
+            self.installer.create()
+            self.fill_skipping(filler)
 
     def fill_or_leave_to_pip(self, filler: Filler) -> None:
         """Fills the folder by uv, or else by pip: `local_sources` can lead to missing folders."""
@@ -301,8 +320,9 @@ class Build:
             packages=self.versions(only_from_indexes=False),
             pins=self.versions(only_from_indexes=True),
             landmarks=[str(path.relative_to(folder)) for path in landmarks],
-            warnings=self.warnings,
+            warnings=list(dict.fromkeys(self.warnings)),
             series=series,
+            origins=[(str(o.path), o.editable, content_of(o)) for o in self.origins().values()],
         )
         below = site.relative_to(folder)
         (folder / store.FILES).write_bytes(os.fsencode("".join(f"{below / f}\n" for f in files)))

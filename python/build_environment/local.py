@@ -2,10 +2,12 @@
 
 import contextlib
 import hashlib
+import json
 import os
 import re
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 from urllib.parse import unquote
 
 from .documents import members_of, project_of
@@ -23,6 +25,13 @@ CODE = re.compile(r".*\.(pyi?|pyx|pxd|c|cc|cpp|cu|h|hpp|rs|go|f|f90|toml|build)|
 TRACES = re.compile(r".*(\.log([.-][\d_-]+)?|\.pid|-wal|-shm|-journal)")
 # Builds write these folders into the top of a project.
 PRODUCTS = {"build", "dist", "target"}
+
+
+class Origin(NamedTuple):
+    """The archive or folder from which a package is installed."""
+
+    path: Path
+    editable: bool
 
 
 class Locals:
@@ -120,10 +129,33 @@ class Locals:
     def contents(self) -> Iterator[str]:
         """Gives a digest for each path that is there and whose content counts."""
         for path in sorted(self.copied | self.linked):
-            files = sources_in(path) if path in self.copied else metadata_in(path)
-            hashes = [(str(file), hash_of(file)) for file in sorted(files)]
-            if hashes:
-                yield digest(hashes)
+            if content := content_of(Origin(path, editable=path not in self.copied)):
+                yield content
+
+    def covers(self, origin: Origin) -> bool:
+        """Tells whether `contents` changes with an origin."""
+        known = self.copied | self.linked if origin.editable else self.copied
+        return os.path.realpath(origin.path) in map(os.path.realpath, known)
+
+
+def content_of(origin: Origin) -> str:
+    """Digests what counts of an origin. The result is empty if it isn't there."""
+    files = metadata_in(origin.path) if origin.editable else sources_in(origin.path)
+    hashes = [(str(file), hash_of(file)) for file in sorted(files)]
+    return digest(hashes) if hashes else ""
+
+
+def origin_of(direct_url: str, scratch: Path) -> Origin | None:
+    """Reads a direct_url.json, if it names a local path. The mirrors of `uvsync` are in scratch."""
+    told = json.loads(direct_url)
+    path = None if "vcs_info" in told else path_of(told["url"], scratch)
+    if path is None:
+        return None
+    if "dir_info" in told:
+        path /= told.get("subdirectory", "")
+    if path.is_relative_to(scratch):
+        path = Path(path.anchor, *path.relative_to(scratch).parts[1:])
+    return Origin(path, editable=bool(told.get("dir_info", {}).get("editable")))
 
 
 def path_of(location: str, base: Path) -> Path | None:

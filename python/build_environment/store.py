@@ -10,9 +10,11 @@ import json
 import os
 import sys
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
+
+from .local import Origin, content_of
 
 PINS = "pins.txt"  # is written last; a host holds a shared lock on it while it uses the environment
 RECORD = "snakepit.json"  # has a Record
@@ -33,6 +35,8 @@ class Record:
     warnings: list[str]
     series: str = ""
     """The result of `Key.series`."""
+    origins: list[tuple[str, bool, str]] = field(default_factory=list)
+    """Each `Origin` that only a build backend has named, followed by its `content_of`."""
 
 
 @dataclass
@@ -60,14 +64,36 @@ def record_of(folder: Path) -> Record | None:
 
 
 def is_intact(folder: Path, *, thorough: bool) -> bool:
-    """Looks for an environment's landmarks. If thorough, it looks for each file of its packages."""
+    """Tells whether an environment is as it was built, and its origins are too.
+
+    It looks for the landmarks. If thorough, it looks for each file of the packages.
+    """
     record = record_of(folder)
-    if record is None:
+    if record is None or has_additions(folder, record) or is_stale(record):
         return False
     paths = [*record.landmarks, FILES]
     if thorough and (folder / FILES).exists():
         paths += os.fsdecode((folder / FILES).read_bytes()).splitlines()
     return all(os.path.exists(f"{folder}/{path}") for path in paths)  # noqa: PTH110 - it's faster
+
+
+def has_additions(folder: Path, record: Record) -> bool:
+    """Tells whether a package other than pip was installed after the build, as `uv run` does."""
+    built = {Path(path).parent for path in record.landmarks if path.endswith("METADATA")}
+    return any(
+        site / found.name not in built and not found.name.startswith("pip-")
+        for site in {path.parent for path in built if path.suffix == ".dist-info"}
+        for found in (folder / site).glob("*.dist-info")
+        if (found / "METADATA").exists()
+    )
+
+
+def is_stale(record: Record) -> bool:
+    """Tells whether an origin has changed. A host may lack one that the build had."""
+    return any(
+        content_of(Origin(Path(path), editable)) not in ("", content)
+        for path, editable, content in record.origins
+    )
 
 
 def note_at(path: Path) -> Note | None:

@@ -563,6 +563,16 @@ def test_a_damaged_environment_is_built_again(ask, setup):
     assert first != second == ask(packages=["a"], source="")["dir"]
 
 
+@pytest.mark.parametrize("setup", [False, True])
+@pytest.mark.parametrize(("name", "is_damage"), [("added-1", True), ("pip-99", False)])
+def test_a_package_that_was_added_is_damage(ask, setup, name, is_damage):
+    first = ask(packages=["a"], setup=setup)["dir"]
+    shutil.copytree(site_of(first) / "a-0.dist-info", site_of(first) / f"{name}.dist-info")
+    second = ask(packages=["a"], setup=setup)["dir"]
+    assert (first != second) == is_damage
+    assert ask(packages=["a"], source="")["dir"] == second
+
+
 @pytest.mark.parametrize(
     ("text", "part"),
     [
