@@ -61,6 +61,11 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
     if record is None:
         msg = f"{folder} was removed just now: try again"
         raise ValueError(msg)
+    if added := store.additions(folder, record):
+        warnings.append(
+            f"{folder} has packages that no requirement names: {', '.join(added[:10])}. If they "
+            "aren't meant for this pool, remove that folder and run `snakepit setup`"
+        )
     if r.setup:
         remember(r, needs, folder, record)
     elif changed := moved(pins.lines, record.pins):
@@ -72,11 +77,12 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
 
 
 def find(r: Request, key: Key, pins: Pins) -> Path | None:
-    """Gives the intact environment that `setup` has given to the pool, or else the key's."""
+    """Gives the environment that `setup` has given to the pool, or else the key's intact one."""
     note = store.note_at(key.note(pins))
-    candidates = [Path(r.cache, note.folder)] if note and key.accepts(note) else []
-    if r.setup and not pins.lines:
-        candidates.append(key.upgraded())
+    # An image may add a package after `setup`. Only the pools that had the environment keep it.
+    if note and key.accepts(note) and store.is_whole(Path(r.cache, note.folder), thorough=r.setup):
+        return Path(r.cache, note.folder).resolve()
+    candidates = [key.upgraded()] if r.setup and not pins.lines else []
     for folder in [*candidates, key.link(pins)]:
         if store.is_intact(folder, thorough=r.setup):
             return folder.resolve()

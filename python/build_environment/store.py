@@ -64,12 +64,20 @@ def record_of(folder: Path) -> Record | None:
 
 
 def is_intact(folder: Path, *, thorough: bool) -> bool:
-    """Tells whether an environment is as it was built, and its origins are too.
+    """Tells whether an environment is whole, and nothing was added to it."""
+    record = record_of(folder)
+    if record is None or additions(folder, record):
+        return False
+    return is_whole(folder, thorough=thorough)
+
+
+def is_whole(folder: Path, *, thorough: bool) -> bool:
+    """Tells whether an environment has what was built, and its origins are unchanged.
 
     It looks for the landmarks. If thorough, it looks for each file of the packages.
     """
     record = record_of(folder)
-    if record is None or has_additions(folder, record) or is_stale(record):
+    if record is None or is_stale(record):
         return False
     paths = [*record.landmarks, FILES]
     if thorough and (folder / FILES).exists():
@@ -77,13 +85,14 @@ def is_intact(folder: Path, *, thorough: bool) -> bool:
     return all(os.path.exists(f"{folder}/{path}") for path in paths)  # noqa: PTH110 - it's faster
 
 
-def has_additions(folder: Path, record: Record) -> bool:
-    """Tells whether a package other than pip was installed after the build, as `uv run` does."""
+def additions(folder: Path, record: Record) -> list[str]:
+    """Names the packages other than pip that were installed after the build, as `uv run` does."""
     built = {Path(path).parent for path in record.landmarks if path.endswith("METADATA")}
-    return any(
-        site / found.name not in built and not found.name.startswith("pip-")
+    return sorted(
+        found.stem
         for site in {path.parent for path in built if path.suffix == ".dist-info"}
         for found in (folder / site).glob("*.dist-info")
+        if site / found.name not in built and not found.name.startswith("pip-")
         if (found / "METADATA").exists()
     )
 

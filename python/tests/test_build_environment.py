@@ -564,13 +564,16 @@ def test_a_damaged_environment_is_built_again(ask, setup):
 
 
 @pytest.mark.parametrize("setup", [False, True])
-@pytest.mark.parametrize(("name", "is_damage"), [("added-1", True), ("pip-99", False)])
-def test_a_package_that_was_added_is_damage(ask, setup, name, is_damage):
+@pytest.mark.parametrize(("name", "counts"), [("added-1", True), ("pip-99", False)])
+def test_an_added_package_stays_after_setup_with_a_warning(ask, tmp_path, setup, name, counts):
     first = ask(packages=["a"], setup=setup)["dir"]
     shutil.copytree(site_of(first) / "a-0.dist-info", site_of(first) / f"{name}.dist-info")
-    second = ask(packages=["a"], setup=setup)["dir"]
-    assert (first != second) == is_damage
-    assert ask(packages=["a"], source="")["dir"] == second
+    second = ask(packages=["a"], setup=setup)
+    assert (first != second["dir"]) == (counts and not setup)
+    assert (name in second.get("warning", "")) == (counts and setup)
+    assert ask(packages=["a"], source="")["dir"] == second["dir"]
+    other = ask(packages=["a"], lock=str(tmp_path / "other.lock"))
+    assert (other["dir"] != first) == counts
 
 
 @pytest.mark.parametrize(
