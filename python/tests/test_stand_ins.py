@@ -12,7 +12,15 @@ from typing import Annotated, Generic, NamedTuple, TypedDict, TypeVar
 
 import pandas as pd
 import pytest
-from pydantic import AfterValidator, BaseModel, Field, PlainSerializer, RootModel, computed_field
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    Field,
+    PlainSerializer,
+    RootModel,
+    SecretStr,
+    computed_field,
+)
 
 import test_results
 from snakepit import Adapter, errors, tool
@@ -248,3 +256,27 @@ def test_schema_is_json_whatever_its_defaults_and_examples_are():
         assert "2020-01-01" in text
         json.loads(text, parse_constant=pytest.fail)
     assert test_results.sent(Fit, Fit()) == {"loss": "Infinity", "counts": {"1": 1}}
+
+
+def test_text_for_a_secret_never_leaves_in_a_row():
+    class Client(BaseModel):
+        key: SecretStr
+        more: dict[str, SecretStr] = {}
+        calls: int = 0
+
+        @computed_field
+        def is_new(self) -> bool:
+            return not self.calls
+
+    class Clients(BaseModel):
+        keys: dict[str, SecretStr] = {}
+
+    row = {"key": "secret", "more": {"a": "secret"}}
+    for hint, value in [
+        (Client, row),
+        (Client, row | {"is_new": True}),
+        (Clients, {"keys": row["more"]}),
+    ]:
+        assert "secret" not in str(sent(hint, value))
+    with pytest.raises(errors.InvalidResultError):
+        sent(Client, row | {"calls": None})

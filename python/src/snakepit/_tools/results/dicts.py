@@ -122,7 +122,7 @@ def _leave_parts_open(value: Mapping[Any, Any], made: Any, traits: Traits) -> No
     """Puts the dicts inside a dict back, so that each is judged by its own class."""
     if traits.computed:  # they read the instances
         return
-    for name in (traits.fields.keys() & value.keys()) - traits.validated - traits.serialized:
+    for name in (traits.nested & value.keys()) - traits.validated - traits.serialized:
         is_by_name = traits.fields[name].validation_alias in (None, name)
         if is_by_name and _has_records(value[name]) and name in getattr(made, "__dict__", ()):
             vars(made)[name] = value[name]
@@ -136,7 +136,7 @@ def _has_records(item: Any) -> bool:
 
 def _as_it_is(item: Any, name: str, traits: Traits, dump_as: Callable[[Any, Any], Any]) -> Any:
     """Gives a dump's field. The records inside it still get only their declared fields."""
-    if name in traits.serialized or name in traits.computed or sources.has_no_fields(item):
+    if name in traits.serialized or name in traits.computed:
         return item
     return dump_as(traits.fields[name].annotation, item)
 

@@ -43,7 +43,12 @@ def _is_validated(kind: Any, name: str) -> bool:
         return True
     if _for_field(decorators.field_validators | decorators.validators, name):
         return True
-    return any(type(part).__name__ in _VALIDATORS for part in _parts_of(kind, name))
+    parts = _parts_of(kind, name)  # validation is also what makes a secret of a text
+    return any(type(p).__name__ in _VALIDATORS or hasattr(p, "get_secret_value") for p in parts)
+
+
+def _holds_classes(kind: Any, name: str) -> bool:
+    return any(isinstance(part, type) and is_pydantics(part) for part in _parts_of(kind, name))
 
 
 def _for_field(decorators: dict[str, Any], name: str) -> list[Any]:
@@ -69,6 +74,8 @@ class Traits:
         self.fields = fields_of(kind)
         self.validated = {name for name in self.fields if _is_validated(kind, name)}
         self.serialized = {name for name in self.fields if serializers_of(kind, name)}
+        self.nested = {name for name in self.fields if _holds_classes(kind, name)}
+        """The fields in which there are further classes of pydantic."""
         decorators = getattr(kind, "__pydantic_decorators__", None)
         computed = getattr(decorators, "computed_fields", {})
         self.computed = set(computed)
