@@ -5,9 +5,13 @@
 package python
 
 import (
+	"bytes"
+	"compress/zlib"
 	"crypto/sha256"
 	"embed"
+	"encoding/base64"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
@@ -38,21 +42,22 @@ func Package() fs.FS {
 // is created; its files must not exist.
 func Write(dir string) error { return os.CopyFS(dir, source) }
 
-// EnvironmentBuilder is the package build_environment as the text of one Python program.
+// EnvironmentBuilder is the package build_environment as the text of one Python program. Its modules
+// are compressed, so that the text fits into one argument of `python -c`, which Linux limits to 128 KiB.
 func EnvironmentBuilder() string {
 	const folder, loader = "build_environment/", "bundle.py"
-	var program strings.Builder
-	text, _ := source.ReadFile(folder + loader) // it's embedded
-	program.Write(text)
-	program.WriteString("\nstart({\n")
+	texts := map[string]string{}
 	modules, _ := fs.Glob(source, folder+"*.py") // the pattern is valid
 	for _, module := range modules {
-		text, _ := source.ReadFile(module)
-		// Python reads Go's quoting of ASCII in the same way.
-		fmt.Fprintf(&program, "%+q: %+q,\n", strings.TrimPrefix(module, folder), text)
+		text, _ := source.ReadFile(module) // it's embedded
+		texts[strings.TrimPrefix(module, folder)] = string(text)
 	}
-	program.WriteString("})\n")
-	return program.String()
+	var packed bytes.Buffer
+	packer, _ := zlib.NewWriterLevel(&packed, zlib.BestSpeed) // the level is valid
+	plain, _ := json.Marshal(texts)                           // strings can't fail
+	_, _ = packer.Write(plain)                                // nothing fails in memory
+	_ = packer.Close()
+	return fmt.Sprintf("%s\nstart(%q)\n", texts[loader], base64.StdEncoding.EncodeToString(packed.Bytes()))
 }
 
 // Digest changes with any file of the project.

@@ -1,7 +1,10 @@
 """Runs the package from texts in memory. EnvironmentBuilder in Go appends a call of `start`."""
 
+import binascii
+import json
 import runpy
 import sys
+import zlib
 from importlib.machinery import ModuleSpec
 from types import ModuleType
 
@@ -35,7 +38,8 @@ class Importer:
         exec(self.get_code(module.__name__), vars(module))  # type: ignore[arg-type]  # noqa: S102
 
 
-def start(files: dict[str, str]) -> None:
-    """Does what `python -m build_environment` does."""
+def start(packed: str) -> None:
+    """Does what `python -m build_environment` does. packed is base64 of zlib of the texts' JSON."""
+    files = json.loads(zlib.decompress(binascii.a2b_base64(packed)))
     sys.meta_path.insert(0, Importer(files))
     runpy.run_module(PACKAGE, run_name="__main__")
