@@ -58,6 +58,10 @@ func storeAccess(t *testing.T, old version, data string, h *host) func(version, 
 		}
 		return all
 	}
+	// A running host reads its tokens anew only after a moment.
+	eventually(t, "the release refuses the revoked token", func() bool {
+		return statusOf(t, client, h, revoked, "POST /v1/tools/sdk") == http.StatusUnauthorized
+	})
 	answered := statuses(h)
 	if answered[0] != http.StatusOK || len(listed) != 2 || len(audit) == 0 {
 		t.Fatalf("the release answers %v, lists %v, and has the audit log %q", answered, listed, audit)
