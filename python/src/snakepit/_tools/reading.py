@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import collections.abc
 import re
-import types
-import typing
 from dataclasses import replace
-from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 import msgspec
 
@@ -20,6 +18,7 @@ from snakepit._tools.hints import (
     Declaration,
     Definitions,
     Reader,
+    bare,
     checked_again,
     declared,
     describe,
@@ -282,13 +281,4 @@ def _among(origin: object, kinds: tuple[object, ...]) -> bool:
 
 def is_context(hint: Any) -> bool:
     """Reports whether a parameter with this hint gets the Context."""
-    return unaliased(_without_none(unaliased(hint))) is Context
-
-
-def _without_none(hint: Any) -> Any:
-    if get_origin(hint) is Annotated:
-        hint = get_args(hint)[0]
-    if get_origin(hint) in (typing.Union, types.UnionType):
-        left = [a for a in get_args(hint) if a is not type(None)]
-        return left[0] if len(left) == 1 else hint
-    return hint
+    return bare(hint) is Context

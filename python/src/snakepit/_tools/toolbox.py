@@ -7,7 +7,7 @@ import functools
 import json
 import logging
 import operator
-from collections.abc import AsyncIterable, Iterable, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from types import UnionType
 from typing import (
@@ -25,7 +25,7 @@ from typing import (
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._tools import calling, reading
 from snakepit._tools.cache import Cache
-from snakepit._tools.hints import unaliased
+from snakepit._tools.hints import bare, has_items, unaliased
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
 from snakepit._tools.resources import Resources
 from snakepit._tools.tothread import to_thread
@@ -175,31 +175,12 @@ def _is_view(hint: Any) -> bool:
     return hint is memoryview
 
 
-def _bare(hint: Any) -> Any:
-    """Gives a hint without its alias, its Annotated and its None."""
-    hint = unaliased(hint)
-    origin, parts = get_origin(hint), [p for p in get_args(hint) if p is not type(None)]
-    if origin is Annotated or (origin in (Union, UnionType) and len(parts) == 1):
-        return _bare(parts[0])
-    return hint
-
-
 def _tuple_holds(hint: Any) -> TupleHolds:
     """Reads a batch's return hint. ``tuple[int]`` is a common slip for ``tuple[int, ...]``."""
-    hint = _bare(hint)
+    hint = bare(hint)
     if get_origin(hint) is not tuple or not get_args(hint):
         return "unknown"
     return "results" if get_args(hint)[1:] in ((), (...,)) else "columns"
-
-
-def _item_of(hint: Any) -> Any:
-    """Gives the hint of the items of a list, or of what else a batch may return."""
-    hint = _bare(hint)
-    origin = get_origin(hint)
-    is_iterable = isinstance(origin, type) and issubclass(origin, Iterable | AsyncIterable)
-    return (
-        next(iter(get_args(hint)), Any) if is_iterable and not issubclass(origin, Mapping) else Any
-    )
 
 
 def _item(d: Definition, name: str, hint: Any) -> Any:
@@ -210,7 +191,8 @@ def _item(d: Definition, name: str, hint: Any) -> Any:
     if (get_origin(hint) or hint) not in (list, Sequence) and name != "return":
         msg = f"tool {d.name!r}: in a batch {name!r} is a list, with an item for each call"
         raise DefinitionError(msg)
-    item = _item_of(hint)
+    whole = bare(hint)
+    item = get_args(whole)[0] if has_items(whole) else Any
     results = [t for t in get_args(item) if not (isinstance(t, type) and issubclass(t, Exception))]
     if len(results) == len(get_args(item)):
         return item

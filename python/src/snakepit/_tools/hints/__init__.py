@@ -20,6 +20,7 @@ from snakepit._tools.hints.node import (
     msgspec_knows,
     reaches_user_code,
 )
+from snakepit._tools.hints.parts import bare, has_items
 from snakepit._tools.hints.reader import Reader, unaliased
 from snakepit._tools.hints.records import describe
 from snakepit._tools.hints.unquoting import readings
@@ -36,10 +37,12 @@ __all__ = [
     "Node",
     "Reader",
     "as_it_is",
+    "bare",
     "checked_again",
     "declared",
     "describe",
     "descriptions",
+    "has_items",
     "msgspec_knows",
     "reaches_user_code",
     "readings",

@@ -75,6 +75,16 @@ def with_result_names(schema: Core, *, aliases: bool) -> Core:
     return schema if aliases else renamed(schema, keeps=False)
 
 
+def is_pydantics(kind: Any) -> bool:
+    """Reports whether a class is a model or a dataclass of pydantic."""
+    return hasattr(kind, "__pydantic_serializer__")
+
+
+def is_root_model(kind: Any) -> bool:
+    """Reports whether a class is a RootModel."""
+    return getattr(kind, "__pydantic_root_model__", False)
+
+
 def has_own_dump(kind: Any) -> bool:
     """Reports whether the author of a model has overridden model_dump."""
     method = getattr(kind, "model_dump", None) if hasattr(kind, "model_fields") else None

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
-from snakepit._tools.hints.coreschema import Core, has_own_dump
+from snakepit._tools.hints.coreschema import Core, has_own_dump, is_root_model
 from snakepit._tools.hints.dumpschema import dump_schema
 from snakepit._tools.hints.inapplicable import validator_of
 from snakepit._tools.hints.node import (
@@ -92,8 +92,7 @@ class Validated(Node):
         self._options = dict.fromkeys({"by_name", "by_alias"} & accepted.keys(), True)
         self._fields: dict[str, Node] = {}
         self._infos: Mapping[str, Any] = {}  # pydantic's FieldInfo, by the field's name
-        is_root = getattr(self.kind, "__pydantic_root_model__", False)
-        has_fields = hasattr(self.kind, "__pydantic_fields__") and not is_root
+        has_fields = hasattr(self.kind, "__pydantic_fields__") and not is_root_model(self.kind)
         # A validator that sees the whole map may read any key.
         self.drops_keys = has_fields and not _validates_before(self.kind, "")
 
@@ -103,7 +102,7 @@ class Validated(Node):
         for name, field in self._infos.items():
             with contextlib.suppress(HintError):  # pydantic may know what others don't
                 self._fields[name] = read(self._hint_of(field))
-        if getattr(self.kind, "__pydantic_root_model__", False):
+        if is_root_model(self.kind):
             self.reads_text = self.reads_text_at("root")
 
     def _hint_of(self, field: Any) -> Any:
@@ -152,8 +151,7 @@ class Validated(Node):
     def alternatives(self) -> Iterable[Node]:
         if self._base is not None:
             return (self._base,)
-        is_root = getattr(self.kind, "__pydantic_root_model__", False)
-        return self._fields.values() if is_root else ()
+        return self._fields.values() if is_root_model(self.kind) else ()
 
     @override
     def convert(self, value: Any, tried: Tried) -> Any:

@@ -13,6 +13,7 @@ import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.results import sources
 from snakepit._tools.results.traits import MAX_CLASSES, Traits, traits_of
 
@@ -45,7 +46,7 @@ def fitted(
         return sources.unchecked(value, kinds)
     chosen: Any = type(made)
     traits = traits_of(chosen)
-    if not traits.has_code or traits.has_own_form or _is_root(chosen):
+    if not traits.has_code or traits.has_own_form or is_root_model(chosen):
         return made
     _, doubtful = _changes(value, made, traits)
     _leave_parts_open(value, made, traits)
@@ -57,10 +58,6 @@ def fitted(
         _report(chosen, name)
         sent[key] = _as_it_is(value[name], name, traits, dump_as)
     return sent
-
-
-def _is_root(kind: Any) -> bool:
-    return getattr(kind, "__pydantic_root_model__", False)
 
 
 def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:

@@ -11,7 +11,7 @@ from typing_extensions import is_typeddict
 
 from snakepit import errors
 from snakepit._tools.hints import Misfit
-from snakepit._tools.hints.coreschema import has_own_dump, with_result_names
+from snakepit._tools.hints.coreschema import has_own_dump, is_root_model, with_result_names
 from snakepit._tools.hints.models import core_schema_of
 from snakepit._tools.results import held, sources
 from snakepit._tools.results.serializer import serializer_of
@@ -29,7 +29,7 @@ class Dumper:
         self._has_own_dump = has_own_dump(hint)
         self._is_class = isinstance(hint, type) and not is_typeddict(hint)
         self._is_secret = self._is_class and hasattr(hint, "get_secret_value")
-        self._is_root = getattr(hint, "__pydantic_root_model__", False)
+        self._is_root = is_root_model(hint)
 
     def dump(self, value: Any) -> Any:
         """Gives lists, dicts and what else the codecs encode.

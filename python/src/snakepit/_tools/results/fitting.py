@@ -11,6 +11,7 @@ from snakepit._tools.hints import Misfit, Node
 from snakepit._tools.hints.configured import Configured
 from snakepit._tools.hints.constraints import Constrained
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
+from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.models import Validated, misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.reader import Alias
@@ -116,7 +117,7 @@ class Fitting:
             return distance
         if node.holds(value):
             return 0 if type(value) is node.kind else _SUBCLASS
-        if not hasattr(node.kind, "__pydantic_serializer__") and not isinstance(node, Configured):
+        if not is_pydantics(node.kind) and not isinstance(node, Configured):
             return _simple(node, value)
         try:
             return _OTHER_CLASS + sources.validated(value, node.kind)[1]

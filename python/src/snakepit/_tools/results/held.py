@@ -17,6 +17,7 @@ import uuid
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
+from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._values.exact import Unencodable, datetime_ext, time_ext
 
 if TYPE_CHECKING:
@@ -67,7 +68,7 @@ def json_value(value: Any, dump_model: Callable[[Any], Any]) -> Any:
         return form_of(value, kind)
     if isinstance(value, enum.Enum):
         return json_value(value.value, dump_model)
-    if hasattr(kind, "__pydantic_serializer__"):
+    if is_pydantics(kind):
         return json_value(dump_model(value), dump_model)
     return _hold(value)
 

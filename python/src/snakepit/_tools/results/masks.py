@@ -11,8 +11,8 @@ import functools
 from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints import Misfit
-from snakepit._tools.hints.coreschema import has_own_dump
-from snakepit._tools.results.traits import MAX_CLASSES, fields_of, is_pydantics, serializers_of
+from snakepit._tools.hints.coreschema import has_own_dump, is_pydantics
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, serializers_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection

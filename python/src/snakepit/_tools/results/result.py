@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import functools
 import types
-from collections.abc import AsyncIterable, Iterable, Mapping
+from collections.abc import AsyncIterable, Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
 
 from snakepit import errors
-from snakepit._tools.hints import Definitions, Misfit, unaliased
+from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
 from snakepit._tools.results import dumper
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
@@ -130,8 +130,7 @@ def _item_hint(hint: Any) -> Any:
         return Union[tuple(map(_item_hint, parts))]  # noqa: UP007
     if origin is Annotated:
         return _item_hint(parts[0])
-    is_collection = isinstance(origin, type) and issubclass(origin, Iterable | AsyncIterable)
-    if is_collection and parts and not issubclass(origin, Mapping):
+    if has_items(hint) and parts:
         return Union[(*parts, list[Union[tuple(parts)]])]  # type: ignore[misc]  # noqa: UP007
     is_bare = hint in (type(None), list, tuple, set, Iterable, AsyncIterable)
     return Any if is_bare else hint

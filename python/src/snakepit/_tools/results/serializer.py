@@ -13,7 +13,13 @@ import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.hints.coreschema import Core, children, with_children
+from snakepit._tools.hints.coreschema import (
+    Core,
+    children,
+    is_pydantics,
+    is_root_model,
+    with_children,
+)
 from snakepit._tools.results import containers, dicts, held, masks, sources
 
 if TYPE_CHECKING:
@@ -254,7 +260,7 @@ def _fitted(
             return masks.masked_instance(value, base)
     if isinstance(value, (*kinds, *rivals)):
         return value
-    is_root = any(getattr(kind, "__pydantic_root_model__", False) for kind in kinds)
+    is_root = any(is_root_model(kind) for kind in kinds)
     if sources.has_no_fields(value) and (others or not is_root):
         return value
     if any(_is_for(option, value) for option in others):
@@ -266,5 +272,5 @@ def _is_for(option: Core, value: Any) -> bool:
     """Reports whether an option that is no class may be meant for a value that may have fields."""
     if isinstance(value, Mapping):
         return option["type"] in (*_MAPS, "typed-dict", *_OPAQUE)
-    is_record = hasattr(type(value), "__pydantic_serializer__") or dataclasses.is_dataclass(value)
+    is_record = is_pydantics(type(value)) or dataclasses.is_dataclass(value)
     return (not is_record and option["type"] not in _SCALARS) or option["type"] in _OPAQUE

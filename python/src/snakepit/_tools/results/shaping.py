@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints import Misfit, Node
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
+from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
@@ -102,7 +103,7 @@ class Shaping:
             return self._option(node, value)
         for inner in node.alternatives():  # of an alias, or of an Annotated hint
             return self.shape(inner, value)
-        if getattr(type(value), "__pydantic_root_model__", False):
+        if is_root_model(type(value)):
             value = value.root
         return value if sources.has_no_fields(value) else self._container(node, value)
 

@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.containers import listed
+from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.hints.models import misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
 from snakepit._tools.results import masks
-from snakepit._tools.results.traits import MAX_CLASSES, is_pydantics, traits_of
+from snakepit._tools.results.traits import MAX_CLASSES, traits_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
 
@@ -100,7 +101,7 @@ def _entries(value: Any) -> Mapping[Any, Any] | None:
         except Unfaithful as e:
             msg = f"Expected `object`, got a {kind.__name__}: {e}"
             raise Misfit(msg) from None
-    if dataclasses.is_dataclass(kind) or hasattr(kind, "__pydantic_serializer__"):
+    if dataclasses.is_dataclass(kind) or is_pydantics(kind):
         return None
     for name in ("to_dict", "_asdict"):
         if callable(getattr(kind, name, None)):
@@ -152,8 +153,8 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
         pydantic.ValidationError: they don't fit.
     """
     validator = _validator(kind)
-    if getattr(kind, "__pydantic_root_model__", False):
-        root = value.root if getattr(value, "__pydantic_root_model__", False) else value
+    if is_root_model(kind):
+        root = value.root if is_root_model(type(value)) else value
         return validator(root), 0
     source = source_of(value, _fields(kind))
     entries = _entries(value)
@@ -192,7 +193,7 @@ def _fields(kind: Any) -> dict[str, bool]:
 
 
 def _unchecked(value: Any, kind: Any) -> Any:
-    if getattr(kind, "__pydantic_root_model__", False):
+    if is_root_model(kind):
         return kind.model_construct(value)
     fields = _fields(kind)
     source = source_of(value, fields)

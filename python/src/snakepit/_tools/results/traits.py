@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 from typing import TYPE_CHECKING, Any, Final, get_args
 
-from snakepit._tools.hints.coreschema import Core, children
+from snakepit._tools.hints.coreschema import Core, children, is_pydantics
 from snakepit._tools.hints.models import core_schema_of
 
 if TYPE_CHECKING:
@@ -14,11 +14,6 @@ if TYPE_CHECKING:
 MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
 _SERIALIZERS: Final = ("PlainSerializer", "WrapSerializer")
 _VALIDATORS: Final = ("BeforeValidator", "AfterValidator", "PlainValidator", "WrapValidator")
-
-
-def is_pydantics(kind: type) -> bool:
-    """Reports whether a class is a model or a dataclass of pydantic."""
-    return hasattr(kind, "__pydantic_serializer__")
 
 
 def fields_of(kind: Any) -> dict[str, Any]:
