@@ -17,6 +17,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // The patterns name each level: a folder's name alone would leave out files that begin
@@ -44,7 +45,11 @@ func Write(dir string) error { return os.CopyFS(dir, source) }
 
 // EnvironmentBuilder is the package build_environment as the text of one Python program. Its modules
 // are compressed, so that the text fits into one argument of `python -c`, which Linux limits to 128 KiB.
-func EnvironmentBuilder() string {
+func EnvironmentBuilder() string { return environmentBuilder() }
+
+var environmentBuilder = sync.OnceValue(packEnvironmentBuilder)
+
+func packEnvironmentBuilder() string {
 	const folder, loader = "build_environment/", "bundle.py"
 	texts := map[string]string{}
 	modules, _ := fs.Glob(source, folder+"*.py") // the pattern is valid

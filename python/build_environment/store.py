@@ -68,7 +68,7 @@ def is_intact(folder: Path, *, thorough: bool) -> bool:
     record = record_of(folder)
     if record is None or additions(folder, record):
         return False
-    return is_whole(folder, thorough=thorough)
+    return _has_all(folder, record, thorough=thorough)
 
 
 def is_whole(folder: Path, *, thorough: bool) -> bool:
@@ -77,7 +77,11 @@ def is_whole(folder: Path, *, thorough: bool) -> bool:
     It looks for the landmarks. If thorough, it looks for each file of the packages.
     """
     record = record_of(folder)
-    if record is None or is_stale(record):
+    return record is not None and _has_all(folder, record, thorough=thorough)
+
+
+def _has_all(folder: Path, record: Record, *, thorough: bool) -> bool:
+    if is_stale(record):
         return False
     paths = [*record.landmarks, FILES]
     if thorough and (folder / FILES).exists():
