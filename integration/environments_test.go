@@ -106,6 +106,11 @@ func TestRunningHostMovesToANewEnvironment(t *testing.T) {
 	if got := p.must(t, "reload", "--config"); !strings.HasPrefix(got, "default.python: ") {
 		t.Errorf("a reload that changes only the environment prints %q", got)
 	}
+	p.write(t, "snakepit.yaml", "requirements: needs.txt\npool_size: 1\nqueue_size: 7\n")
+	p.write(t, "needs.txt", "six==1.16.0\n")
+	if got := p.must(t, "reload", "--config"); !strings.Contains(got, "default.python: ") {
+		t.Errorf("a reload that changes the environment and a limit prints %q", got)
+	}
 }
 
 func TestPruningLeavesTheEnvironmentOfARunningHost(t *testing.T) {

@@ -81,7 +81,7 @@ func (s *settings) warnOfEnvironment(cfg Config, pool, text string) {
 	s.loaded.Warnings = append(s.loaded.Warnings, config.Warning{Key: "pool " + pool, Text: text})
 	switch {
 	case cfg.Logger == nil && cfg.Slog == nil && cfg.Progress == nil:
-		slog.Default().Warn("snakepit: a pool lacks some of its requirements", "pool", pool, "warning", text)
+		slog.Default().Warn("snakepit: a pool's environment may not be what its requirements say", "pool", pool, "warning", text)
 	case cfg.Logger == nil || !cfg.Logger.IsWarn():
 		_, _ = io.WriteString(cfg.progress(), "warning: "+text+"\n") // progress may be lost
 	}

@@ -71,20 +71,23 @@ func (h *Host) changes(next settings) []config.Change {
 	byRestart := func(c config.Change) bool { return c.Effect == config.ByRestart }
 	held := slices.DeleteFunc(h.applied.Load().loaded.Changes(next.loaded), byRestart)
 	waiting := slices.DeleteFunc(h.set.loaded.Changes(next.loaded), func(c config.Change) bool { return !byRestart(c) })
-	if len(held) == 0 {
-		held = h.movedInterpreters(next)
-	}
-	return slices.Concat(held, waiting)
+	return slices.Concat(held, h.movedInterpreters(next, held), waiting)
 }
 
-// movedInterpreters returns a change for each pool that gets another environment. No knob shows
-// that if only a file of requirements or a local package has changed.
-func (h *Host) movedInterpreters(next settings) (all []config.Change) {
-	for _, was := range h.applied.Load().pools {
-		i := slices.IndexFunc(next.pools, func(p host.PoolConfig) bool { return p.Name == was.Name })
-		if i >= 0 && !strings.HasPrefix(was.Command.Adapter, exec.Prefix) && next.pools[i].Command.Path != was.Command.Path {
-			all = append(all, config.Change{Pool: was.Name, Knob: "python", Old: was.Command.Path, New: next.pools[i].Command.Path, Effect: config.ByWorkers})
+// movedInterpreters returns a change for each pool that gets another environment, unless a change
+// among listed replaces that pool's workers already. No knob shows the new environment if only a
+// file of requirements or a local package has changed.
+func (h *Host) movedInterpreters(next settings, listed []config.Change) (all []config.Change) {
+	kept := h.keptPools(next)
+	for i, was := range h.applied.Load().pools {
+		before, after := was.Command.Path, kept[i].Command.Path
+		replaced := slices.ContainsFunc(listed, func(c config.Change) bool {
+			return c.Effect == config.ByWorkers && cmp.Or(c.Pool, was.Name) == was.Name
+		})
+		if before == after || replaced || strings.HasPrefix(was.Command.Adapter, exec.Prefix) {
+			continue
 		}
+		all = append(all, config.Change{Pool: was.Name, Knob: "python", Old: before, New: after, Effect: config.ByWorkers})
 	}
 	return all
 }
