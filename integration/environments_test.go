@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/integration/program"
 )
 
 type environment struct {
@@ -180,4 +182,33 @@ func TestInstallerEndsWithItsKilledHost(t *testing.T) {
 	eventually(t, "the installer and its folder are gone", func() bool {
 		return !installer.alive() && len(p.environments())+len(p.processes(t)) == 0
 	})
+}
+
+func TestWorkerBehindAWrapperIsInItsEnvironment(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	python := program.Python(t)
+	bin := filepath.Dir(python)
+	p.write(t, "py", "#!/bin/sh\nexec "+quote(python)+" \"$@\"\n")
+	if err := os.Chmod(filepath.Join(p.dir, "py"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	p.write(t, "tools.py", `import os
+from snakepit import tool
+def now() -> str: return f"{os.environ.get('VIRTUAL_ENV')} {os.environ['PATH'].split(':')[0]}"
+AT_IMPORT = now()
+@tool
+def where() -> str: return now() if now() == AT_IMPORT else "it has changed"
+`)
+	for knobs, want := range map[string]string{
+		"start: exec":                          filepath.Dir(bin) + " " + bin,
+		"start: fork":                          filepath.Dir(bin) + " " + bin,
+		"start: exec\nenv: {VIRTUAL_ENV: /my}": "/my " + bin,
+		"start: fork\nenv: {PATH: /mine}":      filepath.Dir(bin) + " /mine",
+	} {
+		p.write(t, "snakepit.yaml", "adapter: tools.py\npool_size: 1\npython: ./py\n"+knobs+"\n")
+		if got := strings.TrimSpace(p.must(t, "call", "snakepit.yaml", "where")); got != want {
+			t.Errorf("%q: got %q, want %q", knobs, got, want)
+		}
+	}
 }

@@ -14,11 +14,16 @@ import (
 // execPrefix begins the name of an adapter that is a command of the operator's.
 const execPrefix = "exec:"
 
+// activateVariable lists the variables that a worker sets by itself if its interpreter turns out to be
+// in an environment. The host can't see the interpreter that a wrapper script starts.
+const activateVariable = "SNAKEPIT_WORKER_ACTIVATE"
+
 // defaultPath is where programs are searched if PATH isn't set.
 const defaultPath = "/bin:/usr/bin"
 
 // activate returns the inherited variables as they are after the Python environment of cmd has been
-// activated. They stay as they are if the interpreter is in no environment, and for an exec adapter.
+// activated. They stay as they are for an exec adapter. If cmd.Path is in no environment, they get
+// activateVariable.
 //
 // The result isn't part of Command.Env, because it depends on the host's PATH, and fingerprint
 // must be equal for the next host.
@@ -28,7 +33,10 @@ func activate(inherited []string, cmd driver.Command) []string {
 	}
 	dir := venv.Of(cmd.Path)
 	if dir == "" {
-		return inherited
+		names := slices.DeleteFunc([]string{"PATH", "VIRTUAL_ENV", "CONDA_PREFIX", "CONDA_DEFAULT_ENV"}, func(name string) bool {
+			return slices.ContainsFunc(cmd.Env, func(kv string) bool { return isVariable(kv, name) })
+		})
+		return withVariable(inherited, activateVariable, strings.Join(names, ","))
 	}
 	if _, err := os.Stat(filepath.Join(dir, "pyvenv.cfg")); err != nil {
 		return activateConda(inherited, dir)

@@ -15,7 +15,9 @@ def main() -> None:
         claim_stdout()  # before anything that might print is imported
 
         from snakepit import _target  # noqa: PLC0415
+        from snakepit._process import activation  # noqa: PLC0415
 
+        activation.activate()
         _target.set_argv(arguments[0])
         if listed := os.environ.get("SNAKEPIT_WORKER_IMPORTS"):
             from snakepit._process import imports  # noqa: PLC0415

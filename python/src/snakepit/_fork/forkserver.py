@@ -38,7 +38,7 @@ from snakepit import _adapter, _target, _worker
 from snakepit._fork.clone import Cloner
 from snakepit._fork.environment import replace_environment
 from snakepit._fork.forkcheck import unfit
-from snakepit._process import stackdump
+from snakepit._process import activation, stackdump
 from snakepit._process.exitfunctions import ImportedFunctions
 from snakepit._telemetry import log
 from snakepit._tools import adapterargs, resources
@@ -258,6 +258,7 @@ class Forkserver:
             folder, environment = read_start_request(shim)
         os.chdir(folder)
         replace_environment(environment)
+        activation.activate()
         reseed()
         self._functions.forget()
         if self._collects:
