@@ -9,7 +9,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
-from machine import BuildError, own, project, publish_uv, script
+from machine import BACKEND, BuildError, own, project, publish_uv, script
 
 PASSWORD = "hunter2"
 OVERRIDE = '[tool.uv]\noverride-dependencies = ["other==1"]'  # makes `uv sync` read the project
@@ -29,6 +29,8 @@ class Guarded(SimpleHTTPRequestHandler):
         token = base64.b64encode(f"me:{PASSWORD}".encode()).decode()
         if self.path.startswith("/down"):
             self.send_error(503)
+        elif self.path.startswith("/gone"):
+            self.send_error(404)
         elif self.path.startswith("/open/"):
             self.path = self.path.removeprefix("/open")
             super().do_GET()
@@ -269,3 +271,72 @@ def test_a_script_with_an_index_does_not_run_in_its_neighbours_environment(with_
     assert own(with_uv.ask(script="b.py")) == ["alpha==1.0"]
     with_uv.write({"b.py": script("alpha>9", more='[[tool.uv.index]]\nurl = "ROOT/private"')})
     assert "may not come from the script's sources" in with_uv.ask(script="b.py")["warning"]
+
+
+def lock_from_private(machine, host, place):
+    """Locks corp 2.0 from a private index, which then moves to a place that fails."""
+    machine.publish("corp", "2.0", index="private")
+    machine.write({"pyproject.toml": project("mine", "corp")})
+    machine.uv("lock", "--default-index", f"http://{host}/open/private")
+    lock = machine.work / "uv.lock"
+    lock.write_text(lock.read_text().replace("/open/", f"/{place}/"))
+    machine.env |= {"UV_HTTP_RETRIES": "0", "UV_NO_CACHE": "1"}
+
+
+@pytest.mark.parametrize(
+    ("place", "version", "cause"),
+    [
+        ("closed", "9.0", "has failed.*401"),
+        ("gone", "9.0", "lacks the package"),
+        ("gone", "2.0", "lacks the package"),
+        ("open", "9.0", "another default index"),
+    ],
+)
+def test_no_stranger_stands_in_for_a_locked_private_package(with_uv, host, place, version, cause):
+    wheel = with_uv.publish("corp", version)
+    page = wheel.with_name("index.html")  # the stranger's file has a name that the lock lacks
+    page.write_text(page.read_text().replace("-py3-", "-1-py3-"))
+    wheel.rename(str(wheel).replace("-py3-", "-1-py3-"))
+    lock_from_private(with_uv, host, place)
+    if place != "open":
+        only_pip_has(with_uv, index_url=f"http://{host}/open/public")
+    with pytest.raises(BuildError, match=rf"corp==2.0 from the index \S+/{place}/private.*{cause}"):
+        with_uv.ask(project=".", setup=True)
+    assert not (with_uv.work / "the.lock").exists()
+
+
+def test_pip_takes_no_stranger_for_a_locked_private_package(bare, host):
+    wheel = bare.publish("corp", "2.0")
+    wheel.with_name("index.html").write_text('<a href="corp-2.0-1-py3-none-any.whl">corp</a>')
+    wheel.rename(wheel.with_name("corp-2.0-1-py3-none-any.whl"))
+    lock_from_private(bare, host, "gone")
+    only_pip_has(bare, index_url="ROOT/public", extra_index_url=f"http://{host}/gone/private")
+    with pytest.raises(BuildError, match="hasn't a hash that the lock has"):
+        bare.ask(project=".")
+
+
+def test_a_private_index_gives_another_version_than_an_outdated_lock_has(with_uv, host):
+    lock_from_private(with_uv, host, "open")
+    with_uv.publish("corp", "3.0", index="private")
+    with_uv.write({"pyproject.toml": project("mine", "corp>2")})
+    only_pip_has(with_uv, index_url="ROOT/public")
+    assert own(with_uv.ask(project=".")) == ["corp==3.0"]
+
+
+def test_the_index_of_the_requirements_is_never_skipped(with_uv, host):
+    with_uv.publish("corp", "9.0")
+    with_uv.write({"r.txt": f"--index-url http://{host}/closed/private\ncorp"})
+    with pytest.raises(BuildError, match=r"(?s)closed/private.*401"):
+        with_uv.ask(requirements="r.txt")
+
+
+def test_pip_takes_no_stranger_for_the_private_source_of_a_local_package(bare, host):
+    publish_uv(bare)
+    bare.publish("corp", "9.0")
+    index = (
+        f'[[tool.uv.index]]\nname = "own"\nurl = "http://{host}/closed/private"\nexplicit = true'
+    )
+    more = f'{index}\n[tool.uv.sources]\ncorp = {{index = "own"}}\n{BACKEND}'
+    bare.write({"lib/pyproject.toml": project("lib", "corp", more=more)})
+    with pytest.raises(BuildError, match=r"takes corp from \S+/closed/private.*uv has failed"):
+        bare.ask(packages=["./lib"])

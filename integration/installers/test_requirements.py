@@ -2,6 +2,7 @@
 
 import re
 import shutil
+from pathlib import Path
 
 import pytest
 from machine import BACKEND, BuildError, own, project, publish_uv, script, sha256
@@ -411,3 +412,73 @@ def test_a_path_that_only_the_build_backend_names_is_followed(with_uv, pool):
     assert with_uv.word(with_uv.ask(**pool), "corp") == "edited"
     shutil.rmtree(with_uv.work / "corp")
     assert not with_uv.ask(**pool)["built"]
+
+
+@pytest.mark.parametrize("folder", ["prompts", "../outside", "link"])
+def test_a_file_that_the_backend_copies_from_anywhere_is_followed(with_uv, folder):
+    more = f'{BACKEND}[tool.tiny]\ncopy = ["{folder}"]'
+    with_uv.write({"lib/pyproject.toml": project("lib", more=more), "lib/state.yaml": "1"})
+    real = "shared" if folder == "link" else f"lib/{folder}"
+    with_uv.write({f"{real}/deep/a.txt": "one"})
+    (with_uv.work / "lib/link").symlink_to("../shared")
+    with_uv.ask(packages=["./lib"])
+    with_uv.write({"lib/state.yaml": "2", "lib/out/new.json": "{}"})
+    assert not with_uv.ask(packages=["./lib"])["built"]
+    for name in "a.txt", "b.txt":
+        with_uv.write({f"{real}/deep/{name}": "two"})
+        (copy,) = Path(with_uv.ask(packages=["./lib"])["dir"]).rglob(name)
+        assert copy.read_text() == "two"
+
+
+def test_a_file_that_the_backend_compiles_is_followed_and_a_result_is_not(either):
+    more = f'{BACKEND}[tool.tiny]\ncompile = "include/v.inc"'
+    either.write({"pyproject.toml": project("lib", more=more), "include/v.inc": "one"})
+    (either.root / "bin/git").symlink_to(shutil.which("git"))
+    either.run("git", "init")
+    results = "results.json", "run.log", "ignored/state.bin"
+    either.write({".gitignore": "ignored/", **dict.fromkeys(results, "1")})
+    either.ask(packages=["."])
+    either.write(dict.fromkeys([*results, "new.bin"], "2"))
+    assert not either.ask(packages=["."])["built"]
+    either.write({"include/v.inc": "two"})
+    assert either.word(either.ask(packages=["."]), "made") == "two"
+
+
+def test_code_deep_behind_a_link_is_followed(with_uv):
+    more = f'{BACKEND}[tool.tiny]\ncopy = ["python"]'
+    with_uv.write({"lib/pyproject.toml": project("lib", more=more)})
+    (with_uv.work / "lib/python").symlink_to("../shared")
+    for name in "first", "second":
+        with_uv.write({f"shared/{name}/{name}.py": f"WORD = {name!r}"})
+        assert with_uv.word(with_uv.ask(packages=["./lib"]), name) == name
+
+
+def test_a_package_that_the_adapter_installs_stays_without_a_build(with_uv):
+    with_uv.publish("alpha", "1.0")
+    with_uv.publish("model", "1.0")
+    first = with_uv.ask(packages=["alpha"])["dir"]
+    with_uv.run("uv", "pip", "install", "--python", f"{first}/bin/python", "model")
+    found = with_uv.ask(packages=["alpha"], source="")
+    assert (found["dir"], "model-1.0" in found["warning"]) == (first, True)
+
+
+@pytest.mark.parametrize(
+    "table",
+    [
+        'setuptools.packages.find.where = ["python"]',
+        'setuptools.package-dir = {"" = "python"}',
+        'setuptools.package-dir = {mine = "python/mine"}',
+        'hatch.build.targets.wheel.packages = ["python/mine"]',
+        'poetry.packages = [{include = "mine", from = "python"}]',
+        'uv.build-backend.module-root = "python"',
+        'setuptools.package-dir = {other = "python/mine"}',
+    ],
+)
+def test_the_code_of_a_project_is_imported_where_its_backend_finds_it(with_uv, table):
+    with_uv.write({"pyproject.toml": project("mine", more=f"[tool]\n{table}")})
+    with_uv.write({"python/mine/__init__.py": "WORD = 'own'"})
+    built = with_uv.ask(project=".")
+    if "other" in table:
+        assert "can't be imported by that name" in built["warning"]
+    else:
+        assert (with_uv.word(built, "mine"), built.get("warning")) == ("own", None)

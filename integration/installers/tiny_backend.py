@@ -38,7 +38,16 @@ def build(folder, files):
 
 
 def build_wheel(folder, *_, **__):
-    return build(folder, {file.name: file.read_text() for file in Path().glob("*.py")})
+    """[tool.tiny] names folders whose files it copies, and files from which it makes a module."""
+    told = tomllib.loads(Path("pyproject.toml").read_text()).get("tool", {}).get("tiny", {})
+    copied = [
+        *Path().glob("*.py"),
+        *(f for g in told.get("copy", ()) for f in Path(g).rglob("*.*")),
+    ]
+    files = {file.name: file.read_text() for file in copied}
+    if "compile" in told:
+        files["made.py"] = f"WORD = {Path(told['compile']).read_text()!r}"
+    return build(folder, files)
 
 
 def build_editable(folder, *_, **__):

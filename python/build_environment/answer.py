@@ -1,5 +1,6 @@
 """Answers a request: finds the environment, has it built, or lets a script do without."""
 
+import contextlib
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -40,7 +41,7 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
     needs = needs_of(r)
     pins, key, warnings = pins_of(r, needs), Key(r, needs), needs.warnings()
     folder = None if r.upgrade else find(r, key, pins)
-    built = False
+    built, keys = False, [key]
     if folder is None:
         if not r.source:
             return {"missing": True}
@@ -51,7 +52,8 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
         try:
             folder = build(r, needs, pins, series, can_do_without=can_do_without)
             # A build backend can write files into a local project, which later keys then have.
-            folder = settle(r, [key, Key(r, needs)], pins, folder)
+            keys.append(Key(r, needs))
+            folder = settle(r, keys, pins, folder)
             built = True
         except (InstallError, OSError) as why:
             folder = last_resort(r, key, pins, why, warnings)
@@ -61,6 +63,7 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
     if record is None:
         msg = f"{folder} was removed just now: try again"
         raise ValueError(msg)
+    note_use(keys, pins, folder)
     if added := store.additions(folder, record):
         warnings.append(
             f"{folder} has packages that no requirement names: {', '.join(added[:10])}. If they "
@@ -82,11 +85,22 @@ def find(r: Request, key: Key, pins: Pins) -> Path | None:
     # An image may add a package after `setup`. Only the pools that had the environment keep it.
     if note and key.accepts(note) and store.is_whole(Path(r.cache, note.folder), thorough=r.setup):
         return Path(r.cache, note.folder).resolve()
-    candidates = [key.upgraded()] if r.setup and not pins.lines else []
-    for folder in [*candidates, key.link(pins)]:
-        if store.is_intact(folder, thorough=r.setup):
-            return folder.resolve()
-    return None
+    if r.setup and not pins.lines and store.is_intact(key.upgraded(), thorough=True):
+        return key.upgraded().resolve()
+    # An adapter may install a package while it runs.
+    own, shared = key.own_link(pins), key.link(pins)
+    record = store.record_of(own)
+    if record and store.additions(own, record) and store.is_whole(own, thorough=r.setup):
+        return own.resolve()
+    return shared.resolve() if store.is_intact(shared, thorough=r.setup) else None
+
+
+def note_use(keys: list[Key], pins: Pins, folder: Path) -> None:
+    """Notes that the pool has had a shared environment, which it keeps if a package is added."""
+    for key in keys:
+        if key.link(pins).resolve() == folder != key.own_link(pins).resolve():
+            with contextlib.suppress(OSError):  # the folder can be another user's
+                store.publish(folder, key.own_link(pins))
 
 
 def settle(r: Request, keys: list[Key], pins: Pins, folder: Path) -> Path:

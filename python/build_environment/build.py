@@ -11,15 +11,16 @@ from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 
-from . import indexes, programs, prune, store
+from . import indexes, private, programs, prune, store
 from .files import files_in, follow_umask, is_landmark
 from .fill import TOOLS, Filler
 from .formats import name_of, table_if_any, uv_options_near
+from .ingredients import ingredients_of, reachable_from
 from .installers import Installer, fetched_uv, index_lines, overridden_index
 from .keep import keeping
 from .local import Locals, Origin, archives_in, content_of, leftovers_in, origin_of
 from .lock import Pins, moved
-from .passwords import hosts_only
+from .passwords import anonymous, hosts_only
 from .request import CannotBuildError, InstallError, Request
 from .uvlock import UvLock
 from .versions import fits
@@ -115,18 +116,25 @@ class Build:
         self.options_folder = project or Path.cwd()
         layers = indexes.with_pip_tables(indexes.uv_layers(self.options_folder))
         registries = [url for lock in self.locks for url in lock.registries]
+        has_private = any(lock.private for lock in self.locks)
         has_hashes = any(files for lock in self.locks for files in lock.files.values())
+        limits = dict.fromkeys(["UV_NO_VERIFY_HASHES"] if has_private else [])
+        self.own_index = overridden_index(lines, layers)
         self.installer = Installer(
             folder,
             programs.machines_uv(),
             lines,
             rebuilds=rebuilds_of(self.locals, indexes.link_folders(needs)),
             project=project,
-            preferred=overridden_index(lines, layers) + registries,
-            limits=indexes.pips_limits_for_uv(layers, needs.files),
-            report=scratch / "report.json" if has_hashes else None,
+            preferred=self.own_index + registries,
+            limits=limits | indexes.pips_limits_for_uv(layers, needs.files),
+            report=scratch / "report.json" if has_hashes or has_private else None,
         )
         self.warnings: list[str] = []
+        self.outages: dict[str, str] = {}
+        """Why each skipped index has failed, by its URL without credentials."""
+        self.why_pip = ""
+        """Why pip builds what only uv can honour."""
         self.has_synced = False
 
     def run(self, overruled: dict[str, str], *, can_do_without: bool) -> None:
@@ -155,10 +163,18 @@ class Build:
             else:
                 self.fill_skipping(filler)
             self.refresh_origins(filler)
-        except InstallError:
+        except InstallError as e:
             if can_do_without:
                 installer.check_index()
+            private.explain(e, self.locks, self.outages)
             raise
+        installed = [
+            p for p in self.versions(only_from_indexes=True) if name_of(p) not in overruled
+        ]
+        for lock in self.locks:
+            private.check_lock(lock, filler, installed, self.outages, has_synced=self.has_synced)
+        if not installer.uv:
+            private.check_sources(self.locals, installed, installer.lines, self.why_pip)
         self.check(start)
 
     def beyond_pip(self) -> list[str]:
@@ -183,7 +199,8 @@ class Build:
         if ignored and self.installer.uv:
             self.warnings.append(f"uv has ignored {ignored} of pip's configuration")
         for project in sorted(filter(Path.is_dir, self.locals.copied)):
-            if leftovers := leftovers_in(project, self.installer.path("purelib"), start):
+            site = self.installer.path("purelib")
+            if leftovers := leftovers_in(project, site, start, reachable_from(project)):
                 self.warnings.append(
                     f"{leftovers[0]} has no source any more, and setuptools installs it all the "
                     f"same: delete {project / 'build'}, and run `snakepit setup --upgrade`"
@@ -203,15 +220,20 @@ class Build:
                 failure = CannotBuildError(msg)
                 failure.hint = "install uv, or export the packages as requirements"
                 raise failure from e
+            self.why_pip = f"pip can't fetch uv: {programs.reason_of(e)}"
             self.warnings.append(f"{msg}. Install uv, and run `snakepit setup --upgrade`")
 
     def origins(self) -> dict[str, Origin]:
         """Gives the installed packages from local paths that only a build backend has named."""
+        return {name: o for name, o in self.all_origins().items() if not self.locals.covers(o)}
+
+    def all_origins(self) -> dict[str, Origin]:
+        """Gives the installed packages from local paths."""
         found = {}
         for name, d in self.installer.installed().items():
             direct_url = None if name in TOOLS else d.read_text("direct_url.json")
             origin = origin_of(direct_url, self.scratch.resolve()) if direct_url else None
-            if origin and not self.locals.covers(origin):
+            if origin:
                 found[name] = origin
         return found
 
@@ -232,7 +254,7 @@ class Build:
                 f"pip has ignored {'; '.join(self.local_sources())}, so those packages come from "
                 f"an index. uv has failed: {programs.reason_of(e)}"
             )
-            self.installer.uv = None
+            self.installer.uv, self.why_pip = None, f"uv has failed: {programs.reason_of(e)}"
             self.installer.create()
             self.fill_skipping(filler)
 
@@ -242,12 +264,13 @@ class Build:
             try:
                 self.fill(filler)
             except InstallError as e:
-                down = (
-                    indexes.unreachable_in(str(e), self.installer.preferred)
-                    - self.installer.skipped
-                )
-                if not down:
+                down = indexes.unreachable_in(str(e), self.installer.preferred)
+                down -= self.installer.skipped
+                # Nothing tells the packages of a file's own index from strangers of the same names.
+                if not down or down.intersection(self.own_index):
                     raise
+                for url in down:
+                    self.outages[anonymous(url).rstrip("/")] = programs.reason_of(e)
                 self.installer.skipped |= down
                 self.warnings.append(
                     "an index has failed, so all packages come from the others: "
@@ -305,13 +328,11 @@ class Build:
 
     def complete(self, series: str) -> None:
         """Writes the files by which the environment is found and checked."""
-        folder, site, project = (
-            self.installer.folder,
-            self.installer.path("purelib"),
-            self.request.project,
-        )
-        if project:
-            (site / "project.pth").write_text(f"{project}\n{Path(project, 'src')}\n")
+        folder, site = self.installer.folder, self.installer.path("purelib")
+        if code := self.needs.import_path():
+            (site / "project.pth").write_text("".join(f"{path}\n" for path in code))
+        packages = self.installer.installed()
+        copies = {n: o.path for n, o in self.all_origins().items() if not o.editable}
         follow_umask(folder)
         files = [file.relative_to(site) for file in files_in(site)]
         landmarks = [site / f for f in files if is_landmark(f)]
@@ -323,6 +344,12 @@ class Build:
             warnings=list(dict.fromkeys(self.warnings)),
             series=series,
             origins=[(str(o.path), o.editable, content_of(o)) for o in self.origins().values()],
+            ingredients=[
+                ingredient
+                for name, path in copies.items()
+                if path.is_dir()
+                for ingredient in ingredients_of(packages[name], path)
+            ],
         )
         below = site.relative_to(folder)
         (folder / store.FILES).write_bytes(os.fsencode("".join(f"{below / f}\n" for f in files)))

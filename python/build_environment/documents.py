@@ -3,7 +3,7 @@
 import glob
 import os
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 
@@ -151,6 +151,12 @@ class Document:
                 yield f"{bare.strip()} ; {' and '.join(conditions)}"
             else:
                 yield requirement
+
+    def without_dev(self) -> "Document":
+        """Gives the document without its group dev and uv's dev-dependencies."""
+        uv = uv_table(self.table) | {"dev-dependencies": []}
+        tool = self.table.get("tool", {}) | {"uv": uv}
+        return replace(self, table=self.table | {"dependency-groups": {}, "tool": tool})
 
     def constraints(self) -> list[str]:
         """Gives the versions of uv's lock as constraints for pip."""

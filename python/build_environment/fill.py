@@ -3,7 +3,7 @@
 import platform
 import re
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from . import placeholder, uvsync
@@ -12,6 +12,7 @@ from .installers import Installer
 from .keep import keeping
 from .request import SDK
 from .uvlock import UvLock
+from .variables import leave_out_dev
 from .wanted import Needs, without_sdk
 
 PLAIN_LIMIT = re.compile(r"\s*([\w.-]+)\s*(?:\[[^]]*])?\s*([<>=!~][\w\s.,*+<>=!~]*?)\s*(\\?$|--)")
@@ -59,7 +60,8 @@ class Filler:
 
     def by_lists(self, pins: list[str]) -> None:
         """Installs the project and the script as plain lists of requirements."""
-        wanted = self.needs.plain()
+        documents = [d.without_dev() if leave_out_dev() else d for d in self.needs.documents]
+        wanted = replace(self.needs, documents=documents).plain()
         pinned = {*map(name_of, pins), *self.overruled}
         versions = pins + [c for c in wanted.constraints if name_of(c) not in pinned]
         self.install(wanted.packages, [self.with_hashes(line) for line in versions])

@@ -13,16 +13,20 @@ from .formats import Table, digest, table_if_any, uv_options_near
 from .local import hash_of, path_of
 from .passwords import anonymous
 from .public import is_public
+from .variables import counts, is_on
 from .wanted import Needs
 
-# The options of pip and uv that decide what is installed.
+# The options in files of pip and uv that decide what is installed. `counts` judges variables.
 DECISIVE = {
     *("index", "default-index", "index-url", "extra-index-url", "find-links", "index-strategy"),
     *("constraint", "override", "exclude", "constraint-dependencies", "override-dependencies"),
     *("pre", "prerelease", "resolution", "exclude-newer", "uploaded-prior-to", "torch-backend"),
     *("no-binary", "only-binary", "no-deps", "no-sources", "no-dev", "no-editable", "no-index"),
+    *("no-sources-package", "no-binary-package", "no-build", "no-build-package", "fork-strategy"),
+    *("exclude-newer-package", "prefer-binary", "config-settings"),
 }
-PATHS = {"find-links", "constraint", "override", "exclude"}  # their values can be relative paths
+# The values of these options can be relative paths.
+PATHS = {"find-links", "constraint", "build-constraint", "requirement", "override", "exclude"}
 NO_INDEX = "no-index"
 # The options that can be repeated, each with uv's variable and the separator of its values.
 LISTS = {"extra-index-url": ("UV_EXTRA_INDEX_URL", " "), "find-links": ("UV_FIND_LINKS", ",")}
@@ -107,11 +111,6 @@ def with_pip_tables(layers: list[Table]) -> list[Table]:
     return layers + pip_tables(layers)
 
 
-def is_on(value: object) -> bool:
-    """Reads a switch as pip and uv do."""
-    return str(value).lower() in ("1", "true", "yes", "on", "y", "t")
-
-
 def configured(needs: Needs) -> Iterator[str]:
     """Gives a digest for each option and variable that decides what is installed.
 
@@ -125,6 +124,10 @@ def configured(needs: Needs) -> Iterator[str]:
                 yield digest(name, anonymous(str(layer[name])), files_of(name, layer[name]))
             elif is_on(layer[name]):
                 yield NO_INDEX
+    for prefix in "PIP_", "UV_":
+        for name, value in variables(prefix).items():
+            if name not in DECISIVE and counts(prefix, name):
+                yield digest(prefix, name, anonymous(value), files_of(name, value))
     for line in needs.files + needs.packages:
         for variable in re.findall(r"\$\{(\w+)}", anonymous(line)):
             if variable in os.environ:

@@ -15,6 +15,7 @@ from . import indexes, programs, uvlock
 from .formats import Table, name_of
 from .public import is_public
 from .request import CannotBuildError, InstallError
+from .variables import FOR_PIP, FOR_UV, Changes
 
 PROBE = "msgspec"  # the SDK needs it, so every index that can fill an environment has it
 UV = "uv>=0.9"  # is fetched where the machine has none
@@ -40,12 +41,14 @@ class Installer:
     """The indexes that are down, and that uv doesn't get."""
     preferred: list[str] = field(default_factory=list)
     """The indexes that uv asks before its default index, and wouldn't ask by itself."""
-    limits: dict[str, str] = field(default_factory=dict)
+    limits: Changes = field(default_factory=dict)
     """The variables that only `uv pip install` gets."""
     report: Path | None = None
     """The file to which pip reports its downloads, if their hashes are to be checked."""
     taken: dict[str, uvlock.Files] = field(default_factory=dict)
     """The files that pip or `uv sync` has chosen for each name==version."""
+    places: dict[str, str] = field(default_factory=dict)
+    """The index that `uv sync` has chosen for each name==version, or the URL of pip's file."""
 
     def path(self, name: str) -> Path:
         """Gives one of the environment's folders by its name in sysconfig."""
@@ -63,6 +66,7 @@ class Installer:
         for packages in {self.path("purelib"), self.path("scripts")}:  # of an attempt that failed
             shutil.rmtree(packages, ignore_errors=True)
         self.taken.clear()
+        self.places.clear()
         without_pip = ["--without-pip"] if self.uv else []
         programs.run(sys.executable, "-m", "venv", *without_pip, self.folder)
 
@@ -78,7 +82,8 @@ class Installer:
             report = ["--report", self.report] if self.report else []
             programs.run(self.python, *pip, *report, *arguments, env=pip_variables(), cwd=cwd)
             if self.report:
-                self.taken |= uvlock.files_in_report(json.loads(self.report.read_bytes()))
+                for pin, url, files in uvlock.downloads_in(json.loads(self.report.read_bytes())):
+                    self.taken[pin], self.places[pin] = files, url
             return
         layers = indexes.with_pip_tables(indexes.uv_layers(self.project or cwd or Path.cwd()))
         flags, env = self.uv_configuration([*layers, options_in(self.lines)])
@@ -87,7 +92,7 @@ class Installer:
         command = "pip", "install", "--python", str(self.python), *flags, *self.rebuilds
         programs.run(self.uv, *command, *arguments, env=env | self.limits, cwd=cwd)
 
-    def uv_configuration(self, layers: list[Table]) -> tuple[list[str], dict[str, str]]:
+    def uv_configuration(self, layers: list[Table]) -> tuple[list[str], Changes]:
         """Gives the flags and variables for a uv that has these options of its own."""
         flags, env = indexes.pips_index_for_uv(layers, self.skipped)
         preferred = [url for url in self.preferred if url not in self.skipped]
@@ -95,17 +100,16 @@ class Installer:
             first = options_in(self.lines).get("extra-index-url", [])
             others = env.get("UV_EXTRA_INDEX_URL") or os.environ.get("UV_EXTRA_INDEX_URL", "")
             env["UV_EXTRA_INDEX_URL"] = " ".join([*first, *preferred, *others.split()])
-        # A link would share its mode and any damage with uv's cache, which other users can't read.
-        return flags, env | {"UV_LINK_MODE": "copy", "UV_PYTHON_DOWNLOADS": "never"}
+        return flags, {**env, **FOR_UV}
 
     def uninstall(self, name: str) -> None:
         """Removes a package, if the environment has it."""
         if name not in self.installed():
             return
         if self.uv:
-            programs.run(self.uv, "pip", "uninstall", "--python", self.python, name)
+            programs.run(self.uv, "pip", "uninstall", "--python", self.python, name, env=FOR_UV)
         else:
-            programs.run(self.python, "-m", "pip", "uninstall", "--yes", name)
+            programs.run(self.python, "-m", "pip", "uninstall", "--yes", name, env=FOR_PIP)
 
     def check_index(self) -> None:
         """Raises CannotBuildError unless the installer's configuration leads to a working index."""
@@ -151,12 +155,12 @@ def overridden_index(lines: list[str], layers: list[Table]) -> list[str]:
     return [url] if isinstance(url, str) and is_replaced and not is_public(url) else []
 
 
-def pip_variables() -> dict[str, str]:
+def pip_variables() -> Changes:
     """Gives the variables for pip. With --no-input, pip asks keyring only if it's told to."""
     options = indexes.pip_options()
     if options.get("keyring-provider", "auto") == "auto" and indexes.wants_keyring(options):
-        return {"PIP_KEYRING_PROVIDER": "subprocess"}
-    return {}
+        return FOR_PIP | {"PIP_KEYRING_PROVIDER": "subprocess"}
+    return FOR_PIP
 
 
 def fetched_uv(cache: Path, scratch: Path, lines: list[str]) -> str:

@@ -23,7 +23,8 @@ class Key:
         machine = sysconfig.get_platform(), getattr(sys, "abiflags", "")
         interpreter = sys.version, sys.base_prefix, machine
         extras = anonymous(repr(needs.extras()))  # any package can require them
-        self.base = needs.digest(), extras, self.locals.paths(), r.project, r.sdk, interpreter
+        paths = self.locals.paths(), needs.import_path()
+        self.base = needs.digest(), extras, paths, r.project, r.sdk, interpreter
         locks = filter(None, (hash_of(d.lock) for d in needs.documents))
         self.indexes = sorted(set(configured(needs)))
         archives = map(digest_of_archives, self.locals.searched | link_folders(needs))
@@ -34,6 +35,10 @@ class Key:
     def link(self, pins: Pins) -> Path:
         """Gives the link that all pools with this key and these pins share."""
         return Path(self.request.cache, digest(self.base, self.inputs, pins))
+
+    def own_link(self, pins: Pins) -> Path:
+        """Gives the link to the environment that this pool has last had from `link`."""
+        return Path(self.request.cache, digest(self.base, self.inputs, pins, self.request.lock))
 
     def upgraded(self) -> Path:
         """Gives the link to the last upgrade, which `setup` takes for a pool without a lock."""

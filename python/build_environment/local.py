@@ -2,16 +2,17 @@
 
 import contextlib
 import hashlib
+import itertools
 import json
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
 
 from .documents import members_of, project_of
-from .formats import Table, digest, table_if_any, text_of, uv_table
+from .formats import Table, digest, name_of, table_if_any, text_of, uv_table
 from .wanted import Needs
 
 ARCHIVES = (".whl", ".zip", ".tar", ".gz", ".tgz", ".bz2", ".tbz", ".xz", ".txz", ".lz", ".tlz")
@@ -23,6 +24,7 @@ TAIL = 1 << 16  # bytes at the end of an archive, where it has the checksums of 
 CODE = re.compile(r".*\.(pyi?|pyx|pxd|c|cc|cpp|cu|h|hpp|rs|go|f|f90|toml|build)|CMakeLists\.txt")
 # A running program changes these files, even inside a package.
 TRACES = re.compile(r".*(\.log([.-][\d_-]+)?|\.pid|-wal|-shm|-journal)")
+LOOKED_AT = 20  # folders in which `has_code` looks
 # Builds write these folders into the top of a project.
 PRODUCTS = {"build", "dist", "target"}
 
@@ -126,6 +128,18 @@ class Locals:
         files = (folder / "pyproject.toml" for folder in sorted(self.copied | self.linked))
         return [f for f in files if (t := table_if_any(f)) and project_of(f, t).has_sources()]
 
+    def sourced_from_indexes(self) -> Iterator[tuple[str, str, Path]]:
+        """Gives each dependency whose source is an index, with the URL and the project's file."""
+        for file in self.with_sources():
+            d = project_of(file, table_if_any(file))
+            indexes = [*d.uv.get("index", []), *uv_table(d.workspace).get("index", [])]
+            urls = {index.get("name"): index.get("url", "") for index in indexes}
+            needed = set(map(name_of, d.without_dev().requirements()))
+            for name, told in d.uv.get("sources", {}).items():
+                for source in told if isinstance(told, list) else [told]:
+                    if name_of(name) in needed and urls.get(source.get("index", "")):
+                        yield name_of(name), urls[source["index"]], file
+
     def contents(self) -> Iterator[str]:
         """Gives a digest for each path that is there and whose content counts."""
         for path in sorted(self.copied | self.linked):
@@ -198,7 +212,7 @@ def sources_in(path: Path) -> list[Path]:
         is_left_out = "pyvenv.cfg" in names
         if folder != path and folder.is_symlink():
             # A link to a folder without code, outside all packages, can lead to a large data set.
-            is_source = {folder, folder.parent} & packages or any(map(CODE.fullmatch, names))
+            is_source = {folder, folder.parent} & packages or has_code(folder)
             is_left_out = is_left_out or not is_source or folder.resolve() in followed
             if not is_left_out:
                 followed.add(folder.resolve())
@@ -214,8 +228,17 @@ def sources_in(path: Path) -> list[Path]:
     return list(found)
 
 
-def leftovers_in(project: Path, site: Path, start: float) -> list[Path]:
-    """Lists setuptools' copies from before start that are installed in site, and have no source."""
+def has_code(folder: Path) -> bool:
+    """Tells whether there is code in a folder, or in the first few folders below it."""
+    first = itertools.islice(os.walk(folder), LOOKED_AT)
+    return any(CODE.fullmatch(name) for _, _, names in first for name in names)
+
+
+def leftovers_in(project: Path, site: Path, start: float, more: Iterable[Path]) -> list[Path]:
+    """Lists setuptools' copies from before start that are installed in site, and have no source.
+
+    more has the files that can be sources besides `sources_in`.
+    """
     copies = [
         copy
         for folder in project.glob("build/lib*")
@@ -223,7 +246,8 @@ def leftovers_in(project: Path, site: Path, start: float) -> list[Path]:
         if hash_of(copy) == hash_of(site / copy.relative_to(folder)) != ""
         and copy.stat().st_mtime < start
     ]
-    sources = set(map(hash_of, sources_in(project))) if copies else set()
+    modules = (file for file in more if file.suffix == ".py")
+    sources = set(map(hash_of, [*sources_in(project), *modules])) if copies else set()
     return sorted(copy for copy in copies if hash_of(copy) not in sources)
 
 

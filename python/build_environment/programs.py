@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 from collections import deque
+from collections.abc import Mapping
 from pathlib import Path
 
 from .passwords import hosts_only, masked
@@ -20,13 +21,16 @@ def say(line: str) -> None:
     sys.stderr.flush()
 
 
-def run(*command: object, env: dict[str, str] | None = None, cwd: Path | None = None) -> None:
-    """Runs a program with env added to its variables, and passes on its lines of progress."""
+def run(
+    *command: object, env: Mapping[str, str | None] | None = None, cwd: Path | None = None
+) -> None:
+    """Runs a program with its variables changed by env, and passes on its lines of progress."""
+    variables = {**os.environ, "GIT_TERMINAL_PROMPT": "0", "PYTHONUNBUFFERED": "1", **(env or {})}
     last = deque[str](maxlen=20)
     with subprocess.Popen(  # noqa: S603
         [str(word) for word in command],
         cwd=cwd,
-        env={**os.environ, "GIT_TERMINAL_PROMPT": "0", "PYTHONUNBUFFERED": "1", **(env or {})},
+        env={name: value for name, value in variables.items() if value is not None},
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,

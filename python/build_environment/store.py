@@ -14,7 +14,8 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-from .local import Origin, content_of
+from .formats import digest
+from .local import TRACES, Origin, content_of, hash_of, is_generated
 
 PINS = "pins.txt"  # is written last; a host holds a shared lock on it while it uses the environment
 RECORD = "snakepit.json"  # has a Record
@@ -37,6 +38,8 @@ class Record:
     """The result of `Key.series`."""
     origins: list[tuple[str, bool, str]] = field(default_factory=list)
     """Each `Origin` that only a build backend has named, followed by its `content_of`."""
+    ingredients: list[tuple[str, str, str]] = field(default_factory=list)
+    """Each further file or folder that a local package was made from, with its `state_of`."""
 
 
 @dataclass
@@ -102,10 +105,34 @@ def additions(folder: Path, record: Record) -> list[str]:
 
 
 def is_stale(record: Record) -> bool:
-    """Tells whether an origin has changed. A host may lack one that the build had."""
+    """Tells whether an origin or an ingredient has changed. A host may lack one."""
     return any(
         content_of(Origin(Path(path), editable)) not in ("", content)
         for path, editable, content in record.origins
+    ) or any(
+        stamp_of(path) != stamp and state_of(Path(path))[1] not in ("", content)
+        for path, stamp, content in record.ingredients
+    )
+
+
+def stamp_of(path: str) -> str:
+    """Gives a text that changes with a file's content or a folder's names, without reading them."""
+    try:
+        status = os.stat(path)  # noqa: PTH116 - it's faster
+    except OSError:
+        return ""
+    return f"{status.st_ino} {status.st_size} {status.st_ctime_ns}"
+
+
+def state_of(path: Path) -> tuple[str, str]:
+    """Gives the `stamp_of` a path, and a digest of a file's content or of a folder's names."""
+    stamp = stamp_of(str(path))
+    try:
+        names = [entry.name for entry in path.iterdir()]
+    except OSError:
+        return stamp, hash_of(path)
+    return stamp, digest(
+        sorted(n for n in names if not is_generated(n) and not TRACES.fullmatch(n))
     )
 
 

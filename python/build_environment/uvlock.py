@@ -1,11 +1,14 @@
 """Holds a build to the indexes, the hashes and the Git commits of uv's lock files."""
 
 import os
+from collections.abc import Iterator
+from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 from . import indexes
 from .documents import Document
 from .formats import Table, name_of, uv_table
+from .local import ARCHIVES
 from .passwords import anonymous
 from .public import is_public
 from .request import InstallError
@@ -26,17 +29,26 @@ class UvLock:
         """The files of each name==version."""
         self.registries: list[str] = []
         """The private indexes that only the lock names."""
+        self.private: dict[str, list[Table]] = {}
+        """The packages from private indexes, by their names."""
+        self.unasked: set[str] = set()
+        """The indexes that give way to uv's default index."""
         for package in d.locked:
             registry = anonymous(package["source"]["registry"]).rstrip("/")
             is_remote = "://" in registry
             is_named = (
                 registry if is_remote else os.path.normpath(d.lock.parent / registry)
             ) in named
+            is_private = not is_public(registry)
+            if is_private:
+                self.private.setdefault(package["name"], []).append(package)
             if gives_way and not is_named:
-                continue
+                self.unasked.add(index_of(package, d))
+                if not is_private:
+                    continue
             pin = f"{package['name']}=={package['version']}"
             self.files.setdefault(pin, {}).update(files_of(package))
-            if is_remote and not is_named and not is_public(registry):
+            if is_remote and is_private and not is_named and not gives_way:
                 self.registries.append(registry)
         self.registries = list(dict.fromkeys(self.registries))
 
@@ -45,6 +57,27 @@ class UvLock:
         parts = [f"the index {url}" for url in self.registries]
         parts += [f"the commit of {name}" for name in sorted(self.document.from_git)]
         return f"{', '.join(parts)} in {self.document.lock}" if parts else ""
+
+    def strays(self, installed: list[str], places: dict[str, str]) -> Iterator[tuple[str, Table]]:
+        """Gives each pin that isn't known to be from its private index, with the locked package."""
+        for pin in installed:
+            packages = self.private.get(name_of(pin), [])
+            if packages and not any(self.is_home(p, places.get(pin, "")) for p in packages):
+                same = (p for p in packages if pin == f"{p['name']}=={p['version']}")
+                # A lock can have a package from the public index for some machines.
+                public = (p for p in self.document.locked if p not in packages)
+                if not any(pin == f"{p['name']}=={p['version']}" for p in public):
+                    yield pin, next(same, packages[0])
+
+    def is_home(self, package: Table, place: str) -> bool:
+        """Tells whether an entry of Installer.places is the index that a package is locked from."""
+        index, place = index_of(package, self.document), anonymous(place)
+        files = [package.get("sdist", {}), *package.get("wheels", [])]
+        folders = {anonymous(f["url"]).rpartition("/")[0] for f in files if "url" in f}
+        is_file = place.endswith(ARCHIVES)
+        return place == index or (
+            is_file and (place.startswith(f"{index}/") or place.rpartition("/")[0] in folders)
+        )
 
     def check(self, taken: dict[str, Files]) -> list[str]:
         """Raises InstallError for a taken file with another hash, and warns of unknown files."""
@@ -62,6 +95,14 @@ class UvLock:
         return warnings
 
 
+def index_of(package: Table, d: Document) -> str:
+    """Gives the URL of the index that a package in a document's lock is from."""
+    registry = anonymous(package["source"]["registry"]).rstrip("/")
+    return (
+        registry if "://" in registry else Path(os.path.normpath(d.lock.parent / registry)).as_uri()
+    )
+
+
 def files_of(package: Table) -> Files:
     """Gives the files of a package in a lock that have a SHA-256 hash."""
     files = [package.get("sdist", {}), *package.get("wheels", [])]
@@ -72,17 +113,14 @@ def files_of(package: Table) -> Files:
     }
 
 
-def files_in_report(report: Table) -> dict[str, Files]:
-    """Gives the file that pip has taken from an index for each name==version."""
-    taken = {}
+def downloads_in(report: Table) -> Iterator[tuple[str, str, Files]]:
+    """Gives each name==version that pip has taken from an index, with its URL and its file."""
     for item in report["install"]:
         download, about = item["download_info"], item["metadata"]
         found = download.get("archive_info", {}).get("hash", "").replace("=", ":")
-        if found.startswith("sha256:") and not item["is_direct"]:
-            taken[f"{name_of(about['name'])}=={about['version']}"] = {
-                file_name(download["url"]): found
-            }
-    return taken
+        files = {file_name(download["url"]): found} if found.startswith("sha256:") else {}
+        if not item["is_direct"]:
+            yield f"{name_of(about['name'])}=={about['version']}", download["url"], files
 
 
 def file_name(url: str) -> str:

@@ -17,12 +17,10 @@ from . import indexes, programs, uvlock
 from .documents import Document
 from .formats import uv_table
 from .installers import Installer, options_in
+from .variables import FOR_UV_SYNC, WITHOUT_GROUPS, Changes
 
 GROUP = "snakepit-sdk"  # the dependency group that the mirror's project gets
 SDK_MARKER = "python_version >= '3.11'"  # a project may support older ones, which the SDK doesn't
-# These variables would keep uv from resolving in the mirror, or from installing what it resolves.
-UNSET = {"UV_LOCKED": "0", "UV_FROZEN": "0", "UV_NO_SYNC": "0"}
-UNSET |= {f"UV_NO_INSTALL_{kind}": "0" for kind in ("PROJECT", "WORKSPACE", "LOCAL")}
 
 
 def sync(installer: Installer, d: Document, sdk: str, choices: list[str], scratch: Path) -> None:
@@ -30,25 +28,28 @@ def sync(installer: Installer, d: Document, sdk: str, choices: list[str], scratc
     root = Path(tempfile.mkdtemp(dir=scratch)).resolve()
     copy = mirror(d, root)
     flags, env = configuration(installer, d)
-    env |= UNSET | dict.fromkeys(("VIRTUAL_ENV", "UV_PROJECT_ENVIRONMENT"), str(installer.folder))
+    env |= FOR_UV_SYNC | (WITHOUT_GROUPS if d.is_script else {})
+    env |= dict.fromkeys(("VIRTUAL_ENV", "UV_PROJECT_ENVIRONMENT"), str(installer.folder))
     common = ["--python", installer.python, "--directory", copy.parent, "--project", copy.parent]
     target = ["--script", copy] if d.is_script else ["--group", GROUP]
-    programs.run(
-        installer.uv, "add", *common, *target, "--frozen", "--marker", SDK_MARKER, sdk, env=env
-    )
+    add = "add", *common, *target, "--frozen", "--marker", SDK_MARKER, sdk
+    programs.run(installer.uv, *add, env=env | WITHOUT_GROUPS)
     flags += installer.rebuilds
     own = "--active" if d.is_script else "--no-install-project"
     programs.run(
         installer.uv, "sync", *common, *target, own, "--inexact", *flags, *choices, env=env
     )
-    for p in replace(d, lock=root / d.lock.relative_to(d.lock.anchor)).locked:
-        installer.taken.setdefault(f"{p['name']}=={p['version']}", uvlock.files_of(p))
+    twin = replace(d, lock=root / d.lock.relative_to(d.lock.anchor))
+    for p in twin.locked:
+        pin = f"{p['name']}=={p['version']}"
+        installer.taken.setdefault(pin, uvlock.files_of(p))
+        installer.places.setdefault(pin, uvlock.index_of(p, twin).replace(root.as_uri(), "file://"))
     editables = [word for path in editables_in(installer, root) for word in ("-e", path)]
     if editables:
         installer.install("--no-deps", "--reinstall", *editables, cwd=d.path.parent)
 
 
-def configuration(installer: Installer, d: Document) -> tuple[list[str], dict[str, str]]:
+def configuration(installer: Installer, d: Document) -> tuple[list[str], Changes]:
     """Gives the flags and variables that lead `uv sync` to the indexes of `uv pip install` too.
 
     Those are named by the pool's files of requirements and by uv's tables `pip`. `uv sync` reads

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from .documents import Document, read_project, read_script
 from .formats import Table, digest, extras_of, lines_of, name_of
+from .layout import code_folders, warnings_of_layout
 from .passwords import anonymous
 from .request import SDK, Request
 from .unread import warnings_of_packages, warnings_of_python
@@ -47,6 +48,10 @@ class Needs:
     def project(self) -> Document | None:
         """The project, if the pool has one with a name."""
         return next((d for d in self.documents if d.name), None)
+
+    def import_path(self) -> list[str]:
+        """Lists the folders of the project's code."""
+        return [folder for d in self.documents if not d.is_script for folder in code_folders(d)]
 
     def plain(self) -> Wanted:
         """Gives the lists for an installer that doesn't read the documents."""
@@ -128,6 +133,7 @@ class Needs:
         """Warns of what no installer reads. Files of requirements pass for its export."""
         unexported = [] if self.lines else self.documents
         found = [warning for d in unexported for warning in warnings_of_packages(d)]
+        found += [warning for d in unexported for warning in warnings_of_layout(d)]
         return found + [warning for d in self.documents for warning in warnings_of_python(d)]
 
 

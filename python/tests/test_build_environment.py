@@ -565,15 +565,42 @@ def test_a_damaged_environment_is_built_again(ask, setup):
 
 @pytest.mark.parametrize("setup", [False, True])
 @pytest.mark.parametrize(("name", "counts"), [("added-1", True), ("pip-99", False)])
-def test_an_added_package_stays_after_setup_with_a_warning(ask, tmp_path, setup, name, counts):
+def test_an_added_package_stays_for_the_pool_that_had_it_with_a_warning(
+    ask, tmp_path, setup, name, counts
+):
     first = ask(packages=["a"], setup=setup)["dir"]
     shutil.copytree(site_of(first) / "a-0.dist-info", site_of(first) / f"{name}.dist-info")
     second = ask(packages=["a"], setup=setup)
-    assert (first != second["dir"]) == (counts and not setup)
-    assert (name in second.get("warning", "")) == (counts and setup)
+    assert first == second["dir"]
+    assert (name in second.get("warning", "")) == counts
     assert ask(packages=["a"], source="")["dir"] == second["dir"]
     other = ask(packages=["a"], lock=str(tmp_path / "other.lock"))
     assert (other["dir"] != first) == counts
+    assert ask(packages=["a"], source="")["dir"] == first
+    assert ask(packages=["a", "b"], source="", setup=setup) == {"missing": True}
+    assert ask(packages=["a"], setup=True, upgrade=True)["dir"] != first or not counts
+
+
+@pytest.mark.parametrize(
+    ("variable", "counts"),
+    [
+        *((f"UV_{name}", True) for name in ("NO_GROUP", "NO_DEFAULT_GROUPS", "NO_SOURCES_PACKAGE")),
+        *((name, True) for name in ("UV_OF_TOMORROW", "PIP_PREFER_BINARY", "UV_BUILD_CONSTRAINT")),
+        *(
+            (f"UV_{name}", False)
+            for name in ("INDEX_OWN_PASSWORD", "FROZEN", "RUN_RECURSION_DEPTH")
+        ),
+        *((f"UV_{name}", False) for name in ("CACHE_DIR", "OFFLINE", "COMPILE_BYTECODE", "PYTHON")),
+        *((f"PIP_{name}", False) for name in ("NO_CACHE_DIR", "DISABLE_PIP_VERSION_CHECK", "USER")),
+    ],
+)
+def test_a_variable_counts_unless_it_is_known_not_to(ask, monkeypatch, variable, counts):
+    monkeypatch.setenv(variable, "1")
+    ask(packages=["a"])
+    image = ask(packages=["b"], lock=ask(packages=["a"])["dir"] + ".lock", setup=True)
+    monkeypatch.delenv(variable)
+    assert ("missing" in ask(packages=["a"], source="")) == counts
+    assert ask(packages=["b"], lock=image["lock"], source="") == {**image, "built": False}
 
 
 @pytest.mark.parametrize(
