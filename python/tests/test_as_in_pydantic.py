@@ -392,3 +392,46 @@ def test_vars_of_a_dataclass_has_the_fields_that_were_left_at_their_defaults():
 
     (got,) = received(list[Options], [{"url": "u", "retries": 2}])
     assert list(vars(got).items()) == list(vars(Options("u", retries=2)).items())
+
+
+Doubled = Annotated[int, AfterValidator(lambda n: n * 2)]
+
+
+@with_config(ConfigDict(extra="forbid"))
+class Inner(TypedDict):
+    n: Doubled
+
+
+@dataclasses.dataclass
+class Plain:
+    name: str
+
+
+@with_config(ConfigDict(extra="forbid", str_strip_whitespace=True))
+@dataclasses.dataclass
+class Outer:
+    numbers: list[Doubled]
+    maybe: Doubled | None
+    either: dict[str, Doubled | str]
+    inner: Inner
+    plain: Plain
+
+
+def test_a_configured_class_runs_each_validator_once_and_passes_its_config_on():
+    value = {
+        "numbers": [1],
+        "maybe": 2,
+        "either": {"a": 3, "b": "x"},
+        "inner": {"n": 4},
+        "plain": {"name": " ann "},
+    }
+    assert received(Outer, value) == Outer([2], 4, {"a": 6, "b": "x"}, {"n": 8}, Plain("ann"))
+    with pytest.raises(errors.InvalidArgumentsError, match="typo"):
+        received(Outer, value | {"plain": {"name": "ann", "typo": 1}})
+
+
+def test_a_validator_of_bytes_inside_a_models_field_runs_once():
+    class Parts(BaseModel):
+        parts: list[Annotated[bytes, AfterValidator(lambda data: data + b"!")]]
+
+    assert received(Parts, {"parts": ["aGk="]}).parts == [b"hi!"]

@@ -1,10 +1,12 @@
 """Results that a worker keeps by their arguments."""
 
 import copy
+import dataclasses
 import gc
 import itertools
 import threading
 import tracemalloc
+import uuid
 import weakref
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -283,3 +285,28 @@ def test_worker_tells_metadata_and_sessions_apart(tmp_path):
         # A session that is opened under the id of one that has ended has a new epoch.
         assert [call("ticket", session="s", epoch=e) for e in (1, 1, 2)] == [3, 3, 4]
         assert [call("forked", session=s, epoch=1) for s in ("ann", "bob")] == ["ann", "bob"]
+
+
+class Order(pydantic.BaseModel):
+    id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
+
+
+@dataclasses.dataclass
+class PlainOrder:
+    id: uuid.UUID = dataclasses.field(default_factory=uuid.uuid4)
+
+
+@pytest.mark.parametrize("kind", [Order, PlainOrder])
+def test_default_that_a_factory_makes_inside_an_argument_is_in_the_key(kind):
+    runs = []
+
+    @tool(cache=8)
+    def place(orders: list[kind]) -> uuid.UUID:
+        runs.append(orders[0].id)
+        return orders[0].id
+
+    with Harness(place) as tools:
+        assert tools.call("place", orders=[{}]) != tools.call("place", orders=[{}])
+        for _ in range(2):
+            assert tools.call("place", orders=[{"id": runs[0]}]) == runs[0]
+    assert len(runs) == 3

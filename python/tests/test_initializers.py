@@ -1,5 +1,6 @@
 """Arguments that are dataclasses or attrs classes are what their __init__ makes."""
 
+import base64
 import dataclasses
 from dataclasses import InitVar, dataclass, field
 from datetime import datetime
@@ -145,3 +146,14 @@ def test_converters_run():
 
 def test_converter_that_parses_is_left_out_for_a_value_that_has_its_type():
     assert take(Event, {"title": " a ", "at": "2024-02-29T12:00"}) == Event("a", "2024-02-29T12:00")
+
+
+def test_bytes_are_decoded_once_and_defaults_are_converted_beside_a_parser():
+    @attrs.define
+    class Upload:
+        data: bytes = attrs.field(converter=base64.b64decode)
+        size: int = attrs.field(converter=int, default="5")
+        tags: tuple = attrs.field(converter=tuple, factory=list)
+
+    upload = take(Upload, {"data": base64.b64encode(b"abcdefgh").decode()})
+    assert attrs.astuple(upload, recurse=False) == (b"abcdefgh", 5, ())

@@ -8,10 +8,14 @@ import math
 import sqlite3
 import types
 from collections.abc import Iterable, Iterator
+from decimal import Decimal
 from typing import Annotated, Generic, NamedTuple, TypedDict, TypeVar
+from zoneinfo import ZoneInfo
 
+import numpy as np
 import pandas as pd
 import pytest
+from numpy.typing import NDArray
 from pydantic import (
     AfterValidator,
     BaseModel,
@@ -19,10 +23,12 @@ from pydantic import (
     PlainSerializer,
     RootModel,
     SecretStr,
+    WrapSerializer,
     computed_field,
 )
 
 import test_results
+from hinted import take
 from snakepit import Adapter, errors, tool
 from snakepit._adapter import collect
 from snakepit.testing import Harness
@@ -280,3 +286,112 @@ def test_text_for_a_secret_never_leaves_in_a_row():
         assert "secret" not in str(sent(hint, value))
     with pytest.raises(errors.InvalidResultError):
         sent(Client, row | {"calls": None})
+
+
+Starred = Annotated[str, PlainSerializer(lambda text: "*" + str(text)[-2:])]
+
+
+class Card(BaseModel):
+    number: Starred
+    holder: Masked
+    limit: int = 0
+    pin: str = Field(exclude=True)
+
+    @computed_field
+    def owner(self) -> UserOut:
+        return UserOut(name=self.holder)
+
+
+@pytest.mark.parametrize(
+    "row",
+    [
+        {"number": "1234", "holder": "anna"},
+        {"number": 1234, "holder": "anna"},
+        {"number": "1234", "holder": "anna", "limit": None},
+        {"number": "1234", "holder": "anna", "owner": ROW},
+    ],
+    ids=str,
+)
+def test_row_that_looks_like_a_dump_is_masked_and_filtered(row, caplog):
+    want = {"number": "*34", "holder": "*na", "limit": row.get("limit", 0)}
+    assert sent(Card, row) == want | ({"owner": ANN} if "owner" in row else {})
+    assert not caplog.text
+
+
+def test_records_under_a_serializer_are_filtered_although_one_is_invalid():
+    class Team(BaseModel):
+        members: Annotated[list[UserOut], WrapSerializer(lambda users, dump: dump(users))]
+
+    assert sent(Team, {"members": [ROW, ROW | {"name": 7}]}) == {"members": [ANN, {"name": 7}]}
+
+
+def test_dump_that_is_valid_by_chance_is_not_serialized_again(caplog):
+    class Cents(BaseModel):
+        price: Annotated[int, PlainSerializer(lambda cents: cents / 100)]
+
+    assert sent(Cents, Cents(price=1500).model_dump()) == {"price": 15.0}
+    assert "Cents, and its field 'price'" in caplog.text
+
+
+def test_dump_with_aliases_that_the_schema_lacks_is_reported(caplog):
+    class Renamed(Aliased): ...
+
+    assert sent(Renamed, {"userId": 1}) == {"userId": 1}
+    assert "result_aliases" in caplog.text
+
+
+@pytest.mark.parametrize("hint", [NDArray[np.float64], tuple[str, float]], ids=str)
+def test_batch_hint_without_a_type_of_items_publishes_no_schema(hint):
+    def give(n): ...
+
+    give.__annotations__ = {"n": list[int], "return": hint}
+    assert not collect(tool(batch=2)(give)).tools["give"].signature.output_schema
+
+
+class Totals(TypedDict):
+    mean: float | None
+    count: int
+
+
+@pytest.mark.parametrize(
+    ("hint", "value", "want"),
+    [
+        (float, Decimal("1.5"), 1.5),
+        (list[float], [1.0, Decimal("1.5")], [1.0, 1.5]),
+        (dict[str, dict[str, int]], {"a": {"b": Decimal(2)}}, {"a": {"b": 2}}),
+        (Totals, {"mean": Decimal("1.5"), "count": Decimal(2)}, {"mean": 1.5, "count": 2}),
+        (Decimal | float, Decimal("1.50"), "1.50"),
+    ],
+    ids=str,
+)
+def test_decimal_is_a_number_where_the_schema_says_one(hint, value, want):
+    assert test_results.sent(hint, value) == want
+
+
+def test_check_results_refuses_a_dict_that_may_have_been_serialized():
+    assert result(Price, Price(cents=5), declared=True, check_results=True) == {"cents": 500}
+    with pytest.raises(errors.InvalidResultError, match="return an instance"):
+        result(Price, {"cents": 5}, declared=True, check_results=True)
+
+
+def test_dump_by_name_gets_the_aliases_of_the_schema():
+    class Person(Aliased):
+        @computed_field
+        def is_new(self) -> bool:
+            return not self.user_id
+
+    got = result(Person, Person().model_dump(), declared=True, result_aliases=True)
+    assert got == {"userId": 0, "is_new": True}
+
+
+@pytest.mark.parametrize(
+    ("zone", "end"), [("UTC", "+00:00"), ("Europe/Berlin", "+01:00[Europe/Berlin]")]
+)
+def test_time_in_a_zone_has_one_form_and_can_be_sent_back(zone, end):
+    class Event(BaseModel):
+        times: list[dt.datetime]
+
+    event = Event(times=[dt.datetime(2024, 1, 1, tzinfo=ZoneInfo(zone))])
+    text = test_results.sent(Event, event)
+    assert text == {"times": ["2024-01-01T00:00:00" + end]}
+    assert take(Event, text) == event

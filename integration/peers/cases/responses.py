@@ -9,6 +9,7 @@ import uuid
 from decimal import Decimal
 from pathlib import PurePosixPath
 from typing import Annotated, Any, Generic, NamedTuple, NotRequired, TypeVar
+from zoneinfo import ZoneInfo
 
 import pydantic.dataclasses
 from pydantic import (
@@ -296,6 +297,11 @@ def moments() -> Moments:
 @case(differs("a time in UTC", {"at": ["2024-02-29T06:30:00+00:00"], "clock": "08:30:00+00:00"}))
 def moments_in_utc() -> Moments:
     return Moments(at=[NOON.astimezone(dt.UTC)], clock=dt.time(8, 30, tzinfo=dt.UTC))
+
+
+@case(differs("a time in a zone of `zoneinfo`", "2024-02-29T12:30:00+01:00[Europe/Berlin]"))
+def time_in_a_zone() -> dt.datetime:
+    return dt.datetime(2024, 2, 29, 12, 30, tzinfo=ZoneInfo("Europe/Berlin"))
 
 
 @case()

@@ -85,7 +85,7 @@ def arguments_digest(
             continue
         digest.update(_encode((key, len(given[key]))))
         digest.update(given[key])
-    if signature.factories:
+    if signature.factories or signature.made_inside or signature.extra_made_inside:
         digest.update(_made_defaults(signature, given, positional, named))
     return digest.digest()
 
@@ -93,14 +93,18 @@ def arguments_digest(
 def _made_defaults(
     signature: Signature, given: Iterable[str], positional: list[Any], named: Mapping[str, Any]
 ) -> bytes:
-    """Encodes the defaults that factories have made, such as the time or a new id."""
+    """Encodes the defaults that factories have made, such as the time, also inside an argument."""
     import pickle  # noqa: PLC0415  other workers start without it
 
-    keys = (signature.synonyms.get(key, key) for key in given)
+    keys = [signature.synonyms.get(key, key) for key in given]
     filled = {signature.renamed.get(key, key) for key in keys}
     values = {**dict(zip(signature.positional, positional, strict=True)), **named}
+    made = [name for name in signature.factories if name not in filled]
+    made += [signature.renamed.get(key, key) for key in signature.made_inside if key in keys]
+    if signature.extra_made_inside:
+        made += [key for key in keys if key not in signature.checkers]
     try:
-        return pickle.dumps([values[name] for name in signature.factories if name not in filled])
+        return pickle.dumps([values[name] for name in made])
     except Exception:  # noqa: BLE001  the values' own methods may raise
         return os.urandom(16)  # nothing shows that another call has the same values
 

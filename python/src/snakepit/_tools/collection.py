@@ -149,7 +149,7 @@ def _shape_of(m: Marked, owner: type | None) -> Shape:
         raise DefinitionError(msg)
     binds = owner is not None and marked.binds(m.value)
     origin = m.definition.origin if m.overridden is None else None
-    shape = shape_of(name, m.value, owner, origin, bound=int(binds))
+    shape = shape_of(name, m.value, owner, origin, bound=int(binds)).unpacked()
     if owner is not None and not binds and next(iter(shape.parameters), "") == "self":
         kind = type(m.value).__name__
         msg = f"its decorator {kind} has no __get__, so Python doesn't give the method its self"
@@ -169,7 +169,7 @@ def _shape_on_instance(m: Marked, function: object, owner: type | None, in_class
     receivers = [p for p in unbound if p not in in_class.parameters][:1]
     if receivers and list(shape.parameters)[:1] == receivers:
         shape = shape_of(name, function, owner, bound=1)
-    return shape.overriding(in_class)
+    return shape.unpacked().overriding(in_class)
 
 
 class _Tools:

@@ -122,6 +122,12 @@ class _Reader:
             name=self._tool,
             unfillable=unfillable,
             ignored=tuple(self._ignored),
+            misread=tuple(
+                f"{name!r} is an argument like any other, since nothing fills a {found.source}(); "
+                "a tool can't read HTTP's headers, so have callers send an argument or metadata"
+                for name, found in self._declared.items()
+                if found.source
+            ),
             user_code=any(c is not None and c.user_code for c in checkers),
         )
 
@@ -196,7 +202,8 @@ class _Reader:
 
     def _is_left_out(self, name: str) -> bool:
         found = self._declared[name]
-        return name in self._shape.left_out and found.plain and not found.required
+        may_be_filled = name in self._shape.left_out and found.plain and not found.required
+        return may_be_filled or found.default is LEFT_OUT
 
     def _is_made_late(self, name: str) -> bool:
         """Reports whether a default needs more than the struct can do."""

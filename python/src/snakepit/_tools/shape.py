@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import functools
 import inspect
+import typing
 from dataclasses import dataclass, field, replace
 from inspect import Parameter
 from types import MethodType
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
+import typing_extensions
+
 from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
 from snakepit._tools.hints import fields, names
+from snakepit._tools.signature import LEFT_OUT
 from snakepit._tools.wrappercode import KeywordUse, runs_a_loop
 
 if TYPE_CHECKING:
@@ -52,6 +56,27 @@ class Shape:
         kept = {name: p for name, p in self.parameters.items() if name not in without}
         return replace(self, parameters=kept, hints=dict(hints))
 
+    def unpacked(self) -> Shape:
+        """Makes a parameter of each key of ``**options: Unpack[Options]``."""
+        rest = next((n for n, p in self.parameters.items() if p.kind is p.VAR_KEYWORD), "")
+        if get_origin(self.hints.get(rest)) not in (typing.Unpack, typing_extensions.Unpack):
+            return self
+        (record,) = get_args(self.hints[rest])
+        try:
+            hints = fields.field_hints(record, self.names, lambda _: None)
+            keys = {
+                name: _keyword(name, required=needed)
+                for name, _, _, needed in fields.listed(get_origin(record) or record, hints)
+            }
+        except (*names.ERRORS, ValueError):  # the hint is then reported as one that is ignored
+            return self
+        return replace(
+            self,
+            parameters={n: p for n, p in self.parameters.items() if n != rest} | keys,
+            hints={name: fields.unwrapped(hints[name]) for name in keys} | self.hints,
+            is_wrapped=True,
+        )
+
     def overriding(self, base: Shape) -> Shape:
         """Completes the shape of a method by that of the method which it overrides."""
         own = self._passing_on(base) if _named(self.parameters) != self.parameters else self
@@ -74,6 +99,11 @@ class Shape:
             is_wrapped=True,
             by_place=self.by_place if has_keywords else places,
         )
+
+
+def _keyword(name: str, *, required: bool) -> Parameter:
+    default = Parameter.empty if required else LEFT_OUT
+    return Parameter(name, Parameter.KEYWORD_ONLY, default=default)
 
 
 def shape_of(
@@ -102,7 +132,7 @@ def shape_of(
     validates = any("raw_function" in getattr(layer, "__dict__", ()) for layer in chain)
     return Shape(
         parameters=parameters,
-        hints=_with_bound_result(
+        hints=_with_variables_filled(
             _resolved(name, written, chain[-1], owner, unresolved), owner, chain[-1]
         ),
         doc=described.__doc__,
@@ -286,14 +316,20 @@ def _resolved(
     return hints
 
 
-def _with_bound_result(hints: dict[str, Any], owner: type | None, innermost: Any) -> dict[str, Any]:
-    """Fills the type variables in the result of a tool that ``Users(Crud[User])`` inherits."""
+def _with_variables_filled(
+    hints: dict[str, Any], owner: type | None, innermost: Any
+) -> dict[str, Any]:
+    """Fills the type variables of a tool that ``Users(Crud[User])`` inherits.
+
+    In a parameter, a variable without a bound stays: released tools get its value unconverted.
+    """
     defined_in = getattr(innermost, "__qualname__", "").rpartition(".")[0]
     values: dict[Any, dict[Any, Any]] = {}  # by generic base
     for kind in () if owner is None else owner.__mro__:
         own = values.get(kind, {})
-        if own and kind.__qualname__ == defined_in and "return" in hints:
-            return hints | {"return": _filled(hints["return"], own)}
+        if own and kind.__qualname__ == defined_in:
+            bounded = {v: given for v, given in own.items() if getattr(v, "__bound__", None)}
+            return {n: _filled(h, own if n == "return" else bounded) for n, h in hints.items()}
         for base in vars(kind).get("__orig_bases__", ()):
             variables = getattr(get_origin(base), "__parameters__", ())
             given = [fields.substitute(arg, own) for arg in get_args(base)]

@@ -86,10 +86,16 @@ class Signature:
     """Why the tool can't be called; None if it can."""
     ignored: tuple[str, ...]
     """A sentence for each part of a hint that can't be checked."""
+    misread: tuple[str, ...]
+    """A sentence for each parameter that gets another value than its author will expect."""
     user_code: bool
     """The check may run code of the tool's author, so arguments mustn't be checked twice."""
     numbers: frozenset[str] = frozenset()
     """The arguments of ``**kwargs`` that get a quoted number as the number, whatever the hint."""
+    made_inside: tuple[str, ...] = ()
+    """For a cached tool, the keys of the arguments in which a factory may fill a field."""
+    extra_made_inside: bool = False
+    """The same holds for the arguments of ``**kwargs``."""
 
     def bind(
         self, given: object, payload: bytes | memoryview = b""

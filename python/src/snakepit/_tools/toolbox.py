@@ -25,7 +25,7 @@ from typing import (
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._tools import calling, reading
 from snakepit._tools.cache import Cache
-from snakepit._tools.hints import bare, has_items, unaliased
+from snakepit._tools.hints import bare, has_factory, has_items, unaliased
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
 from snakepit._tools.resources import Resources
 from snakepit._tools.tothread import to_thread
@@ -151,13 +151,21 @@ def make_tool(
     if d.batch:
         made = replace(made, tuple_holds=_tuple_holds(shape.hints.get("return")))
     if d.cache:
-        made = replace(made, cache=Cache(d.cache, d.ttl))
+        made = replace(made, cache=Cache(d.cache, d.ttl), signature=_with_factories(s))
     return replace(made, views=_views(d, hints)) if d.in_place else made
+
+
+def _with_factories(s: Signature) -> Signature:
+    keys = tuple(key for key, checker in s.checkers.items() if has_factory(checker.node))
+    in_extra = s.extra is not None and has_factory(s.extra.node)
+    return replace(s, made_inside=keys, extra_made_inside=in_extra)
 
 
 def _warn_of_hints(signature: Signature) -> None:
     if signature.unfillable is not None:
         _logger.error("tool %r %s", signature.name, signature.unfillable.text())
+    for sentence in signature.misread:
+        _logger.error("tool %r: %s", signature.name, sentence)
     for sentence in signature.ignored:
         _logger.warning("tool %r: %s", signature.name, sentence)
 
@@ -183,6 +191,12 @@ def _tuple_holds(hint: Any) -> TupleHolds:
     return "results" if get_args(hint)[1:] in ((), (...,)) else "columns"
 
 
+def _item_of(hint: Any) -> Any:
+    """Gives the hint of the items of a list, or of what else a batch may return."""
+    hint = bare(hint)
+    return get_args(hint)[0] if has_items(hint) and _tuple_holds(hint) != "columns" else Any
+
+
 def _item(d: Definition, name: str, hint: Any) -> Any:
     if reading.is_context(hint):
         return hint
@@ -191,8 +205,7 @@ def _item(d: Definition, name: str, hint: Any) -> Any:
     if (get_origin(hint) or hint) not in (list, Sequence) and name != "return":
         msg = f"tool {d.name!r}: in a batch {name!r} is a list, with an item for each call"
         raise DefinitionError(msg)
-    whole = bare(hint)
-    item = get_args(whole)[0] if has_items(whole) else Any
+    item = _item_of(hint)
     results = [t for t in get_args(item) if not (isinstance(t, type) and issubclass(t, Exception))]
     if len(results) == len(get_args(item)):
         return item

@@ -9,6 +9,7 @@ from snakepit._tools.hints.classdefaults import ClassDefaults
 from snakepit._tools.hints.classes import Impossible
 from snakepit._tools.hints.declarations import MISSING, Declaration, declared
 from snakepit._tools.hints.docstrings import descriptions
+from snakepit._tools.hints.factories import has_factory
 from snakepit._tools.hints.models import checked_again
 from snakepit._tools.hints.node import (
     NOT_NATIVE,
@@ -42,6 +43,7 @@ __all__ = [
     "declared",
     "describe",
     "descriptions",
+    "has_factory",
     "has_items",
     "msgspec_knows",
     "reaches_user_code",

@@ -67,6 +67,8 @@ class Configured(Validated):
             # pydantic would take only an instance. The SDK checks the fields: see _is_misread.
             self._options["strict"] = False
         self.drops_keys = True
+        self.rechecked = typing_extensions.is_typeddict(self.kind)
+        self._passes_config = bool(config_of(self.kind).keys() - _WITHOUT_EFFECT)
         try:
             self.hints = fields.field_hints(hint, local_names, lambda _: None)
             core_schema_of(hint)  # pydantic reports an unknown name only at the first use

@@ -40,6 +40,8 @@ class Declaration(msgspec.Struct):
     refusal: str = ""
     """Why no call can fill it."""
     ignored: list[str] = []
+    source: str = ""
+    """Header or Cookie, if FastAPI would take the value from there."""
 
     @property
     def required(self) -> bool:
@@ -73,6 +75,8 @@ def declared(hint: Any, default: Any) -> Declaration:
     elif default is not MISSING:
         _take_default(default, found)
     parts = get_args(hint)[1:] if get_origin(hint) is Annotated else ()
+    sources = (type(part) for part in (default, *parts) if is_field(part))
+    found.source = next((s.__name__ for s in sources if s.__name__ in ("Header", "Cookie")), "")
     if any(map(_is_dependency, (default, *parts))):
         found.refusal = "nothing here runs its Depends(…); make the dependency a @resource"
         found.set_default()

@@ -140,11 +140,21 @@ def listed(kind: Any, hints: Mapping[str, Any]) -> Iterable[tuple[str, str, Any,
                 yield a.name, a.name, _shown(MISSING if factory else a.default, factory), required
     elif typing_extensions.is_typeddict(kind):
         for name in hints:
-            yield name, name, MISSING, name in kind.__required_keys__
+            is_listed = name in kind.__required_keys__
+            yield name, name, MISSING, _is_required(hints[name], listed=is_listed)
     else:
         for name in kind._fields:
             default = kind._field_defaults.get(name, MISSING)
             yield name, name, default, default is MISSING
+
+
+def _is_required(hint: Any, *, listed: bool) -> bool:
+    """Reads a key's own qualifier, which __required_keys__ misses in a postponed annotation."""
+    while (origin := get_origin(hint)) in (*_QUALIFIERS, typing.Annotated):
+        if origin in (typing_extensions.Required, typing_extensions.NotRequired):
+            return origin is typing_extensions.Required
+        hint = get_args(hint)[0]
+    return listed
 
 
 def _shown(default: Any, factory: Any) -> Any:
@@ -164,6 +174,9 @@ def unwrapped(hint: Any) -> Any:
     """Takes away what says something about a field, not about its values."""
     while get_origin(hint) in _QUALIFIERS:
         (hint,) = get_args(hint)
+    if get_origin(hint) is typing.Annotated and get_origin(get_args(hint)[0]) in _QUALIFIERS:
+        inner, *metadata = get_args(hint)
+        return typing.Annotated[(unwrapped(inner), *metadata)]
     return hint
 
 

@@ -6,6 +6,7 @@ msgspec sets the fields of such a class itself. It would let a caller fill a fie
 
 from __future__ import annotations
 
+import base64
 import dataclasses
 import inspect
 from typing import TYPE_CHECKING, Any
@@ -47,12 +48,36 @@ def without_parsers(kind: Any, values: dict[str, Any]) -> dict[str, Any] | None:
     converted = dict(values)
     has_parser = False
     for a in getattr(kind, "__attrs_attrs__", ()):
-        if a.converter is None or a.name not in values:
+        if a.converter is None:
             continue
         if hasattr(a.converter, "takes_self"):
             return None
+        if a.name not in values:
+            converted |= _converted_default(a)
+            continue
+        if _decodes(a):
+            has_parser = True
+            continue
         try:
             converted[a.name] = a.converter(values[a.name])
         except (TypeError, AttributeError):
             has_parser = True
     return converted if has_parser else None
+
+
+def has_decoder(kind: Any) -> bool:
+    """Reports whether a converter would decode bytes, which the SDK has decoded already."""
+    return any(map(_decodes, getattr(kind, "__attrs_attrs__", ())))
+
+
+def _decodes(attribute: Any) -> bool:
+    is_decoder = attribute.converter in (base64.b64decode, base64.standard_b64decode)
+    return is_decoder and attribute.type in (bytes, "bytes")
+
+
+def _converted_default(attribute: Any) -> dict[str, Any]:
+    default = attribute.default
+    if not attribute.init or getattr(default, "takes_self", False):
+        return {}
+    value = default.factory() if hasattr(default, "takes_self") else default
+    return {attribute.name: attribute.converter(value)}

@@ -7,6 +7,7 @@ import dataclasses
 import datetime as dt
 import functools
 import inspect
+import operator
 import sys
 from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
@@ -16,6 +17,7 @@ from snakepit._tools.hints.coreschema import Core, has_own_dump, is_root_model
 from snakepit._tools.hints.dumpschema import dump_schema
 from snakepit._tools.hints.inapplicable import validator_of
 from snakepit._tools.hints.node import (
+    Convert,
     Definitions,
     HintError,
     Misfit,
@@ -25,6 +27,8 @@ from snakepit._tools.hints.node import (
     reachable,
     type_name,
 )
+from snakepit._tools.hints.preparation import Preparation
+from snakepit._tools.hints.scalars import KINDS, Scalar
 from snakepit._tools.hints.unquoting import copied
 
 if TYPE_CHECKING:
@@ -59,6 +63,7 @@ class Validated(Node):
     """A model, or a type with constraints that only pydantic knows."""
 
     user_code = True
+    _passes_config = False
 
     def __init__(self, hint: Any, base: Node | None = None, *, raw: bool = False) -> None:
         """Makes it.
@@ -79,6 +84,8 @@ class Validated(Node):
         self.is_annotated = base is not None
         self.serializes = base is None or any(map(_is_serializer, get_args(hint)[1:]))
         """pydantic makes the results, since the class is its own or the hint has a serializer."""
+        self.rechecked = base is not None
+        self.makes_instance = base is None
         self._base = base
         self._raw = raw
         self._strict = base is not None and _is_strict(get_args(hint)[1:])
@@ -157,20 +164,30 @@ class Validated(Node):
     def convert(self, value: Any, tried: Tried) -> Any:
         if self.holds(value):
             return value
-        if self._base is not None:
-            value = self._for_pydantic(value, tried)
-        elif type(value) is dict:
-            value = self._with_bytes(value, tried)
+        value = self._for_pydantic(value, tried)
+        failure = sys.modules["pydantic"].ValidationError
         try:
             return self._validator.validate_python(value, **self._options)
-        except sys.modules["pydantic"].ValidationError as e:
+        except failure as e:
+            zoned = _with_zones(value, e)
+            if zoned is None:
+                raise misfit_of(e, value) from None
+        try:
+            return self._validator.validate_python(zoned, **self._options)
+        except failure as e:
             raise misfit_of(e, value) from None
 
     def _for_pydantic(self, value: Any, tried: Tried) -> Any:
-        """Converts a value by the type without its constraints, as far as those allow."""
-        if self._base is None or self._raw:
+        """Converts a class's fields, or a value by its type, as far as its constraints allow."""
+        return self.unvalidated(value, tried, lambda base, *given: base.convert(*given))
+
+    @override
+    def unvalidated(self, value: Any, tried: Tried, convert: Convert) -> Any:
+        if self._base is None:
+            return self._with_bytes(value, tried) if type(value) is dict else value
+        if self._raw:
             return value
-        made = self._base.convert(value, tried)
+        made = convert(self._base, value, tried)
         # These are the conversions of numbers that pydantic's strict mode refuses in JSON too.
         is_lax = isinstance(value, int | float) and type(made) in (int, dt.timedelta)
         return value if self._strict and is_lax else made
@@ -178,23 +195,26 @@ class Validated(Node):
     def _with_bytes(self, value: dict[Any, Any], tried: Tried) -> dict[Any, Any]:
         """Converts the fields whose JSON form pydantic reads as something else."""
         given = dict(value)
-        for key, node in self._misread.items():
+        for key, preparation in self._misread.items():
             if key not in given:
                 continue
             try:
-                given[key] = node.convert(given[key], tried)
+                given[key] = preparation.convert(given[key], tried)
             except Misfit as e:
                 raise e.in_field(str(key)) from None
         return given
 
     @functools.cached_property
-    def _misread(self) -> dict[object, Node]:
-        misread = set(filter(self._is_misread, self._fields))
-        return {key: self._fields[name] for key, name in self._keys.items() if name in misread}
+    def _misread(self) -> dict[object, Preparation]:
+        misread = {
+            name: Preparation(self._fields[name], passes_config=self._passes_config)
+            for name in filter(self._is_misread, self._fields)
+        }
+        return {key: misread[name] for key, name in self._keys.items() if name in misread}
 
     def _is_misread(self, name: str) -> bool:
         """Reports whether a field holds a type whose JSON form pydantic doesn't decode."""
-        parts = reachable(self._fields[name])
+        parts = reachable(self._fields[name], through_validators=True)
         is_binary = any(part.hint in (bytes, bytearray, complex) for part in parts)
         return is_binary and not self._is_encoded(name)
 
@@ -404,6 +424,24 @@ def misfit_of(e: Any, value: Any) -> Misfit:
     for part in reversed(_place(first["loc"], value, missing=first["type"] == "missing")):
         misfit = misfit.in_item(part) if isinstance(part, int) else misfit.in_field(str(part))
     return misfit
+
+
+def _with_zones(value: Any, error: Any) -> Any:
+    """Reads the times with a zone's name, which results have and pydantic refuses. None if none."""
+    changed = None
+    for found in error.errors(include_url=False, include_context=False):
+        text = found["input"]
+        if not found["type"].startswith("datetime_") or type(text) is not str or text[-1:] != "]":
+            continue
+        with contextlib.suppress(Misfit):
+            time = Scalar(dt.datetime, KINDS[dt.datetime]).convert(text, {})
+            path = _place(found["loc"], value, missing=False)
+            if not path:
+                return time if value is text else None
+            changed = copied(value) if changed is None else changed
+            with contextlib.suppress(TypeError):  # a tuple holds it
+                functools.reduce(operator.getitem, path[:-1], changed)[path[-1]] = time
+    return changed
 
 
 def _place(loc: tuple[Any, ...], value: Any, *, missing: bool) -> list[Any]:

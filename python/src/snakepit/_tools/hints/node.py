@@ -161,6 +161,9 @@ class Definitions:
         return text if len(text) <= _MAX_SCHEMA else ""
 
 
+Convert: TypeAlias = "Callable[[Node, Any, Tried], Any]"
+
+
 class Node(ABC):
     """One type hint, or a part of one."""
 
@@ -185,6 +188,10 @@ class Node(ABC):
     """The hint is an array's and names a dtype, to which convert casts."""
     drops_keys: bool = False
     """The hint is a class that ignores the keys of a map for which it has no field."""
+    rechecked: bool = False
+    """In a field of pydantic, the author's validators would run again on what convert has made."""
+    makes_instance: bool = False
+    """convert makes an instance of a class, which pydantic takes without a look at its fields."""
     sample: Any = NOT_NATIVE
     """Some value of the type, against which bounds are tried."""
 
@@ -195,6 +202,10 @@ class Node(ABC):
         Raises:
             Misfit: it doesn't fit.
         """
+
+    def unvalidated(self, value: Any, tried: Tried, convert: Convert) -> Any:  # noqa: ARG002
+        """Converts a value up to the validators of a rechecked hint, and its parts by convert."""
+        return value
 
     @abstractmethod
     def schema(self, defs: Definitions) -> Schema:
@@ -255,14 +266,17 @@ class Node(ABC):
         return None
 
 
-def reachable(node: Node) -> Iterator[Node]:
-    """Gives a node and all parts inside it, each once."""
+def reachable(node: Node, *, through_validators: bool = False) -> Iterator[Node]:
+    """Gives a node and all parts inside it, each once.
+
+    With through_validators, that includes the type inside a hint that pydantic checks.
+    """
     seen = {id(node)}
     left = [node]
     while left:
         node = left.pop()
         yield node
-        for part in node.parts():
+        for part in (*node.parts(), *(node.alternatives() if through_validators else ())):
             if id(part) not in seen:
                 seen.add(id(part))
                 left.append(part)

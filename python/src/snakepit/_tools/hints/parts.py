@@ -23,4 +23,6 @@ def has_items(hint: Any) -> bool:
     origin = get_origin(hint)
     if not isinstance(origin, type) or issubclass(origin, Mapping):
         return False
+    if hasattr(origin, "__array__"):  # the arguments are a shape and a dtype
+        return False
     return issubclass(origin, Iterable | AsyncIterable) and bool(get_args(hint))

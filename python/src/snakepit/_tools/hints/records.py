@@ -50,6 +50,7 @@ class Record(Node):
         self._is_tuple = issubclass(self.kind, tuple)
         self._is_typed_dict = typing_extensions.is_typeddict(self.kind)
         self.user_code = not self._is_typed_dict
+        self.makes_instance = not self._is_typed_dict and not self._is_tuple
         self.name = "array" if self._is_tuple else "object"
         config = getattr(self.kind, "__struct_config__", None)
         self._tag = {config.tag_field: config.tag} if config and config.tag_field else {}
@@ -153,6 +154,8 @@ class Record(Node):
     def _by_init(self, made: dict[str, Any]) -> Any:
         names = initializers.parameter_names(self.kind)
         given = {names.get(f.name, f.name): made[f.key] for f in self.fields if f.key in made}
+        if self._taken and initializers.has_decoder(self.kind):
+            return self._by_msgspec(initializers.without_parsers(self.kind, made) or made)
         try:
             return self.kind(**given)
         except (TypeError, AttributeError):

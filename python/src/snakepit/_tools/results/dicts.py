@@ -2,37 +2,46 @@
 
 The author's validators and serializers must run on a row, and must not run again on a dump. Most
 dicts show which they are, and for most code a second run changes nothing. Where neither holds, the
-value is sent as it is, and the log says so.
+value is sent as it is, and the log says so; with check_results the call fails.
 """
 
 from __future__ import annotations
 
+import contextlib
+import contextvars
+import dataclasses
 import functools
 import logging
 import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_root_model
-from snakepit._tools.results import sources
+from snakepit._tools.results import fieldcode, sources
 from snakepit._tools.results.traits import MAX_CLASSES, Traits, traits_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
 _logger: Final = logging.getLogger("snakepit")
-_BY_NAME: Final = {"by_alias": False, "warnings": False}
+
+refuses_doubt: Final = contextvars.ContextVar("refuses_doubt", default=False)
+"""check_results is on. A variable, since pydantic's serializers pass nothing on to fitted."""
 
 
-def fitted(
-    value: Mapping[Any, Any], kinds: Collection[Any], dump_as: Callable[[Any, Any], Any]
-) -> Any:
+@dataclasses.dataclass(frozen=True, slots=True)
+class Way:
+    """How one result is serialized."""
+
+    dump_as: Callable[[Any, Any], Any]
+    """Serializes its second argument by the hint in its first."""
+    aliases: bool
+    """The knob result_aliases."""
+
+
+def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
     """Gives an instance of one of the classes, or else the dict that is to be sent.
-
-    Args:
-        value: what the tool has given.
-        kinds: the classes that the hint allows.
-        dump_as: serializes its second argument by the hint in its first.
 
     Raises:
         Misfit: the value is another thing.
@@ -40,7 +49,9 @@ def fitted(
     for kind in kinds:
         traits = traits_of(kind)
         if traits.has_code and _is_dump(value, kind, traits):
-            return _of_dump(value, kind, traits, dump_as)
+            return _of_dump(value, kind, traits, way)
+        if len(kinds) > 1 and sources.first_valid(value, [kind]) is not None:
+            break  # a later option may lack this one's masks
     made = sources.first_valid(value, kinds)
     if made is None:
         return sources.unchecked(value, kinds)
@@ -48,15 +59,15 @@ def fitted(
     traits = traits_of(chosen)
     if not traits.has_code or traits.has_own_form or is_root_model(chosen):
         return made
-    _, doubtful = _changes(value, made, traits)
+    doubtful = _doubtful(value, made, traits)
     _leave_parts_open(value, made, traits)
     if not doubtful:
         return made
-    sent = dump_as(chosen, made)
+    sent = way.dump_as(chosen, made)
     for key in [key for key in sent if traits.sent.get(key) in doubtful]:
         name = traits.sent[key]
         _report(chosen, name)
-        sent[key] = _as_it_is(value[name], name, traits, dump_as)
+        sent[key] = _as_it_is(value[name], name, traits, way)
     return sent
 
 
@@ -64,8 +75,10 @@ def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
     """Reports whether a dict has something that only serializing the class gives."""
     if not value or not value.keys() <= traits.sent.keys() or traits.has_own_form:
         return False
-    if traits.unsent or not traits.only_sent.isdisjoint(value):
+    if not traits.only_sent.isdisjoint(value):
         return True
+    if traits.unsent:
+        return traits.required <= {traits.sent[key] for key in value}
     if not traits.serialized:
         return False
     try:
@@ -81,38 +94,63 @@ def _is_serializers_work(error: dict[str, Any], traits: Traits) -> bool:
     return is_given and traits.sent.get(key) in traits.serialized
 
 
-def _of_dump(
-    value: Mapping[Any, Any], kind: Any, traits: Traits, dump_as: Callable[[Any, Any], Any]
-) -> dict[Any, Any]:
-    """Gives a dump as it is, but masked: it may be that of another class with the same fields."""
+def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> dict[Any, Any]:
+    """Gives a dump as it is, but masked: it may be a row after all, or another class's dump."""
     named = {traits.sent[key]: item for key, item in value.items()}
-    made = sources.first_valid(named, [kind])
-    if made is not None:
-        named |= _changes(named, made, traits)[0]
-    return {k: _as_it_is(named[traits.sent[k]], traits.sent[k], traits, dump_as) for k in value}
+    made, invalid = fieldcode.instance_of(named, kind)
+    once = _changed_by_code(named, made, traits)
+    twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
+    doubtful = {name for name in twice if _differ(twice[name], once[name])}
+    unvalidated = invalid & (traits.validated - traits.serialized)
+    for name in doubtful | unvalidated:
+        _report(kind, name)
+    named |= {name: item for name, item in once.items() if name not in doubtful}
+    defaults = (traits.fields.keys() & traits.aliases.keys()) - named.keys()
+    sent = {}
+    for name, item in (named | fieldcode.outputs_of(made, defaults)).items():
+        is_done = name in defaults or (name in traits.serialized and name not in invalid)
+        key = _key_of(name, value, kind, traits, way)
+        sent[key] = item if is_done else _as_it_is(item, name, traits, way)
+    return sent
 
 
-def _changes(
-    value: Mapping[Any, Any], made: Any, traits: Traits
-) -> tuple[dict[str, Any], set[str]]:
-    """Finds the fields that the author's code changes, if the dict may be a dump.
+def _key_of(name: str, dump: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> str:
+    """Gives the key that the schema has. A dump keeps its aliases, since its callers read them."""
+    alias = traits.aliases[name] or name
+    if way.aliases or traits.sends_aliases:
+        return alias
+    if alias == name or alias not in dump or name in dump:
+        return name
+    _report_aliases(kind)
+    return alias
 
-    It gives the new values of those that a second run leaves alone, and the names of the others.
-    """
+
+def _changed_by_code(value: Mapping[Any, Any], made: Any, traits: Traits) -> dict[str, Any]:
+    """Gives the new values of the fields that the author's code changes."""
     coded = (traits.validated | traits.serialized) & value.keys()
-    if not coded or not value.keys() <= traits.sent.keys():
-        return {}, set()
-    dump = functools.partial(type(made).__pydantic_serializer__.to_python, **_BY_NAME)
+    once = fieldcode.outputs_of(made, coded) if coded else {}
+    return {name: item for name, item in once.items() if _differ(item, value[name])}
+
+
+def _differ(one: Any, other: Any) -> bool:
     try:
-        once = dump(made, include=coded)
-        changed = {name for name in once if name in coded and once[name] != value[name]}
-        if not changed:
-            return {}, set()
-        twice = dump(sources.validated({**value, **once}, type(made))[0], include=changed)
-        doubtful = {name for name in changed if twice[name] != once[name]}
-    except Exception:  # noqa: BLE001  a dump wouldn't be valid, or can't be compared, as an array
-        return {}, set()
-    return {name: once[name] for name in changed - doubtful}, doubtful
+        return one is not other and bool(one != other)
+    except (ValueError, TypeError):  # arrays
+        return False
+
+
+def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
+    """Names the fields that each run of the author's code changes, if the dict may be a dump."""
+    once = _changed_by_code(value, made, traits) if value.keys() <= traits.sent.keys() else {}
+    if not once:
+        return set()
+    try:
+        again = sources.validated({**value, **once}, type(made))[0]
+    except Exception:  # noqa: BLE001  the author's validators raise anything
+        # A dump wouldn't be valid, unless by chance: cents / 100 passes as an int at 15.0.
+        return {name for name, item in once.items() if type(item) is type(value[name]) is float}
+    twice = fieldcode.outputs_of(again, once)
+    return {name for name in twice if _differ(twice[name], once[name])}
 
 
 def _leave_parts_open(value: Mapping[Any, Any], made: Any, traits: Traits) -> None:
@@ -131,20 +169,44 @@ def _has_records(item: Any) -> bool:
     return isinstance(item, Mapping)
 
 
-def _as_it_is(item: Any, name: str, traits: Traits, dump_as: Callable[[Any, Any], Any]) -> Any:
+def _as_it_is(item: Any, name: str, traits: Traits, way: Way) -> Any:
     """Gives a dump's field. The records inside it still get only their declared fields."""
-    if name in traits.serialized or name in traits.computed:
-        return item
-    return dump_as(traits.fields[name].annotation, item)
+    if name in traits.computed:
+        return way.dump_as(traits.computed[name], item) if _has_records(item) else item
+    if name not in traits.serialized:
+        return way.dump_as(traits.fields[name].annotation, item)
+    if name in traits.nested and _has_records(item):
+        with contextlib.suppress(Misfit):  # the serializer has made another shape of them
+            return way.dump_as(traits.fields[name].annotation, item)
+    return item
+
+
+def _report(kind: Any, name: str) -> None:
+    if refuses_doubt.get():
+        msg = (
+            f"a dict stands for {kind.__name__}, and nothing shows whether the validator or "
+            f"serializer of `{name}` has run on it; return an instance"
+        )
+        raise Misfit(msg)
+    _log_doubt(kind, name)
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
-def _report(kind: Any, name: str) -> None:
+def _log_doubt(kind: Any, name: str) -> None:
     _logger.error(
         "a result has a dict in the place of %s, and its field %r is sent as it is: the dict may "
         "come from model_dump, and the field's validator or serializer would change it again; "
         "return an instance of %s",
         kind.__name__,
         name,
+        kind.__name__,
+    )
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _report_aliases(kind: Any) -> None:
+    _logger.error(
+        "a result has a dict with the aliases of %s, and is sent so, while the tool's schema has "
+        "the fields' names; set the knob result_aliases",
         kind.__name__,
     )

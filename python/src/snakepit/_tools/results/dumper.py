@@ -13,7 +13,7 @@ from snakepit import errors
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import has_own_dump, is_root_model, with_result_names
 from snakepit._tools.hints.models import core_schema_of
-from snakepit._tools.results import held, sources
+from snakepit._tools.results import dicts, held, sources
 from snakepit._tools.results.serializer import serializer_of
 from snakepit._tools.results.traits import MAX_CLASSES
 
@@ -77,7 +77,8 @@ class Dumper:
     def _to_json(self) -> Any:
         schema = with_result_names(core_schema_of(self._hint), aliases=self._aliases)
         dump_model = functools.partial(by_own_class, aliases=self._aliases)
-        to_python = serializer_of(schema, dump_model, self._dump_as).to_python
+        way = dicts.Way(self._dump_as, aliases=self._aliases)
+        to_python = serializer_of(schema, dump_model, way).to_python
         options: dict[str, Any] = {"mode": "json", "by_alias": True, "warnings": False}
         if "fallback" in inspect.signature(to_python).parameters:  # for values of a wrong type
             options["fallback"] = functools.partial(held.json_value, dump_model=dump_model)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime as dt
 import sys
 from collections.abc import Mapping
@@ -42,9 +43,8 @@ def source_for(node: Declared, value: Any) -> sources.Source:
     renamed = {alias: name for alias, name in renamed.items() if alias not in names}
     renamed |= {f.key: f.name for f in node.fields}
     source = sources.source_of(value, {*names, *renamed, *node.tag})
-    return sources.Source(
-        {renamed.get(key, key): item for key, item in source.given.items()}, source.undeclared
-    )
+    given = {renamed.get(key, key): item for key, item in source.given.items()}
+    return dataclasses.replace(source, given=given)
 
 
 class Fitting:

@@ -12,6 +12,7 @@ import contextvars
 import datetime as dt
 import decimal
 import enum
+import re
 import secrets
 import uuid
 from typing import TYPE_CHECKING, Any, Final
@@ -25,10 +26,11 @@ if TYPE_CHECKING:
 
 _PREFIX: Final = f"held-{secrets.token_hex(16)}-"  # no caller can guess it
 _AS_THEY_ARE: Final = frozenset({type(None), bool, int, float})
+_PLAIN_ZONE: Final = re.compile(r"\[[^/]*\]$")  # JSON has the name of a zone only if it has a slash
 _held: Final = contextvars.ContextVar[dict[str, object]]("held")
 
 FORMS: Final[dict[type, Callable[[Any], Any]]] = {
-    dt.datetime: lambda v: bytes(datetime_ext(v).data).decode(),
+    dt.datetime: lambda v: _PLAIN_ZONE.sub("", bytes(datetime_ext(v).data).decode()),
     dt.date: dt.date.isoformat,
     dt.time: lambda v: bytes(time_ext(v).data).decode(),
     dt.timedelta: dt.timedelta.total_seconds,

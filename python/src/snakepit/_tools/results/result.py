@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 
 from snakepit import errors
 from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
-from snakepit._tools.results import dumper
+from snakepit._tools.results import dicts, dumper
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
@@ -94,7 +94,9 @@ class Result:
         try:
             if knobs.check:
                 self._check(value)
-            if declared:
+            if declared and knobs.check:
+                value = self._shaped_without_doubt(value, aliases=knobs.aliases, strict=strict)
+            elif declared:
                 value = self._shaped(value, aliases=knobs.aliases, strict=strict)
             return codec.encode_parts(value, strict=strict, dump_model=dump_model)
         except Misfit as e:
@@ -109,11 +111,18 @@ class Result:
         except RecursionError:
             raise Misfit("it contains itself, or is nested too deep") from None
 
+    def _shaped_without_doubt(self, value: Any, *, aliases: bool, strict: bool) -> Any:
+        before = dicts.refuses_doubt.set(True)
+        try:
+            return self._shaped(value, aliases=aliases, strict=strict)
+        finally:
+            dicts.refuses_doubt.reset(before)
+
     def _shaped(self, value: Any, *, aliases: bool, strict: bool) -> Any:
         plan = self._plans.get(aliases)
         if plan is None:
             plan = self._plans[aliases] = Plan(self._node, aliases=aliases)
-        if not plan.declaring and not plan.lists.holding:
+        if not plan.declaring and not plan.forms.holding:
             return value
         return Shaping(plan, strict=strict).shape(self._node, value)
 

@@ -47,17 +47,15 @@ _OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "cu
 _ANY: Final[Core] = {"type": "any"}
 
 
-def serializer_of(
-    schema: Core, dump_model: Callable[[Any], Any], dump_as: Callable[[Any, Any], Any]
-) -> Any:
+def serializer_of(schema: Core, dump_model: Callable[[Any], Any], way: dicts.Way) -> Any:
     """Makes a SchemaSerializer for JSON mode, which must run inside held.with_held.
 
     Args:
         schema: the core schema.
         dump_model: serializes a model that stands where the schema allows anything.
-        dump_as: serializes its second argument by the hint in its first.
+        way: serializes a dict in a model's place.
     """
-    rewritten = _Rewriter(dump_model, dump_as).rewrite(schema)
+    rewritten = _Rewriter(dump_model, way).rewrite(schema)
     make = sys.modules["pydantic_core"].SchemaSerializer
     try:
         return make(rewritten, _CONFIG, _use_prebuilt=False)  # else each class's own one is reused
@@ -77,10 +75,8 @@ def _unexpected() -> Exception:
 
 
 class _Rewriter:
-    def __init__(
-        self, dump_model: Callable[[Any], Any], dump_as: Callable[[Any, Any], Any]
-    ) -> None:
-        self._dump_as = dump_as
+    def __init__(self, dump_model: Callable[[Any], Any], way: dicts.Way) -> None:
+        self._way = way
         self._json_value = functools.partial(held.json_value, dump_model=dump_model)
         self._anything = _through(self._json_value)
         self._definitions: dict[str, Core] = {}
@@ -103,7 +99,7 @@ class _Rewriter:
         """Gives an instance for a value of another class, or else the finished JSON."""
         if not isinstance(value, Mapping):
             return sources.as_model(value, kinds)
-        made = dicts.fitted(value, kinds, self._dump_as)
+        made = dicts.fitted(value, kinds, self._way)
         return self._json_value(made) if type(made) is dict else made
 
     def _classes_in(self, schema: Core, seen: set[str]) -> Iterator[Any]:

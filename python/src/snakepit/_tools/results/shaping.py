@@ -21,7 +21,7 @@ from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
-from snakepit._tools.results.lists import Lists
+from snakepit._tools.results.forms import Forms, has_no_decimal
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -37,7 +37,7 @@ class Plan:
         self.aliases = aliases
         self.declaring = {id(n) for n in _inside(root) if any(map(_declares, _inside(n)))}
         """The nodes, by id, that have declared fields or a serializer at some depth."""
-        self.lists = Lists(root)
+        self.forms = Forms(root)
         self.flat = {
             id(n): {f.key for f in n.fields}
             for n in _inside(root)
@@ -91,7 +91,7 @@ class Shaping:
             Misfit: the value is another thing than the hint says, or a serializer has failed.
         """
         if id(node) not in self._plan.declaring:
-            return self._plan.lists.as_hinted(node, value)
+            return self._plan.forms.as_hinted(node, value)
         if isinstance(node, Declared) and type(value) is dict:
             flat = self._flat(node, value)
             if flat is not None:
@@ -111,10 +111,10 @@ class Shaping:
         """Takes the short way for a dict with just the declared keys; None for any other."""
         if value.keys() != self._plan.flat.get(id(node)):
             return None
-        lists = self._plan.lists
-        if id(node) not in lists.holding:
+        forms = self._plan.forms
+        if id(node) not in forms.with_lists and has_no_decimal(value.values()):
             return value
-        return value | {f.key: lists.as_hinted(f.node, value[f.key]) for f in node.fields}
+        return value | {f.key: forms.as_hinted(f.node, value[f.key]) for f in node.fields}
 
     def _container(self, node: Node, value: Any) -> Any:
         if id(value) in self._open:

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
+from snakepit._tools.hints import fields as hint_fields
 from snakepit._tools.hints.containers import listed
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.hints.models import misfit_of
@@ -41,6 +42,8 @@ class Source:
     given: dict[str, Any]
     undeclared: int
     """How many other fields the value has. An object counts as having one."""
+    kind: type = dict
+    """The value's class."""
 
     def refuse_without(self, fields: Mapping[str, bool], kind: type) -> None:
         """Refuses a value with other fields that lacks a required one, or has none of the names.
@@ -52,10 +55,12 @@ class Source:
         Raises:
             Misfit: it is such a value.
         """
-        needed = [name for name, required in fields.items() if required or not self.given]
-        missing = [name for name in needed if name not in self.given]
+        missing = [name for name, required in fields.items() if required and name not in self.given]
+        missing += [] if self.given else fields
         if missing and self.undeclared:
-            msg = f"Expected `{kind.__name__}`, got other fields and no `{missing[0]}`"
+            lack = f"no `{missing[0]}`" if fields[missing[0]] else "none of its own"
+            what = f"a `{self.kind.__name__}` with other fields"
+            msg = f"Expected `{kind.__name__}`, got {what} and {lack}"
             raise Misfit(msg)
 
 
@@ -74,7 +79,7 @@ def source_of(value: Any, names: Collection[str]) -> Source:
     is_named = hasattr(type(value), "_fields")
     if has_no_fields(value) or (not is_named and listed(value) is not None):
         raise got("object", value)
-    return Source(masks.masked_fields(value, _attributes(value, names)), 1)
+    return Source(masks.masked_fields(value, _attributes(value, names)), 1, type(value))
 
 
 def _attributes(value: Any, names: Iterable[str]) -> dict[str, Any]:
@@ -187,7 +192,8 @@ def _fields(kind: Any) -> dict[str, bool]:
     if hasattr(kind, "model_fields"):
         return {name: field.is_required() for name, field in kind.model_fields.items()}
     if not dataclasses.is_dataclass(kind):
-        return {name: name in kind.__required_keys__ for name in kind.__annotations__}
+        hints = hint_fields.field_hints(kind, {}, lambda _: None, lenient=True)
+        return {name: required for name, _, _, required in hint_fields.listed(kind, hints)}
     missing = dataclasses.MISSING
     return {f.name: f.default is f.default_factory is missing for f in dataclasses.fields(kind)}
 
@@ -205,10 +211,15 @@ def _unchecked(value: Any, kind: Any) -> Any:
             validated(value, kind)
         except sys.modules["pydantic"].ValidationError as e:
             raise misfit_of(e, value) from None
+    return constructed(source.given, kind)
+
+
+def constructed(given: Mapping[str, Any], kind: Any) -> Any:
+    """Makes an instance of a model or a dataclass without validating its fields."""
     if hasattr(kind, "model_construct"):
-        return kind.model_construct(**source.given)
+        return kind.model_construct(**given)
     made = object.__new__(kind)
     for f in dataclasses.fields(kind):
         default = None if f.default is dataclasses.MISSING else f.default
-        object.__setattr__(made, f.name, source.given.get(f.name, default))
+        object.__setattr__(made, f.name, given.get(f.name, default))
     return made

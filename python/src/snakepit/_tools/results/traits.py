@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import functools
-from typing import TYPE_CHECKING, Any, Final, get_args
+from typing import TYPE_CHECKING, Any, Final, get_args, get_type_hints
 
 from snakepit._tools.hints.coreschema import Core, children, is_pydantics
-from snakepit._tools.hints.models import core_schema_of
+from snakepit._tools.hints.models import config_of, core_schema_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -73,10 +73,14 @@ class Traits:
         """The fields in which there are further classes of pydantic."""
         decorators = getattr(kind, "__pydantic_decorators__", None)
         computed = getattr(decorators, "computed_fields", {})
-        self.computed = set(computed)
+        self.computed = {name: _hint_of(field) for name, field in computed.items()}
+        """The hints of the computed fields, by name."""
         self.has_own_form = bool(getattr(decorators, "model_serializers", None))
         aliases = {n: f.serialization_alias for n, f in self.fields.items() if not f.exclude}
         aliases |= {name: field.info.alias for name, field in computed.items()}
+        self.aliases = aliases
+        """The alias of each field that is sent, or None."""
+        self.sends_aliases = bool(config_of(kind).get("serialize_by_alias"))
         self.sent = {alias: name for name, alias in aliases.items() if alias}
         """The names of the fields, by the keys that a dump may have."""
         self.sent |= {name: name for name in aliases}
@@ -85,12 +89,23 @@ class Traits:
         """The keys that only a dump has."""
         self.unsent = {n for n, f in self.fields.items() if f.exclude and f.is_required()}
         """The keys that only a dump lacks."""
+        self.required = {n for n, f in self.fields.items() if f.is_required()} - self.unsent
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
 def traits_of(kind: Any) -> Traits:
     """Gives the Traits of a class that pydantic knows."""
     return Traits(kind)
+
+
+def _hint_of(computed: Any) -> Any:
+    """Gives the hint of a computed field, which newer versions leave in its function."""
+    if type(computed.info.return_type).__name__ != "PydanticUndefinedType":
+        return computed.info.return_type
+    try:
+        return get_type_hints(computed.func, include_extras=True).get("return", Any)
+    except (NameError, TypeError):
+        return Any
 
 
 def _has_code(schema: Core) -> bool:
