@@ -310,3 +310,17 @@ def test_default_that_a_factory_makes_inside_an_argument_is_in_the_key(kind):
         for _ in range(2):
             assert tools.call("place", orders=[{"id": runs[0]}]) == runs[0]
     assert len(runs) == 3
+
+
+class Locked(pydantic.BaseModel):
+    _lock: object = pydantic.PrivateAttr(default_factory=threading.Lock)
+
+
+def test_call_that_cannot_be_cached_for_its_factory_is_reported_once(caplog):
+    @tool(cache=8)
+    def locked(item: Locked) -> None: ...
+
+    with Harness(locked) as tools:
+        tools.call("locked", item={})
+        tools.call("locked", item={})
+    assert caplog.text.count("isn't cached") == 1

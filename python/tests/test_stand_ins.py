@@ -25,6 +25,7 @@ from pydantic import (
     SecretStr,
     WrapSerializer,
     computed_field,
+    model_validator,
 )
 
 import test_results
@@ -313,7 +314,7 @@ class Card(BaseModel):
     ids=str,
 )
 def test_row_that_looks_like_a_dump_is_masked_and_filtered(row, caplog):
-    want = {"number": "*34", "holder": "*na", "limit": row.get("limit", 0)}
+    want = row | {"number": "*34", "holder": "*na"}
     assert sent(Card, row) == want | ({"owner": ANN} if "owner" in row else {})
     assert not caplog.text
 
@@ -360,6 +361,7 @@ class Totals(TypedDict):
         (list[float], [1.0, Decimal("1.5")], [1.0, 1.5]),
         (dict[str, dict[str, int]], {"a": {"b": Decimal(2)}}, {"a": {"b": 2}}),
         (Totals, {"mean": Decimal("1.5"), "count": Decimal(2)}, {"mean": 1.5, "count": 2}),
+        (list[float] | str, [Decimal("1.5")], [1.5]),
         (Decimal | float, Decimal("1.50"), "1.50"),
     ],
     ids=str,
@@ -395,3 +397,41 @@ def test_time_in_a_zone_has_one_form_and_can_be_sent_back(zone, end):
     text = test_results.sent(Event, event)
     assert text == {"times": ["2024-01-01T00:00:00" + end]}
     assert take(Event, text) == event
+
+
+def test_validator_that_changes_its_input_counts_once_beside_a_time_in_a_zone():
+    class Payment(BaseModel):
+        cents: int
+        at: dt.datetime
+
+        @model_validator(mode="before")
+        @classmethod
+        def in_cents(cls, data):
+            data["cents"] *= 100
+            return data
+
+    value = {"cents": 2, "at": "2024-01-01T00:00:00+01:00[Europe/Berlin]"}
+    assert take(Payment, value).cents == 200
+
+
+def test_dump_gets_no_field_that_its_author_has_left_out():
+    class Service(Aliased):
+        key: str = "secret"
+
+        @computed_field
+        def up(self) -> bool:
+            return True
+
+    assert sent(Service, Service().model_dump(exclude={"key"})) == {"user_id": 0, "up": True}
+
+
+def test_row_of_floats_is_no_doubtful_one_for_a_bound_or_a_nan():
+    class Score(BaseModel):
+        share: Annotated[float, Field(le=1), PlainSerializer(lambda share: share * 100)]
+
+    class Loss(BaseModel):
+        loss: Annotated[float, AfterValidator(lambda loss: round(loss, 2))]
+
+    options = {"declared": True, "check_results": True}
+    assert result(Score, {"share": 0.5}, **options) == {"share": 50.0}
+    assert math.isnan(result(Loss, {"loss": math.nan}, **options)["loss"])

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
+import logging
 import os
 from typing import TYPE_CHECKING, Any, Final
 
@@ -106,7 +108,17 @@ def _made_defaults(
     try:
         return pickle.dumps([values[name] for name in made])
     except Exception:  # noqa: BLE001  the values' own methods may raise
+        _report_uncached(signature.name)
         return os.urandom(16)  # nothing shows that another call has the same values
+
+
+@functools.lru_cache(maxsize=1024)
+def _report_uncached(tool: str) -> None:
+    logging.getLogger("snakepit").error(
+        "a call of the tool %r isn't cached: a factory fills a part of its arguments, and pickle "
+        "can't write them to compare them; make that value in the tool instead",
+        tool,
+    )
 
 
 def _is_same(value: object, default: object) -> bool:

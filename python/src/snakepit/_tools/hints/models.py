@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
-from snakepit._tools.hints.coreschema import Core, has_own_dump, is_root_model
+from snakepit._tools.hints.coreschema import Core, children, has_own_dump, is_root_model
 from snakepit._tools.hints.dumpschema import dump_schema
 from snakepit._tools.hints.inapplicable import validator_of
 from snakepit._tools.hints.node import (
@@ -166,16 +166,26 @@ class Validated(Node):
             return value
         value = self._for_pydantic(value, tried)
         failure = sys.modules["pydantic"].ValidationError
+        untouched = _with_own_containers(value) if self._may_spoil_retry else value
         try:
             return self._validator.validate_python(value, **self._options)
         except failure as e:
-            zoned = _with_zones(value, e)
+            zoned = _with_zones(untouched, e)
             if zoned is None:
                 raise misfit_of(e, value) from None
         try:
             return self._validator.validate_python(zoned, **self._options)
         except failure as e:
             raise misfit_of(e, value) from None
+
+    @functools.cached_property
+    def _may_spoil_retry(self) -> bool:
+        """The hint has a time, and a validator that can change the value in place."""
+        try:
+            types = _types_in(core_schema_of(self.hint))
+        except sys.modules["pydantic"].PydanticUserError:  # the check itself reports it
+            return False
+        return "datetime" in types and any(kind.startswith("function-") for kind in types)
 
     def _for_pydantic(self, value: Any, tried: Tried) -> Any:
         """Converts a class's fields, or a value by its type, as far as its constraints allow."""
@@ -428,20 +438,29 @@ def misfit_of(e: Any, value: Any) -> Misfit:
 
 def _with_zones(value: Any, error: Any) -> Any:
     """Reads the times with a zone's name, which results have and pydantic refuses. None if none."""
-    changed = None
+    root = [_with_own_containers(value)]
+    is_changed = False
     for found in error.errors(include_url=False, include_context=False):
         text = found["input"]
         if not found["type"].startswith("datetime_") or type(text) is not str or text[-1:] != "]":
             continue
-        with contextlib.suppress(Misfit):
-            time = Scalar(dt.datetime, KINDS[dt.datetime]).convert(text, {})
-            path = _place(found["loc"], value, missing=False)
-            if not path:
-                return time if value is text else None
-            changed = copied(value) if changed is None else changed
-            with contextlib.suppress(TypeError):  # a tuple holds it
-                functools.reduce(operator.getitem, path[:-1], changed)[path[-1]] = time
-    return changed
+        *outer, key = [0, *_place(found["loc"], value, missing=False)]
+        holder = functools.reduce(operator.getitem, outer, root)
+        with contextlib.suppress(Misfit, TypeError):  # it's no time, or a tuple holds it
+            if holder[key] is text:
+                holder[key] = Scalar(dt.datetime, KINDS[dt.datetime]).convert(text, {})
+                is_changed = True
+    return root[0] if is_changed else None
+
+
+def _with_own_containers(value: Any) -> Any:
+    if type(value) is dict:
+        return {key: _with_own_containers(item) for key, item in value.items()}
+    return list(map(_with_own_containers, value)) if type(value) is list else value
+
+
+def _types_in(schema: Core) -> set[str]:
+    return {schema["type"]}.union(*map(_types_in, children(schema)))
 
 
 def _place(loc: tuple[Any, ...], value: Any, *, missing: bool) -> list[Any]:

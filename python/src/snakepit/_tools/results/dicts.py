@@ -105,10 +105,9 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     for name in doubtful | unvalidated:
         _report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
-    defaults = (traits.fields.keys() & traits.aliases.keys()) - named.keys()
-    sent = {}
-    for name, item in (named | fieldcode.outputs_of(made, defaults)).items():
-        is_done = name in defaults or (name in traits.serialized and name not in invalid)
+    sent = {}  # it gets no defaults: model_dump may have been told to leave those fields out
+    for name, item in named.items():
+        is_done = name in traits.serialized and name not in invalid
         key = _key_of(name, value, kind, traits, way)
         sent[key] = item if is_done else _as_it_is(item, name, traits, way)
     return sent
@@ -134,7 +133,7 @@ def _changed_by_code(value: Mapping[Any, Any], made: Any, traits: Traits) -> dic
 
 def _differ(one: Any, other: Any) -> bool:
     try:
-        return one is not other and bool(one != other)
+        return one is not other and bool(one != other) and repr(one) != repr(other)  # as of NaN
     except (ValueError, TypeError):  # arrays
         return False
 
@@ -148,7 +147,8 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
         again = sources.validated({**value, **once}, type(made))[0]
     except Exception:  # noqa: BLE001  the author's validators raise anything
         # A dump wouldn't be valid, unless by chance: cents / 100 passes as an int at 15.0.
-        return {name for name, item in once.items() if type(item) is type(value[name]) is float}
+        whole = (name for name in once if type(getattr(made, name, None)) is int)
+        return {name for name in whole if type(once[name]) is type(value[name]) is float}
     twice = fieldcode.outputs_of(again, once)
     return {name for name in twice if _differ(twice[name], once[name])}
 

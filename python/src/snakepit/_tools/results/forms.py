@@ -39,6 +39,11 @@ class Forms:
         if type(value) is Decimal:
             return _as_number(node, value)
         options = [option for option in node.alternatives() if option.name != "null"]
+        if len(options) > 1:
+            kinds = Map if isinstance(value, dict) else Sequence | FixedTuple
+            fitting: list[Node] = [option for option in options if isinstance(option, kinds)]
+            is_plain = type(value) in (dict, list, tuple) and Any not in _allowed(node)
+            options = fitting if is_plain and fitting else options
         if options:
             return self.as_hinted(options[0], value, depth - 1) if len(options) == 1 else value
         if isinstance(node, Map) and type(value) is dict:
