@@ -340,3 +340,20 @@ def test_pip_takes_no_stranger_for_the_private_source_of_a_local_package(bare, h
     bare.write({"lib/pyproject.toml": project("lib", "corp", more=more)})
     with pytest.raises(BuildError, match=r"takes corp from \S+/closed/private.*uv has failed"):
         bare.ask(packages=["./lib"])
+
+
+def test_a_locked_version_may_be_written_otherwise_in_its_package(either, host):
+    either.publish("corp", "2020.06.20", index="private")
+    either.write({"pyproject.toml": project("mine", "corp")})
+    either.uv("lock", "--default-index", f"http://{host}/open/private")
+    only_pip_has(either, index_url="ROOT/public", extra_index_url=f"http://{host}/open/private")
+    assert own(either.ask(project=".")) == ["corp==2020.06.20"]
+
+
+def test_a_conflict_with_the_lock_is_not_blamed_on_its_index(with_uv, host):
+    lock_from_private(with_uv, host, "open")
+    with_uv.publish("corp", "3.0", index="private")
+    only_pip_has(with_uv, index_url="ROOT/public")
+    with pytest.raises(BuildError) as failure:
+        with_uv.ask(project=".", packages=["corp==3.0"])
+    assert "didn't give it" not in str(failure.value)

@@ -442,6 +442,8 @@ def test_a_file_that_the_backend_compiles_is_followed_and_a_result_is_not(either
     assert not either.ask(packages=["."])["built"]
     either.write({"include/v.inc": "two"})
     assert either.word(either.ask(packages=["."]), "made") == "two"
+    either.write({"include/w.inc": "three"})
+    assert either.ask(packages=["."])["built"]
 
 
 def test_code_deep_behind_a_link_is_followed(with_uv):

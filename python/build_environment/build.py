@@ -23,7 +23,7 @@ from .lock import Pins, moved
 from .passwords import anonymous, hosts_only
 from .request import CannotBuildError, InstallError, Request
 from .uvlock import UvLock
-from .versions import fits
+from .versions import fits, normal_pin
 from .wanted import Needs
 
 
@@ -168,9 +168,8 @@ class Build:
                 installer.check_index()
             private.explain(e, self.locks, self.outages)
             raise
-        installed = [
-            p for p in self.versions(only_from_indexes=True) if name_of(p) not in overruled
-        ]
+        pins = map(normal_pin, self.versions(only_from_indexes=True))
+        installed = [pin for pin in pins if name_of(pin) not in overruled]
         for lock in self.locks:
             private.check_lock(lock, filler, installed, self.outages, has_synced=self.has_synced)
         if not installer.uv:
@@ -191,7 +190,7 @@ class Build:
 
     def check(self, start: float) -> None:
         """Checks what has been installed since start, and warns of what may be wrong."""
-        installed = self.versions(only_from_indexes=True)
+        installed = set(map(normal_pin, self.versions(only_from_indexes=True)))
         taken = {pin: files for pin, files in self.installer.taken.items() if pin in installed}
         for lock in self.locks:
             self.warnings += lock.check(taken)

@@ -13,6 +13,7 @@ from .keep import keeping
 from .request import SDK
 from .uvlock import UvLock
 from .variables import leave_out_dev
+from .versions import normal_pin
 from .wanted import Needs, without_sdk
 
 PLAIN_LIMIT = re.compile(r"\s*([\w.-]+)\s*(?:\[[^]]*])?\s*([<>=!~][\w\s.,*+<>=!~]*?)\s*(\\?$|--)")
@@ -68,7 +69,7 @@ class Filler:
 
     def with_hashes(self, constraint: str) -> str:
         """Adds the hashes of uv's locks for uv. pip would then want a hash for every package."""
-        pin = constraint.partition(";")[0].strip()
+        pin = normal_pin(constraint.partition(";")[0].strip())
         hashes = [h for lock in self.locks for h in lock.files.get(pin, {}).values()]
         return " --hash=".join([constraint, *hashes]) if self.installer.uv else constraint
 

@@ -2,7 +2,7 @@
 
 A file whose content is installed is an ingredient, and so is the list of the files beside it. If
 the package has a file that is no copy, the backend can have read anything. Then all files count but
-those that are known not to.
+those that are known not to, and so does a new file with the suffix of one beside it.
 """
 
 import os
@@ -45,7 +45,9 @@ def ingredients_of(package: metadata.Distribution, project: Path) -> list[tuple[
     found = set(copies) | {f.parent for f in copies if not project.is_relative_to(f.parent)}
     explained = set(copies.values())
     if any(installed[file] and h not in explained for file, h in hashes.items()):
-        found.update(readable_by_backend(project, others, known))
+        readable = list(readable_by_backend(project, others, known))
+        below = (file for file in readable if file.suffix and file.parent != project)
+        found.update(readable, (file.with_name(f"*{file.suffix}") for file in below))
     return [(str(path), *state_of(path)) for path in sorted(found)]
 
 

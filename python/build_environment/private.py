@@ -1,6 +1,7 @@
 """Fails a build in which a stranger's package can have taken the place of a private one."""
 
 import os
+import re
 from typing import NoReturn
 
 from . import indexes, programs
@@ -12,6 +13,8 @@ from .passwords import anonymous
 from .public import is_public
 from .request import InstallError
 from .uvlock import UvLock, files_of, index_of
+
+NOT_FOUND = re.compile(r"(?i)no version of|not found in|no matching distribution|hash")
 
 
 def check_lock(
@@ -59,10 +62,12 @@ def check_sources(local: Locals, installed: list[str], lines: list[str], why: st
 
 def explain(failure: InstallError, locks: list[UvLock], outages: dict[str, str]) -> None:
     """Adds the private indexes that have a part in an installer's failure to its message."""
+    is_missing = NOT_FOUND.search(" ".join(str(failure).split()))  # else it's a plain conflict
     stories = [
         story_of(lock, lock.private[name][0], outages)
         for lock in locks
         for name in named_in(str(failure), list(lock.private))
+        if is_missing or index_of(lock.private[name][0], lock.document) in {*outages, *lock.unasked}
     ]
     stories = stories or [f"the index {url} has failed: {why}" for url, why in outages.items()]
     failure.args = ("\n".join([str(failure), *stories[:3]]),)

@@ -118,17 +118,21 @@ def is_stale(record: Record) -> bool:
 def stamp_of(path: str) -> str:
     """Gives a text that changes with a file's content or a folder's names, without reading them."""
     try:
-        status = os.stat(path)  # noqa: PTH116 - it's faster
+        status = os.stat(path.partition("/*.")[0])  # noqa: PTH116 - it's faster
     except OSError:
         return ""
     return f"{status.st_ino} {status.st_size} {status.st_ctime_ns}"
 
 
 def state_of(path: Path) -> tuple[str, str]:
-    """Gives the `stamp_of` a path, and a digest of a file's content or of a folder's names."""
+    """Gives the `stamp_of` a path, and a digest of a file's content or of a folder's names.
+
+    A path such as protos/*.proto stands for the folder's names with that suffix.
+    """
     stamp = stamp_of(str(path))
+    folder, suffix = (path.parent, path.suffix) if path.stem == "*" else (path, "")
     try:
-        names = [entry.name for entry in path.iterdir()]
+        names = [entry.name for entry in folder.iterdir() if entry.name.endswith(suffix)]
     except OSError:
         return stamp, hash_of(path)
     return stamp, digest(

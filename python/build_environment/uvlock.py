@@ -12,6 +12,7 @@ from .local import ARCHIVES
 from .passwords import anonymous
 from .public import is_public
 from .request import InstallError
+from .versions import normal_pin
 
 Files = dict[str, str]  # the hash of each file, by the file's name
 
@@ -120,7 +121,8 @@ def downloads_in(report: Table) -> Iterator[tuple[str, str, Files]]:
         found = download.get("archive_info", {}).get("hash", "").replace("=", ":")
         files = {file_name(download["url"]): found} if found.startswith("sha256:") else {}
         if not item["is_direct"]:
-            yield f"{name_of(about['name'])}=={about['version']}", download["url"], files
+            pin = normal_pin(f"{name_of(about['name'])}=={about['version']}")
+            yield pin, download["url"], files
 
 
 def file_name(url: str) -> str:

@@ -18,6 +18,14 @@ COMPARISONS = {
 }
 TERM = r"""('[^']*'|"[^"]*"|\w+)"""
 CLAUSE = re.compile(rf"{TERM}\s*([<>=!~]+|\bnot\s+in\b|\bin\b)\s*{TERM}")
+VERSION = re.compile(
+    r"v?(?:(?P<epoch>\d+)!)?(?P<release>\d+(?:\.\d+)*)"
+    r"(?:[-_.]?(?P<pre>alpha|beta|preview|pre|rc|[abc])[-_.]?(?P<pre_number>\d*))?"
+    r"(?P<post>-\d+|[-_.]?(?:post|rev|r)[-_.]?\d*)?"
+    r"(?P<dev>[-_.]?dev[-_.]?\d*)?(?:\+(?P<local>[a-z0-9._-]+))?"
+)
+PHASES = {"alpha": "a", "beta": "b", "c": "rc", "pre": "rc", "preview": "rc"}
+NO_DIGITS = re.compile(r"\D")
 
 
 def check_python(table: Table, where: str) -> None:
@@ -63,6 +71,26 @@ def meets(have: str, sign: str, wanted: str) -> bool:
     if sign == "~=":
         return ours >= theirs and ours[: given - 1] == theirs[: given - 1]
     return bool(COMPARISONS.get(sign, operator.eq)(ours, theirs))
+
+
+def normal_pin(pin: str) -> str:
+    """Writes name==version as uv's lock does. A package's own metadata may say 2020.06.20."""
+    name, _, version = pin.partition("==")
+    found = VERSION.fullmatch(version.strip().lower())
+    if found is None:
+        return pin
+    text = f"{int(found['epoch'])}!" if int(found["epoch"] or 0) else ""
+    text += ".".join(str(int(number)) for number in found["release"].split("."))
+    if found["pre"]:
+        text += f"{PHASES.get(found['pre'], found['pre'])}{int(found['pre_number'] or 0)}"
+    if found["post"]:
+        text += f".post{int(re.sub(NO_DIGITS, '', found['post']) or 0)}"
+    if found["dev"]:
+        text += f".dev{int(re.sub(NO_DIGITS, '', found['dev']) or 0)}"
+    if found["local"]:
+        parts = re.split(r"[-_.]", found["local"])
+        text += "+" + ".".join(str(int(part)) if part.isdigit() else part for part in parts)
+    return f"{name}=={text}"
 
 
 def release_of(version: str) -> list[int]:

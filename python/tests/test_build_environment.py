@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from packaging.version import Version
 
 from build_environment import formats, indexes, passwords, programs, prune, public, store, versions
 from build_environment.answer import answer
@@ -808,3 +809,10 @@ def test_the_public_index_is_the_installers_default_whatever_is_configured(monke
     assert host not in ("", "private.test")
     assert public.is_public(f"https://{host}/simple/")
     assert not public.is_public(f"https://{host}.private.test/simple")
+
+
+@pytest.mark.parametrize(
+    "version", ["2020.06.20", "1.0.0-rc1", "v1.0-1", "1.0Alpha.02.rev3-dev", "2!1.0+Ab-01_x", "0!1"]
+)
+def test_a_pin_gets_the_normal_form_of_its_version(version):
+    assert versions.normal_pin(f"a=={version}") == f"a=={Version(version)}"
