@@ -63,3 +63,17 @@ def test_header_of_fastapi_is_reported(caplog):
         (record,) = caplog.records
     assert record.levelname == "ERROR"
     assert "nothing fills a Header()" in record.getMessage()
+
+
+class Query(TypedDict, total=False):
+    limit: Annotated[int, Field(default=10)]
+    text: Annotated[str, Field(alias="q")]
+
+
+def test_optional_key_gets_the_default_of_its_field():
+    @tool
+    def search(query: Query, **more: Unpack[Query]) -> tuple[dict, dict, Query]:
+        return query, more, {}
+
+    with Harness(search, declared=True) as tools:
+        assert list(tools.call("search", query={})) == [{"limit": 10}] * 3

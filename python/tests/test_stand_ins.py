@@ -9,7 +9,7 @@ import sqlite3
 import types
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
-from typing import Annotated, Generic, NamedTuple, TypedDict, TypeVar
+from typing import Annotated, Any, Generic, NamedTuple, TypedDict, TypeVar
 from zoneinfo import ZoneInfo
 
 import numpy as np
@@ -435,3 +435,60 @@ def test_row_of_floats_is_no_doubtful_one_for_a_bound_or_a_nan():
     options = {"declared": True, "check_results": True}
     assert result(Score, {"share": 0.5}, **options) == {"share": 50.0}
     assert math.isnan(result(Loss, {"loss": math.nan}, **options)["loss"])
+
+
+class Visitor(BaseModel):
+    city: str | None
+    age: int | None
+    score: float | None
+    active: bool
+
+
+@dataclasses.dataclass
+class PlainVisitor:
+    city: str | None
+    age: int | None
+    score: float | None
+
+
+@pytest.mark.parametrize("kind", [Visitor, PlainVisitor])
+def test_gap_of_pandas_is_null_where_no_nan_fits(kind):
+    frame = pd.DataFrame({"city": ["Rome", None], "age": [30, None], "score": [1.5, None]})
+    rows = [row | {"active": 0} if kind is Visitor else row for row in frame.to_dict("records")]
+    gaps = test_results.sent(list[kind], rows)[1]
+    assert gaps.pop("active", False) is False
+    assert gaps == {"city": None, "age": None, "score": "NaN"}
+
+
+@pytest.mark.parametrize("number", [float, np.float64, np.floating, Any], ids=str)
+def test_nan_stays_where_it_fits(number):
+    assert math.isnan(sent(list[number | None], [math.nan])[0])
+
+
+def test_data_frame_for_a_list_of_maps_is_its_rows():
+    frame = pd.DataFrame({"a": [1, 2]})
+    assert test_results.sent(list[dict[str, int]], frame) == [{"a": 1}, {"a": 2}]
+
+
+def test_subclass_of_a_generic_typed_dict_has_the_type_that_it_was_given():
+    class Envelope(TypedDict, Generic[T]):
+        data: T
+
+    class UserEnvelope(Envelope[UserOut]):
+        page: int
+
+    value = {"data": ROW, "page": 1}
+    assert sent(UserEnvelope, value) == {"data": ANN, "page": 1}
+    assert take(UserEnvelope, value)["data"] == UserOut(**ANN)
+
+
+def test_dict_gets_no_default_that_only_holds_a_place():
+    @dataclasses.dataclass
+    class Doubled:
+        n: int
+        total: int = dataclasses.field(init=False, default=0)
+
+        def __post_init__(self):
+            self.total = 2 * self.n
+
+    assert sent(Doubled, {"n": 2}) == {"n": 2}

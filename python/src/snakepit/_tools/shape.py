@@ -15,7 +15,7 @@ import typing_extensions
 from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
-from snakepit._tools.hints import fields, names
+from snakepit._tools.hints import MISSING, declared, fields, names
 from snakepit._tools.signature import LEFT_OUT
 from snakepit._tools.wrappercode import KeywordUse, runs_a_loop
 
@@ -65,7 +65,7 @@ class Shape:
         try:
             hints = fields.field_hints(record, self.names, lambda _: None)
             keys = {
-                name: _keyword(name, required=needed)
+                name: _keyword(name, fields.unwrapped(hints[name]), required=needed)
                 for name, _, _, needed in fields.listed(get_origin(record) or record, hints)
             }
         except (*names.ERRORS, ValueError):  # the hint is then reported as one that is ignored
@@ -101,8 +101,9 @@ class Shape:
         )
 
 
-def _keyword(name: str, *, required: bool) -> Parameter:
-    default = Parameter.empty if required else LEFT_OUT
+def _keyword(name: str, hint: Any, *, required: bool) -> Parameter:
+    has_default = not declared(hint, MISSING).required  # from a Field in the hint
+    default = Parameter.empty if required or has_default else LEFT_OUT
     return Parameter(name, Parameter.KEYWORD_ONLY, default=default)
 
 

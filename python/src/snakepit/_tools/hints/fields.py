@@ -87,9 +87,12 @@ def read_fields(
                 raise
             ignore(f"the field {name}: {e}")
             continue
+        has_own_default = found.required or not typing_extensions.is_typeddict(kind)
         if found.plain:
             yield Field(name, key, node, shown, required)
-        elif not required and not is_declaration(default):  # the class's own default counts
+        elif (
+            not required and has_own_default and not is_declaration(default)
+        ):  # the class's own default counts
             yield Field(name, key, node, shown, required, Declaration(Any, aliases=found.aliases))
         else:
             yield Field(name, key, node, found.default, found.required, found)
@@ -220,11 +223,14 @@ def _put_in(
 ) -> None:
     parameters = getattr(kind, "__parameters__", ())
     values = dict(zip(parameters, arguments, strict=False))
+    own = dict(vars(kind).get("__annotations__", {}))
     for base in vars(kind).get("__orig_bases__", kind.__bases__):
         origin = get_origin(base) or base
         if isinstance(origin, type) and origin not in (object, typing.Generic):
             _put_in(origin, tuple(substitute(a, values) for a in get_args(base)), resolved, found)
-    for name in vars(kind).get("__annotations__", ()):
+            if typing_extensions.is_typeddict(origin):  # its subclass lists the same annotations
+                own = {n: h for n, h in own.items() if origin.__annotations__.get(n) is not h}
+    for name in own:
         if name in resolved:
             found[name] = substitute(resolved[name], values)
 

@@ -37,7 +37,7 @@ class Declared(Record):
         self.omitted_if: dict[str, Callable[[Any], bool]] = {}
         """The tests of Field's exclude_if, by the field's name."""
         self.defaults: dict[str, Callable[[], Any]] = _defaults_of(self.kind)
-        """Makes the value of a dataclass's field that a dict in its place lacks."""
+        """Makes the value of a field that a dict in its place lacks."""
 
     def key_of(self, field: fields.Field, *, aliases: bool) -> str:
         """Gives the name of a field in a result."""
@@ -71,6 +71,8 @@ def is_unset(value: object) -> bool:
 def _defaults_of(kind: Any) -> dict[str, Callable[[], Any]]:
     makers: dict[str, Callable[[], Any]] = {}
     for f in dataclasses.fields(kind) if dataclasses.is_dataclass(kind) else ():
+        if not f.init and hasattr(kind, "__post_init__"):
+            continue  # the default may only hold the place
         if f.default_factory is not dataclasses.MISSING:
             makers[f.name] = f.default_factory
         elif f.default is not dataclasses.MISSING and not is_field(f.default):
@@ -130,6 +132,8 @@ class ResultReader(Reader):
                 record.omitted_if[name] = test
             found = declared(written, MISSING if required else default)
             is_required = required and found.required and name not in record.omitted_if
+            if not (found.plain or found.required or found.takes_data):  # a Field has a default
+                record.defaults.setdefault(name, functools.partial(found.make, {}))
             node = self.read(found.hint)
             record.fields.append(fields.Field(name, key, node, found.default, is_required))
         return record

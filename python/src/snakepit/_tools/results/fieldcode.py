@@ -3,17 +3,13 @@
 from __future__ import annotations
 
 import contextlib
-import functools
-import sys
 from typing import TYPE_CHECKING, Any
 
-from snakepit._tools.hints.coreschema import Core, children
-from snakepit._tools.hints.models import core_schema_of
 from snakepit._tools.results import sources
-from snakepit._tools.results.traits import MAX_CLASSES, traits_of
+from snakepit._tools.results.traits import traits_of, validator_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Mapping
 
 
 def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
@@ -25,7 +21,7 @@ def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
     invalid = set()
     for name, item in given.items():
         try:
-            given[name] = _validator_of(kind, name).validate_python(item)
+            given[name] = validator_of(kind, name).validate_python(item)
         except Exception:  # noqa: BLE001  the author's validator may need the other fields
             invalid.add(name)
     return sources.constructed(given, kind), invalid
@@ -40,20 +36,3 @@ def outputs_of(made: Any, names: Collection[str]) -> dict[str, Any]:
     if len(names) == 1:
         return {}
     return {n: item for name in names for n, item in outputs_of(made, [name]).items()}
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _validator_of(kind: Any, name: str) -> Any:
-    whole = core_schema_of(kind)
-    own = next(part for part in _inside(whole) if part.get("cls") is kind)
-    listed = next(p for p in _inside(own) if p["type"] in ("model-fields", "dataclass-args"))
-    fields = listed["fields"]
-    field = fields[name] if isinstance(fields, dict) else {f["name"]: f for f in fields}[name]
-    schema = whole | {"schema": field["schema"]} if "definitions" in whole else field["schema"]
-    return sys.modules["pydantic_core"].SchemaValidator(schema, own.get("config"))
-
-
-def _inside(schema: Core) -> Iterator[Core]:
-    yield schema
-    for child in children(schema):
-        yield from _inside(child)

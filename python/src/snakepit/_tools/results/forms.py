@@ -1,21 +1,22 @@
 """Gives a value the JSON form that its hint names, where it would travel in another.
 
-A named tuple or a series in a list's place would be a map, and a Decimal in a number's place, as
-SQL's SUM gives it, would be a text. Nothing is refused here, since such a hint declares no fields.
+A named tuple, a series or a data frame in a list's place would be a map. A Decimal in a number's
+place, as SQL's SUM gives it, would be a text, and so would the NaN that pandas has for a gap.
+Nothing is refused here, since such a hint declares no fields.
 """
 
 from __future__ import annotations
 
+import math
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.node import reachable
-from snakepit._tools.hints.scalars import Scalar
 from snakepit._tools.results.containers import is_series
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Collection
 
     from snakepit._tools.hints import Node
 
@@ -29,8 +30,8 @@ class Forms:
         nodes = list(reachable(root, through_validators=True))
         self.with_lists = {id(n) for n in nodes if _has(n, Sequence, FixedTuple)}
         """The nodes, by id, that are a list or have one at some depth."""
-        self.holding = self.with_lists | {id(n) for n in nodes if _has_number(n)}
-        """The same for a list or a number."""
+        self.holding = self.with_lists | {id(n) for n in nodes if _has_number_or_gap(n)}
+        """The same for a list, a number or an optional value."""
 
     def as_hinted(self, node: Node, value: Any, depth: int = 8) -> Any:
         """Gives the value, or a copy of it with such lists and numbers."""
@@ -38,12 +39,9 @@ class Forms:
             return value
         if type(value) is Decimal:
             return _as_number(node, value)
-        options = [option for option in node.alternatives() if option.name != "null"]
-        if len(options) > 1:
-            kinds = Map if isinstance(value, dict) else Sequence | FixedTuple
-            fitting: list[Node] = [option for option in options if isinstance(option, kinds)]
-            is_plain = type(value) in (dict, list, tuple) and Any not in _allowed(node)
-            options = fitting if is_plain and fitting else options
+        if type(value) is float:
+            return None if math.isnan(value) and takes_gap(node) else value
+        options = _options_for(node, value)
         if options:
             return self.as_hinted(options[0], value, depth - 1) if len(options) == 1 else value
         if isinstance(node, Map) and type(value) is dict:
@@ -57,35 +55,75 @@ class Forms:
             value = tuple(value)
         elif type(value) is not list and is_series(value):
             value = value.to_list()
+        elif type(value) is not list and isinstance(node.part_at(0), Map):
+            value = _rows_of(value)
         if type(value) not in (list, tuple) or self._is_as_hinted(node, value):
             return value
         parts = ((node.part_at(i), item) for i, item in enumerate(value))
         return [v if part is None else self.as_hinted(part, v, depth - 1) for part, v in parts]
 
-    def _is_as_hinted(self, container: Node, items: Iterable[Any]) -> bool:
-        """Reports, without a loop in Python, that no item of a container needs another form."""
+    def _is_as_hinted(self, container: Node, items: Collection[Any]) -> bool:
+        """Reports quickly that no item of a container needs another form."""
         parts = set(map(id, container.parts()))
         if parts.isdisjoint(self.holding):
             return True
-        return parts.isdisjoint(self.with_lists) and has_no_decimal(items)
+        return parts.isdisjoint(self.with_lists) and have_their_forms(items)
 
 
-def has_no_decimal(items: Iterable[Any]) -> bool:
-    """Reports whether no item is a Decimal, or a dict that may hold one."""
-    return {Decimal, dict}.isdisjoint(map(type, items))
+def _options_for(node: Node, value: Any) -> list[Node]:
+    """Lists the options of a union that a value may be meant for, as far as its type tells."""
+    options = [option for option in node.alternatives() if option.name != "null"]
+    if len(options) < 2 or type(value) not in (dict, list, tuple):
+        return options
+    kinds = Map if type(value) is dict else Sequence | FixedTuple
+    return [o for o in options if isinstance(o, kinds) or o.hint is Any] or options
+
+
+def have_their_forms(items: Collection[Any]) -> bool:
+    """Reports whether no item is a Decimal, a NaN, or a dict that may hold one."""
+    kinds = set(map(type, items))
+    if Decimal in kinds or dict in kinds:
+        return False
+    if float not in kinds:
+        return True
+    floats = items if len(kinds) == 1 else [item for item in items if type(item) is float]
+    return not any(map(math.isnan, floats))
 
 
 def _has(node: Node, *kinds: type) -> bool:
     return any(isinstance(part, kinds) for part in reachable(node, through_validators=True))
 
 
-def _has_number(node: Node) -> bool:
+def _has_number_or_gap(node: Node) -> bool:
     parts = reachable(node, through_validators=True)
-    return any(isinstance(part, Scalar) and part.hint in (int, float) for part in parts)
+    return any(part.name in ("null", "int", "float") for part in parts)
+
+
+def takes_gap(node: Node) -> bool:
+    """Reports whether a hint allows None and no NaN, which then stands for a gap as in pandas."""
+    options = _allowed(node)
+    return any(option.name == "null" for option in options) and not any(map(_takes_nan, options))
+
+
+def _takes_nan(node: Node) -> bool:
+    try:
+        node.convert(math.nan, {})
+    except Exception:  # noqa: BLE001  a model's validator raises anything
+        return False
+    return True
+
+
+def _rows_of(value: Any) -> Any:
+    """Gives the rows of a data frame, and any other value as it is."""
+    kind = type(value)
+    library = kind.__module__.partition(".")[0] if kind.__name__ == "DataFrame" else ""
+    if library == "pandas" and value.columns.is_unique:
+        return value.to_dict("records")
+    return value.to_dicts() if library == "polars" else value
 
 
 def _as_number(node: Node, value: Decimal) -> Any:
-    hints = _allowed(node)
+    hints = [option.hint for option in _allowed(node)]
     if Decimal in hints or str in hints or value.is_snan():
         return value
     if int in hints and value.is_finite() and value == value.to_integral_value():
@@ -93,5 +131,5 @@ def _as_number(node: Node, value: Decimal) -> Any:
     return float(value) if float in hints else value
 
 
-def _allowed(node: Node) -> list[Any]:
-    return [hint for option in node.alternatives() for hint in _allowed(option)] or [node.hint]
+def _allowed(node: Node) -> list[Node]:
+    return [part for option in node.alternatives() for part in _allowed(option)] or [node]

@@ -21,7 +21,7 @@ from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
-from snakepit._tools.results.forms import Forms, has_no_decimal
+from snakepit._tools.results.forms import Forms, have_their_forms, takes_gap
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -112,7 +112,7 @@ class Shaping:
         if value.keys() != self._plan.flat.get(id(node)):
             return None
         forms = self._plan.forms
-        if id(node) not in forms.with_lists and has_no_decimal(value.values()):
+        if id(node) not in forms.with_lists and have_their_forms(value.values()):
             return value
         return value | {f.key: forms.as_hinted(f.node, value[f.key]) for f in node.fields}
 
@@ -141,7 +141,8 @@ class Shaping:
 
     def _option(self, node: OneOf, value: Any) -> Any:
         options = [o for o in node.options if o.name != "null"]
-        if value is None and len(options) < len(node.options):
+        is_none = value is None or (sources.is_gap(value) and takes_gap(node))
+        if is_none and len(options) < len(node.options):
             return None
         if len(options) == 1:
             return self.shape(options[0], value)

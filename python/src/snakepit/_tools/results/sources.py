@@ -7,6 +7,7 @@ import dataclasses
 import enum
 import functools
 import inspect
+import math
 import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
@@ -19,7 +20,7 @@ from snakepit._tools.hints.models import misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
 from snakepit._tools.results import masks
-from snakepit._tools.results.traits import MAX_CLASSES, traits_of
+from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
 
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
 _WITHOUT_FIELDS: Final = (*EXACT, enum.Enum)
+_GAPS: Final = ("NAType", "NaTType")
 _ABSENT: Final = object()
 
 
@@ -211,7 +213,21 @@ def _unchecked(value: Any, kind: Any) -> Any:
             validated(value, kind)
         except sys.modules["pydantic"].ValidationError as e:
             raise misfit_of(e, value) from None
-    return constructed(source.given, kind)
+    return constructed({n: _converted(v, kind, n) for n, v in source.given.items()}, kind)
+
+
+def _converted(item: Any, kind: Any, name: str) -> Any:
+    """Converts a number or a text of an invalid row as that of a valid row would be."""
+    if has_no_fields(item) or is_gap(item):
+        for reading in (item, None) if is_gap(item) else (item,):
+            with contextlib.suppress(Exception):  # it's the invalid one
+                return validator_of(kind, name).validate_python(reading)
+    return item
+
+
+def is_gap(value: object) -> bool:
+    """Reports whether a value is what pandas puts into a row in place of None."""
+    return math.isnan(value) if isinstance(value, float) else type(value).__name__ in _GAPS
 
 
 def constructed(given: Mapping[str, Any], kind: Any) -> Any:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import sys
 from typing import TYPE_CHECKING, Any, Final, get_args, get_type_hints
 
 from snakepit._tools.hints.coreschema import Core, children, is_pydantics
@@ -117,3 +118,21 @@ def _has_code(schema: Core) -> bool:
     if fields and all(field["schema"]["type"] == "default" for field in fields):
         return True  # it would make a record of defaults of any dict
     return any(map(_has_code, children(schema)))
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def validator_of(kind: Any, name: str) -> Any:
+    """Gives a SchemaValidator for one field of a class."""
+    whole = core_schema_of(kind)
+    own = next(part for part in _inside(whole) if part.get("cls") is kind)
+    listed = next(p for p in _inside(own) if p["type"] in ("model-fields", "dataclass-args"))
+    fields = listed["fields"]
+    field = fields[name] if isinstance(fields, dict) else {f["name"]: f for f in fields}[name]
+    schema = whole | {"schema": field["schema"]} if "definitions" in whole else field["schema"]
+    return sys.modules["pydantic_core"].SchemaValidator(schema, own.get("config"))
+
+
+def _inside(schema: Core) -> Iterator[Core]:
+    yield schema
+    for child in children(schema):
+        yield from _inside(child)
