@@ -357,3 +357,23 @@ def test_a_conflict_with_the_lock_is_not_blamed_on_its_index(with_uv, host):
     with pytest.raises(BuildError) as failure:
         with_uv.ask(project=".", packages=["corp==3.0"])
     assert "didn't give it" not in str(failure.value)
+
+
+def test_an_extra_index_that_refuses_its_password_is_warned_of(either, host):
+    either.publish("corp", "1.0")
+    only_pip_has(either, index_url="ROOT/public", extra_index_url=f"http://me:old@{host}/private")
+    warning = either.ask(packages=["corp"])["warning"]
+    assert ("snakepit setup --upgrade" in warning, "old@" in warning) == (True, False)
+
+
+def test_a_host_without_the_private_index_of_setup_builds_nothing(with_uv):
+    with_uv.publish("corp", "1.0")
+    with_uv.publish("corp", "1.0", index="private")
+    only_pip_has(with_uv)
+    with_uv.env["PIP_INDEX_URL"] = (with_uv.root / "public").as_uri()
+    with_uv.env["PIP_EXTRA_INDEX_URL"] = (with_uv.root / "private").as_uri()
+    first = with_uv.ask(packages=["corp"], setup=True)
+    del with_uv.env["PIP_EXTRA_INDEX_URL"]
+    with_uv.env["UV_NO_DEV"] = "1"
+    found = with_uv.ask(packages=["corp"])
+    assert (found["dir"], "private index" in found["warning"]) == (first["dir"], True)

@@ -6,9 +6,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from . import store
+from .formats import digest
+from .indexes import private_ones
 from .key import Key
 from .lock import Pins, moved, pins_of, update_lock
-from .passwords import masked
+from .passwords import anonymous, masked
 from .request import CannotBuildError, InstallError, Request
 from .wanted import Needs, needs_of
 
@@ -50,6 +52,7 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
 
         series = key.series(pins)
         try:
+            check_indexes(r, needs, store.note_at(key.note(pins)))
             folder = build(r, needs, pins, series, can_do_without=can_do_without)
             # A build backend can write files into a local project, which later keys then have.
             keys.append(Key(r, needs))
@@ -93,6 +96,21 @@ def find(r: Request, key: Key, pins: Pins) -> Path | None:
     if record and store.additions(own, record) and store.is_whole(own, thorough=r.setup):
         return own.resolve()
     return shared.resolve() if store.is_intact(shared, thorough=r.setup) else None
+
+
+def check_indexes(r: Request, needs: Needs, note: store.Note | None) -> None:
+    """Raises InstallError if a host lacks a private index of `setup`, and has none in its place."""
+    if r.setup or note is None or store.record_of(Path(r.cache, note.folder)) is None:
+        return
+    if set(digests_of_private(needs)) < set(note.private):
+        msg = "`snakepit setup` had a private index that this host lacks, and a public package "
+        msg += "could take the place of one of its packages"
+        raise InstallError(msg)
+
+
+def digests_of_private(needs: Needs) -> list[str]:
+    """Gives the value of Note.private for this machine."""
+    return sorted({digest(anonymous(url)) for url in private_ones(needs)})
 
 
 def note_use(keys: list[Key], pins: Pins, folder: Path) -> None:
@@ -154,7 +172,7 @@ def remember(r: Request, needs: Needs, folder: Path, record: store.Record) -> No
     if has_packages or Path(r.lock).exists():
         update_lock(r, needs, record)
     key = Key(r, needs)
-    note = store.Note(r.lock, folder.name, key.inputs)
+    note = store.Note(r.lock, folder.name, key.inputs, digests_of_private(needs))
     store.write_note(key.note(pins_of(replace(r, setup=False, upgrade=False), needs)), note)
     if r.upgrade:  # the pool stays upgraded if its lock is deleted
         store.write_note(key.note(Pins([], current=False)), note)

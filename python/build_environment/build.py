@@ -23,6 +23,7 @@ from .lock import Pins, moved
 from .passwords import anonymous, hosts_only
 from .request import CannotBuildError, InstallError, Request
 from .uvlock import UvLock
+from .variables import is_on
 from .versions import fits, normal_pin
 from .wanted import Needs
 
@@ -194,6 +195,9 @@ class Build:
         taken = {pin: files for pin, files in self.installer.taken.items() if pin in installed}
         for lock in self.locks:
             self.warnings += lock.check(taken)
+        if "no-index" not in indexes.pip_options() and not is_on(os.environ.get("UV_OFFLINE")):
+            extra = indexes.pip_options().get("extra-index-url", "").split()
+            self.warnings += private.warnings_of_credentials([url.rstrip("/") for url in extra])
         ignored = ", ".join(indexes.ignored_by_uv(has_synced=self.has_synced))
         if ignored and self.installer.uv:
             self.warnings.append(f"uv has ignored {ignored} of pip's configuration")

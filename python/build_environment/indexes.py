@@ -134,6 +134,17 @@ def configured(needs: Needs) -> Iterator[str]:
                 yield digest(variable, anonymous(os.environ[variable]))
 
 
+def private_ones(needs: Needs) -> list[str]:
+    """Gives the private indexes and links in the options of pip and uv, with their credentials."""
+    folders = {Path.cwd(), *(d.path.parent for d in needs.documents)}
+    of_uv = [layer for folder in folders for layer in uv_layers(folder)]
+    options = "index", "default-index", "index-url", *LISTS
+    layers = [pip_options(), *with_pip_tables(of_uv)]
+    words = [word for layer in layers for name in options for word in words_of(layer.get(name))]
+    urls = {re.sub(r"^[\w-]+=", "", word).rstrip("/") for word in words}
+    return sorted(url for url in urls if not is_public(url))
+
+
 def link_folders(needs: Needs) -> set[Path]:
     """Gives the local paths in the options find-links of pip and uv."""
     found: set[Path | None] = set()

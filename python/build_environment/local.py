@@ -20,6 +20,9 @@ ARCHIVES = (".whl", ".zip", ".tar", ".gz", ".tgz", ".bz2", ".tbz", ".xz", ".txz"
 METADATA = re.compile(r"pyproject\.toml|setup\.(py|cfg)|MANIFEST\.in|requirements.*\.(txt|in)")
 # The names of the files from which a setup.py or a setup.cfg can read dependencies.
 MENTIONED = re.compile(r"(?<![\w./-])[\w.][\w./-]*\.(?:txt|in|pip|cfg|toml|json|ya?ml)\b")
+CLIMBS = re.compile(r"\.parent\.parent|\.parents\[|dirname\(.*dirname\(|pardir|[\"']\.\.[\"'/]")
+QUOTED_NAME = re.compile(r"[\"'](?:\.\./)*(\w[\w./-]{0,200})[\"']")
+LEVELS_ABOVE = 3
 TAIL = 1 << 16  # bytes at the end of an archive, where it has the checksums of its content
 CODE = re.compile(r".*\.(pyi?|pyx|pxd|c|cc|cpp|cu|h|hpp|rs|go|f|f90|toml|build)|CMakeLists\.txt")
 # A running program changes these files, even inside a package.
@@ -194,8 +197,18 @@ def metadata_in(folder: Path) -> list[Path]:
     for setup in filter(Path.is_file, (folder / "setup.py", folder / "setup.cfg")):
         with contextlib.suppress(OSError):
             files += [folder / name for name in MENTIONED.findall(text_of(setup))]
+            files += read_from_above(folder, text_of(setup))
     files += folder.glob("requirements/*")
     return files + [file for file in folder.iterdir() if METADATA.fullmatch(file.name)]
+
+
+def read_from_above(folder: Path, setup: str) -> list[Path]:
+    """Lists the files in the folders above a project that its setup.py may read, as VERSION."""
+    if not CLIMBS.search(setup):
+        return []
+    names = set(QUOTED_NAME.findall(setup))
+    above = (parent / name for parent in folder.parents[:LEVELS_ABOVE] for name in names)
+    return [file for file in above if os.path.isfile(file)]  # noqa: PTH113 - never raises
 
 
 def sources_in(path: Path) -> list[Path]:

@@ -1,12 +1,18 @@
 """Fails a build in which a stranger's package can have taken the place of a private one."""
 
+import http.client
 import os
 import re
+import urllib.error
+import urllib.request
+from base64 import b64encode
 from typing import NoReturn
+from urllib.parse import unquote, urlsplit
 
 from . import indexes, programs
 from .fill import Filler
 from .formats import Table, name_of
+from .installers import PROBE
 from .keep import named_in
 from .local import Locals
 from .passwords import anonymous
@@ -14,6 +20,7 @@ from .public import is_public
 from .request import InstallError
 from .uvlock import UvLock, files_of, index_of
 
+PATIENCE = 10  # seconds for an index to answer
 NOT_FOUND = re.compile(r"(?i)no version of|not found in|no matching distribution|hash")
 
 
@@ -58,6 +65,43 @@ def check_sources(local: Locals, installed: list[str], lines: list[str], why: st
         index = anonymous(url).rstrip("/")
         if name in map(name_of, installed) and not is_public(index) and index not in named:
             refuse(f"{file} takes {name} from {index}, which only uv asks, and {why}")
+
+
+def warnings_of_credentials(urls: list[str]) -> list[str]:
+    """Warns of each index that refuses the password in its URL. pip and uv pass over it quietly."""
+    return [
+        f"the index {anonymous(url)} has refused its credentials, so all packages come from the "
+        "others. Renew them, and run `snakepit setup --upgrade`"
+        for url in urls
+        if refuses_credentials(url)
+    ]
+
+
+def refuses_credentials(url: str) -> bool:
+    """Asks an index for a page. Any other failure is left for the installer to report."""
+    try:
+        parts = urlsplit(url)
+        if parts.scheme not in ("http", "https") or parts.password is None:
+            return False
+        pair = f"{unquote(parts.username or '')}:{unquote(parts.password)}"
+        request = urllib.request.Request(f"{anonymous(url)}/{PROBE}/")  # noqa: S310
+        request.add_unredirected_header(
+            "Authorization", f"Basic {b64encode(pair.encode()).decode()}"
+        )
+        urllib.request.build_opener(NoRedirects).open(request, timeout=PATIENCE).close()
+    except urllib.error.HTTPError as e:
+        e.close()
+        return e.code in (401, 403)
+    except (OSError, ValueError, http.client.HTTPException):
+        pass
+    return False
+
+
+class NoRedirects(urllib.request.HTTPRedirectHandler):
+    """An index may send a request for a package that it lacks on to the public index."""
+
+    def redirect_request(self, *_: object, **__: object) -> None:  # type: ignore[explicit-override]
+        """Follows none."""
 
 
 def explain(failure: InstallError, locks: list[UvLock], outages: dict[str, str]) -> None:

@@ -50,6 +50,8 @@ class Note:
     folder: str
     inputs: list[str]
     """The digests of the indexes and of the local files that the environment was built from."""
+    private: list[str] = field(default_factory=list)
+    """The digests of the private indexes that `setup` had."""
 
 
 def json_of(path: Path) -> Any:

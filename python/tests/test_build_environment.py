@@ -18,7 +18,17 @@ from pathlib import Path
 import pytest
 from packaging.version import Version
 
-from build_environment import formats, indexes, passwords, programs, prune, public, store, versions
+from build_environment import (
+    formats,
+    indexes,
+    local,
+    passwords,
+    programs,
+    prune,
+    public,
+    store,
+    versions,
+)
 from build_environment.answer import answer
 from build_environment.build import Build
 from build_environment.request import FAILED, InstallError, Request
@@ -816,3 +826,13 @@ def test_the_public_index_is_the_installers_default_whatever_is_configured(monke
 )
 def test_a_pin_gets_the_normal_form_of_its_version(version):
     assert versions.normal_pin(f"a=={version}") == f"a=={Version(version)}"
+
+
+def test_a_file_that_setup_py_reads_from_above_is_metadata(tmp_path):
+    (tmp_path / "lib").mkdir()
+    (tmp_path / "VERSION").write_text("1")
+    setup = tmp_path / "lib/setup.py"
+    setup.write_text('open("VERSION")')
+    assert tmp_path / "VERSION" not in local.metadata_in(setup.parent)
+    setup.write_text('(Path(__file__).parent.parent / "VERSION").read_text()')
+    assert tmp_path / "VERSION" in local.metadata_in(setup.parent)
