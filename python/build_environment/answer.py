@@ -52,7 +52,7 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
 
         series = key.series(pins)
         try:
-            check_indexes(r, needs, store.note_at(key.note(pins)))
+            warnings += check_indexes(r, needs, store.note_at(key.note(pins)))
             folder = build(r, needs, pins, series, can_do_without=can_do_without)
             # A build backend can write files into a local project, which later keys then have.
             keys.append(Key(r, needs))
@@ -98,14 +98,18 @@ def find(r: Request, key: Key, pins: Pins) -> Path | None:
     return shared.resolve() if store.is_intact(shared, thorough=r.setup) else None
 
 
-def check_indexes(r: Request, needs: Needs, note: store.Note | None) -> None:
-    """Raises InstallError if a host lacks a private index of `setup`, and has none in its place."""
+def check_indexes(r: Request, needs: Needs, note: store.Note | None) -> list[str]:
+    """Warns a host that has another index than `setup` had. With none it raises InstallError."""
     if r.setup or note is None or store.record_of(Path(r.cache, note.folder)) is None:
-        return
-    if set(digests_of_private(needs)) < set(note.private):
-        msg = "`snakepit setup` had a private index that this host lacks, and a public package "
-        msg += "could take the place of one of its packages"
+        return []
+    own, of_setup = set(digests_of_private(needs)), set(note.private)
+    if own < of_setup:
+        msg = "`snakepit setup` had a private index, a mirror or find-links that this host lacks, "
+        msg += "and a public package could take the place of one from there"
         raise InstallError(msg)
+    if own >= of_setup:
+        return []
+    return ["this host has other indexes than `snakepit setup` had, so its packages may be others"]
 
 
 def digests_of_private(needs: Needs) -> list[str]:

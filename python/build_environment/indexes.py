@@ -67,19 +67,28 @@ def pip_files() -> list[Path]:
         shared.append(Path("/Library/Application Support/pip"))
         own.append(home() / "Library/Application Support/pip")
     if os.path.exists(named):  # noqa: PTH110 - an empty Path is the working folder
-        return [*(folder / name for folder in shared), Path(named)]
-    return [folder / name for folder in shared + own]
+        return [*(folder / name for folder in shared), site_file(), Path(named)]
+    return [*(folder / name for folder in shared + own), site_file()]
+
+
+def site_file() -> Path:
+    """Gives the file of this interpreter's own environment, which a new environment's pip lacks."""
+    return Path(sys.prefix, "pip.ini" if sys.platform == "win32" else "pip.conf")
 
 
 def pip_layers() -> list[Table]:
     """Gives the options of `pip install`, by origin. A later one overrides an earlier one."""
+    return [*layers_in(pip_files()), variables("PIP_")]
+
+
+def layers_in(files: list[Path]) -> list[Table]:
+    """Reads files of pip's configuration."""
     parser = configparser.RawConfigParser()
-    for file in pip_files():
+    for file in files:
         with contextlib.suppress(configparser.Error, UnicodeError):  # pip reports it
             parser.read(file)
     sections = [parser.items(name) for name in ("global", "install") if parser.has_section(name)]
-    layers = [{k.lstrip("-").replace("_", "-"): v for k, v in items if v} for items in sections]
-    return [*layers, variables("PIP_")]
+    return [{k.lstrip("-").replace("_", "-"): v for k, v in items if v} for items in sections]
 
 
 def pip_options() -> Table:

@@ -158,9 +158,13 @@ def overridden_index(lines: list[str], layers: list[Table]) -> list[str]:
 def pip_variables() -> Changes:
     """Gives the variables for pip. With --no-input, pip asks keyring only if it's told to."""
     options = indexes.pip_options()
+    of_site = {name for layer in indexes.layers_in([indexes.site_file()]) for name in layer}
+    changes: Changes = {
+        f"PIP_{name.upper().replace('-', '_')}": options[name] for name in of_site & options.keys()
+    }
     if options.get("keyring-provider", "auto") == "auto" and indexes.wants_keyring(options):
-        return FOR_PIP | {"PIP_KEYRING_PROVIDER": "subprocess"}
-    return FOR_PIP
+        changes["PIP_KEYRING_PROVIDER"] = "subprocess"
+    return changes | FOR_PIP
 
 
 def fetched_uv(cache: Path, scratch: Path, lines: list[str]) -> str:

@@ -21,6 +21,7 @@ from packaging.version import Version
 from build_environment import (
     formats,
     indexes,
+    installers,
     local,
     passwords,
     programs,
@@ -836,3 +837,12 @@ def test_a_file_that_setup_py_reads_from_above_is_metadata(tmp_path):
     assert tmp_path / "VERSION" not in local.metadata_in(setup.parent)
     setup.write_text('(Path(__file__).parent.parent / "VERSION").read_text()')
     assert tmp_path / "VERSION" in local.metadata_in(setup.parent)
+
+
+def test_the_pip_conf_of_the_interpreters_environment_reaches_pip_and_uv(tmp_path, monkeypatch):
+    (tmp_path / "pip.conf").write_text("[global]\nindex-url = file:///private\n")
+    monkeypatch.setattr(sys, "prefix", str(tmp_path))
+    for name in "PIP_INDEX_URL", "PIP_CONFIG_FILE":
+        monkeypatch.delenv(name, raising=False)
+    assert installers.pip_variables()["PIP_INDEX_URL"] == "file:///private"
+    assert "file:///private" in str(indexes.pips_index_for_uv([], set()))
