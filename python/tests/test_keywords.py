@@ -70,10 +70,11 @@ class Query(TypedDict, total=False):
     text: Annotated[str, Field(alias="q")]
 
 
-def test_optional_key_gets_the_default_of_its_field():
+def test_optional_key_gets_the_default_of_its_field_only_as_a_parameter(caplog):
     @tool
     def search(query: Query, **more: Unpack[Query]) -> tuple[dict, dict, Query]:
         return query, more, {}
 
     with Harness(search, declared=True) as tools:
-        assert list(tools.call("search", query={})) == [{"limit": 10}] * 3
+        assert list(tools.call("search", query={})) == [{}, {"limit": 10}, {}]
+    assert "the default of the optional key limit" in caplog.text

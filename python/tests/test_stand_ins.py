@@ -162,6 +162,7 @@ def test_root_model_and_rows_of_sqlite_stand_for_a_list():
     rows = database.execute("select 'ann' as name, 'secret' as password_hash").fetchall()
     database.close()
     assert sent(list[UserOut], rows) == [ANN]
+    assert test_results.sent(list[tuple[str, str]], rows) == [["ann", "secret"]]
 
 
 @pytest.mark.parametrize(
@@ -327,6 +328,11 @@ def test_records_under_a_serializer_are_filtered_although_one_is_invalid():
 
 
 def test_dump_that_is_valid_by_chance_is_not_serialized_again(caplog):
+    class Share(BaseModel):
+        share: Annotated[float, Field(le=100), PlainSerializer(lambda share: share * 100)]
+
+    assert sent(Share, Share(share=0.5).model_dump()) == {"share": 50.0}
+
     class Cents(BaseModel):
         price: Annotated[int, PlainSerializer(lambda cents: cents / 100)]
 
@@ -427,13 +433,13 @@ def test_dump_gets_no_field_that_its_author_has_left_out():
 
 def test_row_of_floats_is_no_doubtful_one_for_a_bound_or_a_nan():
     class Score(BaseModel):
-        share: Annotated[float, Field(le=1), PlainSerializer(lambda share: share * 100)]
+        share: Annotated[float, Field(gt=0), PlainSerializer(lambda share: round(share, 2))]
 
     class Loss(BaseModel):
         loss: Annotated[float, AfterValidator(lambda loss: round(loss, 2))]
 
     options = {"declared": True, "check_results": True}
-    assert result(Score, {"share": 0.5}, **options) == {"share": 50.0}
+    assert result(Score, {"share": 0.001}, **options) == {"share": 0.0}
     assert math.isnan(result(Loss, {"loss": math.nan}, **options)["loss"])
 
 
@@ -465,9 +471,16 @@ def test_nan_stays_where_it_fits(number):
     assert math.isnan(sent(list[number | None], [math.nan])[0])
 
 
+def test_nan_of_numpy_is_a_gap_too():
+    assert sent(list[str | None], ["a", np.float64("nan")]) == ["a", None]
+
+
 def test_data_frame_for_a_list_of_maps_is_its_rows():
     frame = pd.DataFrame({"a": [1, 2]})
     assert test_results.sent(list[dict[str, int]], frame) == [{"a": 1}, {"a": 2}]
+    sums = frame.assign(city="Rome").groupby("city").sum()
+    assert sent(list[UserOut], pd.DataFrame([ROW])) == [ANN]
+    assert test_results.sent(list[dict], sums) == [{"city": "Rome", "a": 3}]
 
 
 def test_subclass_of_a_generic_typed_dict_has_the_type_that_it_was_given():
@@ -479,7 +492,7 @@ def test_subclass_of_a_generic_typed_dict_has_the_type_that_it_was_given():
 
     value = {"data": ROW, "page": 1}
     assert sent(UserEnvelope, value) == {"data": ANN, "page": 1}
-    assert take(UserEnvelope, value)["data"] == UserOut(**ANN)
+    assert take(UserEnvelope, value) == value
 
 
 def test_dict_gets_no_default_that_only_holds_a_place():

@@ -87,12 +87,12 @@ def read_fields(
                 raise
             ignore(f"the field {name}: {e}")
             continue
-        has_own_default = found.required or not typing_extensions.is_typeddict(kind)
+        has_default = not found.required and found.default is not None
+        if has_default and not required and typing_extensions.is_typeddict(kind):
+            ignore(f"the default of the optional key {name}; make the key required to get it")
         if found.plain:
             yield Field(name, key, node, shown, required)
-        elif (
-            not required and has_own_default and not is_declaration(default)
-        ):  # the class's own default counts
+        elif not required and not is_declaration(default):  # the class's own default counts
             yield Field(name, key, node, shown, required, Declaration(Any, aliases=found.aliases))
         else:
             yield Field(name, key, node, found.default, found.required, found)
@@ -204,6 +204,24 @@ def field_hints(
     return found
 
 
+def inherited_keys(hint: Any, hints_of: Callable[[Any], dict[str, Any]]) -> dict[str, Any]:
+    """Gives the hints that a TypedDict has from its bases, with the types that it gives those.
+
+    field_hints leaves their variables open, since released tools get such arguments unconverted.
+    """
+    kind: Any = get_origin(hint) or hint
+    values = dict(zip(getattr(kind, "__parameters__", ()), get_args(hint), strict=False))
+    found: dict[str, Any] = {}
+    for base in vars(kind).get("__orig_bases__", ()):
+        origin = get_origin(base) or base
+        if typing_extensions.is_typeddict(origin):
+            given = substitute(base, values)
+            hints = hints_of(given) | inherited_keys(given, hints_of)
+            same = (n for n, h in origin.__annotations__.items() if kind.__annotations__[n] is h)
+            found |= {name: hints[name] for name in same}
+    return found
+
+
 def _hints_with_more_names(
     kind: type, local_names: Mapping[str, Any], unknown: Callable[[str], None], *, lenient: bool
 ) -> dict[str, Any]:
@@ -223,14 +241,11 @@ def _put_in(
 ) -> None:
     parameters = getattr(kind, "__parameters__", ())
     values = dict(zip(parameters, arguments, strict=False))
-    own = dict(vars(kind).get("__annotations__", {}))
     for base in vars(kind).get("__orig_bases__", kind.__bases__):
         origin = get_origin(base) or base
         if isinstance(origin, type) and origin not in (object, typing.Generic):
             _put_in(origin, tuple(substitute(a, values) for a in get_args(base)), resolved, found)
-            if typing_extensions.is_typeddict(origin):  # its subclass lists the same annotations
-                own = {n: h for n, h in own.items() if origin.__annotations__.get(n) is not h}
-    for name in own:
+    for name in vars(kind).get("__annotations__", ()):
         if name in resolved:
             found[name] = substitute(resolved[name], values)
 

@@ -6,7 +6,8 @@ without fields stays as it is. Each function raises Misfit for a value of anothe
 
 from __future__ import annotations
 
-from collections.abc import ItemsView, KeysView, Mapping, ValuesView
+import contextlib
+from collections.abc import ItemsView, KeysView, Mapping, Sequence, ValuesView
 from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints.containers import listed
@@ -25,10 +26,30 @@ def is_series(value: object) -> bool:
     return kind.__name__ == "Series" and kind.__module__.partition(".")[0] in ("pandas", "polars")
 
 
+def is_row(value: object) -> bool:
+    """Reports whether a value is a sequence with names, as the rows of SQLAlchemy and sqlite3."""
+    kind = type(value)
+    return isinstance(value, Sequence) and (hasattr(kind, "_fields") or hasattr(kind, "keys"))
+
+
+def rows_of(value: Any) -> Any:
+    """Gives the rows of a data frame with their labels, and any other value as it is."""
+    kind = type(value)
+    library = kind.__module__.partition(".")[0] if kind.__name__ == "DataFrame" else ""
+    if library == "pandas" and value.columns.is_unique:
+        has_labels = any(value.index.names) or value.index.dtype.kind != "i"
+        with contextlib.suppress(ValueError):  # a column has the name of the labels
+            return (value.reset_index() if has_labels else value).to_dict("records")
+    return value.to_dicts() if library == "polars" else value
+
+
 def items_of(value: Any, expected: str) -> Iterable[Any]:
     """Gives the items of what travels as a list. expected names the hint in the error."""
     if is_series(value):
         return value.to_list()  # type: ignore[no-any-return]
+    if is_row(value):
+        return tuple(value)
+    value = rows_of(value)
     items = value if isinstance(value, KeysView | ValuesView | ItemsView) else listed(value)
     if items is None:
         raise got(expected, value)

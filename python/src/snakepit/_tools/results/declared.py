@@ -111,7 +111,7 @@ class ResultReader(Reader):
     def _record(self, hint: Any) -> Node:
         kind: Any = get_origin(hint) or hint
         try:
-            hints = fields.field_hints(hint, self._local_names, lambda _: None, lenient=True)
+            hints = self._hints_of(hint) | fields.inherited_keys(hint, self._hints_of)
         except names.ERRORS:
             hints = dict.fromkeys(kind.__annotations__, Any)
         listed = [*fields.listed(kind, hints), *_without_init(kind)]
@@ -132,11 +132,15 @@ class ResultReader(Reader):
                 record.omitted_if[name] = test
             found = declared(written, MISSING if required else default)
             is_required = required and found.required and name not in record.omitted_if
-            if not (found.plain or found.required or found.takes_data):  # a Field has a default
+            is_optional_key = record.is_typed_dict and not required
+            if not (found.plain or found.required or found.takes_data or is_optional_key):
                 record.defaults.setdefault(name, functools.partial(found.make, {}))
             node = self.read(found.hint)
             record.fields.append(fields.Field(name, key, node, found.default, is_required))
         return record
+
+    def _hints_of(self, hint: Any) -> dict[str, Any]:
+        return fields.field_hints(hint, self._local_names, lambda _: None, lenient=True)
 
 
 def _without_init(kind: Any) -> list[tuple[str, str, Any, bool]]:

@@ -147,8 +147,8 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
         again = sources.validated({**value, **once}, type(made))[0]
     except Exception:  # noqa: BLE001  the author's validators raise anything
         # A dump wouldn't be valid, unless by chance: cents / 100 passes as an int at 15.0.
-        whole = (name for name in once if type(getattr(made, name, None)) is int)
-        return {name for name in whole if type(once[name]) is type(value[name]) is float}
+        again = fieldcode.instance_of({**value, **once}, type(made))[0]
+        once = {n: item for n, item in once.items() if type(item) is type(value[n]) is float}
     twice = fieldcode.outputs_of(again, once)
     return {name for name in twice if _differ(twice[name], once[name])}
 

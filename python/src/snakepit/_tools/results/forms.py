@@ -1,7 +1,7 @@
 """Gives a value the JSON form that its hint names, where it would travel in another.
 
-A named tuple, a series or a data frame in a list's place would be a map. A Decimal in a number's
-place, as SQL's SUM gives it, would be a text, and so would the NaN that pandas has for a gap.
+A named tuple, a row, a series or a data frame in a list's place would be a map. A Decimal in a
+number's place, as SQL's SUM gives it, would be a text, and so would pandas' NaN for a gap.
 Nothing is refused here, since such a hint declares no fields.
 """
 
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.node import reachable
-from snakepit._tools.results.containers import is_series
+from snakepit._tools.results.containers import is_row, is_series, rows_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -39,7 +39,7 @@ class Forms:
             return value
         if type(value) is Decimal:
             return _as_number(node, value)
-        if type(value) is float:
+        if isinstance(value, float):
             return None if math.isnan(value) and takes_gap(node) else value
         options = _options_for(node, value)
         if options:
@@ -51,12 +51,12 @@ class Forms:
             return {key: self.as_hinted(items, item, depth - 1) for key, item in value.items()}
         if not isinstance(node, Sequence | FixedTuple):
             return value
-        if isinstance(value, tuple) and type(value) is not tuple:
+        if type(value) not in (list, tuple) and (isinstance(value, tuple) or is_row(value)):
             value = tuple(value)
         elif type(value) is not list and is_series(value):
             value = value.to_list()
         elif type(value) is not list and isinstance(node.part_at(0), Map):
-            value = _rows_of(value)
+            value = rows_of(value)
         if type(value) not in (list, tuple) or self._is_as_hinted(node, value):
             return value
         parts = ((node.part_at(i), item) for i, item in enumerate(value))
@@ -84,9 +84,9 @@ def have_their_forms(items: Collection[Any]) -> bool:
     kinds = set(map(type, items))
     if Decimal in kinds or dict in kinds:
         return False
-    if float not in kinds:
+    if not any(issubclass(kind, float) for kind in kinds):
         return True
-    floats = items if len(kinds) == 1 else [item for item in items if type(item) is float]
+    floats = items if len(kinds) == 1 else [item for item in items if isinstance(item, float)]
     return not any(map(math.isnan, floats))
 
 
@@ -111,15 +111,6 @@ def _takes_nan(node: Node) -> bool:
     except Exception:  # noqa: BLE001  a model's validator raises anything
         return False
     return True
-
-
-def _rows_of(value: Any) -> Any:
-    """Gives the rows of a data frame, and any other value as it is."""
-    kind = type(value)
-    library = kind.__module__.partition(".")[0] if kind.__name__ == "DataFrame" else ""
-    if library == "pandas" and value.columns.is_unique:
-        return value.to_dict("records")
-    return value.to_dicts() if library == "polars" else value
 
 
 def _as_number(node: Node, value: Decimal) -> Any:

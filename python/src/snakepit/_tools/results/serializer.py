@@ -20,7 +20,7 @@ from snakepit._tools.hints.coreschema import (
     is_root_model,
     with_children,
 )
-from snakepit._tools.results import containers, dicts, held, masks, sources
+from snakepit._tools.results import containers, dicts, expired, held, masks, sources
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -93,6 +93,8 @@ class _Rewriter:
         fit = functools.partial(
             _fitted, kinds, others, tuple(filter(None, self._rivals)), self._stand_in
         )
+        if any(map(expired.may_expire, kinds)):
+            return _through(lambda value: fit(expired.reloaded(value)), self._as_given(schema))
         return _through(fit, self._as_given(schema))
 
     def _stand_in(self, value: Any, kinds: list[Any]) -> Any:

@@ -221,7 +221,9 @@ def _converted(item: Any, kind: Any, name: str) -> Any:
     if has_no_fields(item) or is_gap(item):
         for reading in (item, None) if is_gap(item) else (item,):
             with contextlib.suppress(Exception):  # it's the invalid one
-                return validator_of(kind, name).validate_python(reading)
+                made = validator_of(kind, name).validate_python(reading)
+                if not (is_gap(item) and isinstance(made, str)):  # by coerce_numbers_to_str
+                    return made
     return item
 
 

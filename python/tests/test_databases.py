@@ -1,0 +1,56 @@
+"""Results that come from SQLModel and SQLAlchemy."""
+
+import pytest
+from sqlalchemy import StaticPool
+from sqlmodel import Field, Session, SQLModel, create_engine, select
+
+from snakepit import errors
+from test_results import result, sent
+
+
+class PublicHero(SQLModel):
+    name: str
+
+
+class Hero(PublicHero, table=True):
+    id: int | None = Field(default=None, primary_key=True)
+
+
+@pytest.fixture
+def database():
+    engine = create_engine(
+        "sqlite://", connect_args={"check_same_thread": False}, poolclass=StaticPool
+    )
+    SQLModel.metadata.create_all(engine)
+    with Session(engine) as session:
+        yield session
+    engine.dispose()
+
+
+def committed(database):
+    hero = Hero(name="Ann")
+    database.add(hero)
+    database.commit()
+    return hero
+
+
+def test_row_is_a_list_under_the_hint_of_a_tuple(database):
+    committed(database)
+    rows = database.exec(select(Hero.name, Hero.id)).all()
+    assert sent(list[tuple[str, int]], rows) == [["Ann", 1]]
+    joined = database.exec(select(Hero, Hero.id)).all()
+    assert sent(list[tuple[PublicHero, int]], joined) == [[{"name": "Ann"}, 1]]
+
+
+@pytest.mark.parametrize("hint", [Hero, PublicHero])
+def test_fields_that_a_commit_has_dropped_are_loaded(database, hint):
+    assert sent(hint, committed(database))["name"] == "Ann"
+
+
+def test_fields_that_cannot_be_loaded_are_reported(database, caplog):
+    hero = committed(database)
+    database.close()
+    assert result(Hero, hero, declared=True) == {}
+    assert "a commit has emptied" in caplog.text
+    with pytest.raises(errors.InvalidResultError, match="refresh"):
+        result(Hero, hero, declared=True, check_results=True)
