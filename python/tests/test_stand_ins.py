@@ -19,6 +19,7 @@ from numpy.typing import NDArray
 from pydantic import (
     AfterValidator,
     BaseModel,
+    BeforeValidator,
     Field,
     PlainSerializer,
     RootModel,
@@ -505,3 +506,14 @@ def test_dict_gets_no_default_that_only_holds_a_place():
             self.total = 2 * self.n
 
     assert sent(Doubled, {"n": 2}) == {"n": 2}
+
+
+def test_row_is_serialized_although_its_validator_cannot_read_the_outcome():
+    class Tags(BaseModel):
+        tags: Annotated[
+            str,
+            BeforeValidator(lambda text: text.strip()),
+            PlainSerializer(lambda text: text.split()),
+        ]
+
+    assert sent(Tags, {"tags": "a b "}) == {"tags": ["a", "b"]}

@@ -438,11 +438,13 @@ def misfit_of(e: Any, value: Any) -> Misfit:
 
 def _with_zones(value: Any, error: Any) -> Any:
     """Reads the times with a zone's name, which results have and pydantic refuses. None if none."""
-    root = [_with_own_containers(value)]
+    errors = error.errors(include_url=False, include_context=False)
+    of_times = [found for found in errors if found["type"].startswith("datetime_")]
+    root = [_with_own_containers(value) if of_times else value]
     is_changed = False
-    for found in error.errors(include_url=False, include_context=False):
+    for found in of_times:
         text = found["input"]
-        if not found["type"].startswith("datetime_") or type(text) is not str or text[-1:] != "]":
+        if type(text) is not str or not text.endswith("]"):
             continue
         *outer, key = [0, *_place(found["loc"], value, missing=False)]
         holder = functools.reduce(operator.getitem, outer, root)

@@ -14,9 +14,8 @@ if TYPE_CHECKING:
 
 def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
     """Makes an instance of values by name. It also names the fields that weren't validated."""
-    made = sources.first_valid(values, [kind])
-    if made is not None:
-        return made, set()
+    with contextlib.suppress(Exception):  # the author's validators raise anything
+        return sources.validated(values, kind)[0], set()
     given = {name: item for name, item in values.items() if name in traits_of(kind).fields}
     invalid = set()
     for name, item in given.items():
