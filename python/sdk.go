@@ -47,7 +47,7 @@ func Write(dir string) error { return os.CopyFS(dir, source) }
 // are compressed, so that the text fits into one argument of `python -c`, which Linux limits to 128 KiB.
 func EnvironmentBuilder() string { return environmentBuilder() }
 
-var environmentBuilder = sync.OnceValue(packEnvironmentBuilder)
+var environmentBuilder = sync.OnceValue(packEnvironmentBuilder) //nolint:gochecknoglobals // it stands for a constant
 
 func packEnvironmentBuilder() string {
 	const folder, loader = "build_environment/", "bundle.py"
