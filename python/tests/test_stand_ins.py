@@ -1,5 +1,6 @@
 """What a tool returns in a declared class's place: rows, dumps, and other things altogether."""
 
+import contextlib
 import dataclasses
 import datetime as dt
 import enum
@@ -517,3 +518,31 @@ def test_row_is_serialized_although_its_validator_cannot_read_the_outcome():
         ]
 
     assert sent(Tags, {"tags": "a b "}) == {"tags": ["a", "b"]}
+
+
+def sqlite_row(query):
+    with contextlib.closing(sqlite3.connect(":memory:")) as database:
+        database.row_factory = sqlite3.Row
+        return database.execute(query).fetchone()
+
+
+@pytest.mark.parametrize("kind", [UserOut, PlainVisitor, UserOut | None], ids=str)
+def test_one_row_in_the_place_of_a_list_of_records_is_refused(kind):
+    row = sqlite_row("select 'ann' as name, 'secret' as password_hash")
+    for value in (row, tuple(row), pd.Series(ROW)):
+        with pytest.raises(errors.InvalidResultError, match="values of one"):
+            sent(list[kind], value)
+    with pytest.raises(errors.InvalidResultError):
+        sent(Page[kind], {"items": row})
+
+
+def test_series_keeps_its_labels_where_its_items_are_not_those_of_the_hint():
+    counts = pd.Series({"a": 2, "b": 1})
+    for hint in (list[dict], list[tuple[str, int]]):
+        assert sent(hint, counts) == {"a": 2, "b": 1}
+
+
+def test_rows_are_maps_under_the_hint_of_a_map():
+    assert sent(list[dict], [sqlite_row("select 1 as id")]) == [{"id": 1}]
+    frame = pd.DataFrame({"id": [7]}).set_index("id", drop=False)
+    assert sent(list[dict], frame) == [{"id": 7}]

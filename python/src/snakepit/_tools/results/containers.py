@@ -38,9 +38,17 @@ def rows_of(value: Any) -> Any:
     library = kind.__module__.partition(".")[0] if kind.__name__ == "DataFrame" else ""
     if library == "pandas" and value.columns.is_unique:
         has_labels = any(value.index.names) or value.index.dtype.kind != "i"
+        has_labels = has_labels and not set(value.index.names) <= set(value.columns)
         with contextlib.suppress(ValueError):  # a column has the name of the labels
             return (value.reset_index() if has_labels else value).to_dict("records")
     return value.to_dicts() if library == "polars" else value
+
+
+def is_one_record(value: Any, items: Iterable[Any]) -> bool:
+    """Reports whether a value with these items is a single row, in the place of a list of rows."""
+    if not (type(value) is tuple or is_row(value) or is_series(value)):
+        return False
+    return any(sources.has_no_fields(i) and i is not None and not sources.is_gap(i) for i in items)
 
 
 def items_of(value: Any, expected: str) -> Iterable[Any]:
@@ -60,7 +68,10 @@ def as_items(kind: type, value: Any) -> Any:
     """Gives a list or a tuple."""
     if type(value) is kind or sources.has_no_fields(value):
         return value
-    return kind(items_of(value, "array"))
+    items = kind(items_of(value, "array"))
+    if kind is list and type(value) is not tuple and is_one_record(value, items):
+        raise got("array", value)
+    return items
 
 
 def as_dict(value: Any) -> Any:

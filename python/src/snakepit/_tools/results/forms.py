@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.node import reachable
-from snakepit._tools.results.containers import is_row, is_series, rows_of
+from snakepit._tools.results.containers import is_one_record, is_row, is_series, rows_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -28,10 +28,12 @@ class Forms:
 
     def __init__(self, root: Node) -> None:
         nodes = list(reachable(root, through_validators=True))
-        self.with_lists = {id(n) for n in nodes if _has(n, Sequence, FixedTuple)}
-        """The nodes, by id, that are a list or have one at some depth."""
+        self.with_lists = {id(n) for n in nodes if _has(n, Sequence, FixedTuple, Map)}
+        """The nodes, by id, that are a list or a map, or have one at some depth."""
         self.holding = self.with_lists | {id(n) for n in nodes if _has_number_or_gap(n)}
-        """The same for a list, a number or an optional value."""
+        """The same for those, a number or an optional value."""
+        maps = (n for n in nodes if isinstance(n, Map))
+        self._plain_maps = {id(n) for n in maps if self.holding.isdisjoint(map(id, n.parts()))}
 
     def as_hinted(self, node: Node, value: Any, depth: int = 8) -> Any:
         """Gives the value, or a copy of it with such lists and numbers."""
@@ -44,30 +46,56 @@ class Forms:
         options = _options_for(node, value)
         if options:
             return self.as_hinted(options[0], value, depth - 1) if len(options) == 1 else value
-        if isinstance(node, Map) and type(value) is dict:
-            _, items = node.parts()
-            if self._is_as_hinted(node, value.values()):
-                return value
-            return {key: self.as_hinted(items, item, depth - 1) for key, item in value.items()}
-        if not isinstance(node, Sequence | FixedTuple):
+        if isinstance(node, Map):
+            return self._entries(node, value, depth - 1)
+        if isinstance(node, Sequence | FixedTuple):
+            return self._items(node, value, depth - 1)
+        return value
+
+    def _entries(self, node: Map, value: Any, depth: int) -> Any:
+        if type(value) is not dict and is_row(value) and not hasattr(value, "_asdict"):
+            names = value.keys()  # of a sqlite3.Row, which has no encoding
+            value = dict(value) if len(set(names)) == len(names) else value
+        if type(value) is not dict or self._is_as_hinted(node, value.values()):
             return value
-        if type(value) not in (list, tuple) and (isinstance(value, tuple) or is_row(value)):
-            value = tuple(value)
-        elif type(value) is not list and is_series(value):
-            value = value.to_list()
-        elif type(value) is not list and isinstance(node.part_at(0), Map):
-            value = rows_of(value)
-        if type(value) not in (list, tuple) or self._is_as_hinted(node, value):
-            return value
-        parts = ((node.part_at(i), item) for i, item in enumerate(value))
-        return [v if part is None else self.as_hinted(part, v, depth - 1) for part, v in parts]
+        _, items = node.parts()
+        return {key: self.as_hinted(items, item, depth) for key, item in value.items()}
+
+    def _items(self, node: Sequence | FixedTuple, value: Any, depth: int) -> Any:
+        items = value if type(value) in (list, tuple) else _listed(node, value)
+        if type(items) not in (list, tuple) or self._is_as_hinted(node, items):
+            return items
+        parts = ((node.part_at(i), item) for i, item in enumerate(items))
+        return [v if part is None else self.as_hinted(part, v, depth) for part, v in parts]
 
     def _is_as_hinted(self, container: Node, items: Collection[Any]) -> bool:
         """Reports quickly that no item of a container needs another form."""
         parts = set(map(id, container.parts()))
         if parts.isdisjoint(self.holding):
             return True
+        if parts <= self._plain_maps:
+            return set(map(type, items)) <= {dict}
         return parts.isdisjoint(self.with_lists) and have_their_forms(items)
+
+
+def wants_parts(node: Node) -> bool:
+    """Reports whether a hint allows only records and containers, beside None."""
+    options = [option for option in _allowed(node) if option.name != "null"]
+    return bool(options) and all(map(_has_parts, options))
+
+
+def _has_parts(node: Node) -> bool:
+    is_model = hasattr(getattr(node, "kind", None), "__pydantic_fields__")
+    return is_model or node.drops_keys or isinstance(node, Map | Sequence | FixedTuple)
+
+
+def _listed(node: Sequence | FixedTuple, value: Any) -> Any:
+    """Gives a value's items, or else the value, where a list would lose its labels."""
+    if not (isinstance(value, tuple) or is_row(value) or is_series(value)):
+        return rows_of(value) if isinstance(node.part_at(0), Map) else value
+    items = value.to_list() if is_series(value) else tuple(value)
+    wants_rows = isinstance(node, Sequence) and wants_parts(node.item)
+    return value if wants_rows and is_one_record(value, items) else items
 
 
 def _options_for(node: Node, value: Any) -> list[Node]:

@@ -17,11 +17,11 @@ from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results import sources
-from snakepit._tools.results.containers import items_of
+from snakepit._tools.results.containers import is_one_record, items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
-from snakepit._tools.results.forms import Forms, have_their_forms, takes_gap
+from snakepit._tools.results.forms import Forms, have_their_forms, takes_gap, wants_parts
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -194,8 +194,12 @@ class Shaping:
 
     def _items(self, node: Node, value: Any) -> list[Any]:
         assert isinstance(node, Sequence | FixedTuple)  # noqa: S101  no other node has parts
+        items = list(items_of(value, node.name))
+        if isinstance(node, Sequence) and is_one_record(value, items) and wants_parts(node.item):
+            msg = f"Expected `array` of records, got the values of one {type(value).__name__}"
+            raise Misfit(msg)
         shaped = []
-        for i, item in enumerate(items_of(value, node.name)):
+        for i, item in enumerate(items):
             part = node.part_at(i)
             if part is None:
                 msg = f"Expected `array` of length {i}, got more"
