@@ -3,6 +3,7 @@
 import base64
 import functools
 import os
+import shutil
 import stat
 import threading
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
@@ -377,3 +378,17 @@ def test_a_host_without_the_private_index_of_setup_builds_nothing(with_uv):
     with_uv.env["UV_NO_DEV"] = "1"
     found = with_uv.ask(packages=["corp"])
     assert (found["dir"], "private index" in found["warning"]) == (first["dir"], True)
+
+
+@pytest.mark.parametrize("default", ["false", "true"])
+def test_the_index_of_a_script_holds_for_the_packages_beside_it(with_uv, default):
+    with_uv.publish("corp", "9.0")
+    with_uv.publish("corp", "1.0", index="private")
+    if default == "true":
+        shutil.copytree(with_uv.root / "public", with_uv.root / "all")
+        shutil.rmtree(with_uv.root / "all/corp")
+        shutil.copytree(with_uv.root / "all", with_uv.root / "private", dirs_exist_ok=True)
+    only_pip_has(with_uv, index_url="ROOT/public")
+    index = f'[[tool.uv.index]]\nname = "own"\nurl = "ROOT/private"\ndefault = {default}'
+    with_uv.write({"a.py": script(more=index)})
+    assert own(with_uv.ask(script="a.py", packages=["corp"])) == ["corp==1.0"]

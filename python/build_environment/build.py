@@ -16,7 +16,7 @@ from .files import files_in, follow_umask, is_landmark
 from .fill import TOOLS, Filler
 from .formats import name_of, table_if_any, uv_options_near
 from .ingredients import ingredients_of, reachable_from
-from .installers import Installer, fetched_uv, index_lines, overridden_index
+from .installers import Installer, fetched_uv, index_lines, indexes_of_script, overridden_index
 from .keep import keeping
 from .local import Locals, Origin, archives_in, content_of, leftovers_in, origin_of
 from .lock import Pins, moved
@@ -129,6 +129,7 @@ class Build:
             project=project,
             preferred=self.own_index + registries,
             limits=limits | indexes.pips_limits_for_uv(layers, needs.files),
+            script_indexes=[index for d in needs.documents for index in indexes_of_script(d)],
             report=scratch / "report.json" if has_hashes or has_private else None,
         )
         self.warnings: list[str] = []

@@ -12,6 +12,7 @@ from importlib import metadata
 from pathlib import Path
 
 from . import indexes, programs, uvlock
+from .documents import Document
 from .formats import Table, name_of
 from .public import is_public
 from .request import CannotBuildError, InstallError
@@ -43,6 +44,8 @@ class Installer:
     """The indexes that uv asks before its default index, and wouldn't ask by itself."""
     limits: Changes = field(default_factory=dict)
     """The variables that only `uv pip install` gets."""
+    script_indexes: list[Table] = field(default_factory=list)
+    """The result of `indexes_of_script`. `uv pip` reads no script."""
     report: Path | None = None
     """The file to which pip reports its downloads, if their hashes are to be checked."""
     taken: dict[str, uvlock.Files] = field(default_factory=dict)
@@ -86,7 +89,9 @@ class Installer:
                     self.taken[pin], self.places[pin] = files, url
             return
         layers = indexes.with_pip_tables(indexes.uv_layers(self.project or cwd or Path.cwd()))
+        layers += [{"index": self.script_indexes}] if self.script_indexes else []
         flags, env = self.uv_configuration([*layers, options_in(self.lines)])
+        env |= index_variables(self.script_indexes)
         if self.project:
             flags += ["--project", str(self.project)]
         command = "pip", "install", "--python", str(self.python), *flags, *self.rebuilds
@@ -153,6 +158,31 @@ def overridden_index(lines: list[str], layers: list[Table]) -> list[str]:
     url = options_in(lines).get("index-url")
     is_replaced = any(indexes.has_default(layer) for layer in layers)
     return [url] if isinstance(url, str) and is_replaced and not is_public(url) else []
+
+
+def indexes_of_script(d: Document) -> list[Table]:
+    """Gives the indexes that a script's block names for all packages, with absolute locations."""
+    told = d.uv.get("index", []) if d.is_script else []
+    general = (i for i in told if not i.get("explicit") and i.get("format") != "flat")
+    return [
+        i if "://" in i["url"] else i | {"url": (d.path.parent / i["url"]).as_uri()}
+        for i in general
+        if i.get("url")
+    ]
+
+
+def index_variables(told: list[Table]) -> Changes:
+    """Gives uv's variables for tables of indexes. The machine's own variables rank higher."""
+    changes: Changes = {}
+    listed = os.environ.get("UV_INDEX", "").split()
+    for index in told:
+        word = f"{index['name']}={index['url']}" if index.get("name") else index["url"]
+        if not index.get("default"):
+            listed.append(word)
+            changes["UV_INDEX"] = " ".join(listed)
+        elif not os.environ.get("UV_DEFAULT_INDEX"):
+            changes["UV_DEFAULT_INDEX"] = word
+    return changes
 
 
 def pip_variables() -> Changes:
