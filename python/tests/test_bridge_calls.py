@@ -15,6 +15,7 @@ from google.protobuf import any_pb2
 
 import snakepit_bridge_pb2 as pb2
 from snakepit import _values, errors
+from snakepit._tools.elixir.steps import Steps
 from snakepit.testing import Harness
 from snakepit.v1 import lane_pb2
 from snakepit_bridge import BaseAdapter, ThreadSafeAdapter, telemetry, tool
@@ -389,3 +390,24 @@ def test_stub_of_a_call_on_the_fast_path_serves_a_later_call(tmp_path):
         end = lane_pb2.End(payload=_values.encode(7))
         host.send(lane_pb2.Frame(call_id=asked.call_id, end=end))
         assert _values.decode(host.end(number).payload) == 7
+
+
+def test_tool_is_cancelled_by_an_interrupt_right_after_its_start(monkeypatch):
+    submit, began, ended = asyncio.run_coroutine_threadsafe, threading.Event(), threading.Event()
+
+    def interrupted(work, loop):
+        submit(work, loop)
+        assert began.wait(30)
+        raise KeyboardInterrupt
+
+    async def wait():
+        try:
+            began.set()
+            await asyncio.Event().wait()
+        finally:
+            ended.set()
+
+    monkeypatch.setattr(asyncio, "run_coroutine_threadsafe", interrupted)
+    with pytest.raises(KeyboardInterrupt):
+        Steps().run(wait)
+    assert ended.wait(30)

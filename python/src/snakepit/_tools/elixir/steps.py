@@ -6,9 +6,10 @@ import asyncio
 import contextvars
 import inspect
 import threading
+from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.toolloop import ToolLoop
+from snakepit._tools.toolloop import ToolLoop, call_in_loop
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -39,21 +40,27 @@ class Steps:
 
     def _wait_for(self, value: Awaitable[Any]) -> Any:
         """Waits for an awaitable on the one event loop of all calls, and cancels it with a call."""
-        future = asyncio.run_coroutine_threadsafe(_within(self._context, value), _loop.start())
-        done = threading.Event()
-        future.add_done_callback(lambda _: done.set())
-        try:
+        done, abandoned = threading.Event(), Future[None]()
+        try:  # an interrupt can come when the loop has the work, and this thread not yet its future
+            work = _within(self._context, value, abandoned)
+            future = asyncio.run_coroutine_threadsafe(work, _loop.start())
+            future.add_done_callback(lambda _: done.set())
             while not done.wait(0.05):  # a thread is interrupted only between two waits
                 pass
             return future.result()
         finally:
-            if future.cancel():
+            if not done.is_set():
+                abandoned.set_result(None)
                 # The task may still be unwinding, and two threads can't be in one context.
                 self._context = self._context.copy()
 
 
-async def _within(context: contextvars.Context, value: Awaitable[Any]) -> Any:
-    return await asyncio.create_task(_result_of(value), context=context)
+async def _within(
+    context: contextvars.Context, value: Awaitable[Any], abandoned: Future[None]
+) -> Any:
+    task = asyncio.create_task(_result_of(value), context=context)
+    abandoned.add_done_callback(lambda _: call_in_loop(task.get_loop(), task.cancel))
+    return await task
 
 
 async def _result_of(value: Awaitable[Any]) -> Any:
