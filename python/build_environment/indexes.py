@@ -125,9 +125,7 @@ def configured(needs: Needs) -> Iterator[str]:
 
     Credentials don't count. An option that turns the index off is NO_INDEX itself.
     """
-    folders = {Path.cwd(), *(d.path.parent for d in needs.documents)}
-    of_uv = [layer for folder in folders for layer in uv_layers(folder)]
-    for layer in pip_layers() + with_pip_tables(of_uv):
+    for layer in pip_layers() + uv_layers_of(needs):
         for name in DECISIVE & layer.keys():
             if name != NO_INDEX:
                 yield digest(name, anonymous(str(layer[name])), files_of(name, layer[name]))
@@ -145,13 +143,21 @@ def configured(needs: Needs) -> Iterator[str]:
 
 def private_ones(needs: Needs) -> list[str]:
     """Gives the private indexes and links in the options of pip and uv, with their credentials."""
-    folders = {Path.cwd(), *(d.path.parent for d in needs.documents)}
-    of_uv = [layer for folder in folders for layer in uv_layers(folder)]
-    options = "index", "default-index", "index-url", *LISTS
-    layers = [pip_options(), *with_pip_tables(of_uv)]
-    words = [word for layer in layers for name in options for word in words_of(layer.get(name))]
-    urls = {re.sub(r"^[\w-]+=", "", word).rstrip("/") for word in words}
+    urls = locations_in([pip_options(), *uv_layers_of(needs)])
     return sorted(url for url in urls if not is_public(url))
+
+
+def uv_layers_of(needs: Needs) -> list[Table]:
+    """Gives all options of `uv pip` in the working folder and in those of the documents."""
+    folders = {Path.cwd(), *(d.path.parent for d in needs.documents)}
+    return with_pip_tables([layer for folder in folders for layer in uv_layers(folder)])
+
+
+def locations_in(layers: list[Table]) -> set[str]:
+    """Gives the indexes and links that options name, without the names that uv gives them."""
+    options = "index", "default-index", "index-url", *LISTS
+    words = [word for layer in layers for name in options for word in words_of(layer.get(name))]
+    return {re.sub(r"^[\w-]+=", "", word).rstrip("/") for word in words}
 
 
 def link_folders(needs: Needs) -> set[Path]:
@@ -174,10 +180,7 @@ def words_of(value: object) -> list[str]:
 def only_uv_has(folder: Path, lines: list[str]) -> list[str]:
     """Gives the private indexes of uv in a folder that neither pip nor the lines name."""
     named = anonymous(repr((pip_options(), lines)))
-    options = "index", "default-index", "index-url", *LISTS
-    layers = with_pip_tables(uv_layers(folder))
-    words = [word for layer in layers for name in options for word in words_of(layer.get(name))]
-    urls = {anonymous(re.sub(r"^[\w-]+=", "", word)).rstrip("/") for word in words}
+    urls = {anonymous(url).rstrip("/") for url in locations_in(with_pip_tables(uv_layers(folder)))}
     return sorted(url for url in urls if url not in named and not is_public(url))
 
 
