@@ -8,7 +8,8 @@ import json
 import math
 import sqlite3
 import types
-from collections.abc import Iterable, Iterator
+from collections import OrderedDict, UserList, deque
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Annotated, Any, Generic, NamedTuple, TypedDict, TypeVar
 from zoneinfo import ZoneInfo
@@ -27,6 +28,7 @@ from pydantic import (
     SecretStr,
     WrapSerializer,
     computed_field,
+    create_model,
     model_validator,
 )
 
@@ -532,8 +534,48 @@ def test_one_row_in_the_place_of_a_list_of_records_is_refused(kind):
     for value in (row, tuple(row), pd.Series(ROW)):
         with pytest.raises(errors.InvalidResultError, match="values of one"):
             sent(list[kind], value)
+        for hint in (list[kind], Sequence[kind], tuple[kind, ...], deque[kind]):
+            with pytest.raises(errors.InvalidResultError, match="values of one"):
+                sent(holder_of(hint), {"items": value})
+
+
+def holder_of(hint):
+    return create_model("Holder", items=(hint, ...))
+
+
+class Rows(list):
+    """Stands for the list of a relationship in SQLAlchemy."""
+
+
+@pytest.mark.parametrize("origin", [list, Sequence, Iterable, deque], ids=str)
+@pytest.mark.parametrize("container", [Rows, UserList, deque, tuple])
+def test_each_list_of_a_model_is_filtered_in_whatever_container(origin, container):
+    holder = holder_of(origin[UserOut])
+    for value in ({"items": container([ROW])}, holder.model_construct(items=container([ROW]))):
+        assert sent(holder, value) == {"items": [{"name": "ann"}]}
     with pytest.raises(errors.InvalidResultError):
-        sent(Page[kind], {"items": row})
+        sent(holder, holder.model_construct(items=ROW))
+
+
+@pytest.mark.parametrize("origin", [dict, Mapping, OrderedDict], ids=str)
+def test_each_map_of_a_model_is_filtered_in_whatever_container(origin):
+    holder = holder_of(origin[str, UserOut])
+    for items in ({"a": ROW}, OrderedDict(a=ROW), types.MappingProxyType({"a": ROW})):
+        assert sent(holder, holder.model_construct(items=items)) == {
+            "items": {"a": {"name": "ann"}}
+        }
+
+
+def test_named_tuple_of_a_model_is_filtered_in_whatever_container():
+    class Hit(NamedTuple):
+        user: UserOut
+        score: int = 1
+
+    holder = holder_of(Hit)
+    want = sent(holder, holder(items=Hit(UserOut(name="ann"))))
+    assert "secret" not in str(want)
+    for items in ((ROW, 1), [ROW, 1], {"user": ROW}):
+        assert sent(holder, holder.model_construct(items=items)) == want
 
 
 def test_series_keeps_its_labels_where_its_items_are_not_those_of_the_hint():

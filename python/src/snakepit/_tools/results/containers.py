@@ -7,9 +7,11 @@ without fields stays as it is. Each function raises Misfit for a value of anothe
 from __future__ import annotations
 
 import contextlib
-from collections.abc import ItemsView, KeysView, Mapping, Sequence, ValuesView
+from collections import UserString
+from collections.abc import ItemsView, Iterator, KeysView, Mapping, Sequence, ValuesView
 from typing import TYPE_CHECKING, Any
 
+from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.containers import listed
 from snakepit._tools.hints.node import got
 from snakepit._tools.results import sources
@@ -58,9 +60,20 @@ def items_of(value: Any, expected: str) -> Iterable[Any]:
     if is_row(value):
         return tuple(value)
     value = rows_of(value)
-    items = value if isinstance(value, KeysView | ValuesView | ItemsView) else listed(value)
+    is_text = isinstance(value, str | bytes | bytearray | memoryview | UserString)
+    has_items = isinstance(value, KeysView | ValuesView | ItemsView | Sequence) and not is_text
+    items: Iterable[Any] | None = value if has_items else listed(value)
     if items is None:
         raise got(expected, value)
+    return items
+
+
+def records_of(value: Any, expected: str) -> list[Any]:
+    """Gives the items of a list of records, and refuses the values of a single row."""
+    items = list(items_of(value, expected))
+    if is_one_record(value, items):
+        msg = f"Expected `array` of records, got the values of one {type(value).__name__}"
+        raise Misfit(msg)
     return items
 
 
@@ -68,10 +81,33 @@ def as_items(kind: type, value: Any) -> Any:
     """Gives a list or a tuple."""
     if type(value) is kind or sources.has_no_fields(value):
         return value
-    items = kind(items_of(value, "array"))
-    if kind is list and type(value) is not tuple and is_one_record(value, items):
-        raise got("array", value)
-    return items
+    return kind(items_of(value, "array"))
+
+
+def as_records(value: Any) -> Any:
+    """Gives a list whose hint allows only records and containers as items."""
+    if type(value) is list or sources.has_no_fields(value):
+        return value
+    return records_of(value, "array")
+
+
+def as_iterated(value: Any) -> Any:
+    """Gives the items of an iterator, as which pydantic keeps the value of an Iterable."""
+    return list(value) if isinstance(value, Iterator) else value
+
+
+def as_named_tuple(kind: Any, value: Any) -> Any:
+    """Gives an instance of a named tuple, from its fields or its items."""
+    if isinstance(value, kind) or sources.has_no_fields(value):
+        return value
+    if isinstance(value, Mapping):
+        given = kind._field_defaults | dict(value)
+        items = tuple(given[name] for name in kind._fields if name in given)
+    else:
+        items = tuple(items_of(value, kind.__name__))
+    if len(items) != len(kind._fields):
+        raise got(kind.__name__, value)
+    return kind._make(items)
 
 
 def as_dict(value: Any) -> Any:

@@ -41,7 +41,7 @@ _WRAPPERS: Final = ("function-before", "function-after", "function-wrap", "nulla
 _UNTYPED: Final = ("any", "function-plain", "is-subclass", "callable")
 _SEQUENCES: Final = ("list", "set", "frozenset", "deque", "generator")
 _MAPS: Final = ("dict", "ordered-dict", "frozendict")
-_CONTAINERS: Final = ("list", "set", "frozenset", "tuple", "dict")
+_CONTAINERS: Final = (*_SEQUENCES, *_MAPS, "tuple", "named-tuple")
 _SCALARS: Final = ("str", "int", "float", "bool", "literal", "enum", "decimal", "uuid", *_FORMS)
 _OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "custom-error")
 _ANY: Final[Core] = {"type": "any"}
@@ -123,6 +123,7 @@ class _Rewriter:
 
     def _options(self, schema: Core) -> Iterator[Core]:
         """Gives the schemas of which a value must fit one, without wrappers and references."""
+        schema = self._list_for_sequence(schema)
         kind = schema["type"]
         if "serialization" in schema and kind not in _CLASSES:
             yield _ANY  # a serializer may take anything
@@ -134,8 +135,20 @@ class _Rewriter:
         else:
             yield schema
 
+    def _list_for_sequence(self, schema: Core) -> Core:
+        """Replaces a Sequence of classes, since its serializer skips unknown containers."""
+        own = schema.get("serialization", {})
+        if getattr(own.get("function"), "__name__", "") != "serialize_sequence_via_list":
+            return schema
+        items = own.get("schema", _ANY)
+        return {"type": "list", "items_schema": items} if self._has_classes(items) else schema
+
+    def _has_classes(self, schema: Core) -> bool:
+        return bool(list(self._classes_in(schema, set())))
+
     def _as_given(self, schema: Core) -> Core:
         """Rewrites a schema for a value that goes to it as it is."""
+        schema = self._list_for_sequence(schema)
         bare = {k: v for k, v in schema.items() if k not in ("serialization", "ref")}
         own = schema.get("serialization")
         if own is None:
@@ -175,18 +188,31 @@ class _Rewriter:
 
     def _container(self, schema: Core) -> Core:
         """Rewrites a schema with parts. pydantic wouldn't filter a container of another type."""
-        made = with_children(_with_untyped_parts(schema), self.rewrite)
         kind = schema["type"]
+        is_filtered = kind in _CONTAINERS and self._has_classes(schema)
+        if is_filtered and kind == "generator":
+            return _through(containers.as_iterated, self._list_of(schema["items_schema"]))
+        if is_filtered and kind in _SEQUENCES:
+            return self._list_of(schema["items_schema"])
+        if is_filtered and _is_open_tuple(schema):
+            return self._list_of(schema["items_schema"][0])
+        made = with_children(_with_untyped_parts(schema), self.rewrite)
         if kind == "typed-dict":
             fit = functools.partial(containers.as_record, made["fields"])
             return made if self._rivals else _through(fit, made)  # an object is for another option
-        if kind not in _CONTAINERS or not list(self._classes_in(schema, set())):
+        if not is_filtered:
             return made
-        if kind == "dict":
-            return _through(containers.as_dict, made)
-        if kind == "tuple":
-            return _through(functools.partial(containers.as_items, tuple), made)
-        as_list = {"type": "list", "items_schema": made["items_schema"]}
+        if kind in _MAPS:
+            return _through(containers.as_dict, made | {"type": "dict"})
+        if kind == "named-tuple":
+            return _through(functools.partial(containers.as_named_tuple, schema["cls"]), made)
+        return _through(functools.partial(containers.as_items, tuple), made)
+
+    def _list_of(self, items: Core) -> Core:
+        as_list = {"type": "list", "items_schema": self.rewrite(items)}
+        options = {option["type"] for option in self._options(items)}
+        if options <= {*_CLASSES, *_CONTAINERS, "typed-dict", "none"}:
+            return _through(containers.as_records, as_list)
         return _through(functools.partial(containers.as_items, list), as_list)
 
     def _with_definitions(self, schema: Core) -> Core:
@@ -214,6 +240,11 @@ class _Rewriter:
         if not isinstance(value, kind):
             raise _unexpected()
         return self._json_value(value)
+
+
+def _is_open_tuple(schema: Core) -> bool:
+    """Reports whether a schema is that of tuple[T, ...]."""
+    return schema.get("variadic_item_index") == 0 and len(schema["items_schema"]) == 1
 
 
 def _with_untyped_parts(schema: Core) -> Core:

@@ -17,7 +17,7 @@ from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results import sources
-from snakepit._tools.results.containers import is_one_record, items_of
+from snakepit._tools.results.containers import items_of, records_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
@@ -44,6 +44,9 @@ class Plan:
             if isinstance(n, Declared) and self._is_flat(n)
         }
         """The keys of the classes for which a dict with just these keys needs no change."""
+        self.lists_of_records = {
+            id(n) for n in _inside(root) if isinstance(n, Sequence) and wants_parts(n.item)
+        }
         self.dumpers = {
             id(n): Dumper(n.hint, aliases=aliases)
             for n in _inside(root)
@@ -194,10 +197,8 @@ class Shaping:
 
     def _items(self, node: Node, value: Any) -> list[Any]:
         assert isinstance(node, Sequence | FixedTuple)  # noqa: S101  no other node has parts
-        items = list(items_of(value, node.name))
-        if isinstance(node, Sequence) and is_one_record(value, items) and wants_parts(node.item):
-            msg = f"Expected `array` of records, got the values of one {type(value).__name__}"
-            raise Misfit(msg)
+        has_records = id(node) in self._plan.lists_of_records
+        items = records_of(value, node.name) if has_records else items_of(value, node.name)
         shaped = []
         for i, item in enumerate(items):
             part = node.part_at(i)
