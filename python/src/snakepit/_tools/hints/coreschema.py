@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
 Core: TypeAlias = dict[str, Any]
 
@@ -45,6 +45,13 @@ def children(schema: Core) -> list[Core]:
 
     with_children(schema, note)
     return found
+
+
+def inside(schema: Core) -> Iterator[Core]:
+    """Gives a schema, and then the schemas inside it at any depth."""
+    yield schema
+    for child in children(schema):
+        yield from inside(child)
 
 
 def _changed(part: Any, change: Callable[[Core], Core]) -> Any:

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
-from snakepit._tools.hints.coreschema import Core, children
+from snakepit._tools.hints.coreschema import inside
 from snakepit._tools.hints.models import Validated, core_schema_of
 from snakepit._tools.hints.node import Node, reachable
 from snakepit._tools.hints.records import Record
@@ -38,14 +38,12 @@ def _factories_of(record: Record) -> list[Any]:
 
 def _in_schema_of(hint: Any) -> bool:
     try:
-        left: list[Core] = [core_schema_of(hint)]
+        whole = core_schema_of(hint)
     except Exception:  # noqa: BLE001  a name in the model's hints isn't defined yet
         return True
-    while left:
-        schema = left.pop()
+    for schema in inside(whole):
         private = getattr(schema.get("cls"), "__private_attributes__", {}).values()
         factories = (schema.get("default_factory"), *(p.default_factory for p in private))
         if any(factory not in _CONSTANT for factory in factories):
             return True
-        left += children(schema)
     return False

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
-from snakepit._tools.hints.coreschema import Core, children, has_own_dump, is_root_model
+from snakepit._tools.hints.coreschema import Core, has_own_dump, inside, is_root_model
 from snakepit._tools.hints.dumpschema import dump_schema
 from snakepit._tools.hints.inapplicable import validator_of
 from snakepit._tools.hints.node import (
@@ -182,7 +182,7 @@ class Validated(Node):
     def _may_spoil_retry(self) -> bool:
         """The hint has a time, and a validator that can change the value in place."""
         try:
-            types = _types_in(core_schema_of(self.hint))
+            types = {part["type"] for part in inside(core_schema_of(self.hint))}
         except sys.modules["pydantic"].PydanticUserError:  # the check itself reports it
             return False
         return "datetime" in types and any(kind.startswith("function-") for kind in types)
@@ -459,10 +459,6 @@ def _with_own_containers(value: Any) -> Any:
     if type(value) is dict:
         return {key: _with_own_containers(item) for key, item in value.items()}
     return list(map(_with_own_containers, value)) if type(value) is list else value
-
-
-def _types_in(schema: Core) -> set[str]:
-    return {schema["type"]}.union(*map(_types_in, children(schema)))
 
 
 def _place(loc: tuple[Any, ...], value: Any, *, missing: bool) -> list[Any]:

@@ -6,7 +6,7 @@ import functools
 import sys
 from typing import TYPE_CHECKING, Any, Final, get_args, get_type_hints
 
-from snakepit._tools.hints.coreschema import Core, children, is_pydantics
+from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics
 from snakepit._tools.hints.models import config_of, core_schema_of
 
 if TYPE_CHECKING:
@@ -124,15 +124,9 @@ def _has_code(schema: Core) -> bool:
 def validator_of(kind: Any, name: str) -> Any:
     """Gives a SchemaValidator for one field of a class."""
     whole = core_schema_of(kind)
-    own = next(part for part in _inside(whole) if part.get("cls") is kind)
-    listed = next(p for p in _inside(own) if p["type"] in ("model-fields", "dataclass-args"))
+    own = next(part for part in inside(whole) if part.get("cls") is kind)
+    listed = next(p for p in inside(own) if p["type"] in ("model-fields", "dataclass-args"))
     fields = listed["fields"]
     field = fields[name] if isinstance(fields, dict) else {f["name"]: f for f in fields}[name]
     schema = whole | {"schema": field["schema"]} if "definitions" in whole else field["schema"]
     return sys.modules["pydantic_core"].SchemaValidator(schema, own.get("config"))
-
-
-def _inside(schema: Core) -> Iterator[Core]:
-    yield schema
-    for child in children(schema):
-        yield from _inside(child)
