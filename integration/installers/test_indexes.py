@@ -32,6 +32,12 @@ class Guarded(SimpleHTTPRequestHandler):
             self.send_error(503)
         elif self.path.startswith("/gone"):
             self.send_error(404)
+        elif self.path.startswith("/secretive/"):
+            self.path = self.path.removeprefix("/secretive")
+            if Path(self.translate_path(self.path)).exists():
+                super().do_GET()
+            else:
+                self.send_error(403)
         elif self.path.startswith("/open/"):
             self.path = self.path.removeprefix("/open")
             super().do_GET()
@@ -392,3 +398,46 @@ def test_the_index_of_a_script_holds_for_the_packages_beside_it(with_uv, default
     index = f'[[tool.uv.index]]\nname = "own"\nurl = "ROOT/private"\ndefault = {default}'
     with_uv.write({"a.py": script(more=index)})
     assert own(with_uv.ask(script="a.py", packages=["corp"])) == ["corp==1.0"]
+
+
+@pytest.mark.parametrize("default", ["false", "true"])
+@pytest.mark.parametrize("option", ["--index-url", "--extra-index-url", "UV_EXTRA_INDEX_URL"])
+def test_the_index_of_a_script_ranks_below_the_pools_private_ones(with_uv, option, default):
+    for index, version in ("private", "1.0"), ("torch", "9.0"):
+        with_uv.stock(index)
+        with_uv.publish("corp", version, index=index)
+    only_pip_has(with_uv, index_url="ROOT/public")
+    line = f"{option} ROOT/private"
+    if option.isupper():
+        with_uv.env[option], line = with_uv.url("private"), ""
+    index = f'[[tool.uv.index]]\nurl = "ROOT/torch"\ndefault = {default}'
+    with_uv.write({"a.py": script(more=index), "r.txt": f"{line}\ncorp\n"})
+    assert own(with_uv.ask(script="a.py", requirements="r.txt")) == ["corp==1.0"]
+
+
+def test_an_old_copy_in_the_index_of_a_script_fails_no_other_package(with_uv):
+    with_uv.publish("corp", "2.0")
+    with_uv.publish("corp", "1.0", index="torch")
+    with_uv.write({"a.py": script(more='[[tool.uv.index]]\nurl = "ROOT/torch"')})
+    built = with_uv.ask(script="a.py", packages=["corp>=2"])
+    assert own(built) == ["corp==2.0"]
+    assert "don't come from the indexes of its script" in built["warning"]
+
+
+def test_a_host_with_another_index_than_setup_is_warned_at_each_start(with_uv):
+    with_uv.publish("corp", "1.0")
+    with_uv.publish("corp", "1.0", index="private")
+    shutil.copytree(with_uv.root / "public", with_uv.root / "mirror")
+    with_uv.env["UV_INDEX"] = with_uv.url("private")
+    with_uv.ask(packages=["corp"], setup=True)
+    del with_uv.env["UV_INDEX"]
+    with_uv.env["UV_DEFAULT_INDEX"] = with_uv.url("mirror")
+    for _ in range(2):
+        assert "other indexes than" in with_uv.ask(packages=["corp"])["warning"]
+
+
+def test_an_index_that_forbids_what_it_lacks_has_taken_its_password(bare, host):
+    bare.publish("corp", "1.0", index="private")
+    bare.env["PIP_EXTRA_INDEX_URL"] = f"http://me:{PASSWORD}@{host}/secretive/private"
+    built = bare.ask(packages=["corp"])
+    assert (own(built), built.get("warning")) == (["corp==1.0"], None)

@@ -44,6 +44,7 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
     pins, key, warnings = pins_of(r, needs), Key(r, needs), needs.warnings()
     folder = None if r.upgrade else find(r, key, pins)
     built, keys = False, [key]
+    note = store.note_at(key.note(pins))
     if folder is None:
         if not r.source:
             return {"missing": True}
@@ -52,7 +53,7 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
 
         series = key.series(pins)
         try:
-            warnings += check_indexes(r, needs, store.note_at(key.note(pins)))
+            check_indexes(r, needs, note)
             folder = build(r, needs, pins, series, can_do_without=can_do_without)
             # A build backend can write files into a local project, which later keys then have.
             keys.append(Key(r, needs))
@@ -67,6 +68,10 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
         msg = f"{folder} was removed just now: try again"
         raise ValueError(msg)
     note_use(keys, pins, folder)
+    if note and note.folder != folder.name and lacks_indexes(r, needs, note):
+        warnings.append(
+            "this host has other indexes than `snakepit setup` had, so its packages may be others"
+        )
     if added := store.additions(folder, record):
         warnings.append(
             f"{folder} has packages that no requirement names: {', '.join(added[:10])}. If they "
@@ -98,18 +103,19 @@ def find(r: Request, key: Key, pins: Pins) -> Path | None:
     return shared.resolve() if store.is_intact(shared, thorough=r.setup) else None
 
 
-def check_indexes(r: Request, needs: Needs, note: store.Note | None) -> list[str]:
-    """Warns a host that has another index than `setup` had. With none it raises InstallError."""
-    if r.setup or note is None or store.record_of(Path(r.cache, note.folder)) is None:
-        return []
-    own, of_setup = set(digests_of_private(needs)), set(note.private)
-    if own < of_setup:
+def check_indexes(r: Request, needs: Needs, note: store.Note | None) -> None:
+    """Raises InstallError if a host lacks an index that `setup` had, and has no other instead."""
+    if note and lacks_indexes(r, needs, note) and set(digests_of_private(needs)) < {*note.private}:
         msg = "`snakepit setup` had a private index, a mirror or find-links that this host lacks, "
         msg += "and a public package could take the place of one from there"
         raise InstallError(msg)
-    if own >= of_setup:
-        return []
-    return ["this host has other indexes than `snakepit setup` had, so its packages may be others"]
+
+
+def lacks_indexes(r: Request, needs: Needs, note: store.Note) -> bool:
+    """Tells whether `setup` had a private index that this host hasn't."""
+    if r.setup or not note.private or store.record_of(Path(r.cache, note.folder)) is None:
+        return False
+    return not set(note.private) <= set(digests_of_private(needs))
 
 
 def digests_of_private(needs: Needs) -> list[str]:

@@ -120,7 +120,9 @@ class Build:
         has_private = any(lock.private for lock in self.locks)
         has_hashes = any(files for lock in self.locks for files in lock.files.values())
         limits = dict.fromkeys(["UV_NO_VERIFY_HASHES"] if has_private else [])
-        self.own_index = overridden_index(lines, layers)
+        script_indexes = [index for d in needs.documents for index in indexes_of_script(d)]
+        self.own_index = overridden_index(lines, [*layers, {"index": script_indexes}])
+        self.uv_has_default = any(map(indexes.has_default, layers))
         self.installer = Installer(
             folder,
             programs.machines_uv(),
@@ -129,7 +131,7 @@ class Build:
             project=project,
             preferred=self.own_index + registries,
             limits=limits | indexes.pips_limits_for_uv(layers, needs.files),
-            script_indexes=[index for d in needs.documents for index in indexes_of_script(d)],
+            script_indexes=script_indexes,
             report=scratch / "report.json" if has_hashes or has_private else None,
         )
         self.warnings: list[str] = []
@@ -196,9 +198,9 @@ class Build:
         taken = {pin: files for pin, files in self.installer.taken.items() if pin in installed}
         for lock in self.locks:
             self.warnings += lock.check(taken)
-        if "no-index" not in indexes.pip_options() and not is_on(os.environ.get("UV_OFFLINE")):
-            extra = indexes.pip_options().get("extra-index-url", "").split()
-            self.warnings += private.warnings_of_credentials([url.rstrip("/") for url in extra])
+        self.warnings += self.installer.warnings
+        names = sorted(map(name_of, installed))
+        self.warnings += private.warnings_of_credentials(self.pips_extra_indexes(), names)
         ignored = ", ".join(indexes.ignored_by_uv(has_synced=self.has_synced))
         if ignored and self.installer.uv:
             self.warnings.append(f"uv has ignored {ignored} of pip's configuration")
@@ -209,6 +211,14 @@ class Build:
                     f"{leftovers[0]} has no source any more, and setuptools installs it all the "
                     f"same: delete {project / 'build'}, and run `snakepit setup --upgrade`"
                 )
+
+    def pips_extra_indexes(self) -> list[str]:
+        """Gives the extra indexes of pip's configuration that the installer has asked."""
+        options = indexes.pip_options()
+        is_offline = "no-index" in options or is_on(os.environ.get("UV_OFFLINE"))
+        if is_offline or (self.installer.uv and self.uv_has_default):
+            return []
+        return [url.rstrip("/") for url in options.get("extra-index-url", "").split()]
 
     def fetch_uv(self) -> None:
         """Gets uv. Without it, pip builds what it can if no package would be another one."""

@@ -177,6 +177,19 @@ def words_of(value: object) -> list[str]:
     return re.findall(r"[^\s,]+", value) if isinstance(value, str) else []
 
 
+def word_of(index: Table) -> str:
+    """Writes the table of an index as uv's variables have it. The name finds its credentials."""
+    return f"{index['name']}={index['url']}" if index.get("name") else str(index["url"])
+
+
+def further_indexes(layer: Table) -> list[str]:
+    """Gives the remote indexes that options of uv put before the default index."""
+    tables = layer["index"] if isinstance(layer.get("index"), list) else []
+    general = (t for t in tables if not t.get("default") and not t.get("explicit"))
+    words = [word_of(t) for t in general if t.get("url") and t.get("format") != "flat"]
+    return [word for word in words + words_of(layer.get("extra-index-url")) if "://" in word]
+
+
 def only_uv_has(folder: Path, lines: list[str]) -> list[str]:
     """Gives the private indexes of uv in a folder that neither pip nor the lines name."""
     named = anonymous(repr((pip_options(), lines)))

@@ -52,6 +52,8 @@ class Installer:
     """The files that pip or `uv sync` has chosen for each name==version."""
     places: dict[str, str] = field(default_factory=dict)
     """The index that `uv sync` has chosen for each name==version, or the URL of pip's file."""
+    warnings: list[str] = field(default_factory=list)
+    """What the author should know of the installations since `create`."""
 
     def path(self, name: str) -> Path:
         """Gives one of the environment's folders by its name in sysconfig."""
@@ -70,6 +72,7 @@ class Installer:
             shutil.rmtree(packages, ignore_errors=True)
         self.taken.clear()
         self.places.clear()
+        self.warnings.clear()
         without_pip = ["--without-pip"] if self.uv else []
         programs.run(sys.executable, "-m", "venv", *without_pip, self.folder)
 
@@ -88,14 +91,39 @@ class Installer:
                 for pin, url, files in uvlock.downloads_in(json.loads(self.report.read_bytes())):
                     self.taken[pin], self.places[pin] = files, url
             return
+        try:
+            self.install_by_uv(arguments, cwd, self.script_indexes)
+        except InstallError as e:
+            # Earlier versions of Snakepit didn't read a script's indexes, and their pools go on.
+            if not self.script_indexes or "No solution found" not in str(e):
+                raise
+            self.install_by_uv(arguments, cwd, [])
+            self.warnings.append(
+                "the pool's other packages don't come from the indexes of its script, since uv "
+                f"finds no versions with those: {programs.reason_of(e)}"
+            )
+
+    def install_by_uv(
+        self, arguments: tuple[object, ...], cwd: Path | None, script_indexes: list[Table]
+    ) -> None:
+        """Runs `uv pip install`. A script's indexes rank below the pool's other private ones."""
         layers = indexes.with_pip_tables(indexes.uv_layers(self.project or cwd or Path.cwd()))
-        layers += [{"index": self.script_indexes}] if self.script_indexes else []
-        flags, env = self.uv_configuration([*layers, options_in(self.lines)])
-        env |= index_variables(self.script_indexes)
+        of_files = options_in(self.lines)
+        of_script = [{"index": script_indexes}] if script_indexes else []
+        flags, env = self.uv_configuration([*layers, *of_script, of_files])
+        if script_indexes:
+            env |= index_variables(script_indexes, self.private_indexes(layers))
         if self.project:
             flags += ["--project", str(self.project)]
         command = "pip", "install", "--python", str(self.python), *flags, *self.rebuilds
         programs.run(self.uv, *command, *arguments, env=env | self.limits, cwd=cwd)
+
+    def private_indexes(self, layers: list[Table]) -> list[str]:
+        """Lists the private indexes of the pool's files and of uv, but for uv's default one."""
+        of_files = options_in(self.lines)
+        words = [*of_files.get("extra-index-url", []), of_files.get("index-url", "")]
+        words += [word for layer in reversed(layers) for word in indexes.further_indexes(layer)]
+        return [w for w in dict.fromkeys(words) if w and w not in self.skipped and not is_public(w)]
 
     def uv_configuration(self, layers: list[Table]) -> tuple[list[str], Changes]:
         """Gives the flags and variables for a uv that has these options of its own."""
@@ -171,12 +199,12 @@ def indexes_of_script(d: Document) -> list[Table]:
     ]
 
 
-def index_variables(told: list[Table]) -> Changes:
-    """Gives uv's variables for tables of indexes. The machine's own variables rank higher."""
+def index_variables(told: list[Table], ahead: list[str]) -> Changes:
+    """Gives uv's variables for tables of indexes, which rank below those ahead."""
     changes: Changes = {}
-    listed = os.environ.get("UV_INDEX", "").split()
+    listed = list(dict.fromkeys([*os.environ.get("UV_INDEX", "").split(), *ahead]))
     for index in told:
-        word = f"{index['name']}={index['url']}" if index.get("name") else index["url"]
+        word = indexes.word_of(index)
         if not index.get("default"):
             listed.append(word)
             changes["UV_INDEX"] = " ".join(listed)

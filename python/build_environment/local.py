@@ -20,8 +20,10 @@ ARCHIVES = (".whl", ".zip", ".tar", ".gz", ".tgz", ".bz2", ".tbz", ".xz", ".txz"
 METADATA = re.compile(r"pyproject\.toml|setup\.(py|cfg)|MANIFEST\.in|requirements.*\.(txt|in)")
 # The names of the files from which a setup.py or a setup.cfg can read dependencies.
 MENTIONED = re.compile(r"(?<![\w./-])[\w.][\w./-]*\.(?:txt|in|pip|cfg|toml|json|ya?ml)\b")
-CLIMBS = re.compile(r"\.parent\.parent|\.parents\[|dirname\(.*dirname\(|pardir|[\"']\.\.[\"'/]")
-QUOTED_NAME = re.compile(r"[\"'](?:\.\./)*(\w[\w./-]{0,200})[\"']")
+CLIMBS = re.compile(
+    r"(?s)\.parent\b.*\.parent\b|\.parents\[|dirname\(.*dirname\(|pardir|\.\.[\"'/]"
+)
+QUOTED_NAME = re.compile(r"(?:[\"']|(?<=/)\.\./)(?:\.\./)*(\w[\w./-]{0,200})[\"']")
 LEVELS_ABOVE = 3
 TAIL = 1 << 16  # bytes at the end of an archive, where it has the checksums of its content
 CODE = re.compile(r".*\.(pyi?|pyx|pxd|c|cc|cpp|cu|h|hpp|rs|go|f|f90|toml|build)|CMakeLists\.txt")

@@ -6,6 +6,7 @@ import re
 import urllib.error
 import urllib.request
 from base64 import b64encode
+from http import HTTPStatus
 from typing import NoReturn
 from urllib.parse import unquote, urlsplit
 
@@ -67,34 +68,43 @@ def check_sources(local: Locals, installed: list[str], lines: list[str], why: st
             refuse(f"{file} takes {name} from {index}, which only uv asks, and {why}")
 
 
-def warnings_of_credentials(urls: list[str]) -> list[str]:
+def warnings_of_credentials(urls: list[str], installed: list[str]) -> list[str]:
     """Warns of each index that refuses the password in its URL. pip and uv pass over it quietly."""
     return [
         f"the index {anonymous(url)} has refused its credentials, so all packages come from the "
         "others. Renew them, and run `snakepit setup --upgrade`"
         for url in urls
-        if refuses_credentials(url)
+        if refuses_credentials(url, installed)
     ]
 
 
-def refuses_credentials(url: str) -> bool:
-    """Asks an index for a page. Any other failure is left for the installer to report."""
+def refuses_credentials(url: str, installed: list[str]) -> bool:
+    """Tells whether an index gives no page. Some answer 403 for each package that they lack."""
+    for name in (PROBE, *installed):
+        status = failure_of_page(url, name)
+        if status != HTTPStatus.FORBIDDEN:
+            return status == HTTPStatus.UNAUTHORIZED
+    return True
+
+
+def failure_of_page(url: str, name: str) -> int | None:
+    """Gives the status with which an index refuses a package's page to a URL with a password."""
     try:
         parts = urlsplit(url)
         if parts.scheme not in ("http", "https") or parts.password is None:
-            return False
+            return None
         pair = f"{unquote(parts.username or '')}:{unquote(parts.password)}"
-        request = urllib.request.Request(f"{anonymous(url)}/{PROBE}/")  # noqa: S310
+        request = urllib.request.Request(f"{anonymous(url)}/{name}/")  # noqa: S310
         request.add_unredirected_header(
             "Authorization", f"Basic {b64encode(pair.encode()).decode()}"
         )
         urllib.request.build_opener(NoRedirects).open(request, timeout=PATIENCE).close()
     except urllib.error.HTTPError as e:
         e.close()
-        return e.code in (401, 403)
+        return e.code
     except (OSError, ValueError, http.client.HTTPException):
-        pass
-    return False
+        pass  # the installer reports it
+    return None
 
 
 class NoRedirects(urllib.request.HTTPRedirectHandler):

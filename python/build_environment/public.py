@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from .passwords import anonymous
 from .programs import machines_uv
 
 DEFAULT = re.compile(r"[Pp]ackage\s+[Ii]ndex\s+\((?:by\s+)?default:?\s+<?(https://[^\s>)]+)")
@@ -19,7 +20,7 @@ DEFAULT = re.compile(r"[Pp]ackage\s+[Ii]ndex\s+\((?:by\s+)?default:?\s+<?(https:
 
 def is_public(url: str) -> bool:
     """Tells whether a URL is that of the public index."""
-    return "://" in url and urlsplit(url).hostname == public_host()
+    return "://" in url and urlsplit(anonymous(url)).hostname == public_host()
 
 
 @functools.cache

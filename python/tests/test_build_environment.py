@@ -835,8 +835,13 @@ def test_a_file_that_setup_py_reads_from_above_is_metadata(tmp_path):
     setup = tmp_path / "lib/setup.py"
     setup.write_text('open("VERSION")')
     assert tmp_path / "VERSION" not in local.metadata_in(setup.parent)
-    setup.write_text('(Path(__file__).parent.parent / "VERSION").read_text()')
-    assert tmp_path / "VERSION" in local.metadata_in(setup.parent)
+    for code in 'here.parent / "VERSION"', 'f"{here}/../VERSION"', 'here.parents[0] / "VERSION"':
+        setup.write_text(f"here = Path(__file__).parent\nopen({code})")
+        assert tmp_path / "VERSION" in local.metadata_in(setup.parent)
+
+
+def test_a_password_with_brackets_is_no_part_of_the_host():
+    assert not public.is_public("http://me:ab[cd]ef@index.example/simple")
 
 
 def test_the_pip_conf_of_the_interpreters_environment_reaches_pip_and_uv(tmp_path, monkeypatch):
