@@ -54,3 +54,10 @@ def test_fields_that_cannot_be_loaded_are_reported(database, caplog):
     assert "a commit has emptied" in caplog.text
     with pytest.raises(errors.InvalidResultError, match="refresh"):
         result(Hero, hero, declared=True, check_results=True)
+
+
+def test_field_that_a_flush_has_dropped_is_loaded(database):
+    hero = committed(database)
+    hero.name = Hero.name + "a"
+    database.flush()
+    assert sent(Hero, hero) == {"name": "Anna", "id": 1}

@@ -588,3 +588,53 @@ def test_rows_are_maps_under_the_hint_of_a_map():
     assert sent(list[dict], [sqlite_row("select 1 as id")]) == [{"id": 1}]
     frame = pd.DataFrame({"id": [7]}).set_index("id", drop=False)
     assert sent(list[dict], frame) == [{"id": 7}]
+
+
+def test_labels_of_a_frame_are_dropped_only_where_they_say_nothing():
+    frame = pd.DataFrame({"city": ["Rome", "Rome", "Oslo"], "n": [1, 2, 3]})
+    counts = frame.groupby("city").agg({"city": "count"})
+    assert "Rome" in str(sent(list[dict], counts))
+    grouped = frame.groupby("city")[["city", "n"]].apply(lambda rows: rows)
+    assert sent(list[dict], grouped) == frame.sort_values("city").to_dict("records")
+    frame.index = frame.index.astype("uint8")
+    assert sent(list[dict], frame) == frame.to_dict("records")
+
+
+def test_tuple_of_numbers_is_no_row_for_classes_that_take_numbers():
+    class Id(RootModel[int]):
+        pass
+
+    class Parsed(BaseModel):
+        n: int
+
+        @model_validator(mode="before")
+        @classmethod
+        def of_number(cls, value):
+            return {"n": value} if isinstance(value, int) else value
+
+    holder = holder_of(tuple[Id, ...])
+    assert sent(holder, holder.model_construct(items=(1, 2))) == {"items": [1, 2]}
+    assert sent(list[Parsed], (1, 2)) == sent(list[Parsed], [1, 2])
+
+
+def test_each_option_of_a_union_sees_all_items_of_an_iterable():
+    holder = holder_of(Iterable[UserOut] | list[str])
+    assert sent(holder, {"items": ["x", "y"]}) == {"items": ["x", "y"]}
+    assert sent(holder, {"items": [ROW]}) == {"items": [ANN]}
+    assert sent(holder, holder(items=iter([ROW]))) == {"items": [ANN]}
+    with pytest.raises(errors.InvalidResultError):
+        sent(holder, holder(items=iter(["x", "y"])))
+
+
+def test_typed_dict_that_has_lost_the_type_of_its_base_is_filtered_or_reported(caplog):
+    class Envelope(TypedDict, Generic[T]):
+        data: T
+
+    class OfUser(Envelope[UserOut]):
+        pass
+
+    class Later(OfUser):
+        pass
+
+    is_filtered = sent(Later, {"data": ROW}) == {"data": ANN}
+    assert is_filtered != ("'data' of Later unfiltered" in caplog.text)

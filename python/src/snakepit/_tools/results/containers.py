@@ -7,6 +7,7 @@ without fields stays as it is. Each function raises Misfit for a value of anothe
 from __future__ import annotations
 
 import contextlib
+import sys
 from collections import UserString
 from collections.abc import ItemsView, Iterator, KeysView, Mapping, Sequence, ValuesView
 from typing import TYPE_CHECKING, Any
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.containers import listed
 from snakepit._tools.hints.node import got
-from snakepit._tools.results import sources
+from snakepit._tools.results import held, sources
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -39,11 +40,20 @@ def rows_of(value: Any) -> Any:
     kind = type(value)
     library = kind.__module__.partition(".")[0] if kind.__name__ == "DataFrame" else ""
     if library == "pandas" and value.columns.is_unique:
-        has_labels = any(value.index.names) or value.index.dtype.kind != "i"
-        has_labels = has_labels and not set(value.index.names) <= set(value.columns)
-        with contextlib.suppress(ValueError):  # a column has the name of the labels
-            return (value.reset_index() if has_labels else value).to_dict("records")
+        levels = [i for i in range(value.index.nlevels) if _says_more(value, i)]
+        with contextlib.suppress(ValueError):  # a column has the labels' name, and other values
+            return (value.reset_index(levels) if levels else value).to_dict("records")
     return value.to_dicts() if library == "polars" else value
+
+
+def _says_more(frame: Any, level: int) -> bool:
+    """Reports whether a level of a frame's labels is more than a count, or a column's copy."""
+    labels = frame.index.get_level_values(level)
+    if labels.name is None:
+        return labels.dtype.kind not in "iu"
+    if labels.name not in frame.columns:
+        return True
+    return not labels.equals(sys.modules["pandas"].Index(frame[labels.name]))
 
 
 def is_one_record(value: Any, items: Iterable[Any]) -> bool:
@@ -93,7 +103,7 @@ def as_records(value: Any) -> Any:
 
 def as_iterated(value: Any) -> Any:
     """Gives the items of an iterator, as which pydantic keeps the value of an Iterable."""
-    return list(value) if isinstance(value, Iterator) else value
+    return held.items_of(value) if isinstance(value, Iterator) else value
 
 
 def as_named_tuple(kind: Any, value: Any) -> Any:

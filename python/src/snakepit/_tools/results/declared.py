@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import logging
 import sys
-from typing import TYPE_CHECKING, Annotated, Any, get_args, get_origin
+from typing import TYPE_CHECKING, Annotated, Any, TypeVar, get_args, get_origin
 
 import msgspec
 import typing_extensions
-from typing_extensions import override
+from typing_extensions import is_typeddict, override
 
 from snakepit._tools.hints import MISSING, Definitions, Node, Reader, declared, fields, names
 from snakepit._tools.hints.declarations import is_field
@@ -114,6 +115,7 @@ class ResultReader(Reader):
             hints = self._hints_of(hint) | fields.inherited_keys(hint, self._hints_of)
         except names.ERRORS:
             hints = dict.fromkeys(kind.__annotations__, Any)
+        _report_lost_types(kind, hints)
         listed = [*fields.listed(kind, hints), *_without_init(kind)]
         if dataclasses.is_dataclass(kind):
             order = [f.name for f in dataclasses.fields(kind)]
@@ -141,6 +143,21 @@ class ResultReader(Reader):
 
     def _hints_of(self, hint: Any) -> dict[str, Any]:
         return fields.field_hints(hint, self._local_names, lambda _: None, lenient=True)
+
+
+def _report_lost_types(kind: Any, hints: dict[str, Any]) -> None:
+    """On Python 3.11, typing.TypedDict forgets the bases of a class whose bases aren't generic."""
+    if not is_typeddict(kind) or "__orig_bases__" in vars(kind):
+        return
+    for name, hint in hints.items():
+        variables = getattr(hint, "__parameters__", None) if get_origin(hint) else None
+        if variables or isinstance(hint, TypeVar):
+            logging.getLogger("snakepit").error(
+                "results have the key %r of %s unfiltered, since Python has dropped the type that "
+                "a base gives it; take TypedDict from typing_extensions",
+                name,
+                kind.__name__,
+            )
 
 
 def _without_init(kind: Any) -> list[tuple[str, str, Any, bool]]:

@@ -1,4 +1,4 @@
-"""Instances of SQLModel's tables, whose fields SQLAlchemy drops at a commit.
+"""Instances of SQLModel's tables, whose fields SQLAlchemy drops at a commit or a flush.
 
 pydantic reads an instance's __dict__, so it would send ``{}``.
 """
@@ -29,10 +29,10 @@ def reloaded(value: Any) -> Any:
         Misfit: its database session is closed, and check_results is on.
     """
     state = getattr(value, "_sa_instance_state", None) if may_expire(type(value)) else None
-    if state is None or not state.expired:
+    if state is None:
         return value
     try:
-        for name in fields_of(type(value)):
+        for name in fields_of(type(value)).keys() & state.expired_attributes:
             getattr(value, name)
     except Exception as e:
         if refuses_doubt.get():

@@ -12,8 +12,10 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
+from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import reachable
 from snakepit._tools.results.containers import is_one_record, is_row, is_series, rows_of
+from snakepit._tools.results.traits import is_only_a_record
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -85,8 +87,10 @@ def wants_parts(node: Node) -> bool:
 
 
 def _has_parts(node: Node) -> bool:
-    is_model = hasattr(getattr(node, "kind", None), "__pydantic_fields__")
-    return is_model or node.drops_keys or isinstance(node, Map | Sequence | FixedTuple)
+    kind = getattr(node, "kind", None)
+    if is_pydantics(kind):
+        return is_only_a_record(kind)
+    return node.drops_keys or isinstance(node, Map | Sequence | FixedTuple)
 
 
 def _listed(node: Sequence | FixedTuple, value: Any) -> Any:

@@ -22,12 +22,13 @@ from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._values.exact import Unencodable, datetime_ext, time_ext
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
 _PREFIX: Final = f"held-{secrets.token_hex(16)}-"  # no caller can guess it
 _AS_THEY_ARE: Final = frozenset({type(None), bool, int, float})
 _PLAIN_ZONE: Final = re.compile(r"\[[^/]*\]$")  # JSON has the name of a zone only if it has a slash
 _held: Final = contextvars.ContextVar[dict[str, object]]("held")
+_drained: Final = contextvars.ContextVar[dict[Any, list[Any] | Exception]]("drained")
 
 FORMS: Final[dict[type, Callable[[Any], Any]]] = {
     dt.datetime: lambda v: _PLAIN_ZONE.sub("", bytes(datetime_ext(v).data).decode()),
@@ -49,12 +50,27 @@ def with_held(dump: Callable[[], Any]) -> Any:
         Misfit: a serializer has written a token into a longer text.
     """
     held: dict[str, object] = {}
-    before = _held.set(held)
+    before, drained_before = _held.set(held), _drained.set({})
     try:
         dumped = dump()
     finally:
+        _drained.reset(drained_before)
         _held.reset(before)
     return _restored(dumped, held) if held else dumped
+
+
+def items_of(iterator: Iterator[Any]) -> list[Any]:
+    """Drains an iterator once, so that each option of a union sees the same items or failure."""
+    drained = _drained.get()
+    if iterator not in drained:
+        try:
+            drained[iterator] = list(iterator)
+        except Exception as e:  # noqa: BLE001  the author's generators raise anything
+            drained[iterator] = e
+    found = drained[iterator]
+    if isinstance(found, Exception):
+        raise found
+    return found
 
 
 def json_value(value: Any, dump_model: Callable[[Any], Any]) -> Any:

@@ -21,6 +21,7 @@ from snakepit._tools.hints.coreschema import (
     with_children,
 )
 from snakepit._tools.results import containers, dicts, expired, held, masks, sources
+from snakepit._tools.results.traits import is_only_a_record
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -210,8 +211,7 @@ class _Rewriter:
 
     def _list_of(self, items: Core) -> Core:
         as_list = {"type": "list", "items_schema": self.rewrite(items)}
-        options = {option["type"] for option in self._options(items)}
-        if options <= {*_CLASSES, *_CONTAINERS, "typed-dict", "none"}:
+        if all(map(_has_parts, self._options(items))):
             return _through(containers.as_records, as_list)
         return _through(functools.partial(containers.as_items, list), as_list)
 
@@ -240,6 +240,13 @@ class _Rewriter:
         if not isinstance(value, kind):
             raise _unexpected()
         return self._json_value(value)
+
+
+def _has_parts(schema: Core) -> bool:
+    """Reports whether a schema is that of a record, a container or None."""
+    if schema["type"] in _CLASSES and is_pydantics(schema["cls"]):
+        return is_only_a_record(schema["cls"])
+    return schema["type"] in (*_CLASSES, *_CONTAINERS, "typed-dict", "none")
 
 
 def _is_open_tuple(schema: Core) -> bool:

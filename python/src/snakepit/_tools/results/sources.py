@@ -171,6 +171,11 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
         data = source.given
     made = validator(data)
     is_model = hasattr(kind, "model_fields")
+    for name, item in getattr(made, "__dict__", {}).items():
+        # The items of an Iterable would be validated only later, when a union can't choose anew.
+        is_lazy = type(item).__name__ == "ValidatorIterator" and name in source.given
+        if is_lazy and name in traits_of(kind).nested - traits_of(kind).validated:
+            vars(made)[name] = source.given[name]
     if not (made.model_fields_set if is_model else source.given or traits_of(kind).has_code):
         source.refuse_without(_fields(kind), kind)  # it would be all defaults
     return made, source.undeclared

@@ -6,7 +6,7 @@ import functools
 import sys
 from typing import TYPE_CHECKING, Any, Final, get_args, get_type_hints
 
-from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics
+from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics, is_root_model
 from snakepit._tools.hints.models import config_of, core_schema_of
 
 if TYPE_CHECKING:
@@ -31,6 +31,14 @@ def serializers_of(kind: Any, name: str) -> list[Any]:
     found += [d.func for d in decorators.model_serializers.values()]
     found += [part.func for part in _parts_of(kind, name) if type(part).__name__ in _SERIALIZERS]
     return [getattr(function, "__func__", function) for function in found]  # of a classmethod
+
+
+def is_only_a_record(kind: Any) -> bool:
+    """Reports whether a class of pydantic can't be made of a number or a text, or sent as one."""
+    decorators = kind.__pydantic_decorators__
+    if is_root_model(kind) or decorators.model_serializers:
+        return False
+    return all(validator.info.mode == "after" for validator in decorators.model_validators.values())
 
 
 def _is_validated(kind: Any, name: str) -> bool:
