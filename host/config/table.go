@@ -73,7 +73,7 @@ func workerKnobs() []Knob {
 		},
 		{
 			Name: "project", Kind: Text, Scope: OfPool, Layer: layer, Effect: ByWorkers, home: userfile.Expand,
-			Text: "A folder with a pyproject.toml. The project and its dependencies are installed into the environment that is built for the workers.",
+			Text: "A folder with a pyproject.toml. Its dependencies are installed into the environment that is built for the workers, which import the project from its folder.",
 			slot: in(func(s *Settings) *string { return &s.Project }),
 		},
 		{

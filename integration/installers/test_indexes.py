@@ -5,6 +5,7 @@ import functools
 import os
 import shutil
 import stat
+import subprocess
 import threading
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -441,3 +442,18 @@ def test_an_index_that_forbids_what_it_lacks_has_taken_its_password(bare, host):
     bare.env["PIP_EXTRA_INDEX_URL"] = f"http://me:{PASSWORD}@{host}/secretive/private"
     built = bare.ask(packages=["corp"])
     assert (own(built), built.get("warning")) == (["corp==1.0"], None)
+
+
+def test_a_built_environment_as_the_interpreter_keeps_its_builders_pip_conf(either):
+    either.stock("private")
+    either.publish("corp", "1.0")
+    either.publish("corp", "1.0", index="private")
+    del either.env["UV_DEFAULT_INDEX"], either.env["PIP_INDEX_URL"]
+    either.write({"../home/.config/pip/pip.conf": "[global]\nindex-url = ROOT/public"})
+    subprocess.run([either.python, "-m", "venv", "--without-pip", either.root / "own"], check=True)
+    either.write({"../own/pip.conf": "[global]\nindex-url = ROOT/private"})
+    either.python = either.root / "own/bin/python"
+    first = either.ask(packages=["corp"], setup=True)
+    either.python = Path(first["dir"], "bin/python")
+    second = either.ask(packages=["corp"], setup=True)
+    assert (second["dir"], either.word(second, "corp")) == (first["dir"], "private")

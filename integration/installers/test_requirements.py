@@ -484,3 +484,24 @@ def test_the_code_of_a_project_is_imported_where_its_backend_finds_it(with_uv, t
         assert "can't be imported by that name" in built["warning"]
     else:
         assert (with_uv.word(built, "mine"), built.get("warning")) == ("own", None)
+
+
+def test_setup_moves_a_pin_that_another_python_has_chosen_by_a_marker(either):
+    either.publish("alpha", "1.0")
+    either.publish("alpha", "2.0")
+    pool = {"packages": ["alpha==1.0; python_version > '3'", "alpha==2.0; python_version < '3'"]}
+    lock = Path(either.ask(**pool, setup=True)["lock"])
+    lock.write_text(lock.read_text().replace("\nalpha==1.0", "\nalpha==2.0"))
+    with pytest.raises(BuildError, match="alpha"):
+        either.ask(**pool)
+    assert own(either.ask(**pool, setup=True)) == ["alpha==1.0"]
+    assert "\nalpha==1.0" in lock.read_text()
+
+
+def test_a_script_with_an_override_doesnt_run_in_its_neighbours_environment(with_uv):
+    with_uv.publish("alpha", "1.0")
+    with_uv.publish("alpha", "2.0")
+    override = '[tool.uv]\noverride-dependencies = ["alpha==1.0"]'
+    with_uv.write({"a.py": script("alpha"), "b.py": script("alpha", more=override)})
+    with_uv.python = Path(with_uv.ask(script="a.py", setup=True)["dir"], "bin/python")
+    assert own(with_uv.ask(script="b.py", lock=str(with_uv.work / "b.lock"))) == ["alpha==1.0"]

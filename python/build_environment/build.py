@@ -319,14 +319,16 @@ class Build:
     def with_pins(self, install: Callable[[list[str]], None]) -> None:
         """Installs with the lock's pins, of which only those move that may and must."""
         has_local = bool(self.locals.copied or self.locals.linked)
-        has_url = any("://" in line for line in self.needs.plain().packages + self.needs.files)
-        if self.pins.current and not has_local and not has_url:
+        lines = self.needs.plain().packages + self.needs.files
+        # With a marker, the same requirements ask for other versions under another Python.
+        may_move = has_local or any(";" in line for line in lines)
+        if self.pins.current and not may_move and not any("://" in line for line in lines):
             install(self.pins.lines)
             return
         # Locks of earlier versions pin packages from paths and URLs too, and such a pin gives way.
         keeping(self.pins.lines, install)
         changed = ", ".join(moved(self.pins.lines, self.versions(only_from_indexes=True)))
-        if changed and self.pins.current and not (self.request.setup and has_local):
+        if changed and self.pins.current and not (self.request.setup and may_move):
             msg = f"{changed} of {self.request.lock} can't be installed with the requirements"
             raise InstallError(msg)
         if changed:
@@ -367,6 +369,7 @@ class Build:
         )
         below = site.relative_to(folder)
         (folder / store.FILES).write_bytes(os.fsencode("".join(f"{below / f}\n" for f in files)))
+        (folder / store.SITE).write_bytes(os.fsencode(indexes.site_file()))
         (folder / store.RECORD).write_text(json.dumps(asdict(record)))
         (folder / store.PINS).write_text("".join(f"{pin}\n" for pin in record.pins))
         (folder / store.BUILDING).unlink()

@@ -13,6 +13,7 @@ from .formats import Table, digest, table_if_any, uv_options_near
 from .local import hash_of, path_of
 from .passwords import anonymous
 from .public import is_public
+from .store import SITE
 from .variables import counts, is_on
 from .wanted import Needs
 
@@ -72,8 +73,15 @@ def pip_files() -> list[Path]:
 
 
 def site_file() -> Path:
-    """Gives the file of this interpreter's own environment, which a new environment's pip lacks."""
-    return Path(sys.prefix, "pip.ini" if sys.platform == "win32" else "pip.conf")
+    """Gives the file of this interpreter's own environment, which a new environment's pip lacks.
+
+    A built environment becomes the interpreter by the link .venv, and keeps its builder's file.
+    """
+    own = Path(sys.prefix, "pip.ini" if sys.platform == "win32" else "pip.conf")
+    with contextlib.suppress(OSError):
+        if not own.exists():
+            return Path(os.fsdecode(Path(sys.prefix, SITE).read_bytes()))
+    return own
 
 
 def pip_layers() -> list[Table]:

@@ -39,10 +39,10 @@ def unmet(script: Table) -> list[str]:
 
 
 def has_origins(r: Request) -> bool:
-    """Tells whether a script says where its packages come from."""
+    """Tells whether a script has options for uv, such as sources, indexes or overrides."""
     table = script_of(Path(r.script))
     d = Document(Path(r.script), table, Path(f"{r.script}.lock"), is_script=True)
-    return bool(table.get("dependencies")) and (d.has_sources() or d.has_indexes())
+    return bool(table.get("dependencies")) and bool(d.uv or d.has_indexes())
 
 
 def is_another_pools(r: Request) -> bool:
@@ -55,7 +55,8 @@ def warning_of_origins(r: Request, why: Exception | None) -> str:
     failure = f"Its environment can't be built: {reason_of(why)}. " if why else ""
     return (
         f"{r.script} runs in {sys.executable}, whose packages may not come from the script's "
-        f"sources and indexes. {failure}`snakepit setup` builds an environment from those"
+        f"sources, indexes and other options for uv. {failure}"
+        "`snakepit setup` builds an environment from those"
     )
 
 

@@ -20,6 +20,7 @@ from .local import TRACES, Origin, content_of, hash_of, is_generated
 PINS = "pins.txt"  # is written last; a host holds a shared lock on it while it uses the environment
 RECORD = "snakepit.json"  # has a Record
 FILES = "snakepit-files.txt"  # lists all files of the installed packages
+SITE = "snakepit-pip-conf.txt"  # has the path of the pip.conf of the interpreter that has built it
 BUILDING = "snakepit-building"  # marks a folder that isn't complete
 
 
