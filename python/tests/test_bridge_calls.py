@@ -411,3 +411,25 @@ def test_tool_is_cancelled_by_an_interrupt_right_after_its_start(monkeypatch):
     with pytest.raises(KeyboardInterrupt):
         Steps().run(wait)
     assert ended.wait(30)
+
+
+def test_tool_whose_mark_is_hidden_is_reported(caplog):
+    def logged(function):
+        return lambda *args, **kwargs: function(*args, **kwargs)  # noqa: PLW0108
+
+    class Base(BaseAdapter):
+        @tool(description="")
+        def overridden(self): ...
+
+        @tool(description="")
+        def plain(self): ...
+
+    class Tools(Base):
+        def overridden(self): ...
+
+        @logged
+        @tool(description="")
+        def wrapped(self): ...
+
+    with Harness(Tools):
+        assert [record.args for record in caplog.records] == [("overridden",), ("wrapped",)]

@@ -14,6 +14,8 @@ import polars as pl
 import pytest
 from msgspec.msgpack import Ext
 
+from snakepit._tools.hints import Misfit
+from snakepit._tools.hints.frames import Frame
 from snakepit._values import DecodeError, Marker, codes, decode, encode
 
 GOLDEN = pathlib.Path(__file__).parents[2] / "proto/values/testdata/tables.txt"
@@ -153,3 +155,14 @@ def test_malformed_table_is_refused(table: Any) -> None:
     data = encode(Ext(codes.TABLE, encode(table)))
     with pytest.raises(DecodeError):
         decode(data)
+
+
+@pytest.mark.parametrize("cells", [[1, {"b": 2}], [1, 2**200], [[1], [{"b": 2}]]], ids=str)
+def test_column_of_polars_that_would_lose_a_value_is_refused(cells):
+    with pytest.raises(Misfit, match="polars"):
+        Frame(pl.DataFrame).convert({"a": cells}, {})
+
+
+@pytest.mark.parametrize("cells", [[1, None, 2.5], [{"a": 1}, None], [[1], []], [None]], ids=str)
+def test_column_of_polars_keeps_its_gaps(cells):
+    assert Frame(pl.Series).convert(cells, {}).to_list() == cells

@@ -256,6 +256,10 @@ def test_wrappers_that_change_the_parameters(load: Load) -> None:
         ("return kwargs.get('db') or f(**{'db': 'filled'} | kwargs)", "default"),
         ("return f(**kwargs) if 'db' in kwargs else f(db='filled', **kwargs)", "filled"),
         ("kwargs = {'db': 'filled', **kwargs}; return f(**kwargs)", "filled"),
+        ("kwargs['db'] = kwargs.get('db', 'filled'); return f(**kwargs)", "filled"),
+        ("kwargs['db'] = kwargs.get('db') + '!'; return f(**kwargs)", "default!"),
+        ("given = {'db': 'filled'}; given.update(kwargs); return f(**given)", "filled"),
+        ("record = {}; record.update(kwargs); f(**kwargs); return record.get('db')", "default"),
         ("name = 'db'; kwargs.setdefault(name, 'filled'); return f(**kwargs)", "filled"),
         ("n = 'db'; n in kwargs or kwargs.update({n: 'filled'}); return f(**kwargs)", "filled"),
     ],
@@ -534,3 +538,81 @@ def test_descriptor_may_keep_its_wrapper_on_the_instance(load: Load, order: str,
     assert described(tools, "f") == ("Doc.", ["n", "m"])
     assert tools.call("f", n=3) == 6
     assert tools.call("runs") == 1
+
+
+def test_wrapper_of_wrapt_fills_arguments(load: Load) -> None:
+    tools = load("""
+        @wrapt.decorator
+        def careful(f, instance, args, named):
+            named.setdefault("dry_run", True)
+            return f(*args, **named)
+
+        class Tools(Adapter):
+            @tool
+            @careful
+            def f(self, n: int, dry_run: bool = False):
+                return [n, dry_run]
+    """)
+    assert tools.call("f", n=1) == [1, True]
+    assert tools.call("f", n=1, dry_run=False) == [1, False]
+
+
+@pytest.mark.parametrize(
+    ("value", "result"),
+    [
+        ("functools.wraps(inner)(lambda **named: -inner(**named))", -2),
+        ("lambda *args, **named: -inner(*args, **named)", -2),
+        ("lambda n: 7", 2),
+        ("'a model'", 2),
+    ],
+)
+def test_wrapper_that_setup_puts_around_a_tool_runs(load: Load, value: str, result: int) -> None:
+    tools = load(f"""
+        class Tools(Adapter):
+            def setup(self):
+                inner = self.f
+                self.f = {value}
+
+            @tool
+            def f(self, n: int) -> int:
+                return n
+    """)
+    assert tools.call("f", n=2) == result
+
+
+def test_tool_that_a_function_has_kept_to_itself_is_reported(load: Load, caplog) -> None:
+    tools = load("""
+        def make(table):
+            @tool(name=f"list_{table}")
+            def rows():
+                return table
+            return rows
+
+        users = make("users")
+        make("orders")
+    """)
+    assert tools.call("list_users") == "users"
+    assert [r.message[:31] for r in caplog.records] == ["tool 'list_orders' isn't served"]
+
+
+def test_tools_of_a_module_that_is_only_imported_are_reported(load: Load, caplog) -> None:
+    load("""
+        import types
+        lib = types.ModuleType("lib")
+        exec("from snakepit import tool\\n@tool\\ndef search(): pass", vars(lib))
+
+        @tool
+        def own(): pass
+    """)
+    assert "`from lib import search`" in caplog.text
+
+
+def test_serializer_of_a_batchs_list_is_reported(load: Load, caplog) -> None:
+    load("""
+        from typing import Annotated
+
+        @tool(batch=2)
+        def f(n: list[int]) -> Annotated[list[int], pydantic.PlainSerializer(sorted)]:
+            return n
+    """)
+    assert "the serializer of a batch's list doesn't run" in caplog.text

@@ -638,3 +638,7 @@ def test_typed_dict_that_has_lost_the_type_of_its_base_is_filtered_or_reported(c
 
     is_filtered = sent(Later, {"data": ROW}) == {"data": ANN}
     assert is_filtered != ("'data' of Later unfiltered" in caplog.text)
+
+
+def test_large_array_under_the_hint_of_a_list_stays_a_list():
+    assert sent(list[float], np.zeros(2**20 + 1)) == [0.0] * (2**20 + 1)

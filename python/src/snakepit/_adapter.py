@@ -61,7 +61,9 @@ def setup(toolbox: Toolbox, loop: ToolLoop) -> None:
     """Opens the resources, and runs the adapter's setup."""
     try:
         toolbox.resources.open(loop.run)
+        before = dict(getattr(toolbox.adapter, "__dict__", {}))
         _call_if_defined(toolbox.adapter, "setup", loop)
+        collection.follow_setup(toolbox, before)
     except BaseException:
         toolbox.resources.close()
         raise

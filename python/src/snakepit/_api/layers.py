@@ -90,6 +90,10 @@ def _contents(holder: object) -> list[object]:
 
 def own_signature(layer: Any) -> inspect.Signature:
     """Gives the parameters of a layer itself; any arguments if it isn't written in Python."""
+    if type(layer) is not FunctionType and inspect.isfunction(
+        getattr(layer, "_self_wrapper", None)
+    ):
+        return _ANYTHING  # wrapt's proxy would show the parameters of what it wraps
     function = layer if inspect.isfunction(layer) else _call_method(layer)
     if function is None:
         return _ANYTHING

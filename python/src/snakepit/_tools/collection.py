@@ -47,6 +47,32 @@ def toolbox_of(source: object, arguments: Mapping[str, object]) -> Toolbox:
     return toolbox
 
 
+def follow_setup(toolbox: Toolbox, before: Mapping[str, object]) -> None:
+    """Makes each tool anew that setup has put a wrapper around.
+
+    A tool stays if setup has given its name to something else, such as the model that it calls.
+
+    Args:
+        toolbox: its tools are changed.
+        before: the adapter's attributes before its setup.
+    """
+    adapter = toolbox.adapter
+    own = getattr(adapter, "__dict__", {})
+    changed = {
+        name for name, value in own.items() if name not in before or before[name] is not value
+    }
+    tools = _Tools(toolbox.resources)
+    for m in marked.in_class(type(adapter)) if changed else ():
+        if m.attribute not in changed or m.definition.name not in toolbox.tools:
+            continue
+        if marked.wraps(own[m.attribute], m):
+            tools.add([m], adapter)
+        else:
+            text = "setup has set %r, and the tool of that name goes on running the method"
+            _logger.warning(text, m.attribute)
+    toolbox.tools.update(tools.by_name())
+
+
 def elixir_adapter(source: object) -> type | None:
     """Finds a class that was written for the Elixir project, if source has no tool of this SDK."""
     kind = source
@@ -97,6 +123,7 @@ def _collect_module(
     tools = _Tools(resources)
     functions = marked.in_module(module)
     tools.add(functions, None)
+    tools.report_lost(marked.lost_in_imports(module, functions), logging.WARNING)
     if not classes:
         adapterargs.refuse(given, module.__name__)
         tools.report_lost(marked.lost_in_module(module, functions, None))
@@ -211,10 +238,10 @@ class _Tools:
             shape, known = _shape_on_instance(m, function, owner, shape), None
         return make_tool(m.definition, function, shape, self._resources, known)
 
-    def report_lost(self, lost: Iterable[marked.Lost]) -> None:
+    def report_lost(self, lost: Iterable[marked.Lost], level: int = logging.ERROR) -> None:
         """Logs the marked functions that weren't found."""
         for definition, why in lost:
-            self._report(definition, why, logging.ERROR)
+            self._report(definition, why, level)
 
     def _report(self, definition: Definition, why: str, level: int) -> None:
         self.faults.append(f"tool {definition.name!r} isn't served: {why}")

@@ -6,7 +6,7 @@ import functools
 import inspect
 import sys
 from dataclasses import dataclass, replace
-from types import MethodType
+from types import MethodType, ModuleType
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from snakepit._api import layers
@@ -14,12 +14,15 @@ from snakepit._api.tool import Definition, definition_of, marked_in, may_be_mark
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
-    from types import ModuleType
 
 Lost: TypeAlias = tuple[Definition, str]
 """A tool that can't be found, with the likely reason."""
 
+_NEAR: Final = 4  # a model may reach the adapter, and so each of its methods, by a longer way
 _REPLACED: Final = "a decorator or an assignment has replaced it by something that doesn't wrap it"
+_LOCAL: Final = (
+    "it was defined inside a function; give it a name in the module, as in globals()[name] = …"
+)
 _OF_ANOTHER_CLASS: Final = (
     "its class isn't the adapter, which is the one class that derives from Adapter, or a "
     "decorator has replaced it"
@@ -81,6 +84,18 @@ def _stands_for(value: object, definition: Definition) -> bool:
     return module.get(definition.attribute) is value
 
 
+def wraps(value: object, m: Marked) -> bool:
+    """Reports whether a value is a decorator's result for a tool."""
+    if not layers.is_layer(value):
+        return False
+    innermost = layers.layers_of(m.value)[-1]
+    if any(layer is innermost for layer in layers.layers_of(value)):
+        return True
+    # A wrapper without functools.wraps has the bound method in its closure or its attributes.
+    held = (way[-1] for way in layers.held_by(value) if len(way) <= _NEAR)
+    return any(type(h) is MethodType and h.__func__ is m.value for h in held)
+
+
 def binds(value: object) -> bool:
     """Reports whether a class's attribute gets the instance or the class as an argument."""
     is_bound = type(value) in (MethodType, functools.partial)
@@ -140,9 +155,22 @@ def lost_in_module(
     classes = {c.__qualname__ for c in kind.__mro__} if kind else set()
     for (qualname, name), definition in marked_in(vars(module)).items():
         scope = qualname.rpartition(".")[0]
-        is_elsewhere = "<locals>" in scope or scope in classes
-        if not is_elsewhere and (definition.attribute, name) not in found:
-            yield definition, f"{qualname}: {_OF_ANOTHER_CLASS if scope else _REPLACED}"
+        if scope in classes or (definition.attribute, name) in found:
+            continue
+        why = _OF_ANOTHER_CLASS if scope else _REPLACED
+        yield definition, f"{qualname}: {_LOCAL if scope.endswith('<locals>') else why}"
+
+
+def lost_in_imports(module: ModuleType, served: Iterable[Marked]) -> Iterator[Lost]:
+    """Gives the tools of each module that ``import name`` has bound, if none of them is served."""
+    homes = {getattr(m.definition.origin, "__module__", None) for m in served}
+    for imported in list(vars(module).values()):
+        if type(imported) is not ModuleType or imported.__name__ in homes:
+            continue
+        for (qualname, _), definition in marked_in(vars(imported)).items():
+            if "." not in qualname:
+                line = f"from {imported.__name__} import {qualname}"
+                yield definition, f"it isn't a name of the adapter's module; write `{line}`"
 
 
 def lost_in_class(kind: type, served: Iterable[Marked]) -> Iterator[Lost]:

@@ -149,6 +149,7 @@ def make_tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
     if d.batch:
+        _warn_of_list_code(d.name, shape.hints.get("return"))
         made = replace(made, tuple_holds=_tuple_holds(shape.hints.get("return")))
     if d.cache:
         made = replace(made, cache=Cache(d.cache, d.ttl), signature=_with_factories(s))
@@ -168,6 +169,15 @@ def _warn_of_hints(signature: Signature) -> None:
         _logger.error("tool %r: %s", signature.name, sentence)
     for sentence in signature.ignored:
         _logger.warning("tool %r: %s", signature.name, sentence)
+
+
+def _warn_of_list_code(tool: str, hint: Any) -> None:
+    """Reports a serializer for a batch's whole list, which no caller gets."""
+    hint = unaliased(hint)
+    parts = get_args(hint)[1:] if get_origin(hint) is Annotated else ()
+    if any(type(part).__name__.endswith("Serializer") for part in parts):
+        text = "tool %r: the serializer of a batch's list doesn't run; put it on the items' hint"
+        _logger.error(text, tool)
 
 
 def _views(d: Definition, hints: dict[str, Any]) -> frozenset[str]:

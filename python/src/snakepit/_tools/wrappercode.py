@@ -26,7 +26,8 @@ class KeywordUse:
         """Reads the code of a wrapper, which passes these parameters on."""
         self._all = frozenset(parameters)
         self._steps = list(dis.get_instructions(function.__code__))
-        self._name = inspect.getargs(function.__code__).varkw or "kwargs"  # wrapt has a dict
+        own = inspect.getargs(function.__code__)
+        self._name = own.varkw or "".join(own.args[-1:])  # wrapt passes a dict, as the last one
         self._uses = [i for i, step in enumerate(self._steps) if self._loads_keywords(step)]
         self._is_rebound = any(_stores(step, self._name) for step in self._steps)
 
@@ -34,11 +35,13 @@ class KeywordUse:
         """Gives the parameters that it fills where ``**kwargs`` lack them.
 
         The forms are ``kwargs.setdefault(…)``, ``"x" in kwargs`` unless it goes on to read x,
-        ``f(x=…, **kwargs)``, and ``defaults | kwargs`` or ``{**defaults, **kwargs}``, passed on.
+        ``kwargs["x"] = kwargs.get("x", …)``, ``f(x=…, **kwargs)``, and a map of defaults into
+        which it merges ``**kwargs``, passed on.
         """
         tested = self._keys(self._tests())
         by_name = self._keys(self._calls_of("setdefault")) | self._given_beside()
         by_name |= (tested - self._keys(self._value_reads())) | (tested & self._written())
+        by_name |= self._keys(self._reads_with_fallback()) & self._written()
         keyed = self._calls_of("setdefault") + (self._tests() if self._written() else [])
         fills_any = self._merges() or not all(self._keys([place]) for place in keyed)
         return by_name | (self._all - self._looked_at() if fills_any else set())
@@ -68,6 +71,10 @@ class KeywordUse:
 
     def _value_reads(self) -> list[int]:
         return self._calls_of("get") + self._calls_of("pop")
+
+    def _reads_with_fallback(self) -> list[int]:
+        """Gives the places of the keys in ``kwargs.get(key, fallback)``, and the same with pop."""
+        return [i for i in self._value_reads() if "CALL" not in self._steps[i + 1].opname]
 
     def _reads(self) -> list[int]:
         return self._tests() + self._value_reads()
@@ -101,7 +108,8 @@ class KeywordUse:
     def _merges(self) -> bool:
         """Reports whether it passes on another map with ``**kwargs`` in it, in their place."""
         by_operator = any(self._steps[i + 1].argrepr == "|" for i in self._uses)
-        is_merged = by_operator or bool(self._followed_by("DICT_UPDATE"))
+        by_method = any(self._steps[i - 1].argval == "update" for i in self._uses)
+        is_merged = by_operator or by_method or bool(self._followed_by("DICT_UPDATE"))
         return is_merged and (self._is_rebound or not self._followed_by("DICT_MERGE"))
 
 

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from types import MethodType
 from typing import Any, Final
 
+from snakepit._api import layers
+
 MARK: Final = "_tool_metadata"
 """The attribute of a method that holds its ToolMetadata."""
 
@@ -20,6 +22,22 @@ class ToolMetadata:
     parameters: list[Any] = field(default_factory=list)
     required_variables: list[str] = field(default_factory=list)
     name: str = ""
+
+
+def hidden_in(kind: type) -> list[str]:
+    """Names the methods whose mark is hidden by a decorator, or by an override without one."""
+    served = tools_of(kind)
+    members = ((name, member) for base in kind.__mro__ for name, member in vars(base).items())
+    return sorted(
+        {name for name, member in members if name not in served and _has_mark(member, name)}
+    )
+
+
+def _has_mark(member: object, name: str) -> bool:
+    if not layers.is_layer(member):
+        return False
+    inside = (member, *(way[-1] for way in layers.held_by(member)))
+    return any(inspect.isfunction(f) and f.__name__ == name and hasattr(f, MARK) for f in inside)
 
 
 def tools_of(kind: type) -> dict[str, tuple[ToolMetadata, inspect.Signature]]:

@@ -16,7 +16,7 @@ from snakepit._tools import parameters
 from snakepit._tools.elixir import keywords, pickles
 from snakepit._tools.elixir.chunks import chunks_of, holds_chunks, is_chunk
 from snakepit._tools.elixir.correlation import CORRELATION_HEADER, current_id
-from snakepit._tools.elixir.metadata import tools_of
+from snakepit._tools.elixir.metadata import hidden_in, tools_of
 from snakepit._tools.elixir.plaindata import to_plain
 from snakepit._tools.elixir.sessioncontext import SessionContext
 from snakepit._tools.elixir.steps import Steps
@@ -35,6 +35,10 @@ def toolbox_of(kind: type) -> Toolbox:
         made = unchecked_tool(name, about.description, run, parameters.schema_of(signature))
         shape = replace(made.signature, stream=about.supports_streaming)
         tools[name] = replace(made, signature=shape)
+    for name in [] if takes_any else hidden_in(kind):
+        logging.getLogger("snakepit").error(
+            "tool %r isn't served: put @tool on its override, or above its other decorators", name
+        )
     if not tools and not takes_any:
         msg = f"{kind.__qualname__} has neither a method with @tool nor execute_tool"
         raise DefinitionError(msg)

@@ -85,16 +85,28 @@ class Frame(Node):
     def _make(self, table: Table) -> Any:
         data = [_numbers(column) for column in table.data]
         if not self._is_frame:
-            more = {"index": table.index} if self._is_pandas else {"strict": False}
-            return self.kind(data[0], **more)
+            if self._is_pandas:
+                return self.kind(data[0], index=table.index)
+            return self.kind(self._polars_column("", data[0]))
         if len(set(map(len, data))) > 1:
             raise ValueError("the columns have different lengths")
         if not self._is_pandas:
             if len(set(table.columns)) < len(table.columns):
                 raise ValueError("two columns have one name")
-            return self.kind(dict(zip(map(str, table.columns), data, strict=True)), strict=False)
+            columns = zip(map(str, table.columns), data, strict=True)
+            return self.kind({name: self._polars_column(name, cells) for name, cells in columns})
         made = self.kind(dict(enumerate(data)), index=table.index)
         made.columns = table.columns if table.columns else made.columns
+        return made
+
+    def _polars_column(self, name: str, cells: Any) -> Any:
+        """Makes a column. polars would put null in the place of a cell that it can't convert."""
+        made = self._library.Series(name, cells, strict=False)
+        may_differ = made.dtype.is_nested() or made.null_count()
+        if may_differ and isinstance(cells, list | tuple) and not _is_kept(cells, made.to_list()):
+            where = f"the column {name!r}" if name else "it"
+            msg = f"{where} has values that don't fit one type"
+            raise ValueError(msg)
         return made
 
     @override
@@ -107,6 +119,17 @@ class Frame(Node):
             return {"type": "object" if self._is_frame else ["object", "array"], "title": self.name}
         shapes = _SHAPES if self._is_frame else 'values ([1, 2]), or labels ({"a": 1})'
         return {"type": ["object", "array"], "description": f"{self.name}: {shapes}"}
+
+
+def _is_kept(given: Any, kept: Any) -> bool:
+    """Reports whether a cell has kept its shape and all of its values."""
+    if type(given) is dict:
+        return type(kept) is dict and all(_is_kept(v, kept.get(k)) for k, v in given.items())
+    if type(given) in (list, tuple):
+        return type(kept) is list and len(kept) == len(given) and all(map(_is_kept, given, kept))
+    if type(given) in (bool, int, float, str):
+        return kept is not None and type(kept) not in (dict, list)
+    return True
 
 
 def read_series(value: Any) -> Table:

@@ -16,6 +16,7 @@ from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import reachable
 from snakepit._tools.results.containers import is_one_record, is_row, is_series, rows_of
 from snakepit._tools.results.traits import is_only_a_record
+from snakepit._values.codes import MAX_LISTED
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -95,6 +96,8 @@ def _has_parts(node: Node) -> bool:
 
 def _listed(node: Sequence | FixedTuple, value: Any) -> Any:
     """Gives a value's items, or else the value, where a list would lose its labels."""
+    if type(value).__name__ == "ndarray" and value.size > MAX_LISTED and value.dtype.kind in "biuf":
+        return value.tolist()  # its JSON would be a map
     if not (isinstance(value, tuple) or is_row(value) or is_series(value)):
         return rows_of(value) if isinstance(node.part_at(0), Map) else value
     items = value.to_list() if is_series(value) else tuple(value)
