@@ -457,3 +457,13 @@ def test_a_built_environment_as_the_interpreter_keeps_its_builders_pip_conf(eith
     either.python = Path(first["dir"], "bin/python")
     second = either.ask(packages=["corp"], setup=True)
     assert (second["dir"], either.word(second, "corp")) == (first["dir"], "private")
+
+
+def test_the_index_of_a_script_keeps_a_files_mirror_below_a_private_index(with_uv):
+    with_uv.publish("corp", "9.0")
+    with_uv.publish("corp", "1.0", index="private")
+    with_uv.stock("torch")
+    with_uv.env["UV_EXTRA_INDEX_URL"] = with_uv.url("private")
+    index = '[[tool.uv.index]]\nurl = "ROOT/torch"'
+    with_uv.write({"a.py": script(more=index), "r.txt": "--index-url ROOT/public\ncorp\n"})
+    assert own(with_uv.ask(script="a.py", requirements="r.txt")) == ["corp==1.0"]

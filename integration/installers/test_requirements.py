@@ -505,3 +505,33 @@ def test_a_script_with_an_override_doesnt_run_in_its_neighbours_environment(with
     with_uv.write({"a.py": script("alpha"), "b.py": script("alpha", more=override)})
     with_uv.python = Path(with_uv.ask(script="a.py", setup=True)["dir"], "bin/python")
     assert own(with_uv.ask(script="b.py", lock=str(with_uv.work / "b.lock"))) == ["alpha==1.0"]
+
+
+def test_a_marker_lets_no_other_pin_of_a_current_lock_move(either):
+    either.publish("alpha", "1.0")
+    either.publish("corp", "1.0")
+    pool = {"packages": ["corp", "alpha; python_version > '3'"], "setup": True}
+    either.ask(**pool)
+    shutil.rmtree(either.root / "public/corp")
+    shutil.rmtree(either.cache)
+    either.publish("corp", "9.0")
+    with pytest.raises(BuildError, match="corp"):
+        either.ask(**pool)
+
+
+def test_the_source_of_a_script_holds_for_a_package_that_the_project_lists_too(with_uv):
+    with_uv.publish("corp", "9.0")
+    with_uv.publish("corp", "1.0", index="private")
+    source = '[tool.uv.sources]\ncorp = {index = "own"}\n'
+    source += '[[tool.uv.index]]\nname = "own"\nurl = "ROOT/private"\nexplicit = true'
+    with_uv.write({"pyproject.toml": project("mine", "corp"), "a.py": script("corp", more=source)})
+    assert own(with_uv.ask(project=".", script="a.py")) == ["corp==1.0"]
+
+
+def test_the_lock_of_an_unused_extra_holds_for_the_knob_packages(with_uv):
+    with_uv.publish("alpha", "1.0")
+    more = '[project.optional-dependencies]\nx = ["alpha"]\n[tool.uv]\nconstraint-dependencies = ["b<9"]'
+    with_uv.write({"pyproject.toml": project("mine", more=more)})
+    with_uv.uv("lock")
+    with_uv.publish("alpha", "2.0")
+    assert own(with_uv.ask(project=".", packages=["alpha"])) == ["alpha==1.0"]

@@ -132,6 +132,7 @@ class Build:
             preferred=self.own_index + registries,
             limits=limits | indexes.pips_limits_for_uv(layers, needs.files),
             script_indexes=script_indexes,
+            may_skip_script=not r.setup,  # setup first tries to move the pins
             report=scratch / "report.json" if has_hashes or has_private else None,
         )
         self.warnings: list[str] = []
@@ -278,6 +279,10 @@ class Build:
             try:
                 self.fill(filler)
             except InstallError as e:
+                if not self.installer.may_skip_script and self.installer.blames_script(e):
+                    self.installer.may_skip_script = True
+                    self.installer.create()
+                    continue
                 down = indexes.unreachable_in(str(e), self.installer.preferred)
                 down -= self.installer.skipped
                 # Nothing tells the packages of a file's own index from strangers of the same names.
@@ -321,13 +326,15 @@ class Build:
         has_local = bool(self.locals.copied or self.locals.linked)
         lines = self.needs.plain().packages + self.needs.files
         # With a marker, the same requirements ask for other versions under another Python.
-        may_move = has_local or any(";" in line for line in lines)
-        if self.pins.current and not may_move and not any("://" in line for line in lines):
+        marked = {name_of(line) for line in lines if ";" in line and line[:1].isalnum()}
+        if self.pins.current and not (has_local or marked or any("://" in x for x in lines)):
             install(self.pins.lines)
             return
         # Locks of earlier versions pin packages from paths and URLs too, and such a pin gives way.
         keeping(self.pins.lines, install)
-        changed = ", ".join(moved(self.pins.lines, self.versions(only_from_indexes=True)))
+        pins = moved(self.pins.lines, self.versions(only_from_indexes=True))
+        changed = ", ".join(pins)
+        may_move = has_local or not marked.isdisjoint(map(name_of, pins))
         if changed and self.pins.current and not (self.request.setup and may_move):
             msg = f"{changed} of {self.request.lock} can't be installed with the requirements"
             raise InstallError(msg)

@@ -18,7 +18,7 @@ from .formats import (
     uv_options_near,
     uv_table,
 )
-from .versions import check_python
+from .versions import applies, check_python
 
 # The keys of [tool.uv] that name indexes.
 INDEXES = {"index", "index-url", "extra-index-url", "find-links", "no-index"}
@@ -90,9 +90,12 @@ class Document:
 
     def has_sources(self) -> bool:
         """Tells whether the document has sources, or needs one of its workspace's."""
-        sourced = set(map(name_of, self.uv.get("sources", {})))
-        needed = sourced.intersection(map(name_of, self.requirements()))
-        return "sources" in uv_table(self.table) or bool(needed)
+        return "sources" in uv_table(self.table) or bool(self.sourced())
+
+    def sourced(self) -> set[str]:
+        """Names the document's requirements that have a source."""
+        names = set(map(name_of, self.uv.get("sources", {})))
+        return names.intersection(map(name_of, filter(applies, self.requirements())))
 
     def has_indexes(self) -> bool:
         """Tells whether uv is told of an index that serves packages without a source."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from . import placeholder, uvsync
+from .documents import Document
 from .formats import name_of
 from .installers import Installer
 from .keep import keeping
@@ -51,13 +52,33 @@ class Filler:
             # An upgrade to a given version is the one way to pass a constraint to `uv sync`.
             limits = [limit for limit in limits if name_of(limit) not in d.from_git]
             choices = [f"--upgrade-package={limit} ; {here}" for limit in limits]
+            choices += [f"--no-install-package={name}" for name in self.left_to_others(d)]
             if d.name:
                 choices += [f"--extra={extra}" for extra in self.needs.own_extras()]
             elif self.needs.project:
                 choices.append(f"--no-install-package={self.needs.project.name}")
             uvsync.sync(self.installer, d, self.sdk(), choices, self.scratch)
         if self.needs.packages or self.needs.lines:
-            self.install(without_sdk(self.needs.packages), pins + self.kept())
+            self.install_beside_documents(pins + self.kept())
+
+    def left_to_others(self, d: Document) -> list[str]:
+        """Names the packages for which only another document has a source."""
+        others = (other.sourced() for other in self.needs.documents if other is not d)
+        return sorted(set().union(*others) - d.sourced())
+
+    def install_beside_documents(self, pins: list[str]) -> None:
+        """Installs what the knobs name, in the versions that uv has locked for extras and groups.
+
+        The version of a public package gives way to a requirement that excludes it.
+        """
+        decided = {*map(name_of, pins), *self.overruled}
+        constraints = [c for d in self.needs.documents for c in d.constraints()]
+        locked = [self.with_hashes(c) for c in constraints if name_of(c) not in decided]
+        private = {name for lock in self.locks for name in lock.private}
+        firm = pins + [c for c in locked if name_of(c) in private]
+        packages = without_sdk(self.needs.packages)
+        public = [c for c in locked if name_of(c) not in private]
+        keeping(public, lambda kept: self.install(packages, firm + kept))
 
     def by_lists(self, pins: list[str]) -> None:
         """Installs the project and the script as plain lists of requirements."""

@@ -193,8 +193,10 @@ def word_of(index: Table) -> str:
 def further_indexes(layer: Table) -> list[str]:
     """Gives the remote indexes that options of uv put before the default index."""
     tables = layer["index"] if isinstance(layer.get("index"), list) else []
-    general = (t for t in tables if not t.get("default") and not t.get("explicit"))
-    words = [word_of(t) for t in general if t.get("url") and t.get("format") != "flat"]
+    # A variable can't carry the other options of a table.
+    words = [
+        word_of(t) for t in tables if "url" in t and t.keys() <= {"name", "url", "publish-url"}
+    ]
     return [word for word in words + words_of(layer.get("extra-index-url")) if "://" in word]
 
 
@@ -269,6 +271,7 @@ def pips_limits_for_uv(layers: list[Table], lines: list[str]) -> dict[str, str]:
 def ignored_by_uv(*, has_synced: bool) -> list[str]:
     """Names the options in pip's configuration that decide what is installed, and that uv lacks."""
     names = ["no-binary", "only-binary", "no-deps", "uploaded-prior-to"]
+    names += ["require-hashes", "requirement", "all-releases", "only-final"]
     names += ["constraint", "pre"] if has_synced else []
     pip = pip_options()
     return [name for name in names if pip.get(name, "0").lower() not in ("0", "false", "no", "off")]

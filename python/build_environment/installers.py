@@ -46,6 +46,8 @@ class Installer:
     """The variables that only `uv pip install` gets."""
     script_indexes: list[Table] = field(default_factory=list)
     """The result of `indexes_of_script`. `uv pip` reads no script."""
+    may_skip_script: bool = True
+    """Whether an installation that fails with script_indexes is repeated without them."""
     report: Path | None = None
     """The file to which pip reports its downloads, if their hashes are to be checked."""
     taken: dict[str, uvlock.Files] = field(default_factory=dict)
@@ -95,13 +97,17 @@ class Installer:
             self.install_by_uv(arguments, cwd, self.script_indexes)
         except InstallError as e:
             # Earlier versions of Snakepit didn't read a script's indexes, and their pools go on.
-            if not self.script_indexes or "No solution found" not in str(e):
+            if not self.may_skip_script or not self.blames_script(e):
                 raise
             self.install_by_uv(arguments, cwd, [])
             self.warnings.append(
                 "the pool's other packages don't come from the indexes of its script, since uv "
                 f"finds no versions with those: {programs.reason_of(e)}"
             )
+
+    def blames_script(self, failure: InstallError) -> bool:
+        """Tells whether the indexes of a script can be the cause of a failure."""
+        return bool(self.uv and self.script_indexes) and "No solution found" in str(failure)
 
     def install_by_uv(
         self, arguments: tuple[object, ...], cwd: Path | None, script_indexes: list[Table]
@@ -121,8 +127,9 @@ class Installer:
     def private_indexes(self, layers: list[Table]) -> list[str]:
         """Lists the private indexes of the pool's files and of uv, but for uv's default one."""
         of_files = options_in(self.lines)
-        words = [*of_files.get("extra-index-url", []), of_files.get("index-url", "")]
+        words = [*of_files.get("extra-index-url", [])]
         words += [word for layer in reversed(layers) for word in indexes.further_indexes(layer)]
+        words.append(of_files.get("index-url", ""))
         return [w for w in dict.fromkeys(words) if w and w not in self.skipped and not is_public(w)]
 
     def uv_configuration(self, layers: list[Table]) -> tuple[list[str], Changes]:

@@ -4,12 +4,14 @@ import re
 
 # The second branch takes a password with a slash in it, which a port's number isn't.
 USER = re.compile(r"(?<=://)(?:[^/\s\"']*|[^/\s:\"'\[]+:(?!\d+/)[^\s\"']*?)@")
+# uv cuts a URL at a # in its password, and so no @ follows.
+CUT = re.compile(r"(?<=://)[^/\s:\"'\[@]+:(?!\d*(?:[/?#\s\"'`),:;.]|$))[^\s/@\"'`]+(?![^\s\"'`])")
 QUERY = re.compile(r"(/[^\s?\"']*)\?[^\s\"'`)#]+")
 
 
 def masked(text: str) -> str:
     """Hides the user, the password and the query of each URL in a text."""
-    return QUERY.sub(r"\1?****", USER.sub("****@", text))
+    return QUERY.sub(r"\1?****", CUT.sub("****", USER.sub("****@", text)))
 
 
 def anonymous(text: str) -> str:

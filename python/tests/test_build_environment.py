@@ -851,3 +851,12 @@ def test_the_pip_conf_of_the_interpreters_environment_reaches_pip_and_uv(tmp_pat
         monkeypatch.delenv(name, raising=False)
     assert installers.pip_variables()["PIP_INDEX_URL"] == "file:///private"
     assert "file:///private" in str(indexes.pips_index_for_uv([], set()))
+
+
+def test_a_password_that_uv_has_cut_at_a_hash_is_masked():
+    assert (
+        passwords.masked("at position 0: http://me:secret\nmore")
+        == "at position 0: http://****\nmore"
+    )
+    for url in "http://index.test:8080", "`http://index.test:8080/a`", "http://[::1]:80.":
+        assert passwords.masked(url) == url
