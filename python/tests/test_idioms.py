@@ -260,6 +260,9 @@ def test_wrappers_that_change_the_parameters(load: Load) -> None:
         ("kwargs['db'] = kwargs.get('db') + '!'; return f(**kwargs)", "default!"),
         ("given = {'db': 'filled'}; given.update(kwargs); return f(**given)", "filled"),
         ("record = {}; record.update(kwargs); f(**kwargs); return record.get('db')", "default"),
+        ("db = kwargs.get('db', '?'); kwargs.update(other=1); return db", "default"),
+        ("given = {}; given.update(kwargs); given['db']; return f(**given)", "default"),
+        ("given = {'db': 'filled', **kwargs}; given['db']; return f(**given)", "filled"),
         ("name = 'db'; kwargs.setdefault(name, 'filled'); return f(**kwargs)", "filled"),
         ("n = 'db'; n in kwargs or kwargs.update({n: 'filled'}); return f(**kwargs)", "filled"),
     ],
@@ -563,6 +566,7 @@ def test_wrapper_of_wrapt_fills_arguments(load: Load) -> None:
         ("functools.wraps(inner)(lambda **named: -inner(**named))", -2),
         ("lambda *args, **named: -inner(*args, **named)", -2),
         ("lambda n: 7", 2),
+        ("lambda key: -inner(key)", 2),
         ("'a model'", 2),
     ],
 )
@@ -616,3 +620,16 @@ def test_serializer_of_a_batchs_list_is_reported(load: Load, caplog) -> None:
             return n
     """)
     assert "the serializer of a batch's list doesn't run" in caplog.text
+
+
+def test_validate_call_validates_no_default(load: Load) -> None:
+    tools = load("""
+        from typing import Annotated
+
+        @tool
+        @pydantic.validate_call
+        def f(cents: Annotated[int, pydantic.AfterValidator(lambda n: n * 100)] = 5, q: str = None):
+            return [cents, q]
+    """)
+    assert tools.call("f") == [5, None]
+    assert tools.call("f", cents=2) == [200, None]

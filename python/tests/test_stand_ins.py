@@ -593,7 +593,12 @@ def test_rows_are_maps_under_the_hint_of_a_map():
 def test_labels_of_a_frame_are_dropped_only_where_they_say_nothing():
     frame = pd.DataFrame({"city": ["Rome", "Rome", "Oslo"], "n": [1, 2, 3]})
     counts = frame.groupby("city").agg({"city": "count"})
-    assert "Rome" in str(sent(list[dict], counts))
+    assert sent(list[dict], counts)[1] == {"city_label": "Rome", "city": 2}
+    years = pd.concat([frame], keys=[2020])
+    assert sent(list[dict], years)[0] == {"level_0": 2020, "city": "Rome", "n": 1}
+    numbered = pd.DataFrame([[5, "r", "c"]]).groupby([1, 2]).sum()
+    assert sent(list[dict], numbered) == [{1: "r", 2: "c", 0: 5}]
+    assert sent(list[dict], frame.groupby("n")[["n"]].describe())[0]["n"] == 1
     grouped = frame.groupby("city")[["city", "n"]].apply(lambda rows: rows)
     assert sent(list[dict], grouped) == frame.sort_values("city").to_dict("records")
     frame.index = frame.index.astype("uint8")
@@ -615,6 +620,9 @@ def test_tuple_of_numbers_is_no_row_for_classes_that_take_numbers():
     holder = holder_of(tuple[Id, ...])
     assert sent(holder, holder.model_construct(items=(1, 2))) == {"items": [1, 2]}
     assert sent(list[Parsed], (1, 2)) == sent(list[Parsed], [1, 2])
+    for kind in Parsed, RootModel[UserOut]:
+        with pytest.raises(errors.InvalidResultError, match="values of one"):
+            sent(list[kind], (1, "secret"))
 
 
 def test_each_option_of_a_union_sees_all_items_of_an_iterable():
@@ -637,7 +645,7 @@ def test_typed_dict_that_has_lost_the_type_of_its_base_is_filtered_or_reported(c
         pass
 
     is_filtered = sent(Later, {"data": ROW}) == {"data": ANN}
-    assert is_filtered != ("'data' of Later unfiltered" in caplog.text)
+    assert is_filtered != ("'data' of Later filters no" in caplog.text)
 
 
 def test_large_array_under_the_hint_of_a_list_stays_a_list():

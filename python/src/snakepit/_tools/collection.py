@@ -61,16 +61,27 @@ def follow_setup(toolbox: Toolbox, before: Mapping[str, object]) -> None:
     changed = {
         name for name, value in own.items() if name not in before or before[name] is not value
     }
-    tools = _Tools(toolbox.resources)
     for m in marked.in_class(type(adapter)) if changed else ():
-        if m.attribute not in changed or m.definition.name not in toolbox.tools:
+        name = m.definition.name
+        if m.attribute not in changed or name not in toolbox.tools:
             continue
-        if marked.wraps(own[m.attribute], m):
-            tools.add([m], adapter)
-        else:
+        if not marked.wraps(own[m.attribute], m):
             text = "setup has set %r, and the tool of that name goes on running the method"
             _logger.warning(text, m.attribute)
-    toolbox.tools.update(tools.by_name())
+            continue
+        try:
+            toolbox.tools[name] = _wrapped_anew(m, toolbox)
+        except DefinitionError as e:
+            text = "tool %r runs without what setup has put around it: %s"
+            _logger.error(text, name, e)  # noqa: TRY400  the stack says nothing
+
+
+def _wrapped_anew(m: Marked, toolbox: Toolbox) -> Tool:
+    made = _Tools(toolbox.resources).make(m, toolbox.adapter)
+    before = toolbox.tools[made.name].signature
+    if made.signature.checkers.keys() != before.checkers.keys():
+        raise DefinitionError("that has other parameters than the method")
+    return made
 
 
 def elixir_adapter(source: object) -> type | None:
@@ -123,15 +134,17 @@ def _collect_module(
     tools = _Tools(resources)
     functions = marked.in_module(module)
     tools.add(functions, None)
-    tools.report_lost(marked.lost_in_imports(module, functions), logging.WARNING)
-    if not classes:
+    adapter, kind = None, None
+    served = list(functions)
+    if classes:
+        kind = classes[0]
+        adapter = adapterargs.make(kind, given)
+        served += tools.add_methods(adapter)
+    else:
         adapterargs.refuse(given, module.__name__)
-        tools.report_lost(marked.lost_in_module(module, functions, None))
-        return _toolbox(module.__name__, tools, None)
-    adapter = adapterargs.make(classes[0], given)
-    methods = tools.add_methods(adapter)
-    tools.report_lost(marked.lost_in_module(module, [*functions, *methods], classes[0]))
-    return _toolbox(classes[0].__qualname__, tools, adapter)
+    tools.report_lost(marked.lost_in_module(module, served, kind))
+    tools.report_lost(marked.lost_in_imports(module, served), logging.WARNING)
+    return _toolbox(module.__name__ if kind is None else kind.__qualname__, tools, adapter)
 
 
 def own_adapters(module: ModuleType) -> list[type]:
@@ -218,7 +231,7 @@ class _Tools:
         """Adds a module's functions, or with an adapter its methods."""
         for m in found:
             try:
-                self._made.append((m, self._make(m, adapter)))
+                self._made.append((m, self.make(m, adapter)))
             except DefinitionError as e:
                 if m.is_direct:
                     raise
@@ -226,7 +239,8 @@ class _Tools:
                 level = logging.WARNING if m.value is None else logging.ERROR
                 self._report(m.definition, str(e), level)
 
-    def _make(self, m: Marked, adapter: object | None) -> Tool:
+    def make(self, m: Marked, adapter: object | None) -> Tool:
+        """Makes one tool, or raises DefinitionError."""
         owner = None if adapter is None else type(adapter)
         ahead = _ahead.get((m.definition.name, id(m.value), owner))
         shape, known = (_shape_of(m, owner), None) if ahead is None else ahead[1:]

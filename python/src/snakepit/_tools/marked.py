@@ -151,24 +151,28 @@ def lost_in_module(
         served: the tools that were found.
         kind: its adapter class, whose tools are left to lost_in_class.
     """
+    served = list(served)
     found = {(m.definition.attribute, m.definition.name) for m in served}
     classes = {c.__qualname__ for c in kind.__mro__} if kind else set()
     for (qualname, name), definition in marked_in(vars(module)).items():
         scope = qualname.rpartition(".")[0]
         if scope in classes or (definition.attribute, name) in found:
             continue
+        if any(m.definition.origin is definition.origin for m in served):
+            continue  # it's served under another name
         why = _OF_ANOTHER_CLASS if scope else _REPLACED
         yield definition, f"{qualname}: {_LOCAL if scope.endswith('<locals>') else why}"
 
 
 def lost_in_imports(module: ModuleType, served: Iterable[Marked]) -> Iterator[Lost]:
     """Gives the tools of each module that ``import name`` has bound, if none of them is served."""
-    homes = {getattr(m.definition.origin, "__module__", None) for m in served}
+    definitions = [m.definition for m in served]
+    homes = {getattr(d.origin, "__module__", None) for d in definitions}
     for imported in list(vars(module).values()):
         if type(imported) is not ModuleType or imported.__name__ in homes:
             continue
         for (qualname, _), definition in marked_in(vars(imported)).items():
-            if "." not in qualname:
+            if "." not in qualname and all(d.name != definition.name for d in definitions):
                 line = f"from {imported.__name__} import {qualname}"
                 yield definition, f"it isn't a name of the adapter's module; write `{line}`"
 

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Container, Mapping
 
 _BY_PLACE: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
+_VALIDATE_CALL: Final = "pydantic._internal"
 _VARIADIC: Final = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
 
 
@@ -219,7 +220,9 @@ class _Walk:
 
     def _note_keywords(self, wrapper: Any, inner: dict[str, Parameter]) -> None:
         function = layers.own_function(wrapper)
-        if function is not None:
+        if function is not None and function.__globals__.get("__package__") == _VALIDATE_CALL:
+            self._filled |= inner.keys()  # it would validate a default that it's given
+        elif function is not None:
             use = KeywordUse(function, inner)
             self._filled |= use.filled()
             self._needed |= use.needed()

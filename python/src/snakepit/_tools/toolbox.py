@@ -26,6 +26,7 @@ from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionErr
 from snakepit._tools import calling, reading
 from snakepit._tools.cache import Cache
 from snakepit._tools.hints import bare, has_factory, has_items, unaliased
+from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
 from snakepit._tools.resources import Resources
 from snakepit._tools.tothread import to_thread
@@ -204,6 +205,10 @@ def _tuple_holds(hint: Any) -> TupleHolds:
 def _item_of(hint: Any) -> Any:
     """Gives the hint of the items of a list, or of what else a batch may return."""
     hint = bare(hint)
+    if is_root_model(hint):
+        return _item_of(hint.model_fields["root"].annotation)
+    if isinstance(hint, type) and issubclass(hint, list):
+        hint = next(filter(has_items, getattr(hint, "__orig_bases__", ())), hint)
     return get_args(hint)[0] if has_items(hint) and _tuple_holds(hint) != "columns" else Any
 
 
@@ -214,6 +219,7 @@ def _item(d: Definition, name: str, hint: Any) -> Any:
         hint = unaliased(hint)
     if (get_origin(hint) or hint) not in (list, Sequence) and name != "return":
         msg = f"tool {d.name!r}: in a batch {name!r} is a list, with an item for each call"
+        msg += "; write its hint as list[…], with any Annotated or None inside the brackets"
         raise DefinitionError(msg)
     item = _item_of(hint)
     results = [t for t in get_args(item) if not (isinstance(t, type) and issubclass(t, Exception))]

@@ -41,7 +41,7 @@ class KeywordUse:
         tested = self._keys(self._tests())
         by_name = self._keys(self._calls_of("setdefault")) | self._given_beside()
         by_name |= (tested - self._keys(self._value_reads())) | (tested & self._written())
-        by_name |= self._keys(self._reads_with_fallback()) & self._written()
+        by_name |= self._keys(self._reads_with_fallback()) & self._keys(self._stores_by_key())
         keyed = self._calls_of("setdefault") + (self._tests() if self._written() else [])
         fills_any = self._merges() or not all(self._keys([place]) for place in keyed)
         return by_name | (self._all - self._looked_at() if fills_any else set())
@@ -49,9 +49,19 @@ class KeywordUse:
     def needed(self) -> set[str]:
         """Gives the parameters whose defaults it counts on: it reads and doesn't fill them."""
         following = (step for i in self._uses for step in self._steps[i + 1 : i + 3])
-        if any(step.opname == "BINARY_SUBSCR" or step.argrepr == "[]" for step in following):
+        if any(map(_subscripts, following)):
             return set(self._all)
-        return self._looked_at() - self.filled()
+        return (self._looked_at() - self.filled()) | self._read_after_merge()
+
+    def _read_after_merge(self) -> set[str]:
+        """Gives the keys that it reads from a map and names nowhere else, if it merges maps."""
+        places = range(1, len(self._steps) - 1) if self._merges() else ()
+        reads = {i for i in places if self._is_key_of_a_read(i)}
+        return self._keys(reads) - self._keys(set(places) - reads)
+
+    def _is_key_of_a_read(self, place: int) -> bool:
+        before, after = self._steps[place - 1], self._steps[place + 1]
+        return before.argval in ("get", "pop") or _subscripts(after)
 
     def _loads_keywords(self, step: dis.Instruction) -> bool:
         loaded = step.argval if type(step.argval) is tuple else (step.argval,)
@@ -93,10 +103,14 @@ class KeywordUse:
         if self._is_rebound or self._calls_of("update") or self._followed_by("STORE_SUBSCR"):
             return set(self._all)
         written: set[str] = set()
-        for i in self._uses:
-            if any(step.opname == "STORE_SUBSCR" for step in self._steps[i + 2 : i + 3]):
-                written |= self._keys([i + 1]) or self._all
+        for place in self._stores_by_key():
+            written |= self._keys([place]) or self._all
         return written
+
+    def _stores_by_key(self) -> list[int]:
+        """Gives the places of the keys in ``kwargs[key] = …``."""
+        stores = {i for i, step in enumerate(self._steps) if step.opname == "STORE_SUBSCR"}
+        return [i + 1 for i in self._uses if i + 2 in stores]
 
     def _given_beside(self) -> set[str]:
         """Gives the names that may be x in ``f(x=…, **kwargs)``, which fails if both have it."""
@@ -111,6 +125,10 @@ class KeywordUse:
         by_method = any(self._steps[i - 1].argval == "update" for i in self._uses)
         is_merged = by_operator or by_method or bool(self._followed_by("DICT_UPDATE"))
         return is_merged and (self._is_rebound or not self._followed_by("DICT_MERGE"))
+
+
+def _subscripts(step: dis.Instruction) -> bool:
+    return step.opname == "BINARY_SUBSCR" or step.argrepr == "[]"
 
 
 def _stores(step: dis.Instruction, name: str) -> bool:

@@ -139,6 +139,8 @@ def _take_field(field: Any, found: Declaration) -> Any:
     found.aliases = _aliases(field, found) or found.aliases
     if found.aliases or found.checks_default or not found.required:
         found.plain = False
+    if any(getattr(part, "coerce_numbers_to_str", False) for part in field.metadata):
+        found.ignored.append("coerce_numbers_to_str counts only in a model; write `str | int`")
     # pydantic warns of a default or an alias in a hint that isn't a model's field.
     said = {name: getattr(field, name, None) for name in _ABOUT_THE_TYPE}
     rest = sys.modules["pydantic.fields"].Field(**{n: v for n, v in said.items() if v is not None})

@@ -6,7 +6,6 @@ without fields stays as it is. Each function raises Misfit for a value of anothe
 
 from __future__ import annotations
 
-import contextlib
 import sys
 from collections import UserString
 from collections.abc import ItemsView, Iterator, KeysView, Mapping, Sequence, ValuesView
@@ -14,8 +13,10 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.containers import listed
+from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import got
 from snakepit._tools.results import held, sources
+from snakepit._tools.results.traits import traits_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -40,27 +41,41 @@ def rows_of(value: Any) -> Any:
     kind = type(value)
     library = kind.__module__.partition(".")[0] if kind.__name__ == "DataFrame" else ""
     if library == "pandas" and value.columns.is_unique:
-        levels = [i for i in range(value.index.nlevels) if _says_more(value, i)]
-        with contextlib.suppress(ValueError):  # a column has the labels' name, and other values
-            return (value.reset_index(levels) if levels else value).to_dict("records")
+        labels = _labels_of(value)
+        rows = value.to_dict("records") if len(value.columns) else [{}] * len(value)
+        return [{k: level[i] for k, level in labels.items()} | row for i, row in enumerate(rows)]
     return value.to_dicts() if library == "polars" else value
 
 
-def _says_more(frame: Any, level: int) -> bool:
-    """Reports whether a level of a frame's labels is more than a count, or a column's copy."""
-    labels = frame.index.get_level_values(level)
-    if labels.name is None:
-        return labels.dtype.kind not in "iu"
-    if labels.name not in frame.columns:
-        return True
-    return not labels.equals(sys.modules["pandas"].Index(frame[labels.name]))
+def _labels_of(frame: Any) -> dict[Any, list[Any]]:
+    """Gives each level of a frame's labels that is more than a count or a copy of a column."""
+    names = list(frame.index.names)
+    unnamed = frame.index.set_names([None] * len(names))  # pandas takes an int for a name first
+    found: dict[Any, list[Any]] = {}
+    for i, name in enumerate(names):
+        level = unnamed.get_level_values(i)
+        if name is None and i == len(names) - 1 and level.dtype.kind in "iu":
+            continue
+        key = name if name is not None else f"level_{i}" if len(names) > 1 else "index"
+        has_column = key in list(frame.columns)
+        if has_column and level.equals(sys.modules["pandas"].Index(frame[key])):
+            continue
+        found[f"{key}_label" if has_column or key in found else key] = level.tolist()
+    return found
 
 
-def is_one_record(value: Any, items: Iterable[Any]) -> bool:
-    """Reports whether a value with these items is a single row, in the place of a list of rows."""
+def is_one_record(value: Any, items: Iterable[Any], kinds: Iterable[Any] = ()) -> bool:
+    """Reports whether a value with these items is a single row, in the place of a list of rows.
+
+    kinds are the classes that the list's hint names. Some models are made of a number or a text.
+    """
     if not (type(value) is tuple or is_row(value) or is_series(value)):
         return False
-    return any(sources.has_no_fields(i) and i is not None and not sources.is_gap(i) for i in items)
+    models = list(filter(is_pydantics, kinds))
+    if type(value) is tuple and any(traits_of(kind).has_own_form for kind in models):
+        return False  # it may be a dump
+    plain = (i for i in items if sources.has_no_fields(i) and i is not None)
+    return any(not sources.is_gap(i) and not sources.is_taken(i, models) for i in plain)
 
 
 def items_of(value: Any, expected: str) -> Iterable[Any]:
@@ -78,10 +93,10 @@ def items_of(value: Any, expected: str) -> Iterable[Any]:
     return items
 
 
-def records_of(value: Any, expected: str) -> list[Any]:
+def records_of(value: Any, expected: str, kinds: Iterable[Any]) -> list[Any]:
     """Gives the items of a list of records, and refuses the values of a single row."""
     items = list(items_of(value, expected))
-    if is_one_record(value, items):
+    if is_one_record(value, items, kinds):
         msg = f"Expected `array` of records, got the values of one {type(value).__name__}"
         raise Misfit(msg)
     return items
@@ -94,11 +109,11 @@ def as_items(kind: type, value: Any) -> Any:
     return kind(items_of(value, "array"))
 
 
-def as_records(value: Any) -> Any:
+def as_records(kinds: Iterable[Any], value: Any) -> Any:
     """Gives a list whose hint allows only records and containers as items."""
     if type(value) is list or sources.has_no_fields(value):
         return value
-    return records_of(value, "array")
+    return records_of(value, "array", kinds)
 
 
 def as_iterated(value: Any) -> Any:

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-import logging
 import sys
-from typing import TYPE_CHECKING, Annotated, Any, TypeVar, get_args, get_origin
+from collections.abc import KeysView, ValuesView
+from types import GenericAlias
+from typing import TYPE_CHECKING, Annotated, Any, Union, Unpack, get_args, get_origin
 
 import msgspec
 import typing_extensions
-from typing_extensions import is_typeddict, override
+from typing_extensions import override
 
 from snakepit._tools.hints import MISSING, Definitions, Node, Reader, declared, fields, names
+from snakepit._tools.hints.classes import Impossible
 from snakepit._tools.hints.declarations import is_field
 from snakepit._tools.hints.records import Record
 from snakepit._tools.hints.scalars import Anything
+from snakepit._tools.results import unfiltered
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -96,17 +99,28 @@ class ResultReader(Reader):
         """Reads a hint. A part that can't be read allows anything, so the rest still counts."""
         if hint is getattr(sys.modules.get("pydantic"), "BaseModel", MISSING):
             return Anything()  # it declares nothing, so each model has its own fields
+        unfiltered.report_generic_base(hint)
         try:
-            return super().read(hint)
+            return super().read(_without_stars(hint))
         except Exception:  # noqa: BLE001  the libraries that hints come from have many
-            return self.read(get_args(hint)[0]) if get_origin(hint) is Annotated else Anything()
+            if get_origin(hint) is Annotated:
+                return self.read(get_args(hint)[0])
+            unfiltered.report_unread(hint)
+            return Anything()
 
     @override
     def _other(self, hint: Any, kind: Any) -> Node:
         """Reads ``class Users(list[User])`` as its base, whose items have declared fields."""
         bases = getattr(kind, "__orig_bases__", ())
         generic = [base for base in bases if get_origin(base) in (list, dict)]
-        return self.read(generic[0]) if generic else super()._other(hint, kind)
+        if generic:
+            return self.read(generic[0])
+        if kind in (KeysView, ValuesView):
+            return self.read(GenericAlias(list, get_args(hint) or (Any,)))
+        node = super()._other(hint, kind)
+        if isinstance(node, Impossible):
+            unfiltered.report_unread(hint)
+        return node
 
     @override
     def _record(self, hint: Any) -> Node:
@@ -115,7 +129,7 @@ class ResultReader(Reader):
             hints = self._hints_of(hint) | fields.inherited_keys(hint, self._hints_of)
         except names.ERRORS:
             hints = dict.fromkeys(kind.__annotations__, Any)
-        _report_lost_types(kind, hints)
+        unfiltered.report_lost_types(kind, hints)
         listed = [*fields.listed(kind, hints), *_without_init(kind)]
         if dataclasses.is_dataclass(kind):
             order = [f.name for f in dataclasses.fields(kind)]
@@ -145,19 +159,15 @@ class ResultReader(Reader):
         return fields.field_hints(hint, self._local_names, lambda _: None, lenient=True)
 
 
-def _report_lost_types(kind: Any, hints: dict[str, Any]) -> None:
-    """On Python 3.11, typing.TypedDict forgets the bases of a class whose bases aren't generic."""
-    if not is_typeddict(kind) or "__orig_bases__" in vars(kind):
-        return
-    for name, hint in hints.items():
-        variables = getattr(hint, "__parameters__", None) if get_origin(hint) else None
-        if variables or isinstance(hint, TypeVar):
-            logging.getLogger("snakepit").error(
-                "results have the key %r of %s unfiltered, since Python has dropped the type that "
-                "a base gives it; take TypedDict from typing_extensions",
-                name,
-                kind.__name__,
-            )
+def _without_stars(hint: Any) -> Any:
+    """Reads ``tuple[int, *tuple[User, ...]]`` as a tuple of any length, of all its types."""
+    parts = get_args(hint) if get_origin(hint) is tuple else ()
+    parts = tuple(next(iter(get_args(p)[0])) if get_origin(p) is Unpack else p for p in parts)
+    if not any(getattr(part, "__unpacked__", False) for part in parts):
+        return hint
+    groups = (get_args(p) if getattr(p, "__unpacked__", False) else (p,) for p in parts)
+    items = tuple(item for group in groups for item in group if item is not ...)
+    return GenericAlias(tuple, (Union[items], ...))  # noqa: UP007
 
 
 def _without_init(kind: Any) -> list[tuple[str, str, Any, bool]]:

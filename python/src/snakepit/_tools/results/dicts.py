@@ -105,6 +105,15 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     for name in doubtful | unvalidated:
         _report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
+    if (
+        not doubtful
+        and not invalid
+        and traits.computes_from_sent
+        and traits.fields.keys() <= named.keys()
+    ):
+        named |= fieldcode.outputs_of(
+            made, traits.computed.keys() & named.keys()
+        )  # it may be patched
     sent = {}  # it gets no defaults: model_dump may have been told to leave those fields out
     for name, item in named.items():
         is_done = name in traits.serialized and name not in invalid

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import inspect
 import sys
 from typing import Any, Final
 
@@ -78,11 +77,7 @@ class Dumper:
         schema = with_result_names(core_schema_of(self._hint), aliases=self._aliases)
         dump_model = functools.partial(by_own_class, aliases=self._aliases)
         way = dicts.Way(self._dump_as, aliases=self._aliases)
-        to_python = serializer_of(schema, dump_model, way).to_python
-        options: dict[str, Any] = {"mode": "json", "by_alias": True, "warnings": False}
-        if "fallback" in inspect.signature(to_python).parameters:  # for values of a wrong type
-            options["fallback"] = functools.partial(held.json_value, dump_model=dump_model)
-        return functools.partial(to_python, **options)
+        return serializer_of(schema, dump_model, way)
 
 
 def by_own_class(model: Any, *, aliases: bool) -> Any:

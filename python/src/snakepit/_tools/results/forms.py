@@ -15,7 +15,6 @@ from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import reachable
 from snakepit._tools.results.containers import is_one_record, is_row, is_series, rows_of
-from snakepit._tools.results.traits import is_only_a_record
 from snakepit._values.codes import MAX_LISTED
 
 if TYPE_CHECKING:
@@ -87,11 +86,14 @@ def wants_parts(node: Node) -> bool:
     return bool(options) and all(map(_has_parts, options))
 
 
+def kinds_of(node: Node) -> list[Any]:
+    """Gives the classes that a hint allows."""
+    return [getattr(option, "kind", None) for option in _allowed(node)]
+
+
 def _has_parts(node: Node) -> bool:
-    kind = getattr(node, "kind", None)
-    if is_pydantics(kind):
-        return is_only_a_record(kind)
-    return node.drops_keys or isinstance(node, Map | Sequence | FixedTuple)
+    is_model = is_pydantics(getattr(node, "kind", None))
+    return is_model or node.drops_keys or isinstance(node, Map | Sequence | FixedTuple)
 
 
 def _listed(node: Sequence | FixedTuple, value: Any) -> Any:

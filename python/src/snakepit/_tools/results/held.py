@@ -28,7 +28,7 @@ _PREFIX: Final = f"held-{secrets.token_hex(16)}-"  # no caller can guess it
 _AS_THEY_ARE: Final = frozenset({type(None), bool, int, float})
 _PLAIN_ZONE: Final = re.compile(r"\[[^/]*\]$")  # JSON has the name of a zone only if it has a slash
 _held: Final = contextvars.ContextVar[dict[str, object]]("held")
-_drained: Final = contextvars.ContextVar[dict[Any, list[Any] | Exception]]("drained")
+_drained: Final = contextvars.ContextVar[dict[int, tuple[object, list[Any] | Exception]]]("drained")
 
 FORMS: Final[dict[type, Callable[[Any], Any]]] = {
     dt.datetime: lambda v: _PLAIN_ZONE.sub("", bytes(datetime_ext(v).data).decode()),
@@ -62,12 +62,12 @@ def with_held(dump: Callable[[], Any]) -> Any:
 def items_of(iterator: Iterator[Any]) -> list[Any]:
     """Drains an iterator once, so that each option of a union sees the same items or failure."""
     drained = _drained.get()
-    if iterator not in drained:
+    if id(iterator) not in drained:  # its entry keeps it, so that the id stays its own
         try:
-            drained[iterator] = list(iterator)
+            drained[id(iterator)] = iterator, list(iterator)
         except Exception as e:  # noqa: BLE001  the author's generators raise anything
-            drained[iterator] = e
-    found = drained[iterator]
+            drained[id(iterator)] = iterator, e
+    _, found = drained[id(iterator)]
     if isinstance(found, Exception):
         raise found
     return found

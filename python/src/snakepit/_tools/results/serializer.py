@@ -6,25 +6,33 @@ pydantic does the rest: declared, excluded and computed fields, and the author's
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import datetime as dt
 import functools
+import inspect
+import operator
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.coreschema import (
     Core,
     children,
-    is_pydantics,
-    is_root_model,
     with_children,
 )
-from snakepit._tools.results import containers, dicts, expired, held, masks, sources
-from snakepit._tools.results.traits import is_only_a_record
+from snakepit._tools.results import containers, dicts, expired, held, schemakinds, sources
+from snakepit._tools.results.options import Box, Option, Options
+from snakepit._tools.results.schemakinds import (
+    CLASSES,
+    CONTAINERS,
+    MAPS,
+    SEQUENCES,
+    UNIONS,
+    UNTYPED,
+    WRAPPERS,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable
 
 _CONFIG: Final = {"ser_json_inf_nan": "constants"}  # else a NaN becomes None
 _FORMS: Final[dict[str, type]] = {
@@ -35,21 +43,13 @@ _FORMS: Final[dict[str, type]] = {
     "bytes": bytes,
     "complex": complex,
 }
-_CLASSES: Final = ("model", "dataclass")
-_UNIONS: Final = ("union", "tagged-union")
-# These serialize a value as the schemas inside them do.
-_WRAPPERS: Final = ("function-before", "function-after", "function-wrap", "nullable", *_UNIONS)
-_UNTYPED: Final = ("any", "function-plain", "is-subclass", "callable")
-_SEQUENCES: Final = ("list", "set", "frozenset", "deque", "generator")
-_MAPS: Final = ("dict", "ordered-dict", "frozendict")
-_CONTAINERS: Final = (*_SEQUENCES, *_MAPS, "tuple", "named-tuple")
-_SCALARS: Final = ("str", "int", "float", "bool", "literal", "enum", "decimal", "uuid", *_FORMS)
-_OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "custom-error")
 _ANY: Final[Core] = {"type": "any"}
 
 
-def serializer_of(schema: Core, dump_model: Callable[[Any], Any], way: dicts.Way) -> Any:
-    """Makes a SchemaSerializer for JSON mode, which must run inside held.with_held.
+def serializer_of(
+    schema: Core, dump_model: Callable[[Any], Any], way: dicts.Way
+) -> Callable[[Any], Any]:
+    """Makes a function that serializes in JSON mode, and must run inside held.with_held.
 
     Args:
         schema: the core schema.
@@ -59,9 +59,17 @@ def serializer_of(schema: Core, dump_model: Callable[[Any], Any], way: dicts.Way
     rewritten = _Rewriter(dump_model, way).rewrite(schema)
     make = sys.modules["pydantic_core"].SchemaSerializer
     try:
-        return make(rewritten, _CONFIG, _use_prebuilt=False)  # else each class's own one is reused
+        made = make(rewritten, _CONFIG, _use_prebuilt=False)  # else each class's own one is reused
     except TypeError:  # a version without the parameter, for which _class does the same
-        return make(rewritten, _CONFIG)
+        made = make(rewritten, _CONFIG)
+    options: dict[str, Any] = {"mode": "json", "by_alias": True, "warnings": False}
+    if "fallback" in inspect.signature(made.to_python).parameters:  # for values of a wrong type
+        options["fallback"] = functools.partial(_fallback, dump_model)
+    return functools.partial(made.to_python, **options)
+
+
+def _fallback(dump_model: Callable[[Any], Any], value: Any) -> Any:
+    return held.json_value(value.by_nearest_option() if type(value) is Box else value, dump_model)
 
 
 def _through(function: Callable[[Any], Any], then: Core = _ANY) -> Core:
@@ -78,6 +86,7 @@ def _unexpected() -> Exception:
 class _Rewriter:
     def __init__(self, dump_model: Callable[[Any], Any], way: dicts.Way) -> None:
         self._way = way
+        self._dump_model = dump_model
         self._json_value = functools.partial(held.json_value, dump_model=dump_model)
         self._anything = _through(self._json_value)
         self._definitions: dict[str, Core] = {}
@@ -87,12 +96,12 @@ class _Rewriter:
     def rewrite(self, schema: Core) -> Core:
         """Rewrites a schema. Where it names models, other values are made into one first."""
         options = list(self._options(schema))
-        kinds = [o["cls"] for o in options if o["type"] in _CLASSES]
-        if not kinds or any(o["type"] in _UNTYPED for o in options):
+        kinds = [o["cls"] for o in options if o["type"] in CLASSES]
+        if not kinds or any(o["type"] in UNTYPED for o in options):
             return self._as_given(schema)
-        others = [o for o in options if o["type"] not in (*_CLASSES, "none")]
+        others = [o for o in options if o["type"] not in (*CLASSES, "none")]
         fit = functools.partial(
-            _fitted, kinds, others, tuple(filter(None, self._rivals)), self._stand_in
+            schemakinds.fitted, kinds, others, tuple(filter(None, self._rivals)), self._stand_in
         )
         if any(map(expired.may_expire, kinds)):
             return _through(lambda value: fit(expired.reloaded(value)), self._as_given(schema))
@@ -107,8 +116,8 @@ class _Rewriter:
 
     def _classes_in(self, schema: Core, seen: set[str]) -> Iterator[Any]:
         """Gives the outermost classes with fields inside a schema. A TypedDict counts as None."""
-        if schema["type"] in (*_CLASSES, "typed-dict"):
-            yield schema["cls"] if schema["type"] in _CLASSES else None
+        if schema["type"] in (*CLASSES, "typed-dict"):
+            yield schema["cls"] if schema["type"] in CLASSES else None
         elif schema["type"] != "definition-ref":
             for child in children(schema):
                 yield from self._classes_in(child, seen)
@@ -126,11 +135,11 @@ class _Rewriter:
         """Gives the schemas of which a value must fit one, without wrappers and references."""
         schema = self._list_for_sequence(schema)
         kind = schema["type"]
-        if "serialization" in schema and kind not in _CLASSES:
+        if "serialization" in schema and kind not in CLASSES:
             yield _ANY  # a serializer may take anything
         elif kind == "definition-ref":
             yield from self._options(self._definitions[schema["schema_ref"]])
-        elif kind in _WRAPPERS:
+        elif kind in WRAPPERS:
             for child in children(schema):
                 yield from self._options(child)
         else:
@@ -170,7 +179,7 @@ class _Rewriter:
         kind = schema["type"]
         if kind == "definitions":
             return self._with_definitions(schema)
-        if kind in _UNTYPED:
+        if kind in UNTYPED:
             return self._anything
         if kind in _FORMS:
             return _through(functools.partial(self._form, _FORMS[kind]))
@@ -178,22 +187,46 @@ class _Rewriter:
             return _through(functools.partial(self._instance, schema["cls"]))
         if kind == "call":  # a named tuple in older versions, which is a list in their schema
             return _through(lambda value: self._json_value(tuple(value)))
-        if kind in _CLASSES:
+        if kind in CLASSES:
             return self._class(schema)
-        if kind in _UNIONS:
-            with self._among([*self._rivals, *self._classes_in(schema, set())]):
-                return with_children(schema, self._as_given)
-        if kind in _WRAPPERS:
+        if kind in UNIONS:
+            return self._union(schema)
+        if kind in WRAPPERS:
             return with_children(schema, self._as_given)
         return self._container(schema)
+
+    def _union(self, schema: Core) -> Core:
+        classes = list(self._classes_in(schema, set()))
+        with self._among([*self._rivals, *classes]):
+            made = with_children(schema, self._as_given)
+        if not classes or (schema["type"] == "tagged-union" and None not in classes):
+            return made  # rewrite has made an instance of one of the classes
+        choices = list(self._options_of_union(schema))
+        others = [o for o in choices if not self._has_classes(o)]
+        declaring = [self._alone(o) for o in choices if self._has_classes(o)]
+        options = Options(declaring, functools.partial(schemakinds.is_for_another, others))
+        opened = [_through(operator.attrgetter("value"), choice) for choice in children(made)]
+        return _through(options.boxed, {"type": "union", "choices": opened})
+
+    def _options_of_union(self, schema: Core) -> Iterator[Core]:
+        """Gives the choices that have classes as they are, and the others without wrappers."""
+        for choice in children(schema):
+            yield from [choice] if self._has_classes(choice) else self._options(choice)
+
+    def _alone(self, choice: Core) -> Option:
+        definitions = list(self._definitions.values())
+        bare = {key: part for key, part in choice.items() if key != "ref"}
+        whole = {"type": "definitions", "definitions": definitions, "schema": bare}
+        kinds = tuple(filter(None, self._classes_in(choice, set())))
+        return Option(kinds, functools.partial(serializer_of, whole, self._dump_model, self._way))
 
     def _container(self, schema: Core) -> Core:
         """Rewrites a schema with parts. pydantic wouldn't filter a container of another type."""
         kind = schema["type"]
-        is_filtered = kind in _CONTAINERS and self._has_classes(schema)
+        is_filtered = kind in CONTAINERS and self._has_classes(schema)
         if is_filtered and kind == "generator":
             return _through(containers.as_iterated, self._list_of(schema["items_schema"]))
-        if is_filtered and kind in _SEQUENCES:
+        if is_filtered and kind in SEQUENCES:
             return self._list_of(schema["items_schema"])
         if is_filtered and _is_open_tuple(schema):
             return self._list_of(schema["items_schema"][0])
@@ -203,7 +236,7 @@ class _Rewriter:
             return made if self._rivals else _through(fit, made)  # an object is for another option
         if not is_filtered:
             return made
-        if kind in _MAPS:
+        if kind in MAPS:
             return _through(containers.as_dict, made | {"type": "dict"})
         if kind == "named-tuple":
             return _through(functools.partial(containers.as_named_tuple, schema["cls"]), made)
@@ -211,8 +244,10 @@ class _Rewriter:
 
     def _list_of(self, items: Core) -> Core:
         as_list = {"type": "list", "items_schema": self.rewrite(items)}
-        if all(map(_has_parts, self._options(items))):
-            return _through(containers.as_records, as_list)
+        options = list(self._options(items))
+        if all(o["type"] in (*CLASSES, *CONTAINERS, "typed-dict", "none") for o in options):
+            kinds = [o["cls"] for o in options if o["type"] in CLASSES]
+            return _through(functools.partial(containers.as_records, kinds), as_list)
         return _through(functools.partial(containers.as_items, list), as_list)
 
     def _with_definitions(self, schema: Core) -> Core:
@@ -242,13 +277,6 @@ class _Rewriter:
         return self._json_value(value)
 
 
-def _has_parts(schema: Core) -> bool:
-    """Reports whether a schema is that of a record, a container or None."""
-    if schema["type"] in _CLASSES and is_pydantics(schema["cls"]):
-        return is_only_a_record(schema["cls"])
-    return schema["type"] in (*_CLASSES, *_CONTAINERS, "typed-dict", "none")
-
-
 def _is_open_tuple(schema: Core) -> bool:
     """Reports whether a schema is that of tuple[T, ...]."""
     return schema.get("variadic_item_index") == 0 and len(schema["items_schema"]) == 1
@@ -257,9 +285,9 @@ def _is_open_tuple(schema: Core) -> bool:
 def _with_untyped_parts(schema: Core) -> Core:
     """Says outright that the parts which a schema leaves open may be anything."""
     kind = schema["type"]
-    if kind in _SEQUENCES:
+    if kind in SEQUENCES:
         return {"items_schema": _ANY} | schema
-    if kind in _MAPS:
+    if kind in MAPS:
         return {"keys_schema": _ANY, "values_schema": _ANY} | schema
     if kind == "json":
         return {"schema": _ANY} | schema
@@ -271,42 +299,8 @@ def _with_untyped_parts(schema: Core) -> Core:
 
 
 def _with_extras(schema: Core) -> Core:
-    if schema["type"] in _WRAPPERS:
+    if schema["type"] in WRAPPERS:
         return schema | {"schema": _with_extras(schema["schema"])}
     if schema["type"] != "model-fields":
         return schema
     return {"extras_schema": _ANY} | schema | {"extra_behavior": "allow"}
-
-
-def _fitted(
-    kinds: list[Any],
-    others: list[Core],
-    rivals: tuple[Any, ...],
-    stand_in: Callable[[Any, list[Any]], Any],
-    value: Any,
-) -> Any:
-    """Gives an instance of one of the classes, unless one of the other options is for the value.
-
-    An instance of a rival is for another option of a union further out, as in list[A] | list[B].
-    """
-    if type(value) in kinds or type(value) in rivals or value is None:
-        return value
-    for base in type(value).__mro__:
-        if base in kinds:
-            return masks.masked_instance(value, base)
-    if isinstance(value, (*kinds, *rivals)):
-        return value
-    is_root = any(is_root_model(kind) for kind in kinds)
-    if sources.has_no_fields(value) and (others or not is_root):
-        return value
-    if any(_is_for(option, value) for option in others):
-        return value
-    return stand_in(value, kinds)
-
-
-def _is_for(option: Core, value: Any) -> bool:
-    """Reports whether an option that is no class may be meant for a value that may have fields."""
-    if isinstance(value, Mapping):
-        return option["type"] in (*_MAPS, "typed-dict", *_OPAQUE)
-    is_record = is_pydantics(type(value)) or dataclasses.is_dataclass(value)
-    return (not is_record and option["type"] not in _SCALARS) or option["type"] in _OPAQUE

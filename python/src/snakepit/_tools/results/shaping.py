@@ -21,7 +21,7 @@ from snakepit._tools.results.containers import items_of, records_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
-from snakepit._tools.results.forms import Forms, have_their_forms, takes_gap, wants_parts
+from snakepit._tools.results.forms import Forms, have_their_forms, kinds_of, takes_gap, wants_parts
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -45,8 +45,11 @@ class Plan:
         }
         """The keys of the classes for which a dict with just these keys needs no change."""
         self.lists_of_records = {
-            id(n) for n in _inside(root) if isinstance(n, Sequence) and wants_parts(n.item)
+            id(n): kinds_of(n.item)
+            for n in _inside(root)
+            if isinstance(n, Sequence) and wants_parts(n.item)
         }
+        """The classes of the items, for each list whose hint allows no numbers or texts."""
         self.dumpers = {
             id(n): Dumper(n.hint, aliases=aliases)
             for n in _inside(root)
@@ -197,8 +200,8 @@ class Shaping:
 
     def _items(self, node: Node, value: Any) -> list[Any]:
         assert isinstance(node, Sequence | FixedTuple)  # noqa: S101  no other node has parts
-        has_records = id(node) in self._plan.lists_of_records
-        items = records_of(value, node.name) if has_records else items_of(value, node.name)
+        kinds = self._plan.lists_of_records.get(id(node))
+        items = items_of(value, node.name) if kinds is None else records_of(value, node.name, kinds)
         shaped = []
         for i, item in enumerate(items):
             part = node.part_at(i)

@@ -137,6 +137,15 @@ def first_valid(value: Any, kinds: Collection[Any]) -> Any:
     return None
 
 
+def is_taken(item: Any, kinds: Collection[Any]) -> bool:
+    """Reports whether one of pydantic's classes validates a number or a text."""
+    for kind in kinds:
+        with contextlib.suppress(Exception):  # the author's validators raise anything
+            _validator(kind)(item)
+            return True
+    return False
+
+
 def unchecked(value: Any, kinds: Collection[Any]) -> Any:
     """Puts the fields of a value that no class validates into an instance.
 
@@ -171,14 +180,23 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
         data = source.given
     made = validator(data)
     is_model = hasattr(kind, "model_fields")
-    for name, item in getattr(made, "__dict__", {}).items():
-        # The items of an Iterable would be validated only later, when a union can't choose anew.
-        is_lazy = type(item).__name__ == "ValidatorIterator" and name in source.given
-        if is_lazy and name in traits_of(kind).nested - traits_of(kind).validated:
-            vars(made)[name] = source.given[name]
+    _drain_iterables(made, source, kind)
     if not (made.model_fields_set if is_model else source.given or traits_of(kind).has_code):
         source.refuse_without(_fields(kind), kind)  # it would be all defaults
     return made, source.undeclared
+
+
+def _drain_iterables(made: Any, source: Source, kind: Any) -> None:
+    """Validates the items of each Iterable now, while a union can still choose another option."""
+    for name, item in getattr(made, "__dict__", {}).items():
+        given = source.given.get(name)
+        if type(item).__name__ != "ValidatorIterator" or not isinstance(given, list | tuple):
+            continue
+        if name in traits_of(kind).nested - traits_of(kind).validated:
+            try:
+                vars(made)[name] = list(item)
+            except sys.modules["pydantic"].ValidationError:
+                vars(made)[name] = given
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)

@@ -6,7 +6,7 @@ import functools
 import sys
 from typing import TYPE_CHECKING, Any, Final, get_args, get_type_hints
 
-from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics, is_root_model
+from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics
 from snakepit._tools.hints.models import config_of, core_schema_of
 
 if TYPE_CHECKING:
@@ -31,14 +31,6 @@ def serializers_of(kind: Any, name: str) -> list[Any]:
     found += [d.func for d in decorators.model_serializers.values()]
     found += [part.func for part in _parts_of(kind, name) if type(part).__name__ in _SERIALIZERS]
     return [getattr(function, "__func__", function) for function in found]  # of a classmethod
-
-
-def is_only_a_record(kind: Any) -> bool:
-    """Reports whether a class of pydantic can't be made of a number or a text, or sent as one."""
-    decorators = kind.__pydantic_decorators__
-    if is_root_model(kind) or decorators.model_serializers:
-        return False
-    return all(validator.info.mode == "after" for validator in decorators.model_validators.values())
 
 
 def _is_validated(kind: Any, name: str) -> bool:
@@ -89,6 +81,10 @@ class Traits:
         aliases |= {name: field.info.alias for name, field in computed.items()}
         self.aliases = aliases
         """The alias of each field that is sent, or None."""
+        is_whole = self.fields.keys() <= aliases.keys() and not self.serialized
+        has_private = bool(getattr(kind, "__private_attributes__", None))
+        self.computes_from_sent = is_whole and not has_private and not self.nested
+        """A dump has all from which the computed fields can be made."""
         self.sends_aliases = bool(config_of(kind).get("serialize_by_alias"))
         self.sent = {alias: name for name, alias in aliases.items() if alias}
         """The names of the fields, by the keys that a dump may have."""

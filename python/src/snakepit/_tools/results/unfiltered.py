@@ -1,0 +1,53 @@
+"""Reports a return hint that names classes with fields, in a way by which they filter nothing."""
+
+from __future__ import annotations
+
+import logging
+from typing import Any, Final, TypeVar, get_args, get_origin
+
+from typing_extensions import is_typeddict
+
+from snakepit._tools.hints import fields
+from snakepit._tools.hints.coreschema import is_pydantics
+
+_logger: Final = logging.getLogger("snakepit")
+
+
+def report_unread(hint: Any) -> None:
+    """Reports a hint that allows anything, if there is a class with fields inside it."""
+    if _names_record(hint):
+        _report(f"the return hint {hint!r:.200}", "write it with list, tuple or dict")
+
+
+def report_lost_types(kind: Any, hints: dict[str, Any]) -> None:
+    """On Python 3.11, typing.TypedDict forgets the bases of a class whose bases aren't generic."""
+    if not is_typeddict(kind) or "__orig_bases__" in vars(kind):
+        return
+    for name in (name for name, hint in hints.items() if _is_open(hint)):
+        _report(f"the key {name!r} of {kind.__name__}", "take TypedDict from typing_extensions")
+
+
+def report_generic_base(kind: Any) -> None:
+    """Reports a dataclass of pydantic, which ignores the types that it gives to its base."""
+    if hasattr(kind, "model_fields") or not is_pydantics(kind):
+        return
+    for base in getattr(kind, "__orig_bases__", ()):
+        if get_origin(kind) is None and any(map(_names_record, get_args(base))):
+            _report(f"the base of {kind.__name__}", f"use {base!r:.200} itself, or a BaseModel")
+
+
+def _report(what: str, advice: str) -> None:
+    _logger.error("%s filters no result, so callers get all fields; %s", what, advice)
+
+
+def _names_record(hint: Any) -> bool:
+    parts = hint if type(hint) in (list, tuple) else get_args(hint)
+    kind = get_origin(hint) or hint
+    is_record = isinstance(kind, type) and (is_pydantics(kind) or fields.is_record(kind))
+    return is_record or any(map(_names_record, parts))
+
+
+def _is_open(hint: Any) -> bool:
+    parts = getattr(hint, "__parameters__", [hint]) if get_origin(hint) else [hint]
+    variables = [part for part in parts if isinstance(part, TypeVar)]
+    return any(v.__bound__ is None and not v.__constraints__ for v in variables)
