@@ -467,3 +467,42 @@ def test_the_index_of_a_script_keeps_a_files_mirror_below_a_private_index(with_u
     index = '[[tool.uv.index]]\nurl = "ROOT/torch"'
     with_uv.write({"a.py": script(more=index), "r.txt": "--index-url ROOT/public\ncorp\n"})
     assert own(with_uv.ask(script="a.py", requirements="r.txt")) == ["corp==1.0"]
+
+
+def test_a_file_that_a_constraint_file_includes_is_part_of_the_key(either):
+    either.env["PIP_CONSTRAINT"] = str(either.work / "outer.txt")
+    for version in "1.0", "2.0":
+        either.publish("alpha", version)
+    for version in "1.0", "2.0":
+        either.write({"outer.txt": "-c inner.txt", "inner.txt": f"alpha=={version}"})
+        assert own(either.ask(packages=["alpha"])) == [f"alpha=={version}"]
+
+
+def test_setup_follows_a_remote_list(either, host):
+    either.write({"r.txt": f"-r http://{host}/open/base.txt"})
+    for version in "1.0", "2.0":
+        either.publish("alpha", version)
+        (either.root / "base.txt").write_text(f"alpha=={version}")
+        built = either.ask(requirements="r.txt", setup=True)
+        assert own(built) == [f"alpha=={version}"]
+        assert either.ask(requirements="r.txt")["dir"] == built["dir"]
+    (either.root / "base.txt").unlink()
+    found = either.ask(requirements="r.txt", setup=True)
+    assert (found["dir"], "can't be fetched" in found["warning"]) == (built["dir"], True)
+
+
+@pytest.mark.parametrize("password", ["old", PASSWORD])
+def test_an_extra_index_that_refuses_the_password_of_netrc_is_warned_of(either, host, password):
+    either.publish("corp", "1.0")
+    either.write({"netrc": f"machine 127.0.0.1 login me password {password}"})
+    either.env["NETRC"] = str(either.work / "netrc")
+    only_pip_has(either, index_url="ROOT/public", extra_index_url=f"http://{host}/private")
+    assert ("refused" in either.ask(packages=["corp"]).get("warning", "")) == (password == "old")
+
+
+def test_a_script_with_a_url_doesnt_run_in_its_neighbours_environment(with_uv):
+    with_uv.publish("alpha", "2.0")
+    wheel = with_uv.publish("alpha", "1.0", index="private")
+    with_uv.write({"a.py": script("alpha"), "b.py": script(f"alpha @ {wheel.as_uri()}")})
+    with_uv.python = Path(with_uv.ask(script="a.py", setup=True)["dir"], "bin/python")
+    assert own(with_uv.ask(script="b.py", lock=str(with_uv.work / "b.lock"))) == ["alpha==1.0"]

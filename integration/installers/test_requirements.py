@@ -526,6 +526,9 @@ def test_the_source_of_a_script_holds_for_a_package_that_the_project_lists_too(w
     source += '[[tool.uv.index]]\nname = "own"\nurl = "ROOT/private"\nexplicit = true'
     with_uv.write({"pyproject.toml": project("mine", "corp"), "a.py": script("corp", more=source)})
     assert own(with_uv.ask(project=".", script="a.py")) == ["corp==1.0"]
+    with_uv.publish("alpha", "1.0", "corp>=2")
+    with_uv.write({"pyproject.toml": project("mine", "alpha")})
+    assert "requires `corp>=2`" in with_uv.ask(project=".", script="a.py")["warning"]
 
 
 def test_the_lock_of_an_unused_extra_holds_for_the_knob_packages(with_uv):

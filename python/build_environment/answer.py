@@ -68,6 +68,10 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
         msg = f"{folder} was removed just now: try again"
         raise ValueError(msg)
     note_use(keys, pins, folder)
+    for url in () if built else key.unfetched:
+        warnings.append(
+            f"{url} can't be fetched: if it has changed, run `snakepit setup --upgrade`"
+        )
     if note and note.folder != folder.name and lacks_indexes(r, needs, note):
         warnings.append(
             "this host has other indexes than `snakepit setup` had, so its packages may be others"

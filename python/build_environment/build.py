@@ -323,18 +323,20 @@ class Build:
 
     def with_pins(self, install: Callable[[list[str]], None]) -> None:
         """Installs with the lock's pins, of which only those move that may and must."""
-        has_local = bool(self.locals.copied or self.locals.linked)
+        # The lock's digest doesn't have the content of these.
+        is_open = bool(self.locals.copied or self.locals.linked or indexes.remote_lists(self.needs))
         lines = self.needs.plain().packages + self.needs.files
         # With a marker, the same requirements ask for other versions under another Python.
         marked = {name_of(line) for line in lines if ";" in line and line[:1].isalnum()}
-        if self.pins.current and not (has_local or marked or any("://" in x for x in lines)):
+        if self.pins.current and not (is_open or marked or any("://" in x for x in lines)):
             install(self.pins.lines)
             return
         # Locks of earlier versions pin packages from paths and URLs too, and such a pin gives way.
         keeping(self.pins.lines, install)
         pins = moved(self.pins.lines, self.versions(only_from_indexes=True))
         changed = ", ".join(pins)
-        may_move = has_local or not marked.isdisjoint(map(name_of, pins))
+        unpinned = self.installer.installed().keys() - set(map(name_of, self.pins.lines))
+        may_move = is_open or not marked.isdisjoint({*map(name_of, pins), *unpinned})
         if changed and self.pins.current and not (self.request.setup and may_move):
             msg = f"{changed} of {self.request.lock} can't be installed with the requirements"
             raise InstallError(msg)

@@ -6,12 +6,12 @@ import sys
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from . import placeholder, uvsync
+from . import placeholder, programs, uvsync
 from .documents import Document
 from .formats import name_of
 from .installers import Installer
 from .keep import keeping
-from .request import SDK
+from .request import SDK, InstallError
 from .uvlock import UvLock
 from .variables import leave_out_dev
 from .versions import normal_pin
@@ -60,6 +60,17 @@ class Filler:
             uvsync.sync(self.installer, d, self.sdk(), choices, self.scratch)
         if self.needs.packages or self.needs.lines:
             self.install_beside_documents(pins + self.kept())
+        self.check_fit([name for d in self.needs.documents for name in self.left_to_others(d)])
+
+    def check_fit(self, names: list[str]) -> None:
+        """Warns if one document's source has given a version that another's package excludes."""
+        if len(self.needs.documents) < 2 or not names:
+            return
+        try:
+            programs.run(self.installer.uv, "pip", "check", "--python", self.installer.python)
+        except InstallError as e:
+            lines = str(e).splitlines()
+            self.installer.warnings += [x for x in lines if any(f"`{name}" in x for name in names)]
 
     def left_to_others(self, d: Document) -> list[str]:
         """Names the packages for which only another document has a source."""

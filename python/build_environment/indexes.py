@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from .formats import Table, digest, table_if_any, uv_options_near
+from .formats import Table, digest, lines_of, table_if_any, uv_options_near
 from .local import hash_of, path_of
 from .passwords import anonymous
 from .public import is_public
@@ -27,7 +27,9 @@ DECISIVE = {
     *("exclude-newer-package", "prefer-binary", "config-settings"),
 }
 # The values of these options can be relative paths.
-PATHS = {"find-links", "constraint", "build-constraint", "requirement", "override", "exclude"}
+LIST_FILES = {"constraint", "build-constraint", "requirement", "override", "exclude"}
+PATHS = {"find-links", *LIST_FILES}
+REMOTE_LIST = r"\s*(?:-[rc]|--requirement|--constraint)[ =]*(https?://\S+)"
 NO_INDEX = "no-index"
 # The options that can be repeated, each with uv's variable and the separator of its values.
 LISTS = {"extra-index-url": ("UV_EXTRA_INDEX_URL", " "), "find-links": ("UV_FIND_LINKS", ",")}
@@ -193,10 +195,8 @@ def word_of(index: Table) -> str:
 def further_indexes(layer: Table) -> list[str]:
     """Gives the remote indexes that options of uv put before the default index."""
     tables = layer["index"] if isinstance(layer.get("index"), list) else []
-    # A variable can't carry the other options of a table.
-    words = [
-        word_of(t) for t in tables if "url" in t and t.keys() <= {"name", "url", "publish-url"}
-    ]
+    general = (t for t in tables if not t.get("default") and not t.get("explicit"))
+    words = [word_of(t) for t in general if t.get("url") and t.get("format") != "flat"]
     return [word for word in words + words_of(layer.get("extra-index-url")) if "://" in word]
 
 
@@ -211,7 +211,19 @@ def files_of(name: str, value: object) -> list[tuple[str, str]]:
     """Gives the absolute paths in an option's value, with the hashes of those that are files."""
     words = re.split(r"[\s,]+", value) if name in PATHS and isinstance(value, str) else []
     paths = (path_of(word, Path.cwd()) for word in words if word)
-    return [(str(path), hash_of(path)) for path in paths if path]
+    found = [path for path in paths if path]
+    for path in list(found) if name in LIST_FILES else ():
+        with contextlib.suppress(OSError, ValueError):  # the installer reports it
+            found += sorted({file for _, file in lines_of(path, set())} - {path})
+    return [(str(path), hash_of(path)) for path in found]
+
+
+def remote_lists(needs: Needs) -> list[str]:
+    """Gives the URLs of the lists of requirements that files and options include."""
+    included = (re.match(REMOTE_LIST, os.path.expandvars(line)) for line in needs.files)
+    values = (layer.get(name) for layer in (pip_options(), variables("UV_")) for name in LIST_FILES)
+    words = [word for value in values for word in words_of(value)]
+    return sorted({m[1] for m in included if m} | {w for w in words if re.match("https?://", w)})
 
 
 def has_default(layer: Table) -> bool:

@@ -39,10 +39,12 @@ def unmet(script: Table) -> list[str]:
 
 
 def has_origins(r: Request) -> bool:
-    """Tells whether a script has options for uv, such as sources, indexes or overrides."""
+    """Tells whether a script has URLs, or options for uv such as sources and overrides."""
     table = script_of(Path(r.script))
     d = Document(Path(r.script), table, Path(f"{r.script}.lock"), is_script=True)
-    return bool(table.get("dependencies")) and bool(d.uv or d.has_indexes())
+    wanted = table.get("dependencies", [])
+    has_url = any("@" in p.partition(";")[0] and name_of(p) != SDK for p in wanted)
+    return has_url or bool(wanted and (d.uv or d.has_indexes()))
 
 
 def is_another_pools(r: Request) -> bool:

@@ -5,7 +5,7 @@ import sysconfig
 from pathlib import Path
 
 from .formats import digest
-from .indexes import NO_INDEX, configured, link_folders
+from .indexes import NO_INDEX, configured, link_folders, remote_lists
 from .local import Locals, digest_of_archives, hash_of
 from .lock import Pins
 from .passwords import anonymous
@@ -29,8 +29,23 @@ class Key:
         self.indexes = sorted(set(configured(needs)))
         archives = map(digest_of_archives, self.locals.searched | link_folders(needs))
         self.contents = {*self.locals.contents(), *filter(None, archives)}
+        self.unfetched: list[str] = []
+        """The remote lists that `setup` can't read. A host reads none."""
+        for url in remote_lists(needs) if r.setup else ():
+            self.add_remote(url)
         self.inputs = sorted({*self.indexes, *self.contents, *locks})
         """What a machine can lack after the build: indexes, variables, local files."""
+
+    def add_remote(self, url: str) -> None:
+        """Adds the content of a remote list to the contents."""
+        from http.client import HTTPException  # noqa: PLC0415 - a host's start doesn't need these
+
+        from .remote import fetch  # noqa: PLC0415
+
+        try:
+            self.contents.add(digest(anonymous(url), fetch(url, follows=True)))
+        except (OSError, ValueError, HTTPException):
+            self.unfetched.append(url)
 
     def link(self, pins: Pins) -> Path:
         """Gives the link that all pools with this key and these pins share."""
@@ -56,6 +71,6 @@ class Key:
 
     def accepts(self, note: Note) -> bool:
         """Tells whether a note's environment is right. A host may lack inputs that `setup` had."""
-        if self.request.setup:
+        if self.request.setup and not self.unfetched:
             return self.inputs == note.inputs
         return set(self.inputs) - {NO_INDEX} <= set(note.inputs)

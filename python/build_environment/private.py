@@ -4,13 +4,11 @@ import http.client
 import os
 import re
 import urllib.error
-import urllib.request
-from base64 import b64encode
 from http import HTTPStatus
 from typing import NoReturn
-from urllib.parse import unquote, urlsplit
+from urllib.parse import urlsplit
 
-from . import indexes, programs
+from . import indexes, programs, remote
 from .fill import Filler
 from .formats import Table, name_of
 from .installers import PROBE
@@ -21,7 +19,6 @@ from .public import is_public
 from .request import InstallError
 from .uvlock import UvLock, files_of, index_of
 
-PATIENCE = 10  # seconds for an index to answer
 NOT_FOUND = re.compile(r"(?i)no version of|not found in|no matching distribution|hash")
 
 
@@ -69,10 +66,10 @@ def check_sources(local: Locals, installed: list[str], lines: list[str], why: st
 
 
 def warnings_of_credentials(urls: list[str], installed: list[str]) -> list[str]:
-    """Warns of each index that refuses the password in its URL. pip and uv pass over it quietly."""
+    """Warns of each index that refuses its password. pip and uv pass over it quietly."""
     return [
-        f"the index {anonymous(url)} has refused its credentials, so all packages come from the "
-        "others. Renew them, and run `snakepit setup --upgrade`"
+        f"the index {anonymous(url)} has refused its credentials or got none, so all packages come "
+        "from the others. Renew them, and run `snakepit setup --upgrade`"
         for url in urls
         if refuses_credentials(url, installed)
     ]
@@ -88,30 +85,20 @@ def refuses_credentials(url: str, installed: list[str]) -> bool:
 
 
 def failure_of_page(url: str, name: str) -> int | None:
-    """Gives the status with which an index refuses a package's page to a URL with a password."""
+    """Gives the status with which an index refuses a package's page."""
     try:
-        parts = urlsplit(url)
-        if parts.scheme not in ("http", "https") or parts.password is None:
-            return None
-        pair = f"{unquote(parts.username or '')}:{unquote(parts.password)}"
-        request = urllib.request.Request(f"{anonymous(url)}/{name}/")  # noqa: S310
-        request.add_unredirected_header(
-            "Authorization", f"Basic {b64encode(pair.encode()).decode()}"
+        pip = indexes.pip_options()
+        may_have_others = (
+            urlsplit(url).username or indexes.wants_keyring(pip) or "client-cert" in pip
         )
-        urllib.request.build_opener(NoRedirects).open(request, timeout=PATIENCE).close()
+        if remote.credentials_for(url) or not may_have_others:
+            remote.fetch(f"{url}/{name}/", follows=False)
     except urllib.error.HTTPError as e:
         e.close()
         return e.code
     except (OSError, ValueError, http.client.HTTPException):
         pass  # the installer reports it
     return None
-
-
-class NoRedirects(urllib.request.HTTPRedirectHandler):
-    """An index may send a request for a package that it lacks on to the public index."""
-
-    def redirect_request(self, *_: object, **__: object) -> None:  # type: ignore[explicit-override]
-        """Follows none."""
 
 
 def explain(failure: InstallError, locks: list[UvLock], outages: dict[str, str]) -> None:
