@@ -61,3 +61,8 @@ def test_field_that_a_flush_has_dropped_is_loaded(database):
     hero.name = Hero.name + "a"
     database.flush()
     assert sent(Hero, hero) == {"name": "Anna", "id": 1}
+
+
+def test_row_with_a_name_twice_is_a_marker(database):
+    row = database.connection().exec_driver_sql("select 1 as id, 2 as id").one()
+    assert result(object, row).why == "it has a name more than once"

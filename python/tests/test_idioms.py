@@ -263,6 +263,11 @@ def test_wrappers_that_change_the_parameters(load: Load) -> None:
         ("db = kwargs.get('db', '?'); kwargs.update(other=1); return db", "default"),
         ("given = {}; given.update(kwargs); given['db']; return f(**given)", "default"),
         ("given = {'db': 'filled', **kwargs}; given['db']; return f(**given)", "filled"),
+        ("kwargs.update(db=kwargs.get('db', 'filled')); return f(**kwargs)", "filled"),
+        ("kwargs['db'] = kwargs.get('db') or 'filled'; return f(**kwargs)", "filled"),
+        ("kwargs.get('db') is None and kwargs.update(db='filled'); return f(**kwargs)", "filled"),
+        ("return f(**dict(dict(db='filled'), **kwargs))", "filled"),
+        ("return functools.partial(f, db='filled')(**kwargs)", "filled"),
         ("name = 'db'; kwargs.setdefault(name, 'filled'); return f(**kwargs)", "filled"),
         ("n = 'db'; n in kwargs or kwargs.update({n: 'filled'}); return f(**kwargs)", "filled"),
     ],
@@ -633,3 +638,16 @@ def test_validate_call_validates_no_default(load: Load) -> None:
     """)
     assert tools.call("f") == [5, None]
     assert tools.call("f", cents=2) == [200, None]
+
+
+def test_name_that_an_override_takes_away_is_reported(load: Load, caplog) -> None:
+    load("""
+        class Base(Adapter):
+            @tool(name="text.search")
+            def search(self): pass
+
+        class Tools(Base):
+            @tool(cache=10)
+            def search(self): pass
+    """)
+    assert "'text.search' isn't served: its override is the tool 'search'" in caplog.text

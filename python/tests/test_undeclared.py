@@ -6,7 +6,7 @@ import queue
 import random
 import types
 from collections.abc import Mapping, Sequence, ValuesView
-from typing import Annotated, Generic, NamedTuple, TypeVar
+from typing import Annotated, Generic, Literal, NamedTuple, TypeVar
 
 import pydantic
 import pytest
@@ -62,7 +62,9 @@ def in_map(dice, hint, value, want):
 
 
 def in_union(dice, hint, value, want):
-    other = dice.choice([None, int, str, Other, OtherDict, list[Other], list[float]])
+    other = dice.choice(
+        [None, int, str, Other, OtherDict, list[Other], list[float], dict[str, int]]
+    )
     return dice.choice([hint | other, other | hint]), value, want
 
 
@@ -129,6 +131,7 @@ class UserPage(Page[UserOut]):
 def test_view_and_starred_tuple_are_filtered():
     assert sent(ValuesView[UserOut], {1: STORED}.values()) == [ANN]
     assert sent(tuple[int, *tuple[UserOut, ...]], (1, STORED, STORED)) == [1, ANN, ANN]
+    assert sent(tuple[UserOut, *tuple[UserInDB, ...]], (STORED, STORED)) == [ANN, ROW]
 
 
 @pytest.mark.parametrize("hint", [Users, RootModel[list[UserOut]]])
@@ -149,7 +152,7 @@ def test_hint_that_names_a_model_and_cannot_filter_is_reported(hint, caplog):
     assert "filters no result" in caplog.text
 
 
-def test_patched_dump_gets_its_computed_field_anew():
+def test_stale_computed_field_of_a_patched_dump_is_reported(caplog):
     class Line(BaseModel):
         count: int
 
@@ -157,4 +160,42 @@ def test_patched_dump_gets_its_computed_field_anew():
         def total(self) -> int:
             return 2 * self.count
 
-    assert sent(Line, Line(count=1).model_dump() | {"count": 5}) == {"count": 5, "total": 10}
+    dump = Line(count=1).model_dump()
+    assert (sent(Line, dump), caplog.text) == (dump, "")
+    assert sent(Line, dump | {"count": 5}) == {"count": 5, "total": 2}
+    assert "computes another value" in caplog.text
+
+
+class Public(TypedDict):
+    kind: Literal["public"]
+    name: str
+
+
+class Admin(TypedDict):
+    kind: Literal["admin"]
+    name: str
+    mail: str
+
+
+@pytest.mark.parametrize("tagged", [{}, {"discriminator": "kind"}], ids=str)
+def test_tag_chooses_the_typed_dict_of_a_row(tagged):
+    holder = create_model("Holder", item=(Public | Admin, Field(**tagged)))
+    row = {"kind": "public", "name": "ann", "mail": "secret"}
+    assert sent(holder, holder.model_construct(item=row))["item"].keys() == {"kind", "name"}
+
+
+def test_function_as_discriminator_chooses_the_typed_dict():
+    class Hidden(TypedDict):
+        name: Annotated[str, Field(exclude=True)]
+
+    options = Annotated[UserDict, pydantic.Tag("shown")] | Annotated[Hidden, pydantic.Tag("hidden")]
+    hint = RootModel[Annotated[options, pydantic.Discriminator(lambda _: "hidden")]]
+    assert result(hint, hint({"name": "secret"}), declared=True) == {}
+
+
+@pytest.mark.parametrize(
+    ("other", "value"), [(collections.Counter[str], {"a": 1}), (pydantic.Json, '{"a": 1}')], ids=str
+)
+def test_map_of_another_option_is_no_row(other, value):
+    holder = create_model("Holder", item=(UserOut | other, ...))
+    assert result(holder, holder(item=value), declared=True) == {"item": {"a": 1}}

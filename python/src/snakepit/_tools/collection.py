@@ -225,6 +225,7 @@ class _Tools:
         found = marked.in_class(type(adapter))
         self.add(found, adapter)
         self.report_lost(marked.lost_in_class(type(adapter), found))
+        self.report_lost(marked.renamed_in_class(type(adapter), found), logging.WARNING)
         return found
 
     def add(self, found: Iterable[Marked], adapter: object | None) -> None:

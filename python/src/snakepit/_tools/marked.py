@@ -177,6 +177,15 @@ def lost_in_imports(module: ModuleType, served: Iterable[Marked]) -> Iterator[Lo
                 yield definition, f"it isn't a name of the adapter's module; write `{line}`"
 
 
+def renamed_in_class(kind: type, served: Iterable[Marked]) -> Iterator[Lost]:
+    """Gives the tools of a class's bases whose overrides are tools with other names."""
+    names = {m.attribute: m.definition.name for m in served}
+    for base in kind.__mro__[1:-1]:
+        for m in _among(vars(base)):
+            if m.attribute in names and m.definition.name not in names.values():
+                yield m.definition, f"its override is the tool {names[m.attribute]!r}"
+
+
 def lost_in_class(kind: type, served: Iterable[Marked]) -> Iterator[Lost]:
     """Gives the tools that a class and its bases have defined and don't have."""
     served = list(served)

@@ -6,6 +6,7 @@ Each test looks for a few usual forms. A wrapper in which it finds none is calle
 from __future__ import annotations
 
 import dis
+import gc
 import inspect
 from typing import TYPE_CHECKING, Any, Final
 
@@ -28,6 +29,10 @@ class KeywordUse:
         self._steps = list(dis.get_instructions(function.__code__))
         own = inspect.getargs(function.__code__)
         self._name = own.varkw or "".join(own.args[-1:])  # wrapt passes a dict, as the last one
+        self._keys_of_maps = _keys_of_maps_in(function)
+        self._names = function.__code__.co_names
+        tuples = (c for c in function.__code__.co_consts if type(c) is tuple)
+        self._keywords = {name for names in tuples for name in names}  # as x in f(x=…)
         self._uses = [i for i, step in enumerate(self._steps) if self._loads_keywords(step)]
         self._is_rebound = any(_stores(step, self._name) for step in self._steps)
 
@@ -35,13 +40,17 @@ class KeywordUse:
         """Gives the parameters that it fills where ``**kwargs`` lack them.
 
         The forms are ``kwargs.setdefault(…)``, ``"x" in kwargs`` unless it goes on to read x,
-        ``kwargs["x"] = kwargs.get("x", …)``, ``f(x=…, **kwargs)``, and a map of defaults into
-        which it merges ``**kwargs``, passed on.
+        ``kwargs["x"] = …`` after a get with a fallback or a test, ``f(x=…, **kwargs)``, and
+        defaults that it merges with ``**kwargs`` by an operator, dict, ChainMap or partial.
         """
         tested = self._keys(self._tests())
         by_name = self._keys(self._calls_of("setdefault")) | self._given_beside()
         by_name |= (tested - self._keys(self._value_reads())) | (tested & self._written())
-        by_name |= self._keys(self._reads_with_fallback()) & self._keys(self._stores_by_key())
+        beside = self._keys(set(range(len(self._steps))) - set(self._reads()))
+        beside |= self._keywords
+        by_name |= self._keys(self._reads_with_fallback()) & beside & self._written()
+        if not {"dict", "ChainMap", "partial"}.isdisjoint(self._names):
+            by_name |= (self._keys_of_maps | self._keywords) & self._all
         keyed = self._calls_of("setdefault") + (self._tests() if self._written() else [])
         fills_any = self._merges() or not all(self._keys([place]) for place in keyed)
         return by_name | (self._all - self._looked_at() if fills_any else set())
@@ -54,10 +63,10 @@ class KeywordUse:
         return (self._looked_at() - self.filled()) | self._read_after_merge()
 
     def _read_after_merge(self) -> set[str]:
-        """Gives the keys that it reads from a map and names nowhere else, if it merges maps."""
+        """Gives the keys that it reads from a map and has no default for, if it merges maps."""
         places = range(1, len(self._steps) - 1) if self._merges() else ()
         reads = {i for i in places if self._is_key_of_a_read(i)}
-        return self._keys(reads) - self._keys(set(places) - reads)
+        return self._keys(reads) - self._keys(set(places) - reads) - self._keys_of_maps
 
     def _is_key_of_a_read(self, place: int) -> bool:
         before, after = self._steps[place - 1], self._steps[place + 1]
@@ -83,8 +92,15 @@ class KeywordUse:
         return self._calls_of("get") + self._calls_of("pop")
 
     def _reads_with_fallback(self) -> list[int]:
-        """Gives the places of the keys in ``kwargs.get(key, fallback)``, and the same with pop."""
-        return [i for i in self._value_reads() if "CALL" not in self._steps[i + 1].opname]
+        """Gives the places of the keys in a get or pop that has a fallback, or that is tested."""
+        return [i for i in self._value_reads() if self._has_fallback(i)]
+
+    def _has_fallback(self, key: int) -> bool:
+        following = (step.opname for step in self._steps[key + 1 :])
+        if "CALL" not in next(following):
+            return True
+        use = [name for name in following if "CALL" not in name][:2]
+        return use[1:] == ["IS_OP"] or any(word in use[0] for word in ("JUMP", "COPY", "TO_BOOL"))
 
     def _reads(self) -> list[int]:
         return self._tests() + self._value_reads()
@@ -125,6 +141,13 @@ class KeywordUse:
         by_method = any(self._steps[i - 1].argval == "update" for i in self._uses)
         is_merged = by_operator or by_method or bool(self._followed_by("DICT_UPDATE"))
         return is_merged and (self._is_rebound or not self._followed_by("DICT_MERGE"))
+
+
+def _keys_of_maps_in(function: Any) -> set[Any]:
+    """Gives the keys of the dicts that a function has from its module or its closure."""
+    named = [function.__globals__.get(name) for name in function.__code__.co_names]
+    held = gc.get_referents(*function.__closure__ or ())
+    return {key for value in named + held if type(value) is dict for key in list(value)}
 
 
 def _subscripts(step: dis.Instruction) -> bool:

@@ -200,6 +200,15 @@ def _by_method(name: str) -> Callable[[Any], Any]:
     return convert
 
 
+def _from_row(value: Any) -> Any:
+    """Converts what has _asdict, as a row of SQLAlchemy. A join can give it a name twice."""
+    made = _by_method("_asdict")(value)
+    names = getattr(value, "_fields", None) if type(made) is dict else None
+    if type(names) is tuple and len(set(names)) < len(names):
+        raise Unfaithful("it has a name more than once")
+    return made
+
+
 def _from_subclass(value: Any) -> Any:
     for base, plain in _BASES:
         if isinstance(value, base):
@@ -407,7 +416,7 @@ _CONVERSIONS: Final[tuple[Callable[[Any], Any], ...]] = (
     _from_subclass,
     _from_abstract,
     _by_method("to_dict"),
-    _by_method("_asdict"),
+    _from_row,
     _from_array_method,
     _from_buffer,
     _from_path,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import sys
-from collections.abc import KeysView, ValuesView
+from collections.abc import Awaitable, Coroutine, KeysView, ValuesView
 from types import GenericAlias
 from typing import TYPE_CHECKING, Annotated, Any, Union, Unpack, get_args, get_origin
 
@@ -15,13 +15,14 @@ from typing_extensions import override
 
 from snakepit._tools.hints import MISSING, Definitions, Node, Reader, declared, fields, names
 from snakepit._tools.hints.classes import Impossible
+from snakepit._tools.hints.containers import Sequence
 from snakepit._tools.hints.declarations import is_field
 from snakepit._tools.hints.records import Record
 from snakepit._tools.hints.scalars import Anything
 from snakepit._tools.results import unfiltered
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable
 
     from snakepit._tools.hints.node import Schema
 
@@ -101,7 +102,8 @@ class ResultReader(Reader):
             return Anything()  # it declares nothing, so each model has its own fields
         unfiltered.report_generic_base(hint)
         try:
-            return super().read(_without_stars(hint))
+            has_star = any(map(_is_starred, _parts_of_tuple(hint)))
+            return _Starred(hint, self.read) if has_star else super().read(hint)
         except Exception:  # noqa: BLE001  the libraries that hints come from have many
             if get_origin(hint) is Annotated:
                 return self.read(get_args(hint)[0])
@@ -115,6 +117,8 @@ class ResultReader(Reader):
         generic = [base for base in bases if get_origin(base) in (list, dict)]
         if generic:
             return self.read(generic[0])
+        if kind in (Awaitable, Coroutine) and get_args(hint):
+            return self.read(get_args(hint)[-1])
         if kind in (KeysView, ValuesView):
             return self.read(GenericAlias(list, get_args(hint) or (Any,)))
         node = super()._other(hint, kind)
@@ -159,15 +163,33 @@ class ResultReader(Reader):
         return fields.field_hints(hint, self._local_names, lambda _: None, lenient=True)
 
 
-def _without_stars(hint: Any) -> Any:
-    """Reads ``tuple[int, *tuple[User, ...]]`` as a tuple of any length, of all its types."""
+class _Starred(Sequence):
+    """``tuple[int, *tuple[User, ...]]``. From the star on, each place allows all later types."""
+
+    def __init__(self, hint: Any, read: Callable[[Any], Node]) -> None:
+        parts = _parts_of_tuple(hint)
+        first = next(i for i, part in enumerate(parts) if _is_starred(part))
+        groups = (get_args(part) if _is_starred(part) else (part,) for part in parts[first:])
+        rest = tuple(item for group in groups for item in group if item is not ...)
+        super().__init__(hint, tuple, read(Union[(*parts[:first], *rest)]))
+        self._places = [*map(read, parts[:first]), read(Union[rest])]  # noqa: UP007
+
+    @override
+    def parts(self) -> Iterable[Node]:
+        return (self.item, *self._places)
+
+    @override
+    def part_at(self, key: Any) -> Node:
+        return self._places[min(key, len(self._places) - 1)]  # type: ignore[no-any-return]
+
+
+def _parts_of_tuple(hint: Any) -> list[Any]:
     parts = get_args(hint) if get_origin(hint) is tuple else ()
-    parts = tuple(next(iter(get_args(p)[0])) if get_origin(p) is Unpack else p for p in parts)
-    if not any(getattr(part, "__unpacked__", False) for part in parts):
-        return hint
-    groups = (get_args(p) if getattr(p, "__unpacked__", False) else (p,) for p in parts)
-    items = tuple(item for group in groups for item in group if item is not ...)
-    return GenericAlias(tuple, (Union[items], ...))  # noqa: UP007
+    return [next(iter(get_args(p)[0])) if get_origin(p) is Unpack else p for p in parts]
+
+
+def _is_starred(hint: Any) -> bool:
+    return getattr(hint, "__unpacked__", False)
 
 
 def _without_init(kind: Any) -> list[tuple[str, str, Any, bool]]:

@@ -100,26 +100,54 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     made, invalid = fieldcode.instance_of(named, kind)
     once = _changed_by_code(named, made, traits)
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
-    doubtful = {name for name in twice if _differ(twice[name], once[name])}
+    doubtful = {name for name in twice if differ(twice[name], once[name])}
     unvalidated = invalid & (traits.validated - traits.serialized)
     for name in doubtful | unvalidated:
         _report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
-    if (
-        not doubtful
-        and not invalid
-        and traits.computes_from_sent
-        and traits.fields.keys() <= named.keys()
-    ):
-        named |= fieldcode.outputs_of(
-            made, traits.computed.keys() & named.keys()
-        )  # it may be patched
+    if traits.computes_from_sent and not once and not invalid:
+        _check_computed(named, made, traits)
     sent = {}  # it gets no defaults: model_dump may have been told to leave those fields out
     for name, item in named.items():
         is_done = name in traits.serialized and name not in invalid
         key = _key_of(name, value, kind, traits, way)
         sent[key] = item if is_done else _as_it_is(item, name, traits, way)
     return sent
+
+
+def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
+    """Reports each computed field that doesn't follow from the other keys of a dump."""
+    if not traits.fields.keys() <= dump.keys():
+        return
+    now = fieldcode.outputs_of(made, traits.computed.keys() & dump.keys())
+    odd = {
+        name
+        for name, item in now.items()
+        if type(item) is type(dump[name]) and differ(item, dump[name])
+    }
+    again = fieldcode.outputs_of(fieldcode.instance_of(dump, type(made))[0], odd) if odd else {}
+    for name in again:
+        if not differ(again[name], now[name]):  # else it's an id or a time
+            _report_stale(type(made), name)
+
+
+def _report_stale(kind: Any, name: str) -> None:
+    if refuses_doubt.get():
+        msg = (
+            f"`{name}` isn't what {kind.__name__} computes from the other keys; return an instance"
+        )
+        raise Misfit(msg)
+    _log_stale(kind, name)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _log_stale(kind: Any, name: str) -> None:
+    _logger.error(
+        "a result has a dict in the place of %s, and its %r is sent although the class computes "
+        "another value from the other keys; return an instance",
+        kind.__name__,
+        name,
+    )
 
 
 def _key_of(name: str, dump: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> str:
@@ -137,10 +165,11 @@ def _changed_by_code(value: Mapping[Any, Any], made: Any, traits: Traits) -> dic
     """Gives the new values of the fields that the author's code changes."""
     coded = (traits.validated | traits.serialized) & value.keys()
     once = fieldcode.outputs_of(made, coded) if coded else {}
-    return {name: item for name, item in once.items() if _differ(item, value[name])}
+    return {name: item for name, item in once.items() if differ(item, value[name])}
 
 
-def _differ(one: Any, other: Any) -> bool:
+def differ(one: Any, other: Any) -> bool:
+    """Reports whether two values are known to be different."""
     try:
         return one is not other and bool(one != other) and repr(one) != repr(other)  # as of NaN
     except (ValueError, TypeError):  # arrays
@@ -159,7 +188,7 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
         again = fieldcode.instance_of({**value, **once}, type(made))[0]
         once = {n: item for n, item in once.items() if type(item) is type(value[n]) is float}
     twice = fieldcode.outputs_of(again, once)
-    return {name for name in twice if _differ(twice[name], once[name])}
+    return {name for name in twice if differ(twice[name], once[name])}
 
 
 def _leave_parts_open(value: Mapping[Any, Any], made: Any, traits: Traits) -> None:

@@ -9,10 +9,11 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints.node import got
-from snakepit._tools.results import sources
+from snakepit._tools.results import held, sources
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,7 +24,9 @@ class Option:
     """An option that declares fields at some depth."""
 
     kinds: tuple[type, ...]
-    """Its outermost models and dataclasses."""
+    """The models and dataclasses of which it takes an instance."""
+    literals: dict[str, list[Any]]
+    """The values that its keys with a Literal allow, if it's a TypedDict."""
     make_dump: Callable[[], Callable[[Any], Any]]
     """Makes the function that serializes by this option alone."""
 
@@ -31,6 +34,11 @@ class Option:
     def dump(self) -> Callable[[Any], Any]:
         """The result of make_dump, which few unions ever need."""
         return self.make_dump()
+
+    def allows(self, value: Any) -> bool:
+        """Reports whether no Literal of the option speaks against a value."""
+        found = ((_part_of(value, key), allowed) for key, allowed in self.literals.items())
+        return all(type(part) not in (str, int) or part in allowed for part, allowed in found)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -40,6 +48,11 @@ class Options:
     declaring: list[Option]
     is_for_another: Callable[[Any], bool]
     """Reports whether an option that declares no fields may be meant for a value."""
+    others_lack_text: bool
+    """Those options hold only numbers, so a dict with a text is more likely a row."""
+    by_tag: dict[Any, Option | None] = dataclasses.field(default_factory=dict)
+    discriminator: Any = None
+    """As in pydantic's schema: a function, a key, or paths of keys. None for a plain union."""
 
     def boxed(self, value: Any) -> Box:
         """Gives what pydantic's union gets in the place of a value."""
@@ -55,6 +68,15 @@ class Box:
         self._options = options
         self.value = value
 
+    def tag(self) -> Any:
+        """Gives what the union's discriminator finds in the value, or None."""
+        discriminator = self._options.discriminator
+        if discriminator is None or callable(discriminator):
+            return discriminator and discriminator(self.value)
+        paths = [discriminator] if isinstance(discriminator, str) else discriminator
+        found = (_part_of(self.value, p if isinstance(p, str) else p[0]) for p in paths)
+        return next((tag for tag in found if tag is not None), None)
+
     def by_nearest_option(self) -> Any:
         """Serializes by the option of the value's class, or else by the one that keeps the most.
 
@@ -64,18 +86,43 @@ class Box:
         value, options = self.value, self._options
         if sources.has_no_fields(value):
             return value
-        own = [option for option in options.declaring if isinstance(value, option.kinds)]
-        if not own and options.is_for_another(value):
+        if isinstance(value, Iterator):
+            value = held.items_of(value)
+        own = self._own_option()
+        if own is not None:
+            return own.dump(value)
+        is_for_another = options.is_for_another(value)
+        if is_for_another and not (_has_text(value) and options.others_lack_text):
             return value
         dumps = []
-        for option in own or options.declaring:
+        for option in (o for o in options.declaring if o.allows(value)):
             with contextlib.suppress(Exception):  # pydantic wraps what an option raises
                 dumps.append(option.dump(value))
         # A dict with none of a TypedDict's keys comes out empty.
-        dumps = [dump for dump in dumps if dump != {} or own or value == {}]
+        dumps = [dump for dump in dumps if dump != {} or value == {}]
+        if not dumps and is_for_another:
+            return value
         if not dumps:
             raise got("an option of the union", value)
         return max(dumps, key=_size)
+
+    def _own_option(self) -> Option | None:
+        """Finds the option of the value's tag, or of the nearest of its classes."""
+        with contextlib.suppress(Exception):  # the author's discriminator raises anything
+            return self._options.by_tag[self.tag()]
+        for kind in type(self.value).__mro__:
+            for option in self._options.declaring:
+                if kind in option.kinds:
+                    return option
+        return None
+
+
+def _has_text(value: Any) -> bool:
+    return isinstance(value, Mapping) and any(type(item) is str for item in value.values())
+
+
+def _part_of(value: Any, key: str) -> Any:
+    return value.get(key) if isinstance(value, Mapping) else getattr(value, key, None)
 
 
 def _size(dump: Any) -> int:

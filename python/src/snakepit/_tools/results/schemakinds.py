@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.hints.coreschema import Core, is_pydantics, is_root_model
+from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics, is_root_model
 from snakepit._tools.results import masks, sources
 
 if TYPE_CHECKING:
@@ -22,6 +22,7 @@ MAPS: Final = ("dict", "ordered-dict", "frozendict")
 CONTAINERS: Final = (*SEQUENCES, *MAPS, "tuple", "named-tuple")
 _SCALARS: Final = ("str", "int", "float", "bool", "literal", "enum", "decimal", "uuid")
 _SCALARS_AS_TEXT: Final = ("datetime", "date", "time", "timedelta", "bytes", "complex")
+_TUPLES: Final = ("tuple", "named-tuple", "call")
 _OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "custom-error")
 
 
@@ -51,22 +52,52 @@ def fitted(
     return stand_in(value, kinds)
 
 
+def literals_of(options: list[Core]) -> dict[str, list[Any]]:
+    """Gives the values that the keys with a Literal allow, if the only option is a TypedDict."""
+    if [option["type"] for option in options] != ["typed-dict"]:
+        return {}
+    keys = ((key, field["schema"]) for key, field in options[0]["fields"].items())
+    return {key: schema["expected"] for key, schema in keys if schema["type"] == "literal"}
+
+
 def is_for_another(options: list[Core], value: Any) -> bool:
-    """Does what _is_for does, but a container with records is for an option with classes."""
+    """Reports whether one of the options, which declare no fields, may be meant for a value."""
     if any(option["type"] in UNTYPED for option in options):
         return True
-    if isinstance(value, Iterator):  # it has no encoding
-        return False
-    items = value.values() if isinstance(value, Mapping) else value
-    is_plain = isinstance(value, Mapping | list | tuple)
-    has_records = is_plain and any(is_pydantics(type(item)) for item in items)
-    return not has_records and any(_is_for(o, value) for o in options if o["type"] != "none")
+    return any(
+        _is_for(o, value) and _allows_items(o, value) for o in options if o["type"] != "none"
+    )
+
+
+def lack_text(options: list[Core]) -> bool:
+    """Reports whether no option that may take a mapping takes a text as one of its values."""
+    values = (
+        option.get("values_schema", {"type": "any"}) for option in options if _is_for(option, {})
+    )
+    kinds = {part["type"] for schema in values for part in inside(schema)}
+    return kinds <= {"int", "float", "bool", "none", "nullable", "union", "list"}
+
+
+def _allows_items(option: Core, value: Any) -> bool:
+    """Reports false for records inside a container whose hint allows only numbers or texts."""
+    is_loose = any(part["type"] in (*UNTYPED, *MAPS, *_OPAQUE) for part in list(inside(option))[1:])
+    if is_loose or not children(option) or not isinstance(value, Mapping | list | tuple):
+        return True
+    return not any(map(_has_records, value.values() if isinstance(value, Mapping) else value))
+
+
+def _has_records(value: Any) -> bool:
+    if isinstance(value, list | tuple):
+        return any(map(_has_records, value))
+    return (
+        isinstance(value, Mapping) or is_pydantics(type(value)) or dataclasses.is_dataclass(value)
+    )
 
 
 def _is_for(option: Core, value: Any) -> bool:
     """Reports whether an option that is no class may be meant for a value that may have fields."""
     if isinstance(value, Mapping):
-        return option["type"] in (*MAPS, "typed-dict", *_OPAQUE)
+        return option["type"] not in (*_SCALARS, *_SCALARS_AS_TEXT, *SEQUENCES, *_TUPLES)
     if option["type"] == "typed-dict":
         return True
     if option["type"] in CONTAINERS and not isinstance(value, Iterable):

@@ -6,6 +6,7 @@ pydantic does the rest: declared, excluded and computed fields, and the author's
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import datetime as dt
 import functools
 import inspect
@@ -119,7 +120,7 @@ class _Rewriter:
         if schema["type"] in (*CLASSES, "typed-dict"):
             yield schema["cls"] if schema["type"] in CLASSES else None
         elif schema["type"] != "definition-ref":
-            for child in children(schema):
+            for child in _fields_of_call(schema) if schema["type"] == "call" else children(schema):
                 yield from self._classes_in(child, seen)
         elif schema["schema_ref"] not in seen:
             seen.add(schema["schema_ref"])
@@ -186,7 +187,7 @@ class _Rewriter:
         if kind == "is-instance":
             return _through(functools.partial(self._instance, schema["cls"]))
         if kind == "call":  # a named tuple in older versions, which is a list in their schema
-            return _through(lambda value: self._json_value(tuple(value)))
+            return self._named_tuple(schema)
         if kind in CLASSES:
             return self._class(schema)
         if kind in UNIONS:
@@ -201,24 +202,27 @@ class _Rewriter:
             made = with_children(schema, self._as_given)
         if not classes or (schema["type"] == "tagged-union" and None not in classes):
             return made  # rewrite has made an instance of one of the classes
-        choices = list(self._options_of_union(schema))
-        others = [o for o in choices if not self._has_classes(o)]
-        declaring = [self._alone(o) for o in choices if self._has_classes(o)]
-        options = Options(declaring, functools.partial(schemakinds.is_for_another, others))
-        opened = [_through(operator.attrgetter("value"), choice) for choice in children(made)]
-        return _through(options.boxed, {"type": "union", "choices": opened})
-
-    def _options_of_union(self, schema: Core) -> Iterator[Core]:
-        """Gives the choices that have classes as they are, and the others without wrappers."""
-        for choice in children(schema):
-            yield from [choice] if self._has_classes(choice) else self._options(choice)
+        declaring = filter(self._has_classes, children(schema))
+        alone = {id(choice): self._alone(choice) for choice in declaring}
+        plain = (choice for choice in children(schema) if id(choice) not in alone)
+        others = [option for choice in plain for option in self._options(choice)]
+        is_for_another = functools.partial(schemakinds.is_for_another, others)
+        options = Options([*alone.values()], is_for_another, schemakinds.lack_text(others))
+        opened = with_children(made, functools.partial(_through, operator.attrgetter("value")))
+        if schema["type"] == "union":
+            return _through(options.boxed, opened)
+        by_tag = {tag: alone.get(id(choice)) for tag, choice in schema["choices"].items()}
+        options = dataclasses.replace(options, by_tag=by_tag, discriminator=schema["discriminator"])
+        return _through(options.boxed, opened | {"discriminator": Box.tag})
 
     def _alone(self, choice: Core) -> Option:
         definitions = list(self._definitions.values())
         bare = {key: part for key, part in choice.items() if key != "ref"}
         whole = {"type": "definitions", "definitions": definitions, "schema": bare}
-        kinds = tuple(filter(None, self._classes_in(choice, set())))
-        return Option(kinds, functools.partial(serializer_of, whole, self._dump_model, self._way))
+        options = list(self._options(choice))
+        kinds = tuple(option["cls"] for option in options if option["type"] in CLASSES)
+        make_dump = functools.partial(serializer_of, whole, self._dump_model, self._way)
+        return Option(kinds, schemakinds.literals_of(options), make_dump)
 
     def _container(self, schema: Core) -> Core:
         """Rewrites a schema with parts. pydantic wouldn't filter a container of another type."""
@@ -241,6 +245,11 @@ class _Rewriter:
         if kind == "named-tuple":
             return _through(functools.partial(containers.as_named_tuple, schema["cls"]), made)
         return _through(functools.partial(containers.as_items, tuple), made)
+
+    def _named_tuple(self, call: Core) -> Core:
+        items = [self.rewrite(part) for part in _fields_of_call(call)]
+        fit = functools.partial(containers.as_named_tuple, call["function"])
+        return _through(fit, {"type": "tuple", "items_schema": items})
 
     def _list_of(self, items: Core) -> Core:
         as_list = {"type": "list", "items_schema": self.rewrite(items)}
@@ -275,6 +284,10 @@ class _Rewriter:
         if not isinstance(value, kind):
             raise _unexpected()
         return self._json_value(value)
+
+
+def _fields_of_call(schema: Core) -> list[Core]:
+    return [parameter["schema"] for parameter in schema["arguments_schema"]["arguments_schema"]]
 
 
 def _is_open_tuple(schema: Core) -> bool:

@@ -10,6 +10,7 @@ import inspect
 import math
 import sys
 from collections.abc import Mapping
+from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
@@ -27,7 +28,7 @@ from snakepit._values.exact import EXACT
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
-_WITHOUT_FIELDS: Final = (*EXACT, enum.Enum)
+_WITHOUT_FIELDS: Final = (*EXACT, enum.Enum, PurePath)
 _GAPS: Final = ("NAType", "NaTType")
 _ABSENT: Final = object()
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
 _SERIALIZERS: Final = ("PlainSerializer", "WrapSerializer")
-_VALIDATORS: Final = ("BeforeValidator", "AfterValidator", "PlainValidator", "WrapValidator")
+VALIDATORS: Final = ("BeforeValidator", "AfterValidator", "PlainValidator", "WrapValidator")
 
 
 def fields_of(kind: Any) -> dict[str, Any]:
@@ -40,7 +40,7 @@ def _is_validated(kind: Any, name: str) -> bool:
     if _for_field(decorators.field_validators | decorators.validators, name):
         return True
     parts = _parts_of(kind, name)  # validation is also what makes a secret of a text
-    return any(type(p).__name__ in _VALIDATORS or hasattr(p, "get_secret_value") for p in parts)
+    return any(type(p).__name__ in VALIDATORS or hasattr(p, "get_secret_value") for p in parts)
 
 
 def _holds_classes(kind: Any, name: str) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
 from typing import Any, Final, TypeVar, get_args, get_origin
 
 from typing_extensions import is_typeddict
@@ -31,8 +32,11 @@ def report_generic_base(kind: Any) -> None:
     """Reports a dataclass of pydantic, which ignores the types that it gives to its base."""
     if hasattr(kind, "model_fields") or not is_pydantics(kind):
         return
+    own = getattr(kind, "__dataclass_fields__", {}).values()
+    if get_origin(kind) is not None or not any(_is_open(field.type) for field in own):
+        return
     for base in getattr(kind, "__orig_bases__", ()):
-        if get_origin(kind) is None and any(map(_names_record, get_args(base))):
+        if any(map(_names_record, get_args(base))):
             _report(f"the base of {kind.__name__}", f"use {base!r:.200} itself, or a BaseModel")
 
 
@@ -41,6 +45,8 @@ def _report(what: str, advice: str) -> None:
 
 
 def _names_record(hint: Any) -> bool:
+    if get_origin(hint) in (type, Callable):  # these hold no instance
+        return False
     parts = hint if type(hint) in (list, tuple) else get_args(hint)
     kind = get_origin(hint) or hint
     is_record = isinstance(kind, type) and (is_pydantics(kind) or fields.is_record(kind))
