@@ -538,3 +538,22 @@ def test_the_lock_of_an_unused_extra_holds_for_the_knob_packages(with_uv):
     with_uv.uv("lock")
     with_uv.publish("alpha", "2.0")
     assert own(with_uv.ask(project=".", packages=["alpha"])) == ["alpha==1.0"]
+
+
+def test_the_hash_in_a_file_holds_for_a_package_that_uv_sync_has_installed(with_uv):
+    with_uv.publish("corp", "1.0")
+    private = with_uv.publish("corp", "1.0", index="private")
+    more = '[tool.uv]\nconstraint-dependencies = ["b<9"]'
+    lines = f"corp==1.0 \\\n  --hash=sha256:{sha256(private)}"
+    with_uv.write({"pyproject.toml": project("mine", "corp", more=more), "r.txt": lines})
+    with pytest.raises(BuildError, match=r"(?i)hash"):
+        with_uv.ask(project=".", requirements="r.txt")
+
+
+def test_setup_moves_a_pin_that_a_new_constraint_excludes(either):
+    either.publish("alpha", "1.0")
+    either.publish("alpha", "2.0")
+    assert own(either.ask(packages=["alpha"], setup=True)) == ["alpha==2.0"]
+    either.write({"c.txt": "alpha<2"})
+    either.env["PIP_CONSTRAINT"] = "c.txt"
+    assert own(either.ask(packages=["alpha"], setup=True)) == ["alpha==1.0"]

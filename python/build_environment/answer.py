@@ -7,7 +7,7 @@ from pathlib import Path
 
 from . import store
 from .formats import digest
-from .indexes import private_ones
+from .indexes import private_ones, remote_lists
 from .key import Key
 from .lock import Pins, moved, pins_of, update_lock
 from .passwords import anonymous, masked
@@ -187,6 +187,9 @@ def remember(r: Request, needs: Needs, folder: Path, record: store.Record) -> No
         update_lock(r, needs, record)
     key = Key(r, needs)
     note = store.Note(r.lock, folder.name, key.inputs, digests_of_private(needs))
-    store.write_note(key.note(pins_of(replace(r, setup=False, upgrade=False), needs)), note)
+    as_host = replace(r, setup=False, upgrade=False)
+    store.write_note(key.note(pins_of(as_host, needs)), note)
+    if remote_lists(needs):  # a host's key lacks their content, and a copy of the pool has no note
+        store.publish(folder, Key(as_host, needs).link(pins_of(as_host, needs)))
     if r.upgrade:  # the pool stays upgraded if its lock is deleted
         store.write_note(key.note(Pins([], current=False)), note)

@@ -328,6 +328,7 @@ class Build:
         lines = self.needs.plain().packages + self.needs.files
         # With a marker, the same requirements ask for other versions under another Python.
         marked = {name_of(line) for line in lines if ";" in line and line[:1].isalnum()}
+        marked |= indexes.limited_names(self.needs)  # the digest lacks these too
         if self.pins.current and not (is_open or marked or any("://" in x for x in lines)):
             install(self.pins.lines)
             return

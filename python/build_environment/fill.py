@@ -131,6 +131,7 @@ class Filler:
         files: list[object] = ["-r", self.needs.lines[0][1]] if self.needs.lines else []
         if self.needs.pylock and not files:
             files = ["-r", self.needs.pylock]
+        files += [f"--reinstall-package={name}" for name in self.against_hashes()]
         if self.files_stand_alone():
             self.installer.install(*files)
             self.installer.uninstall(SDK)
@@ -143,8 +144,19 @@ class Filler:
         if urls:
             files += ["-r", self.write("urls.txt", urls)]
         if versions:
-            files += ["-c", self.write("pins.txt", versions)]
+            files += ["-c", self.write("pins.txt", versions + self.installer.own_constraints())]
         self.installer.install(*files, "--", self.sdk(), *(p for p in packages if p not in urls))
+
+    def against_hashes(self) -> list[str]:
+        """Names what `uv sync` has installed from files that the listed hashes exclude."""
+        taken = self.installer.taken if self.installer.uv else {}
+        hashes = {name_of(pin): set(files.values()) for pin, files in taken.items()}
+        names = []
+        for line in "\n".join(self.needs.files).replace("\\\n", " ").splitlines():
+            allowed = set(re.findall(r"--hash[ =]+(\S+)", line))
+            if allowed and allowed.isdisjoint(hashes.get(name_of(line), allowed)):
+                names.append(name_of(line))
+        return names
 
     def files_stand_alone(self) -> bool:
         """Tells whether the installer takes nothing without a hash beside the files."""

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from .formats import Table, digest, lines_of, table_if_any, uv_options_near
+from .formats import Table, digest, lines_of, name_of, table_if_any, uv_options_near
 from .local import hash_of, path_of
 from .passwords import anonymous
 from .public import is_public
@@ -216,6 +216,18 @@ def files_of(name: str, value: object) -> list[tuple[str, str]]:
         with contextlib.suppress(OSError, ValueError):  # the installer reports it
             found += sorted({file for _, file in lines_of(path, set())} - {path})
     return [(str(path), hash_of(path)) for path in found]
+
+
+def limited_names(needs: Needs) -> set[str]:
+    """Names the packages in the constraints and overrides of the installers' configuration."""
+    lines: list[str] = []
+    for layer in pip_options(), *uv_layers_of(needs):
+        for kind in "constraint", "override":
+            lines += layer.get(f"{kind}-dependencies", [])
+            for word in words_of(layer.get(kind)):
+                with contextlib.suppress(OSError, ValueError):  # the installer reports it
+                    lines += [line for line, _ in lines_of(Path(word), set())]
+    return {name_of(str(line)) for line in lines}
 
 
 def remote_lists(needs: Needs) -> list[str]:

@@ -132,6 +132,12 @@ class Installer:
         words.append(of_files.get("index-url", ""))
         return [w for w in dict.fromkeys(words) if w and w not in self.skipped and not is_public(w)]
 
+    def own_constraints(self) -> list[str]:
+        """Gives lines for the constraints in uv's variable, which a flag -c would replace."""
+        told = self.limits.get("UV_CONSTRAINT") or os.environ.get("UV_CONSTRAINT", "")
+        words = told.split() if self.uv else []
+        return [f"-c {word if '://' in word else Path(word).absolute().as_uri()}" for word in words]
+
     def uv_configuration(self, layers: list[Table]) -> tuple[list[str], Changes]:
         """Gives the flags and variables for a uv that has these options of its own."""
         flags, env = indexes.pips_index_for_uv(layers, self.skipped)

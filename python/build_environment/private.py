@@ -1,5 +1,6 @@
 """Fails a build in which a stranger's package can have taken the place of a private one."""
 
+import contextlib
 import http.client
 import os
 import re
@@ -77,6 +78,11 @@ def warnings_of_credentials(urls: list[str], installed: list[str]) -> list[str]:
 
 def refuses_credentials(url: str, installed: list[str]) -> bool:
     """Tells whether an index gives no page. Some answer 403 for each package that they lack."""
+    with contextlib.suppress(ValueError):  # the installer reports a malformed URL
+        pair = remote.credentials_for(url)
+        if not (pair and pair[1]):
+            is_known = not has_unknown_credentials(url)
+            return is_known and failure_of_page(url, PROBE) == HTTPStatus.UNAUTHORIZED
     for name in (PROBE, *installed):
         status = failure_of_page(url, name)
         if status != HTTPStatus.FORBIDDEN:
@@ -84,15 +90,19 @@ def refuses_credentials(url: str, installed: list[str]) -> bool:
     return True
 
 
+def has_unknown_credentials(url: str) -> bool:
+    """Tells whether an installer may have credentials for an index that `remote` hasn't."""
+    pip, own = indexes.pip_options(), urlsplit(anonymous(url)).netloc
+    # Installers reuse the credentials of another URL on the same host.
+    others = (other for other in indexes.locations_in([pip]) if anonymous(other) != other)
+    is_shared = any(urlsplit(anonymous(other)).netloc == own for other in others)
+    return is_shared or indexes.wants_keyring(pip) or "client-cert" in pip
+
+
 def failure_of_page(url: str, name: str) -> int | None:
     """Gives the status with which an index refuses a package's page."""
     try:
-        pip = indexes.pip_options()
-        may_have_others = (
-            urlsplit(url).username or indexes.wants_keyring(pip) or "client-cert" in pip
-        )
-        if remote.credentials_for(url) or not may_have_others:
-            remote.fetch(f"{url}/{name}/", follows=False)
+        remote.fetch(f"{url}/{name}/", follows=False)
     except urllib.error.HTTPError as e:
         e.close()
         return e.code

@@ -37,7 +37,7 @@ def credentials_for(url: str) -> tuple[str, str] | None:
         found = netrc.netrc(os.environ.get("NETRC")).authenticators(parts.hostname or "")
         if found and not parts.username:
             return found[0], found[2]
-    return None
+    return (unquote(parts.username), "") if parts.username else None  # the user can be a token
 
 
 class NoRedirects(urllib.request.HTTPRedirectHandler):

@@ -22,7 +22,6 @@ from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
 from snakepit._tools.results.forms import Forms, have_their_forms, kinds_of, takes_gap, wants_parts
-from snakepit._tools.results.validators import Validators, has_validators
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -37,7 +36,7 @@ class Plan:
     def __init__(self, root: Node, *, aliases: bool) -> None:
         self.aliases = aliases
         self.declaring = {id(n) for n in _inside(root) if any(map(_declares, _inside(n)))}
-        """The nodes, by id, that have declared fields or the author's code at some depth."""
+        """The nodes, by id, that have declared fields or a serializer at some depth."""
         self.forms = Forms(root)
         self.flat = {
             id(n): {f.key for f in n.fields}
@@ -51,7 +50,6 @@ class Plan:
             if isinstance(n, Sequence) and wants_parts(n.item)
         }
         """The classes of the items, for each list whose hint allows no numbers or texts."""
-        self.validators = {id(n): Validators(n) for n in _inside(root) if has_validators(n)}
         self.dumpers = {
             id(n): Dumper(n.hint, aliases=aliases)
             for n in _inside(root)
@@ -65,8 +63,7 @@ class Plan:
 
 
 def _declares(node: Node) -> bool:
-    serializes = isinstance(node, Validated) and node.serializes
-    return isinstance(node, Declared) or serializes or has_validators(node)
+    return isinstance(node, Declared) or (isinstance(node, Validated) and node.serializes)
 
 
 def _inside(root: Node) -> Iterator[Node]:
@@ -105,9 +102,6 @@ class Shaping:
             flat = self._flat(node, value)
             if flat is not None:
                 return flat
-        validators = self._plan.validators.get(id(node))
-        if validators is not None:
-            value = validators.applied(value)
         dumper = self._plan.dumpers.get(id(node))
         if dumper is not None:
             return dumper.dump(value)
