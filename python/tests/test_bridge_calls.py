@@ -433,3 +433,14 @@ def test_tool_whose_mark_is_hidden_is_reported(caplog):
 
     with Harness(Tools):
         assert [record.args for record in caplog.records] == [("overridden",), ("wrapped",)]
+
+
+def test_method_with_lru_cache_is_a_tool():
+    class Tools(BaseAdapter):
+        @tool(description="")
+        @functools.cache  # noqa: B019
+        def double(self, n):
+            return 2 * n
+
+    with Harness(Tools) as tools:
+        assert tools.call("double", n=2) == 4

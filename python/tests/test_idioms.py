@@ -237,6 +237,9 @@ def test_wrappers_that_change_the_parameters(load: Load) -> None:
     assert tools.call("twice") == 2
 
 
+PASSING_ON = "\n" + 16 * " " + "return f(**kwargs)"
+
+
 @pytest.mark.parametrize(
     ("body", "result"),
     [
@@ -263,11 +266,12 @@ def test_wrappers_that_change_the_parameters(load: Load) -> None:
         ("db = kwargs.get('db', '?'); kwargs.update(other=1); return db", "default"),
         ("given = {}; given.update(kwargs); given['db']; return f(**given)", "default"),
         ("given = {'db': 'filled', **kwargs}; given['db']; return f(**given)", "filled"),
-        ("kwargs.update(db=kwargs.get('db', 'filled')); return f(**kwargs)", "filled"),
         ("kwargs['db'] = kwargs.get('db') or 'filled'; return f(**kwargs)", "filled"),
-        ("kwargs.get('db') is None and kwargs.update(db='filled'); return f(**kwargs)", "filled"),
-        ("return f(**dict(dict(db='filled'), **kwargs))", "filled"),
-        ("return functools.partial(f, db='filled')(**kwargs)", "filled"),
+        ("if kwargs.get('db') is None: kwargs['db'] = 'filled'" + PASSING_ON, "filled"),
+        ("if not kwargs.get('db'): kwargs['db'] = 'filled'" + PASSING_ON, "filled"),
+        ("if db := kwargs.get('db'): kwargs['db'] = db + '!'" + PASSING_ON, "default!"),
+        ("kwargs['db'] = (kwargs.get('db') or '') + '!'; return f(**kwargs)", "default!"),
+        ("return dict(db=kwargs.get('db'))['db']", "default"),
         ("name = 'db'; kwargs.setdefault(name, 'filled'); return f(**kwargs)", "filled"),
         ("n = 'db'; n in kwargs or kwargs.update({n: 'filled'}); return f(**kwargs)", "filled"),
     ],
@@ -651,3 +655,76 @@ def test_name_that_an_override_takes_away_is_reported(load: Load, caplog) -> Non
             def search(self): pass
     """)
     assert "'text.search' isn't served: its override is the tool 'search'" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("base", "override"),
+    [
+        ("def f(self) -> User: ...", "async def f(self): return ROW"),
+        ("async def f(self) -> User: ...", "def f(self): return ROW"),
+        ("def f(self) -> Iterator[User]: yield", "async def f(self): yield ROW"),
+        ("async def f(self) -> AsyncIterator[User]: yield", "def f(self): yield ROW"),
+        ("def f(self) -> list[User]: ...", "def f(self): yield ROW"),
+        ("def f(self) -> Iterator[User]: yield ROW", "def f(self): return super().f()"),
+        ("async def f(self) -> AsyncIterator[User]: yield ROW", "def f(self): return super().f()"),
+    ],
+)
+def test_override_of_another_kind_keeps_the_return_hint(base: str, override: str) -> None:
+    names = {}
+    source = f"""
+        from collections.abc import AsyncIterator, Iterator
+        from pydantic import BaseModel
+        from snakepit import Adapter, tool
+
+        ROW = dict(name="ann", password="secret")
+
+        class User(BaseModel):
+            name: str
+
+        class Base(Adapter):
+            @tool
+            {base}
+
+        class Tools(Base):
+            {override}
+    """
+    exec(textwrap.dedent(source), names)  # noqa: S102
+    with Harness(names["Tools"], declared=True) as tools:
+        streams = "yield" in base + override
+        assert (list(tools.stream("f")) if streams else [tools.call("f")]) == [{"name": "ann"}]
+
+
+def test_override_under_a_wrapper_without_wraps_has_its_own_defaults(load: Load) -> None:
+    tools = load("""
+        def logged(f):
+            return lambda *args, **kwargs: f(*args, **kwargs)
+
+        class Base(Adapter):
+            @tool
+            def f(self, dry_run: bool = False):
+                return dry_run
+
+        class Tools(Base):
+            @logged
+            def f(self, dry_run: bool = True):
+                return dry_run
+    """)
+    assert tools.call("f") is True
+
+
+def test_def_that_a_wrapper_with_own_parameters_hides_is_reported(load: Load, caplog) -> None:
+    load("""
+        def checked(f):
+            def wrapper(text):
+                return f(text)
+            return wrapper
+
+        def plain(text: str): ...
+
+        other = tool(name="other")(checked(plain))
+
+        @tool
+        @checked
+        def shout(text: str): ...
+    """)
+    assert [record.args for record in caplog.records] == [("shout",)]

@@ -652,19 +652,6 @@ def test_large_array_under_the_hint_of_a_list_stays_a_list():
     assert sent(list[float], np.zeros(2**20 + 1)) == [0.0] * (2**20 + 1)
 
 
-def test_mask_in_a_return_hint_runs_outside_a_model_too():
-    class Card(TypedDict):
-        number: Masked
-
-    assert sent(list[Masked], ["1234", "*34"]) == ["*34", "*34"]
-    assert sent(Card, {"number": "1234"}) == {"number": "*34"}
-    public = AfterValidator(lambda users: [user for user in users if user.name != "root"])
-    assert sent(Annotated[list[UserOut], public], [UserOut(name="root"), UserInDB(**ROW)]) == [ANN]
-
-
-def test_validator_of_a_return_hint_that_changes_each_time_is_reported(caplog):
-    cents = Annotated[int, AfterValidator(lambda n: n * 100)]
-    assert sent(cents, 200) == 200
-    assert "would change a validated value again" in caplog.text
-    with pytest.raises(errors.InvalidResultError, match="isn't applied"):
-        result(cents, 200, declared=True, check_results=True)
+def test_validator_outside_a_model_is_warned_of_and_changes_no_result(caplog):
+    assert sent(Annotated[bool, BeforeValidator(lambda text: text == "Y")], value=True) is True
+    assert "doesn't run on a result outside a model" in caplog.text

@@ -4,10 +4,18 @@ import dataclasses
 import datetime as dt
 from decimal import Decimal
 from types import SimpleNamespace
-from typing import Any
+from typing import Annotated, Any
 
 import sqlalchemy as sql
-from pydantic import BaseModel, ConfigDict, Field, SecretStr, computed_field, field_validator
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    ConfigDict,
+    Field,
+    SecretStr,
+    computed_field,
+    field_validator,
+)
 from sqlalchemy import orm
 from typing_extensions import TypedDict
 
@@ -137,6 +145,11 @@ def rows() -> list[User]:
 @case(differs(OTHER, [{"name": "ann"}]))
 def row_mappings() -> list[User]:
     return _query(lambda result: result.mappings().all())
+
+
+@case(differs("a validator in the return hint, outside a model", "ann"))
+def validated_text() -> Annotated[str, AfterValidator(str.upper)]:
+    return "ann"
 
 
 @case(differs("an iterator in a list's place", FAILED))

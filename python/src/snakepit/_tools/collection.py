@@ -188,7 +188,7 @@ def _shape_of(m: Marked, owner: type | None) -> Shape:
         msg = f"{m.attribute} is {what} here, not a function"
         raise DefinitionError(msg)
     binds = owner is not None and marked.binds(m.value)
-    origin = m.definition.origin if m.overridden is None else None
+    origin = m.definition.origin if m.overridden is None else marked.def_of_override(m)
     shape = shape_of(name, m.value, owner, origin, bound=int(binds)).unpacked()
     if owner is not None and not binds and next(iter(shape.parameters), "") == "self":
         kind = type(m.value).__name__

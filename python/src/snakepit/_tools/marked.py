@@ -126,6 +126,15 @@ def _override(base: Marked, value: object) -> Marked:
     return Marked(base.attribute, value, replace(definition), overridden=base)
 
 
+def def_of_override(m: Marked) -> object:
+    """Finds the ``def`` of an override inside a wrapper without functools.wraps, or None."""
+    if getattr(layers.layers_of(m.value)[-1], "__name__", None) == m.attribute:
+        return None
+    held = (way[-1] for way in layers.held_by(m.value))
+    named = (f for f in held if inspect.isfunction(f) and f.__name__ == m.attribute)
+    return next((f for f in named if f is not m.definition.origin), None)
+
+
 def _without_copies(found: Iterable[Marked]) -> list[Marked]:
     """Leaves out further names for a tool, as in ``fast = functools.cache(slow)``.
 

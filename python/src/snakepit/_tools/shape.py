@@ -82,8 +82,10 @@ class Shape:
         """Completes the shape of a method by that of the method which it overrides."""
         own = self._passing_on(base) if _named(self.parameters) != self.parameters else self
         inherited = {name: hint for name, hint in base.hints.items() if name in own.parameters}
-        if "return" in base.hints and (own.yields, own.is_async) == (base.yields, base.is_async):
+        if "return" in base.hints:
             inherited["return"] = base.hints["return"]
+        if own is self and own.yields and own.is_async is None:
+            own = replace(own, is_async=False)  # the base's hint may be an AsyncIterator
         written = {n: hint for n, hint in own.hints.items() if n in (*own.parameters, "return")}
         return replace(own, hints=inherited | written, doc=own.doc or base.doc)
 

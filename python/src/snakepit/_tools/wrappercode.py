@@ -6,13 +6,13 @@ Each test looks for a few usual forms. A wrapper in which it finds none is calle
 from __future__ import annotations
 
 import dis
-import gc
 import inspect
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+_BEFORE_A_JUMP: Final = ("PRECALL", "CALL", "COPY", "TO_BOOL")
 _HAVE_RUN: Final = frozenset({"asyncio", "anyio", "trio", "uvloop", "Runner"})
 _RUN_A_LOOP: Final = frozenset({"run_until_complete", "async_to_sync", "AsyncToSync"})
 _ASK_FOR_THE_LOOP: Final = frozenset(
@@ -29,10 +29,6 @@ class KeywordUse:
         self._steps = list(dis.get_instructions(function.__code__))
         own = inspect.getargs(function.__code__)
         self._name = own.varkw or "".join(own.args[-1:])  # wrapt passes a dict, as the last one
-        self._keys_of_maps = _keys_of_maps_in(function)
-        self._names = function.__code__.co_names
-        tuples = (c for c in function.__code__.co_consts if type(c) is tuple)
-        self._keywords = {name for names in tuples for name in names}  # as x in f(x=…)
         self._uses = [i for i, step in enumerate(self._steps) if self._loads_keywords(step)]
         self._is_rebound = any(_stores(step, self._name) for step in self._steps)
 
@@ -41,16 +37,12 @@ class KeywordUse:
 
         The forms are ``kwargs.setdefault(…)``, ``"x" in kwargs`` unless it goes on to read x,
         ``kwargs["x"] = …`` after a get with a fallback or a test, ``f(x=…, **kwargs)``, and
-        defaults that it merges with ``**kwargs`` by an operator, dict, ChainMap or partial.
+        a map of defaults into which it merges ``**kwargs``, passed on.
         """
         tested = self._keys(self._tests())
         by_name = self._keys(self._calls_of("setdefault")) | self._given_beside()
         by_name |= (tested - self._keys(self._value_reads())) | (tested & self._written())
-        beside = self._keys(set(range(len(self._steps))) - set(self._reads()))
-        beside |= self._keywords
-        by_name |= self._keys(self._reads_with_fallback()) & beside & self._written()
-        if not {"dict", "ChainMap", "partial"}.isdisjoint(self._names):
-            by_name |= (self._keys_of_maps | self._keywords) & self._all
+        by_name |= self._only_read_for_absence() & self._keys(self._stores_by_key())
         keyed = self._calls_of("setdefault") + (self._tests() if self._written() else [])
         fills_any = self._merges() or not all(self._keys([place]) for place in keyed)
         return by_name | (self._all - self._looked_at() if fills_any else set())
@@ -63,10 +55,10 @@ class KeywordUse:
         return (self._looked_at() - self.filled()) | self._read_after_merge()
 
     def _read_after_merge(self) -> set[str]:
-        """Gives the keys that it reads from a map and has no default for, if it merges maps."""
+        """Gives the keys that it reads from a map and names nowhere else, if it merges maps."""
         places = range(1, len(self._steps) - 1) if self._merges() else ()
         reads = {i for i in places if self._is_key_of_a_read(i)}
-        return self._keys(reads) - self._keys(set(places) - reads) - self._keys_of_maps
+        return self._keys(reads) - self._keys(set(places) - reads)
 
     def _is_key_of_a_read(self, place: int) -> bool:
         before, after = self._steps[place - 1], self._steps[place + 1]
@@ -91,16 +83,22 @@ class KeywordUse:
     def _value_reads(self) -> list[int]:
         return self._calls_of("get") + self._calls_of("pop")
 
-    def _reads_with_fallback(self) -> list[int]:
-        """Gives the places of the keys in a get or pop that has a fallback, or that is tested."""
-        return [i for i in self._value_reads() if self._has_fallback(i)]
+    def _only_read_for_absence(self) -> set[str]:
+        """Gives the keys whose every get or pop has a fallback, or a branch for a missing value."""
+        reads = set(self._value_reads())
+        careful = set(filter(self._expects_absence, reads))
+        return self._keys(careful) - self._keys(reads - careful)
 
-    def _has_fallback(self, key: int) -> bool:
-        following = (step.opname for step in self._steps[key + 1 :])
-        if "CALL" not in next(following):
-            return True
-        use = [name for name in following if "CALL" not in name][:2]
-        return use[1:] == ["IS_OP"] or any(word in use[0] for word in ("JUMP", "COPY", "TO_BOOL"))
+    def _expects_absence(self, key: int) -> bool:
+        if "CALL" not in self._steps[key + 1].opname:
+            return True  # a second argument follows
+        following = self._steps[key + 1 :]
+        jump = next(step for step in following if step.opname not in _BEFORE_A_JUMP)
+        is_kept = any(step.opname == "COPY" for step in following[: following.index(jump)])
+        if jump.opname == "JUMP_IF_TRUE_OR_POP" or is_kept:
+            # The result of `get(…) or …` must be stored as it is.
+            return any(self._steps[i - 1].offset == jump.argval for i in self._stores_by_key())
+        return jump.opname.startswith("POP_JUMP") and jump.opname.endswith(("NOT_NONE", "IF_TRUE"))
 
     def _reads(self) -> list[int]:
         return self._tests() + self._value_reads()
@@ -141,13 +139,6 @@ class KeywordUse:
         by_method = any(self._steps[i - 1].argval == "update" for i in self._uses)
         is_merged = by_operator or by_method or bool(self._followed_by("DICT_UPDATE"))
         return is_merged and (self._is_rebound or not self._followed_by("DICT_MERGE"))
-
-
-def _keys_of_maps_in(function: Any) -> set[Any]:
-    """Gives the keys of the dicts that a function has from its module or its closure."""
-    named = [function.__globals__.get(name) for name in function.__code__.co_names]
-    held = gc.get_referents(*function.__closure__ or ())
-    return {key for value in named + held if type(value) is dict for key in list(value)}
 
 
 def _subscripts(step: dis.Instruction) -> bool:

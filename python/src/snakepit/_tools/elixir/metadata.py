@@ -47,6 +47,8 @@ def tools_of(kind: type) -> dict[str, tuple[ToolMetadata, inspect.Signature]]:
         function = getattr(member, "__func__", member)
         about = getattr(function, MARK, None)
         if isinstance(about, ToolMetadata):
-            bound = MethodType(member, kind) if inspect.isfunction(member) else getattr(kind, name)
+            is_method = inspect.isfunction(member) or hasattr(member, "cache_info")  # of lru_cache
+            is_method = is_method and not isinstance(member, staticmethod | classmethod)
+            bound = MethodType(member, kind) if is_method else getattr(kind, name)
             found[name] = about, inspect.signature(bound)
     return found

@@ -100,7 +100,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     made, invalid = fieldcode.instance_of(named, kind)
     once = _changed_by_code(named, made, traits)
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
-    doubtful = {name for name in twice if differ(twice[name], once[name])}
+    doubtful = {name for name in twice if _differ(twice[name], once[name])}
     unvalidated = invalid & (traits.validated - traits.serialized)
     for name in doubtful | unvalidated:
         _report(kind, name)
@@ -120,24 +120,14 @@ def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
     if not traits.fields.keys() <= dump.keys():
         return
     now = fieldcode.outputs_of(made, traits.computed.keys() & dump.keys())
-    odd = {
-        name
-        for name, item in now.items()
-        if type(item) is type(dump[name]) and differ(item, dump[name])
-    }
-    again = fieldcode.outputs_of(fieldcode.instance_of(dump, type(made))[0], odd) if odd else {}
+    # A dump in JSON mode has other forms of all but numbers and texts.
+    plain = (n for n, item in now.items() if type(item) is type(dump[n]) in (int, float, str, bool))
+    odd = {name for name in plain if _differ(now[name], dump[name])}
+    kind: Any = type(made)
+    again = fieldcode.outputs_of(fieldcode.instance_of(dump, kind)[0], odd) if odd else {}
     for name in again:
-        if not differ(again[name], now[name]):  # else it's an id or a time
-            _report_stale(type(made), name)
-
-
-def _report_stale(kind: Any, name: str) -> None:
-    if refuses_doubt.get():
-        msg = (
-            f"`{name}` isn't what {kind.__name__} computes from the other keys; return an instance"
-        )
-        raise Misfit(msg)
-    _log_stale(kind, name)
+        if not _differ(again[name], now[name]):  # else it's an id or a time
+            _log_stale(kind, name)
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
@@ -165,11 +155,10 @@ def _changed_by_code(value: Mapping[Any, Any], made: Any, traits: Traits) -> dic
     """Gives the new values of the fields that the author's code changes."""
     coded = (traits.validated | traits.serialized) & value.keys()
     once = fieldcode.outputs_of(made, coded) if coded else {}
-    return {name: item for name, item in once.items() if differ(item, value[name])}
+    return {name: item for name, item in once.items() if _differ(item, value[name])}
 
 
-def differ(one: Any, other: Any) -> bool:
-    """Reports whether two values are known to be different."""
+def _differ(one: Any, other: Any) -> bool:
     try:
         return one is not other and bool(one != other) and repr(one) != repr(other)  # as of NaN
     except (ValueError, TypeError):  # arrays
@@ -188,7 +177,7 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
         again = fieldcode.instance_of({**value, **once}, type(made))[0]
         once = {n: item for n, item in once.items() if type(item) is type(value[n]) is float}
     twice = fieldcode.outputs_of(again, once)
-    return {name for name in twice if differ(twice[name], once[name])}
+    return {name for name in twice if _differ(twice[name], once[name])}
 
 
 def _leave_parts_open(value: Mapping[Any, Any], made: Any, traits: Traits) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import enum
 import functools
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
@@ -37,8 +38,11 @@ class Option:
 
     def allows(self, value: Any) -> bool:
         """Reports whether no Literal of the option speaks against a value."""
-        found = ((_part_of(value, key), allowed) for key, allowed in self.literals.items())
-        return all(type(part) not in (str, int) or part in allowed for part, allowed in found)
+        for key, allowed in self.literals.items():
+            part = _without_enum(_part_of(value, key))
+            if type(part) in (str, int) and part not in map(_without_enum, allowed):
+                return False
+        return True
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -89,17 +93,18 @@ class Box:
         if isinstance(value, Iterator):
             value = held.items_of(value)
         own = self._own_option()
-        if own is not None:
-            return own.dump(value)
+        # Validation may have dropped the key that a function as discriminator reads.
+        if own is not None and (dump := own.dump(value)) != {}:
+            return dump
         is_for_another = options.is_for_another(value)
         if is_for_another and not (_has_text(value) and options.others_lack_text):
             return value
         dumps = []
-        for option in (o for o in options.declaring if o.allows(value)):
+        for option in [o for o in options.declaring if o.allows(value)] or options.declaring:
             with contextlib.suppress(Exception):  # pydantic wraps what an option raises
                 dumps.append(option.dump(value))
         # A dict with none of a TypedDict's keys comes out empty.
-        dumps = [dump for dump in dumps if dump != {} or value == {}]
+        dumps = [dump for dump in dumps if dump != {} or value == {} or own]
         if not dumps and is_for_another:
             return value
         if not dumps:
@@ -115,6 +120,10 @@ class Box:
                 if kind in option.kinds:
                     return option
         return None
+
+
+def _without_enum(value: Any) -> Any:
+    return value.value if isinstance(value, enum.Enum) else value
 
 
 def _has_text(value: Any) -> bool:

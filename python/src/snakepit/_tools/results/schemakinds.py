@@ -22,7 +22,6 @@ MAPS: Final = ("dict", "ordered-dict", "frozendict")
 CONTAINERS: Final = (*SEQUENCES, *MAPS, "tuple", "named-tuple")
 _SCALARS: Final = ("str", "int", "float", "bool", "literal", "enum", "decimal", "uuid")
 _SCALARS_AS_TEXT: Final = ("datetime", "date", "time", "timedelta", "bytes", "complex")
-_TUPLES: Final = ("tuple", "named-tuple", "call")
 _OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "custom-error")
 
 
@@ -97,7 +96,9 @@ def _has_records(value: Any) -> bool:
 def _is_for(option: Core, value: Any) -> bool:
     """Reports whether an option that is no class may be meant for a value that may have fields."""
     if isinstance(value, Mapping):
-        return option["type"] not in (*_SCALARS, *_SCALARS_AS_TEXT, *SEQUENCES, *_TUPLES)
+        if option["type"] == "json":
+            return _is_for(option.get("schema", {"type": "any"}), value)
+        return option["type"] in (*MAPS, "counter", "typed-dict", "any", *_OPAQUE)
     if option["type"] == "typed-dict":
         return True
     if option["type"] in CONTAINERS and not isinstance(value, Iterable):

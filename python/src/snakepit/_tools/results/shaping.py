@@ -16,7 +16,7 @@ from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
-from snakepit._tools.results import sources
+from snakepit._tools.results import sources, unfiltered
 from snakepit._tools.results.containers import items_of, records_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
@@ -34,6 +34,9 @@ class Plan:
     """What shaping needs to know of one return hint."""
 
     def __init__(self, root: Node, *, aliases: bool) -> None:
+        for node in _inside(root):
+            if isinstance(node, Validated):
+                unfiltered.warn_of_validators(node.hint)
         self.aliases = aliases
         self.declaring = {id(n) for n in _inside(root) if any(map(_declares, _inside(n)))}
         """The nodes, by id, that have declared fields or a serializer at some depth."""

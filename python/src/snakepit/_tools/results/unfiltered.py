@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
-from typing import Any, Final, TypeVar, get_args, get_origin
+from typing import Annotated, Any, Final, TypeVar, get_args, get_origin
 
 from typing_extensions import is_typeddict
 
 from snakepit._tools.hints import fields
 from snakepit._tools.hints.coreschema import is_pydantics
+from snakepit._tools.results.traits import VALIDATORS
 
 _logger: Final = logging.getLogger("snakepit")
 
@@ -18,6 +19,15 @@ def report_unread(hint: Any) -> None:
     """Reports a hint that allows anything, if there is a class with fields inside it."""
     if _names_record(hint):
         _report(f"the return hint {hint!r:.200}", "write it with list, tuple or dict")
+
+
+def warn_of_validators(hint: Any) -> None:
+    """Warns of the validators in an Annotated hint, which may be meant to mask a result."""
+    parts = get_args(hint)[1:] if get_origin(hint) is Annotated else ()
+    for part in (part for part in parts if type(part).__name__ in VALIDATORS):
+        name = getattr(part.func, "__qualname__", type(part).__name__)
+        text = "the validator %s doesn't run on a result outside a model; a serializer would"
+        _logger.warning(text, name)
 
 
 def report_lost_types(kind: Any, hints: dict[str, Any]) -> None:
