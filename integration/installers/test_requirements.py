@@ -557,3 +557,36 @@ def test_setup_moves_a_pin_that_a_new_constraint_excludes(either):
     either.write({"c.txt": "alpha<2"})
     either.env["PIP_CONSTRAINT"] = "c.txt"
     assert own(either.ask(packages=["alpha"], setup=True)) == ["alpha==1.0"]
+
+
+def test_a_host_keeps_its_lock_against_a_new_constraint_and_warns(with_uv):
+    with_uv.publish("alpha", "1.0")
+    with_uv.publish("alpha", "2.0")
+    with_uv.ask(packages=["alpha"], setup=True)
+    with_uv.write({"c.txt": "alpha<2"})
+    with_uv.env["PIP_CONSTRAINT"] = "c.txt"
+    built = with_uv.ask(packages=["alpha"])
+    assert (own(built), "exclude alpha==2.0" in built["warning"]) == (["alpha==2.0"], True)
+
+
+def test_pools_with_other_extras_of_a_project_share_no_environment(with_uv):
+    with_uv.publish("corp", "1.0")
+    with_uv.publish("corp", "1.0", index="private")
+    more = """[project.optional-dependencies]
+cpu = ["corp"]
+gpu = ["corp"]
+[tool.uv]
+conflicts = [[{extra = "cpu"}, {extra = "gpu"}]]
+sources.corp = [{index = "own", extra = "gpu"}]
+index = [{name = "own", url = "ROOT/private", explicit = true}]"""
+    with_uv.write({"pyproject.toml": project("mine", more=more)})
+    for extra, index in ("cpu", "public"), ("gpu", "private"):
+        assert with_uv.word(with_uv.ask(project=".", packages=[f"mine[{extra}]"]), "corp") == index
+
+
+def test_uv_is_fetched_for_a_constraint_in_its_configuration(bare):
+    publish_uv(bare)
+    bare.publish("alpha", "1.0")
+    bare.publish("alpha", "2.0")
+    bare.write({"uv.toml": 'constraint-dependencies = ["alpha<2"]'})
+    assert own(bare.ask(packages=["alpha"])) == ["alpha==1.0"]

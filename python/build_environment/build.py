@@ -186,6 +186,9 @@ class Build:
         parts = self.needs.beyond_pip() + [lock.beyond_pip() for lock in self.locks]
         urls = indexes.only_uv_has(self.options_folder, self.installer.lines)
         parts += [f"the index {hosts_only(url + '/')} of uv's configuration" for url in urls]
+        names = indexes.choices_of_uv(self.options_folder)
+        names = [name for name in names if all(name not in d.uv for d in self.needs.documents)]
+        parts += [f"the option {name} of uv's configuration" for name in names]
         return [part for part in parts if part]
 
     def local_sources(self) -> list[str]:
@@ -328,7 +331,7 @@ class Build:
         lines = self.needs.plain().packages + self.needs.files
         # With a marker, the same requirements ask for other versions under another Python.
         marked = {name_of(line) for line in lines if ";" in line and line[:1].isalnum()}
-        marked |= indexes.limited_names(self.needs)  # the digest lacks these too
+        marked |= self.names_against_limits()
         if self.pins.current and not (is_open or marked or any("://" in x for x in lines)):
             install(self.pins.lines)
             return
@@ -336,13 +339,24 @@ class Build:
         keeping(self.pins.lines, install)
         pins = moved(self.pins.lines, self.versions(only_from_indexes=True))
         changed = ", ".join(pins)
-        unpinned = self.installer.installed().keys() - set(map(name_of, self.pins.lines))
+        unpinned = self.installer.installed().keys() - {*map(name_of, self.pins.lines), *TOOLS}
         may_move = is_open or not marked.isdisjoint({*map(name_of, pins), *unpinned})
         if changed and self.pins.current and not (self.request.setup and may_move):
             msg = f"{changed} of {self.request.lock} can't be installed with the requirements"
             raise InstallError(msg)
         if changed:
             programs.say(f"  These pins no longer fit, and have moved: {changed}")
+
+    def names_against_limits(self) -> set[str]:
+        """Names the pins that the machine's constraints exclude. On a host, a current lock wins."""
+        pins = indexes.excluded(self.pins.lines, self.needs)
+        if pins and self.pins.current and not self.request.setup:
+            self.installer.has_own_constraints = False
+            self.warnings.append(
+                f"the installer's constraints exclude {', '.join(pins)} of {self.request.lock}: "
+                "run `snakepit setup`"
+            )
+        return set(map(name_of, pins))
 
     def versions(self, *, only_from_indexes: bool) -> list[str]:
         """Lists the installed packages as name==version."""

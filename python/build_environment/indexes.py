@@ -15,6 +15,7 @@ from .passwords import anonymous
 from .public import is_public
 from .store import SITE
 from .variables import counts, is_on
+from .versions import applies, fits
 from .wanted import Needs
 
 # The options in files of pip and uv that decide what is installed. `counts` judges variables.
@@ -25,6 +26,11 @@ DECISIVE = {
     *("no-binary", "only-binary", "no-deps", "no-sources", "no-dev", "no-editable", "no-index"),
     *("no-sources-package", "no-binary-package", "no-build", "no-build-package", "fork-strategy"),
     *("exclude-newer-package", "prefer-binary", "config-settings"),
+}
+# The options of uv that choose versions. pip reads none of them.
+CHOOSING = {
+    *("constraint", "override", "exclude", "constraint-dependencies", "override-dependencies"),
+    *("prerelease", "resolution", "exclude-newer", "exclude-newer-package", "torch-backend"),
 }
 # The values of these options can be relative paths.
 LIST_FILES = {"constraint", "build-constraint", "requirement", "override", "exclude"}
@@ -207,6 +213,12 @@ def only_uv_has(folder: Path, lines: list[str]) -> list[str]:
     return sorted(url for url in urls if url not in named and not is_public(url))
 
 
+def choices_of_uv(folder: Path) -> list[str]:
+    """Names the options that choose versions in uv's configuration for a folder."""
+    layers = with_pip_tables(uv_layers(folder))
+    return sorted({name for layer in layers for name in CHOOSING if layer.get(name)})
+
+
 def files_of(name: str, value: object) -> list[tuple[str, str]]:
     """Gives the absolute paths in an option's value, with the hashes of those that are files."""
     words = re.split(r"[\s,]+", value) if name in PATHS and isinstance(value, str) else []
@@ -218,8 +230,8 @@ def files_of(name: str, value: object) -> list[tuple[str, str]]:
     return [(str(path), hash_of(path)) for path in found]
 
 
-def limited_names(needs: Needs) -> set[str]:
-    """Names the packages in the constraints and overrides of the installers' configuration."""
+def excluded(pins: list[str], needs: Needs) -> list[str]:
+    """Gives the pins that a constraint or an override of the installers' configuration excludes."""
     lines: list[str] = []
     for layer in pip_options(), *uv_layers_of(needs):
         for kind in "constraint", "override":
@@ -227,7 +239,14 @@ def limited_names(needs: Needs) -> set[str]:
             for word in words_of(layer.get(kind)):
                 with contextlib.suppress(OSError, ValueError):  # the installer reports it
                     lines += [line for line, _ in lines_of(Path(word), set())]
-    return {name_of(str(line)) for line in lines}
+    limits = [(name_of(line), line) for line in filter(applies, map(str, lines))]
+    return [
+        pin
+        for pin in pins
+        if any(
+            name == name_of(pin) and not fits(pin.partition("==")[2], line) for name, line in limits
+        )
+    ]
 
 
 def remote_lists(needs: Needs) -> list[str]:

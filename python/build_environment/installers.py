@@ -48,6 +48,8 @@ class Installer:
     """The result of `indexes_of_script`. `uv pip` reads no script."""
     may_skip_script: bool = True
     """Whether an installation that fails with script_indexes is repeated without them."""
+    has_own_constraints: bool = True
+    """Whether uv's variable of constraints counts beside pins."""
     report: Path | None = None
     """The file to which pip reports its downloads, if their hashes are to be checked."""
     taken: dict[str, uvlock.Files] = field(default_factory=dict)
@@ -135,7 +137,7 @@ class Installer:
     def own_constraints(self) -> list[str]:
         """Gives lines for the constraints in uv's variable, which a flag -c would replace."""
         told = self.limits.get("UV_CONSTRAINT") or os.environ.get("UV_CONSTRAINT", "")
-        words = told.split() if self.uv else []
+        words = told.split() if self.uv and self.has_own_constraints else []
         return [f"-c {word if '://' in word else Path(word).absolute().as_uri()}" for word in words]
 
     def uv_configuration(self, layers: list[Table]) -> tuple[list[str], Changes]:

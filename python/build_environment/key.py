@@ -22,7 +22,8 @@ class Key:
         self.locals = Locals(needs)
         machine = sysconfig.get_platform(), getattr(sys, "abiflags", "")
         interpreter = sys.version, sys.base_prefix, machine
-        extras = anonymous(repr(needs.extras()))  # any package can require them
+        # Any package can require an extra, and a source can depend on which ones are chosen.
+        extras = anonymous(repr(needs.extras())), needs.own_extras()
         paths = self.locals.paths(), needs.import_path()
         self.base = needs.digest(), extras, paths, r.project, r.sdk, interpreter
         locks = filter(None, (hash_of(d.lock) for d in needs.documents))

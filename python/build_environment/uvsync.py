@@ -33,7 +33,9 @@ def sync(installer: Installer, d: Document, sdk: str, choices: list[str], scratc
     common = ["--python", installer.python, "--directory", copy.parent, "--project", copy.parent]
     target = ["--script", copy] if d.is_script else ["--group", GROUP]
     add = "add", *common, *target, "--frozen", "--marker", SDK_MARKER, sdk
-    programs.run(installer.uv, *add, env=env | WITHOUT_GROUPS)
+    # uv would write the variables' indexes into the copy, and can't if that has an inline list.
+    without_indexes: Changes = dict.fromkeys(("UV_INDEX", "UV_DEFAULT_INDEX"))
+    programs.run(installer.uv, *add, env=env | WITHOUT_GROUPS | without_indexes)
     flags += installer.rebuilds
     own = "--active" if d.is_script else "--no-install-project"
     programs.run(

@@ -92,6 +92,7 @@ class Needs:
             if d.uv:  # default-groups can name any group, and a group can name any extra
                 extras = d.table.get("project", {}).get("optional-dependencies")
                 more.append(anonymous(repr((d.uv, d.table.get("dependency-groups"), extras))))
+                more += self.own_extras()  # a source can be for one extra
         return digest(wanted, *more)
 
     def former_digest(self) -> str:
