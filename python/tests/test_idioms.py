@@ -237,7 +237,8 @@ def test_wrappers_that_change_the_parameters(load: Load) -> None:
     assert tools.call("twice") == 2
 
 
-PASSING_ON = "\n" + 16 * " " + "return f(**kwargs)"
+NEXT_LINE = "\n" + 16 * " "
+PASSING_ON = NEXT_LINE + "return f(**kwargs)"
 
 
 @pytest.mark.parametrize(
@@ -272,6 +273,9 @@ PASSING_ON = "\n" + 16 * " " + "return f(**kwargs)"
         ("if db := kwargs.get('db'): kwargs['db'] = db + '!'" + PASSING_ON, "default!"),
         ("kwargs['db'] = (kwargs.get('db') or '') + '!'; return f(**kwargs)", "default!"),
         ("return dict(db=kwargs.get('db'))['db']", "default"),
+        ("kwargs['db'] = kwargs.get('db', str(1)); return f(**kwargs)", "1"),
+        ("kwargs['db'] = kwargs.get('db', '').upper(); return f(**kwargs)", "DEFAULT"),
+        ("if not kwargs.get('db'): return" + NEXT_LINE + "kwargs['db'] = 'a'; return 'ran'", "ran"),
         ("name = 'db'; kwargs.setdefault(name, 'filled'); return f(**kwargs)", "filled"),
         ("n = 'db'; n in kwargs or kwargs.update({n: 'filled'}); return f(**kwargs)", "filled"),
     ],
@@ -723,8 +727,52 @@ def test_def_that_a_wrapper_with_own_parameters_hides_is_reported(load: Load, ca
 
         other = tool(name="other")(checked(plain))
 
+        def make():
+            @functools.cache
+            def load(n: int): ...
+
+            @tool
+            def made(n: int):
+                return load(n)
+            return made
+
+        made = make()
+
         @tool
         @checked
         def shout(text: str): ...
     """)
     assert [record.args for record in caplog.records] == [("shout",)]
+
+
+def test_override_of_a_stream_cannot_return_a_text(load: Load) -> None:
+    tools = load("""
+        from collections.abc import Iterator
+
+        class Base(Adapter):
+            @tool
+            def f(self) -> Iterator[str]:
+                yield "a"
+
+        class Tools(Base):
+            def f(self):
+                return "hello"
+    """)
+    with pytest.raises(errors.ToolFailedError, match="instead of chunks"):
+        list(tools.stream("f"))
+
+
+@ORDERS
+def test_cache_that_is_keyed_on_args_tells_calls_apart(load: Load, order: str) -> None:
+    source = textwrap.dedent("""
+        def memoized(f):
+            seen = {}
+            @functools.wraps(f)
+            def wrapper(*args, **kwargs):
+                if args not in seen:
+                    seen[args] = f(*args, **kwargs)
+                return seen[args]
+            return wrapper
+    """)
+    tools = load(f"{source}\n{order.format('memoized')}\ndef f(n: int, m: int = 2): return n * m")
+    assert [tools.call("f", n=2), tools.call("f", n=3), tools.call("f", n=3, m=1)] == [4, 6, 3]

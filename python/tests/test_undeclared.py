@@ -2,6 +2,7 @@
 
 import collections
 import dataclasses
+import decimal
 import queue
 import random
 import types
@@ -9,11 +10,12 @@ from collections.abc import Mapping, Sequence, ValuesView
 from typing import Annotated, Generic, Literal, NamedTuple, TypeVar
 
 import pydantic
+import pydantic.v1
 import pytest
 from pydantic import BaseModel, Field, RootModel, create_model
 from typing_extensions import TypedDict
 
-from snakepit import tool
+from snakepit import errors, tool
 from snakepit.testing import Harness
 from test_results import ANN, ROW, UserInDB, UserOut, result, sent
 
@@ -128,13 +130,41 @@ class UserPage(Page[UserOut]):
     pass
 
 
+class OldUser(pydantic.v1.BaseModel):
+    name: str
+
+
+class Index(collections.UserDict[str, UserOut]):
+    pass
+
+
+def test_subclass_of_a_typed_user_dict_is_filtered():
+    assert sent(Index, Index(a=STORED)) == {"a": ANN}
+
+
+def test_number_for_a_decimal_fails_the_check():
+    with pytest.raises(errors.InvalidResultError):
+        result(decimal.Decimal, 1.5, check_results=True)
+
+
+def test_types_of_a_parameters_base_are_warned_of(caplog):
+    @tool
+    def count(users: Users) -> int:
+        return len(users)
+
+    with Harness(count):
+        assert "the base of Users" in caplog.text
+
+
 def test_view_and_starred_tuple_are_filtered():
     assert sent(ValuesView[UserOut], {1: STORED}.values()) == [ANN]
     assert sent(tuple[int, *tuple[UserOut, ...]], (1, STORED, STORED)) == [1, ANN, ANN]
     assert sent(tuple[UserOut, *tuple[UserInDB, ...]], (STORED, STORED)) == [ANN, ROW]
 
 
-@pytest.mark.parametrize("hint", [Users, RootModel[list[UserOut]]])
+@pytest.mark.parametrize(
+    "hint", [Users, RootModel[list[UserOut]], list[UserOut] | list[Other], UserOut], ids=str
+)
 def test_batch_is_filtered_by_the_items_of_a_class(hint):
     @tool(batch=2)
     def users(n: list[int]) -> hint:
@@ -145,7 +175,7 @@ def test_batch_is_filtered_by_the_items_of_a_class(hint):
 
 
 @pytest.mark.parametrize(
-    "hint", [[UserOut], (UserOut, int), queue.Queue[UserOut], UserPage], ids=str
+    "hint", [[UserOut], (UserOut, int), queue.Queue[UserOut], UserPage, OldUser], ids=str
 )
 def test_hint_that_names_a_model_and_cannot_filter_is_reported(hint, caplog):
     result(hint, None, declared=True)
@@ -199,3 +229,9 @@ def test_function_as_discriminator_chooses_the_typed_dict():
 def test_map_of_another_option_is_no_row(other, value):
     holder = create_model("Holder", item=(UserOut | other, ...))
     assert result(holder, holder(item=value), declared=True) == {"item": {"a": 1}}
+
+
+def test_row_with_an_unknown_tag_gets_the_fewest_fields():
+    hint = RootModel[list[Admin | Public]]
+    rows = [{"kind": "guest", "name": "ann", "mail": "secret"}]
+    assert result(hint, rows, declared=True) == [{"kind": "guest", "name": "ann"}]

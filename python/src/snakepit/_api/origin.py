@@ -41,11 +41,15 @@ def origin_of(decorated: object, frame: FrameType, *, needs_name: bool) -> Any:
 
 def _report_hidden(wrapper: object, frame: FrameType, *, needs_name: bool) -> None:
     """Reports the ``def`` below ``@tool``, if a wrapper with parameters of its own hides it."""
-    if inspect.isfunction(wrapper) and "<locals>" not in wrapper.__qualname__:
-        return
+    if inspect.isfunction(wrapper):
+        is_the_def = any(c is wrapper.__code__ for c in frame.f_code.co_consts)
+        if is_the_def or "<locals>" not in wrapper.__qualname__:
+            return
     for way in layers.held_by(wrapper):
         hidden = way[-1]
-        if not inspect.isfunction(hidden) or hidden.__name__ == "<lambda>":
+        if not inspect.isfunction(hidden):
+            continue
+        if hidden.__name__ in ("<lambda>", getattr(wrapper, "__name__", "")):
             continue
         # The name of a def is bound only after its last decorator has run.
         is_below = any(c is hidden.__code__ for c in frame.f_code.co_consts)

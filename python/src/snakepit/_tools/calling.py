@@ -6,6 +6,7 @@ import inspect
 from collections.abc import AsyncIterable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
+from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.signature import LEFT_OUT
 
 if TYPE_CHECKING:
@@ -42,10 +43,12 @@ def _streaming(function: Callable[..., Any], signature: Signature) -> Callable[.
 
     def chunks(value: object) -> object:
         is_whole = isinstance(value, str | bytes | bytearray | Mapping)
+        is_whole = is_whole or (is_pydantics(type(value)) and not is_root_model(type(value)))
         if is_whole or not (isinstance(value, Iterable | AsyncIterable) or _is_indexed(value)):
             msg = (
-                f"{signature.name} streams, but its decorator gave a {type(value).__name__} "
-                "instead of chunks: make a function that returns it the tool"
+                f"{signature.name} streams, but its override or decorator gave a "
+                f"{type(value).__name__} instead of chunks: make a function that returns it the "
+                "tool"
             )
             raise TypeError(msg)
         return value

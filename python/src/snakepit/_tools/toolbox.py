@@ -29,6 +29,7 @@ from snakepit._tools.hints import bare, has_factory, has_items, unaliased
 from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
 from snakepit._tools.resources import Resources
+from snakepit._tools.results import unfiltered
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
@@ -209,7 +210,15 @@ def _item_of(hint: Any) -> Any:
         return _item_of(hint.model_fields["root"].annotation)
     if isinstance(hint, type) and issubclass(hint, list):
         hint = next(filter(has_items, getattr(hint, "__orig_bases__", ())), hint)
-    return get_args(hint)[0] if has_items(hint) and _tuple_holds(hint) != "columns" else Any
+    if get_origin(hint) in (Union, UnionType):
+        options = [_item_of(option) for option in get_args(hint) if option is not type(None)]
+        return Any if Any in options else Union[tuple(options)]  # noqa: UP007
+    if has_items(hint) and _tuple_holds(hint) != "columns":
+        return get_args(hint)[0]
+    if unfiltered.is_record(hint):  # the author has written the hint of one call's result
+        return hint
+    unfiltered.report_unread(hint)
+    return Any
 
 
 def _item(d: Definition, name: str, hint: Any) -> Any:

@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import dis
 import inspect
+import itertools
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
 _BEFORE_A_JUMP: Final = ("PRECALL", "CALL", "COPY", "TO_BOOL")
+_PASSING_PLACES: Final = ("BUILD_MAP", "LIST_EXTEND", "CALL_FUNCTION_EX")
 _HAVE_RUN: Final = frozenset({"asyncio", "anyio", "trio", "uvloop", "Runner"})
 _RUN_A_LOOP: Final = frozenset({"run_until_complete", "async_to_sync", "AsyncToSync"})
 _ASK_FOR_THE_LOOP: Final = frozenset(
@@ -29,7 +31,9 @@ class KeywordUse:
         self._steps = list(dis.get_instructions(function.__code__))
         own = inspect.getargs(function.__code__)
         self._name = own.varkw or "".join(own.args[-1:])  # wrapt passes a dict, as the last one
-        self._uses = [i for i, step in enumerate(self._steps) if self._loads_keywords(step)]
+        self._places = own.varargs or ""
+        self._is_captured = self._name in function.__code__.co_cellvars
+        self._uses = [i for i, step in enumerate(self._steps) if _loads(step, self._name)]
         self._is_rebound = any(_stores(step, self._name) for step in self._steps)
 
     def filled(self) -> set[str]:
@@ -54,6 +58,16 @@ class KeywordUse:
             return set(self._all)
         return (self._looked_at() - self.filled()) | self._read_after_merge()
 
+    def only_passes_on(self) -> bool:
+        """Reports whether ``f(…, **kwargs)`` is all that it does with ``**kwargs``."""
+        return not self._is_captured and self._uses == self._followed_by("DICT_MERGE")
+
+    def reads_places(self) -> bool:
+        """Reports whether it does more with ``*args`` than pass them on, as for a cache's key."""
+        pairs = itertools.pairwise(self._steps)
+        uses = (after for step, after in pairs if _loads(step, self._places))
+        return any(step.opname not in _PASSING_PLACES for step in uses)
+
     def _read_after_merge(self) -> set[str]:
         """Gives the keys that it reads from a map and names nowhere else, if it merges maps."""
         places = range(1, len(self._steps) - 1) if self._merges() else ()
@@ -63,11 +77,6 @@ class KeywordUse:
     def _is_key_of_a_read(self, place: int) -> bool:
         before, after = self._steps[place - 1], self._steps[place + 1]
         return before.argval in ("get", "pop") or _subscripts(after)
-
-    def _loads_keywords(self, step: dis.Instruction) -> bool:
-        loaded = step.argval if type(step.argval) is tuple else (step.argval,)
-        is_load = "LOAD_FAST" in step.opname or step.opname == "LOAD_DEREF"
-        return is_load and self._name in loaded
 
     def _followed_by(self, opname: str) -> list[int]:
         return [i for i in self._uses if self._steps[i + 1].opname == opname]
@@ -90,15 +99,20 @@ class KeywordUse:
         return self._keys(careful) - self._keys(reads - careful)
 
     def _expects_absence(self, key: int) -> bool:
-        if "CALL" not in self._steps[key + 1].opname:
-            return True  # a second argument follows
+        stores = [self._steps[i - 1].offset for i in self._stores_by_key()]
         following = self._steps[key + 1 :]
+        if "CALL" not in following[0].opname:  # `get(key, fallback)` must be stored as it is
+            pairs = itertools.pairwise(following)
+            ends = (after for step, after in pairs if step.opname == "CALL")
+            end = next((step for step in ends if "CALL" not in step.opname), following[-1])
+            return end.offset in stores
         jump = next(step for step in following if step.opname not in _BEFORE_A_JUMP)
         is_kept = any(step.opname == "COPY" for step in following[: following.index(jump)])
         if jump.opname == "JUMP_IF_TRUE_OR_POP" or is_kept:
-            # The result of `get(…) or …` must be stored as it is.
-            return any(self._steps[i - 1].offset == jump.argval for i in self._stores_by_key())
-        return jump.opname.startswith("POP_JUMP") and jump.opname.endswith(("NOT_NONE", "IF_TRUE"))
+            return jump.argval in stores  # and so must `get(key) or fallback`
+        if not jump.opname.startswith("POP_JUMP") or not jump.opname.endswith(("NOT_NONE", "TRUE")):
+            return False
+        return any(jump.offset < store < jump.argval for store in stores)
 
     def _reads(self) -> list[int]:
         return self._tests() + self._value_reads()
@@ -139,6 +153,11 @@ class KeywordUse:
         by_method = any(self._steps[i - 1].argval == "update" for i in self._uses)
         is_merged = by_operator or by_method or bool(self._followed_by("DICT_UPDATE"))
         return is_merged and (self._is_rebound or not self._followed_by("DICT_MERGE"))
+
+
+def _loads(step: dis.Instruction, name: str) -> bool:
+    loaded = step.argval if type(step.argval) is tuple else (step.argval,)
+    return ("LOAD_FAST" in step.opname or step.opname == "LOAD_DEREF") and name in loaded
 
 
 def _subscripts(step: dis.Instruction) -> bool:

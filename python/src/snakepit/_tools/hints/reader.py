@@ -219,6 +219,7 @@ class Reader:
                 return classes.Impossible(hint, str(e))
             model.read_fields(self.read)
             return model
+        self._note_typed_base(kind)
         if fields.is_record(kind):
             return self._configured(hint, kind) or self._record(hint)
         return self._container(hint, kind) or self._other(hint, kind)
@@ -262,6 +263,14 @@ class Reader:
             key, value = arguments or (Any, Any)
             return containers.Map(hint, kind, self.read(key), self.read(value))
         return None
+
+    def _note_typed_base(self, kind: Any) -> None:
+        """Warns of the types in ``class Users(list[User])``: released tools get such items raw."""
+        for base in filter(get_args, getattr(kind, "__orig_bases__", ())):
+            origin = get_origin(base)
+            is_container = origin in containers.SEQUENCES or origin in containers.MAPS
+            if is_container or typing_extensions.is_typeddict(origin):
+                self._ignored.append(f"the types in {base!r:.200}, the base of {kind.__name__}")
 
     def _other(self, hint: Any, kind: Any) -> Node:
         if issubclass(kind, enum.Flag):

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import functools
 import sys
 from collections.abc import Awaitable, Coroutine, KeysView, ValuesView
 from types import GenericAlias
-from typing import TYPE_CHECKING, Annotated, Any, Union, Unpack, get_args, get_origin
+from typing import TYPE_CHECKING, Annotated, Any, Final, Union, Unpack, get_args, get_origin
 
 import msgspec
 import typing_extensions
@@ -25,6 +26,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from snakepit._tools.hints.node import Schema
+
+
+_BUILT_IN: Final[dict[Any, type]] = {
+    **dict.fromkeys((list, collections.deque, collections.UserList), list),
+    **dict.fromkeys((dict, collections.OrderedDict, collections.UserDict), dict),
+}
+"""The built-in container as which a subclass of each of these travels."""
 
 
 class Declared(Record):
@@ -114,9 +122,8 @@ class ResultReader(Reader):
     def _other(self, hint: Any, kind: Any) -> Node:
         """Reads ``class Users(list[User])`` as its base, whose items have declared fields."""
         bases = getattr(kind, "__orig_bases__", ())
-        generic = [base for base in bases if get_origin(base) in (list, dict)]
-        if generic:
-            return self.read(generic[0])
+        for base in (b for b in bases if get_origin(b) in _BUILT_IN):
+            return self.read(GenericAlias(_BUILT_IN[get_origin(base)], get_args(base)))
         if kind in (Awaitable, Coroutine) and get_args(hint):
             return self.read(get_args(hint)[-1])
         if kind in (KeysView, ValuesView):

@@ -120,14 +120,20 @@ def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
     if not traits.fields.keys() <= dump.keys():
         return
     now = fieldcode.outputs_of(made, traits.computed.keys() & dump.keys())
-    # A dump in JSON mode has other forms of all but numbers and texts.
-    plain = (n for n, item in now.items() if type(item) is type(dump[n]) in (int, float, str, bool))
+    plain = (n for n, item in now.items() if type(item) is type(dump[n]) and _is_plain(item))
     odd = {name for name in plain if _differ(now[name], dump[name])}
     kind: Any = type(made)
     again = fieldcode.outputs_of(fieldcode.instance_of(dump, kind)[0], odd) if odd else {}
     for name in again:
         if not _differ(again[name], now[name]):  # else it's an id or a time
             _log_stale(kind, name)
+
+
+def _is_plain(item: Any) -> bool:
+    """Reports whether a dump in JSON mode has a value in the same form."""
+    return (
+        all(map(_is_plain, item)) if type(item) is list else type(item) in (int, float, str, bool)
+    )
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)

@@ -6,6 +6,7 @@ import dataclasses
 import datetime as dt
 import sys
 from collections.abc import Mapping
+from decimal import Decimal
 from typing import Any, Final
 
 from snakepit._tools.hints import Misfit, Node
@@ -188,6 +189,8 @@ def _simple(node: Node, value: Any) -> int:
         if isinstance(value, node.hint):
             return 0
         if isinstance(value, str):  # an argument may be the text of a time, but a result is sent
+            raise got(node.name, value)
+        if node.hint is Decimal:  # a number would be sent where the schema has a text
             raise got(node.name, value)
     node.convert(value, {})
     return 0

@@ -93,23 +93,26 @@ class Box:
         if isinstance(value, Iterator):
             value = held.items_of(value)
         own = self._own_option()
-        # Validation may have dropped the key that a function as discriminator reads.
-        if own is not None and (dump := own.dump(value)) != {}:
-            return dump
+        if own is not None:
+            return self._by_own_option(own, value)
         is_for_another = options.is_for_another(value)
         if is_for_another and not (_has_text(value) and options.others_lack_text):
             return value
-        dumps = []
-        for option in [o for o in options.declaring if o.allows(value)] or options.declaring:
-            with contextlib.suppress(Exception):  # pydantic wraps what an option raises
-                dumps.append(option.dump(value))
-        # A dict with none of a TypedDict's keys comes out empty.
-        dumps = [dump for dump in dumps if dump != {} or value == {} or own]
-        if not dumps and is_for_another:
+        allowed = [option for option in options.declaring if option.allows(value)]
+        dumps = _dumps_by(allowed or options.declaring, value)
+        if dumps:  # a value with an unknown tag gets the fewest fields
+            return (max if allowed else min)(dumps, key=_size)
+        if is_for_another:
             return value
-        if not dumps:
-            raise got("an option of the union", value)
-        return max(dumps, key=_size)
+        raise got("an option of the union", value)
+
+    def _by_own_option(self, own: Option, value: Any) -> Any:
+        dump = own.dump(value)
+        if dump != {} or not isinstance(value, Mapping):
+            return dump
+        # Validation may have dropped the key that a function as discriminator reads.
+        others = _dumps_by(self._options.declaring, value)
+        return next((d for d in others if type(d) is dict and d.keys() == value.keys()), dump)
 
     def _own_option(self) -> Option | None:
         """Finds the option of the value's tag, or of the nearest of its classes."""
@@ -120,6 +123,16 @@ class Box:
                 if kind in option.kinds:
                     return option
         return None
+
+
+def _dumps_by(options: list[Option], value: Any) -> list[Any]:
+    """Serializes by each option that takes a value."""
+    dumps = []
+    for option in options:
+        with contextlib.suppress(Exception):  # pydantic wraps what an option raises
+            dumps.append(option.dump(value))
+    # A dict with none of a TypedDict's keys comes out empty.
+    return [dump for dump in dumps if dump != {} or value == {}]
 
 
 def _without_enum(value: Any) -> Any:

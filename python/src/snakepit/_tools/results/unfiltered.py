@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Generator, Iterator
 from typing import Annotated, Any, Final, TypeVar, get_args, get_origin
 
 from typing_extensions import is_typeddict
@@ -18,7 +18,7 @@ _logger: Final = logging.getLogger("snakepit")
 def report_unread(hint: Any) -> None:
     """Reports a hint that allows anything, if there is a class with fields inside it."""
     if _names_record(hint):
-        _report(f"the return hint {hint!r:.200}", "write it with list, tuple or dict")
+        _report(f"the return hint {hint!r:.200}", "write it with list, tuple, dict or pydantic 2")
 
 
 def warn_of_validators(hint: Any) -> None:
@@ -50,17 +50,23 @@ def report_generic_base(kind: Any) -> None:
             _report(f"the base of {kind.__name__}", f"use {base!r:.200} itself, or a BaseModel")
 
 
+def is_record(hint: Any) -> bool:
+    """Reports whether a hint is a class that declares fields."""
+    kind = get_origin(hint) or hint
+    return isinstance(kind, type) and (is_pydantics(kind) or fields.is_record(kind))
+
+
 def _report(what: str, advice: str) -> None:
     _logger.error("%s filters no result, so callers get all fields; %s", what, advice)
 
 
 def _names_record(hint: Any) -> bool:
-    if get_origin(hint) in (type, Callable):  # these hold no instance
+    if get_origin(hint) in (type, Callable, Iterator, Generator):  # no instance in these is sent
         return False
     parts = hint if type(hint) in (list, tuple) else get_args(hint)
-    kind = get_origin(hint) or hint
-    is_record = isinstance(kind, type) and (is_pydantics(kind) or fields.is_record(kind))
-    return is_record or any(map(_names_record, parts))
+    parts = (*parts, *getattr(hint, "__orig_bases__", ())) if isinstance(hint, type) else parts
+    is_of_version_1 = isinstance(hint, type) and hasattr(hint, "__fields_set__")
+    return is_record(hint) or is_of_version_1 or any(map(_names_record, parts))
 
 
 def _is_open(hint: Any) -> bool:
