@@ -533,7 +533,8 @@ def test_the_source_of_a_script_holds_for_a_package_that_the_project_lists_too(w
 
 def test_the_lock_of_an_unused_extra_holds_for_the_knob_packages(with_uv):
     with_uv.publish("alpha", "1.0")
-    more = '[project.optional-dependencies]\nx = ["alpha"]\n[tool.uv]\nconstraint-dependencies = ["b<9"]'
+    more = '[project.optional-dependencies]\nx = ["alpha"]\n'
+    more += '[tool.uv]\nconstraint-dependencies = ["b<9"]'
     with_uv.write({"pyproject.toml": project("mine", more=more)})
     with_uv.uv("lock")
     with_uv.publish("alpha", "2.0")
