@@ -353,8 +353,8 @@ class Build:
         if pins and self.pins.current and not self.request.setup:
             self.installer.has_own_constraints = False
             self.warnings.append(
-                f"the installer's constraints exclude {', '.join(pins)} of {self.request.lock}: "
-                "run `snakepit setup`"
+                f"a constraint of the installer may exclude {', '.join(pins)} of "
+                f"{self.request.lock}: run `snakepit setup`"
             )
         return set(map(name_of, pins))
 

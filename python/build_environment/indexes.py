@@ -15,7 +15,7 @@ from .passwords import anonymous
 from .public import is_public
 from .store import SITE
 from .variables import counts, is_on
-from .versions import applies, fits
+from .versions import applies, may_exclude
 from .wanted import Needs
 
 # The options in files of pip and uv that decide what is installed. `counts` judges variables.
@@ -244,7 +244,8 @@ def excluded(pins: list[str], needs: Needs) -> list[str]:
         pin
         for pin in pins
         if any(
-            name == name_of(pin) and not fits(pin.partition("==")[2], line) for name, line in limits
+            name == name_of(pin) and may_exclude(line, pin.partition("==")[2])
+            for name, line in limits
         )
     ]
 

@@ -59,6 +59,13 @@ def fits(have: str, requirement: str) -> bool:
     return all(meets(have, sign, version) for sign, version in clauses)
 
 
+def may_exclude(requirement: str, have: str) -> bool:
+    """Tells whether a version doesn't fit, or only a suffix such as +cpu or .post1 can tell."""
+    suffixed = re.findall(r"[<>=!~]+ *([\d.]+[+a-zA-Z][\w.+]*)", requirement.partition(";")[0])
+    is_close = any(wanted != have and meets(have, "==", wanted) for wanted in suffixed)
+    return is_close or not fits(have, requirement)
+
+
 def meets(have: str, sign: str, wanted: str) -> bool:
     """Compares a version with one clause by their release numbers: 2.0rc1 counts as 2.0."""
     ours, theirs = release_of(have), release_of(wanted)

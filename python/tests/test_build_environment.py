@@ -860,3 +860,11 @@ def test_a_password_that_uv_has_cut_at_a_hash_is_masked():
     )
     for url in "http://index.test:8080", "`http://index.test:8080/a`", "http://[::1]:80.":
         assert passwords.masked(url) == url
+
+
+@pytest.mark.parametrize(
+    ("have", "limit", "want"),
+    [("2.0+cu118", "a==2.0+cpu", True), ("1.0", "a>=1.0.post1", True), ("2.0+cpu", "a<3", False)],
+)
+def test_a_constraint_may_exclude_a_pin_by_its_suffix(have, limit, want):
+    assert versions.may_exclude(limit, have) is want

@@ -86,8 +86,6 @@ class Shape:
             inherited["return"] = base.hints["return"]
         if own is self and own.yields and own.is_async is None:
             own = replace(own, is_async=False)  # the base's hint may be an AsyncIterator
-        if base.yields and not own.yields:
-            own = replace(own, is_wrapped=True)  # what it returns must be chunks
         written = {n: hint for n, hint in own.hints.items() if n in (*own.parameters, "return")}
         return replace(own, hints=inherited | written, doc=own.doc or base.doc)
 
@@ -147,7 +145,7 @@ def shape_of(
         yields=any(map(_yields, functions)),
         unresolved=unresolved,
         is_wrapped=walk.is_wrapped,
-        by_place=walk.by_place or walk.places_read(parameters),
+        by_place=walk.by_place,
         left_out=frozenset(walk.left_out(parameters)),
         validates=validates,
         names=local_names(chain[-1]),
@@ -166,18 +164,10 @@ class _Walk:
         """The parameters that a wrapper fills itself."""
         self._filled: set[str] = set()
         self._needed: set[str] = set()
-        self._reads_places = False
-        self._reads_keywords = False
 
     def left_out(self, parameters: dict[str, Parameter]) -> set[str]:
         named = {n for n, p in parameters.items() if p.kind is not p.POSITIONAL_ONLY}
         return (named & self._filled) - self._needed - set(self.by_place)
-
-    def places_read(self, parameters: dict[str, Parameter]) -> tuple[str, ...]:
-        """Names the parameters that go by place, if the only wrappers that read look at *args."""
-        if not self._reads_places or self._reads_keywords or self._needed or self._filled:
-            return ()
-        return tuple(n for n, p in parameters.items() if p.kind is p.POSITIONAL_OR_KEYWORD)
 
     def parameters(self, chain: list[Any], bound: int) -> dict[str, Parameter]:
         layer, *inside = chain
@@ -232,14 +222,10 @@ class _Walk:
 
     def _note_keywords(self, wrapper: Any, inner: dict[str, Parameter]) -> None:
         function = layers.own_function(wrapper)
-        if function is None:
-            return
-        use = KeywordUse(function, inner)
-        self._reads_places = self._reads_places or use.reads_places()
-        self._reads_keywords = self._reads_keywords or not use.only_passes_on()
-        if function.__globals__.get("__package__") == _VALIDATE_CALL:
+        if function is not None and function.__globals__.get("__package__") == _VALIDATE_CALL:
             self._filled |= inner.keys()  # it would validate a default that it's given
-        else:
+        elif function is not None:
+            use = KeywordUse(function, inner)
             self._filled |= use.filled()
             self._needed |= use.needed()
 
