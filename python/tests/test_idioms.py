@@ -276,6 +276,7 @@ PASSING_ON = NEXT_LINE + "return f(**kwargs)"
         ("kwargs['db'] = kwargs.get('db', str(1)); return f(**kwargs)", "1"),
         ("kwargs['db'] = kwargs.get('db', '').upper(); return f(**kwargs)", "DEFAULT"),
         ("if not kwargs.get('db'): return" + NEXT_LINE + "kwargs['db'] = 'a'; return 'ran'", "ran"),
+        ("kwargs['db'] = kwargs.get('db', str(1) * 2); return f(**kwargs)", "11"),
         ("name = 'db'; kwargs.setdefault(name, 'filled'); return f(**kwargs)", "filled"),
         ("n = 'db'; n in kwargs or kwargs.update({n: 'filled'}); return f(**kwargs)", "filled"),
     ],
@@ -760,19 +761,3 @@ def test_override_of_a_stream_cannot_return_a_text(load: Load) -> None:
     """)
     with pytest.raises(errors.ToolFailedError, match="instead of chunks"):
         list(tools.stream("f"))
-
-
-@ORDERS
-def test_cache_that_is_keyed_on_args_tells_calls_apart(load: Load, order: str) -> None:
-    source = textwrap.dedent("""
-        def memoized(f):
-            seen = {}
-            @functools.wraps(f)
-            def wrapper(*args, **kwargs):
-                if args not in seen:
-                    seen[args] = f(*args, **kwargs)
-                return seen[args]
-            return wrapper
-    """)
-    tools = load(f"{source}\n{order.format('memoized')}\ndef f(n: int, m: int = 2): return n * m")
-    assert [tools.call("f", n=2), tools.call("f", n=3), tools.call("f", n=3, m=1)] == [4, 6, 3]

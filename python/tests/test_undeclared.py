@@ -235,3 +235,20 @@ def test_row_with_an_unknown_tag_gets_the_fewest_fields():
     hint = RootModel[list[Admin | Public]]
     rows = [{"kind": "guest", "name": "ann", "mail": "secret"}]
     assert result(hint, rows, declared=True) == [{"kind": "guest", "name": "ann"}]
+
+
+def test_number_for_a_decimal_keeps_its_option():
+    class Priced(TypedDict):
+        name: str
+        price: decimal.Decimal
+
+    row = {"name": "ann", "price": 0}
+    assert result(Priced | UserDict, row, declared=True) == row
+
+
+def test_mask_that_cannot_read_a_number_is_reported(caplog):
+    class Card(BaseModel):
+        number: Annotated[str, pydantic.PlainSerializer(lambda text: "*" + text[-2:])]
+
+    result(Card, {"number": 1234}, declared=True)
+    assert "'number' is sent as it is" in caplog.text

@@ -49,7 +49,9 @@ def _report_hidden(wrapper: object, frame: FrameType, *, needs_name: bool) -> No
         hidden = way[-1]
         if not inspect.isfunction(hidden):
             continue
-        if hidden.__name__ in ("<lambda>", getattr(wrapper, "__name__", "")):
+        is_copied = hidden.__name__ == getattr(wrapper, "__name__", "")
+        is_copied = is_copied and hidden.__annotations__ == getattr(wrapper, "__annotations__", {})
+        if is_copied or hidden.__name__ == "<lambda>":
             continue
         # The name of a def is bound only after its last decorator has run.
         is_below = any(c is hidden.__code__ for c in frame.f_code.co_consts)

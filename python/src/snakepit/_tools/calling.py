@@ -6,7 +6,6 @@ import inspect
 from collections.abc import AsyncIterable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.signature import LEFT_OUT
 
 if TYPE_CHECKING:
@@ -43,7 +42,7 @@ def _streaming(function: Callable[..., Any], signature: Signature) -> Callable[.
 
     def chunks(value: object) -> object:
         is_whole = isinstance(value, str | bytes | bytearray | Mapping)
-        is_whole = is_whole or (is_pydantics(type(value)) and not is_root_model(type(value)))
+        is_whole = is_whole or _has_only_fields(value)
         if is_whole or not (isinstance(value, Iterable | AsyncIterable) or _is_indexed(value)):
             msg = (
                 f"{signature.name} streams, but its override or decorator gave a "
@@ -61,6 +60,11 @@ def _streaming(function: Callable[..., Any], signature: Signature) -> Callable[.
         return chunks(await value if inspect.isawaitable(value) else value)
 
     return call_async if signature.is_async else call
+
+
+def _has_only_fields(value: object) -> bool:
+    loop = getattr(type(value), "__iter__", None)
+    return getattr(loop, "__qualname__", "") == "BaseModel.__iter__"
 
 
 def _is_indexed(value: object) -> bool:

@@ -132,17 +132,7 @@ def def_of_override(m: Marked) -> object:
         return None
     held = (way[-1] for way in layers.held_by(m.value))
     named = (f for f in held if inspect.isfunction(f) and f.__name__ == m.attribute)
-    methods = (f for f in named if "." in f.__qualname__ and f is not m.definition.origin)
-    return next((f for f in methods if _needs_no_more(f, m.definition.origin)), None)
-
-
-def _needs_no_more(override: Any, base: Any) -> bool:
-    """Reports false if an override needs an argument that the base lacks: its wrapper gives it."""
-    own = list(inspect.signature(override).parameters.values())[1:]
-    named = (p for p in own if p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD))
-    return {p.name for p in named if p.default is p.empty} <= {
-        *layers.own_signature(base).parameters
-    }
+    return next((f for f in named if "." in f.__qualname__ and f is not m.definition.origin), None)
 
 
 def _without_copies(found: Iterable[Marked]) -> list[Marked]:

@@ -86,6 +86,8 @@ class Shape:
             inherited["return"] = base.hints["return"]
         if own is self and own.yields and own.is_async is None:
             own = replace(own, is_async=False)  # the base's hint may be an AsyncIterator
+        if base.yields and not own.yields:
+            own = replace(own, is_wrapped=True)  # what it returns must be chunks
         written = {n: hint for n, hint in own.hints.items() if n in (*own.parameters, "return")}
         return replace(own, hints=inherited | written, doc=own.doc or base.doc)
 

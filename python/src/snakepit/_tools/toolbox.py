@@ -212,11 +212,17 @@ def _item_of(hint: Any) -> Any:
         hint = next(filter(has_items, getattr(hint, "__orig_bases__", ())), hint)
     if get_origin(hint) in (Union, UnionType):
         options = [_item_of(option) for option in get_args(hint) if option is not type(None)]
-        return Any if Any in options else Union[tuple(options)]  # noqa: UP007
+        if Any in options:
+            unfiltered.report_unread(hint)
+            return Any
+        return Union[tuple(options)]  # noqa: UP007
     if has_items(hint) and _tuple_holds(hint) != "columns":
         return get_args(hint)[0]
-    if unfiltered.is_record(hint):  # the author has written the hint of one call's result
-        return hint
+    if unfiltered.is_record(hint):  # the hint of one call's result, unless it's a sequence
+        is_sequence = hasattr(hint, "__len__") and not issubclass(
+            get_origin(hint) or hint, tuple | dict
+        )
+        return Any if is_sequence else hint
     unfiltered.report_unread(hint)
     return Any
 
@@ -234,7 +240,7 @@ def _item(d: Definition, name: str, hint: Any) -> Any:
     results = [t for t in get_args(item) if not (isinstance(t, type) and issubclass(t, Exception))]
     if len(results) == len(get_args(item)):
         return item
-    return functools.reduce(operator.or_, results)  # the union without its exceptions
+    return functools.reduce(operator.or_, results or [Any])  # the union without its exceptions
 
 
 def hook_tool(hook: Hook, function: Callable[..., Any], *, is_async: bool) -> Tool:

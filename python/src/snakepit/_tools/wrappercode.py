@@ -14,7 +14,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 _BEFORE_A_JUMP: Final = ("PRECALL", "CALL", "COPY", "TO_BOOL")
-_PASSING_PLACES: Final = ("BUILD_MAP", "LIST_EXTEND", "CALL_FUNCTION_EX")
 _HAVE_RUN: Final = frozenset({"asyncio", "anyio", "trio", "uvloop", "Runner"})
 _RUN_A_LOOP: Final = frozenset({"run_until_complete", "async_to_sync", "AsyncToSync"})
 _ASK_FOR_THE_LOOP: Final = frozenset(
@@ -31,8 +30,6 @@ class KeywordUse:
         self._steps = list(dis.get_instructions(function.__code__))
         own = inspect.getargs(function.__code__)
         self._name = own.varkw or "".join(own.args[-1:])  # wrapt passes a dict, as the last one
-        self._places = own.varargs or ""
-        self._is_captured = self._name in function.__code__.co_cellvars
         self._uses = [i for i, step in enumerate(self._steps) if _loads(step, self._name)]
         self._is_rebound = any(_stores(step, self._name) for step in self._steps)
 
@@ -57,16 +54,6 @@ class KeywordUse:
         if any(map(_subscripts, following)):
             return set(self._all)
         return (self._looked_at() - self.filled()) | self._read_after_merge()
-
-    def only_passes_on(self) -> bool:
-        """Reports whether ``f(…, **kwargs)`` is all that it does with ``**kwargs``."""
-        return not self._is_captured and self._uses == self._followed_by("DICT_MERGE")
-
-    def reads_places(self) -> bool:
-        """Reports whether it does more with ``*args`` than pass them on, as for a cache's key."""
-        pairs = itertools.pairwise(self._steps)
-        uses = (after for step, after in pairs if _loads(step, self._places))
-        return any(step.opname not in _PASSING_PLACES for step in uses)
 
     def _read_after_merge(self) -> set[str]:
         """Gives the keys that it reads from a map and names nowhere else, if it merges maps."""
@@ -102,10 +89,10 @@ class KeywordUse:
         stores = [self._steps[i - 1].offset for i in self._stores_by_key()]
         following = self._steps[key + 1 :]
         if "CALL" not in following[0].opname:  # `get(key, fallback)` must be stored as it is
+            start = _start_of(self._steps[key])
             pairs = itertools.pairwise(following)
-            ends = (after for step, after in pairs if step.opname == "CALL")
-            end = next((step for step in ends if "CALL" not in step.opname), following[-1])
-            return end.offset in stores
+            ends = (b for a, b in pairs if a.opname == "CALL" and _start_of(a) < start)
+            return next(ends, following[-1]).offset in stores
         jump = next(step for step in following if step.opname not in _BEFORE_A_JUMP)
         is_kept = any(step.opname == "COPY" for step in following[: following.index(jump)])
         if jump.opname == "JUMP_IF_TRUE_OR_POP" or is_kept:
@@ -153,6 +140,12 @@ class KeywordUse:
         by_method = any(self._steps[i - 1].argval == "update" for i in self._uses)
         is_merged = by_operator or by_method or bool(self._followed_by("DICT_UPDATE"))
         return is_merged and (self._is_rebound or not self._followed_by("DICT_MERGE"))
+
+
+def _start_of(step: dis.Instruction) -> tuple[int, int]:
+    """Gives the line and the column at which a step's expression begins."""
+    place = step.positions or dis.Positions()
+    return place.lineno or 0, place.col_offset or 0
 
 
 def _loads(step: dis.Instruction, name: str) -> bool:

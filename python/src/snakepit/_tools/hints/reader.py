@@ -269,6 +269,9 @@ class Reader:
         for base in filter(get_args, getattr(kind, "__orig_bases__", ())):
             origin = get_origin(base)
             is_container = origin in containers.SEQUENCES or origin in containers.MAPS
+            is_container = (
+                is_container and not fields.is_record(kind) and get_args(base)[-1] is not Any
+            )
             if is_container or typing_extensions.is_typeddict(origin):
                 self._ignored.append(f"the types in {base!r:.200}, the base of {kind.__name__}")
 

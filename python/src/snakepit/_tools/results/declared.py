@@ -123,7 +123,9 @@ class ResultReader(Reader):
         """Reads ``class Users(list[User])`` as its base, whose items have declared fields."""
         bases = getattr(kind, "__orig_bases__", ())
         for base in (b for b in bases if get_origin(b) in _BUILT_IN):
-            return self.read(GenericAlias(_BUILT_IN[get_origin(base)], get_args(base)))
+            given = dict(zip(getattr(base, "__parameters__", ()), get_args(hint), strict=False))
+            parts = get_args(fields.substitute(base, given))
+            return self.read(GenericAlias(_BUILT_IN[get_origin(base)], parts))
         if kind in (Awaitable, Coroutine) and get_args(hint):
             return self.read(get_args(hint)[-1])
         if kind in (KeysView, ValuesView):

@@ -12,6 +12,7 @@ import contextvars
 import dataclasses
 import functools
 import logging
+import math
 import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
@@ -102,7 +103,9 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
     doubtful = {name for name in twice if _differ(twice[name], once[name])}
     unvalidated = invalid & (traits.validated - traits.serialized)
-    for name in doubtful | unvalidated:
+    # A mask for a text raises for a number, and few serializers make a number of a text.
+    unmasked = {n for n in invalid & traits.serialized if _is_text(n, traits) and n not in once}
+    for name in doubtful | unvalidated | {n for n in unmasked if sources.has_no_fields(named[n])}:
         _report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
     if traits.computes_from_sent and not once and not invalid:
@@ -113,6 +116,10 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
         key = _key_of(name, value, kind, traits, way)
         sent[key] = item if is_done else _as_it_is(item, name, traits, way)
     return sent
+
+
+def _is_text(name: str, traits: Traits) -> bool:
+    return traits.fields[name].annotation in (str, str | None)
 
 
 def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
@@ -131,9 +138,9 @@ def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
 
 def _is_plain(item: Any) -> bool:
     """Reports whether a dump in JSON mode has a value in the same form."""
-    return (
-        all(map(_is_plain, item)) if type(item) is list else type(item) in (int, float, str, bool)
-    )
+    if type(item) is list:
+        return all(map(_is_plain, item))
+    return type(item) in (int, str, bool) or (type(item) is float and math.isfinite(item))
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)

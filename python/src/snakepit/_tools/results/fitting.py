@@ -51,7 +51,8 @@ def source_for(node: Declared, value: Any) -> sources.Source:
 class Fitting:
     """Compares one result with hints. It changes nothing."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_check: bool = False) -> None:
+        self._is_check = is_check  # else it chooses an option, which may take a number as it is
         # By union and value, which is kept so that its id stays its own. Without this the time for
         # nested unions would double with each level.
         self._chosen: dict[tuple[int, int], tuple[object, tuple[int, Node] | Misfit]] = {}
@@ -79,6 +80,10 @@ class Fitting:
                 return self._items(node, value)
             case Map():
                 return self._entries(node, value)
+            case Scalar() if (
+                self._is_check and node.hint is Decimal and not isinstance(value, Decimal)
+            ):
+                raise got(node.name, value)  # a number would be sent where the schema has a text
             case _:
                 return _simple(node, value)
 
@@ -189,8 +194,6 @@ def _simple(node: Node, value: Any) -> int:
         if isinstance(value, node.hint):
             return 0
         if isinstance(value, str):  # an argument may be the text of a time, but a result is sent
-            raise got(node.name, value)
-        if node.hint is Decimal:  # a number would be sent where the schema has a text
             raise got(node.name, value)
     node.convert(value, {})
     return 0

@@ -107,7 +107,7 @@ class Result:
 
     def _check(self, value: object) -> None:
         try:
-            Fitting().distance(self._node, value)
+            Fitting(is_check=True).distance(self._node, value)
         except RecursionError:
             raise Misfit("it contains itself, or is nested too deep") from None
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable
 from typing import Annotated, Any, Final, TypeVar, get_args, get_origin
 
 from typing_extensions import is_typeddict
@@ -61,7 +61,7 @@ def _report(what: str, advice: str) -> None:
 
 
 def _names_record(hint: Any) -> bool:
-    if get_origin(hint) in (type, Callable, Iterator, Generator):  # no instance in these is sent
+    if get_origin(hint) in (type, Callable):  # these hold no instance
         return False
     parts = hint if type(hint) in (list, tuple) else get_args(hint)
     parts = (*parts, *getattr(hint, "__orig_bases__", ())) if isinstance(hint, type) else parts
