@@ -296,11 +296,12 @@ class TestServices:
         streams: list[Any] = []
         for host in (first, second):
             stub: Any = stdio_pb2_grpc.GRPCStdioStub(host.channel)  # type: ignore[no-untyped-call]
-            streams.append(stub.StreamStdio(empty_pb2.Empty()))
+            streams.append(stub.StreamStdio(empty_pb2.Empty(), timeout=60))
+            if host is second:  # the first stream ends once the plugin has taken the second
+                with pytest.raises(StopIteration):
+                    next(streams[0])
             host.call("output", b"x")
             assert {next(streams[-1]).data, next(streams[-1]).data} == {b"x", b"X"}
-        with pytest.raises(StopIteration):
-            next(streams[0])
         first.call("output", b"y")
         assert {next(streams[1]).data, next(streams[1]).data} == {b"y", b"Y"}
 
