@@ -506,3 +506,54 @@ def test_a_script_with_a_url_doesnt_run_in_its_neighbours_environment(with_uv):
     with_uv.write({"a.py": script("alpha"), "b.py": script(f"alpha @ {wheel.as_uri()}")})
     with_uv.python = Path(with_uv.ask(script="a.py", setup=True)["dir"], "bin/python")
     assert own(with_uv.ask(script="b.py", lock=str(with_uv.work / "b.lock"))) == ["alpha==1.0"]
+
+
+def with_mirror_and_private(machine):
+    machine.publish("alpha", "2.0")
+    machine.publish("alpha", "9.0", index="private")
+    machine.publish("other", "1.0", index="third")
+    urls = {"index_url": "ROOT/public", "extra_index_url": "ROOT/private"}
+    only_pip_has(machine, **urls)
+
+
+def test_the_extra_index_of_a_file_ranks_above_all_of_pip(with_uv):
+    with_mirror_and_private(with_uv)
+    with_uv.publish("other", "1.0")
+    with_uv.publish("other", "1.0", index="private")
+    with_uv.write({"r.txt": "--extra-index-url ROOT/third\nalpha\nother"})
+    built = with_uv.ask(requirements="r.txt")
+    assert (with_uv.word(built, "alpha"), with_uv.word(built, "other")) == ("private", "third")
+
+
+@pytest.mark.parametrize("pool", [{"packages": ["alpha"]}, {"project": "."}])
+@pytest.mark.parametrize("way", ["UV_EXTRA_INDEX_URL", "UV_INDEX", "table", "explicit", "extra"])
+def test_an_unrelated_index_of_uv_hides_none_of_pip(with_uv, pool, way):
+    with_mirror_and_private(with_uv)
+    with_uv.write({"pyproject.toml": project("mine", "alpha")})
+    table = '[[index]]\nname = "third"\nurl = "ROOT/third"\n'
+    files = {
+        "table": table,
+        "explicit": table + "explicit = true",
+        "extra": 'extra-index-url = ["ROOT/third"]',
+    }
+    if way in files:
+        with_uv.write({"uv.toml": files[way]})
+    else:
+        with_uv.env[way] = with_uv.url("third")
+    built = with_uv.ask(**pool)
+    assert with_uv.word(built, "alpha") == "private"
+    assert ("UV_INDEX_STRATEGY" in built.get("warning", "")) == (way != "explicit")
+
+
+def test_the_links_of_pip_and_of_uv_both_count(with_uv):
+    with_uv.publish("alpha", "1.0", index="private")
+    with_uv.publish("other", "1.0", index="third")
+    only_pip_has(with_uv, index_url="ROOT/public", find_links="ROOT/private/alpha")
+    with_uv.env["UV_FIND_LINKS"] = with_uv.url("third/other")
+    assert own(with_uv.ask(packages=["alpha", "other"])) == ["alpha==1.0", "other==1.0"]
+
+
+def test_an_extra_index_of_pip_that_uv_lacks_is_named(with_uv):
+    with_uv.publish("alpha", "1.0")
+    with_uv.env["PIP_EXTRA_INDEX_URL"] = with_uv.url("private")
+    assert "an extra-index-url of pip" in with_uv.ask(packages=["alpha"])["warning"]

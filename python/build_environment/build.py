@@ -11,8 +11,8 @@ from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 
-from . import indexes, private, programs, prune, store
-from .files import files_in, follow_umask, is_landmark
+from . import handover, indexes, private, programs, prune, store
+from .files import files_in, follow_umask, is_landmark, programs_in
 from .fill import TOOLS, Filler
 from .formats import name_of, table_if_any, uv_options_near
 from .ingredients import ingredients_of, reachable_from
@@ -130,7 +130,7 @@ class Build:
             rebuilds=rebuilds_of(self.locals, indexes.link_folders(needs)),
             project=project,
             preferred=self.own_index + registries,
-            limits=limits | indexes.pips_limits_for_uv(layers, needs.files),
+            limits=limits | handover.pips_limits_for_uv(layers, needs.files),
             script_indexes=script_indexes,
             may_skip_script=not r.setup,  # setup first tries to move the pins
             report=scratch / "report.json" if has_hashes or has_private else None,
@@ -205,7 +205,7 @@ class Build:
         self.warnings += self.installer.warnings
         names = sorted(map(name_of, installed))
         self.warnings += private.warnings_of_credentials(self.pips_extra_indexes(), names)
-        ignored = ", ".join(indexes.ignored_by_uv(has_synced=self.has_synced))
+        ignored = ", ".join(handover.ignored_by_uv(has_synced=self.has_synced))
         if ignored and self.installer.uv:
             self.warnings.append(f"uv has ignored {ignored} of pip's configuration")
         for project in sorted(filter(Path.is_dir, self.locals.copied)):
@@ -286,7 +286,7 @@ class Build:
                     self.installer.may_skip_script = True
                     self.installer.create()
                     continue
-                down = indexes.unreachable_in(str(e), self.installer.preferred)
+                down = handover.unreachable_in(str(e), self.installer.preferred)
                 down -= self.installer.skipped
                 # Nothing tells the packages of a file's own index from strangers of the same names.
                 if not down or down.intersection(self.own_index):
@@ -376,6 +376,7 @@ class Build:
         follow_umask(folder)
         files = [file.relative_to(site) for file in files_in(site)]
         landmarks = [site / f for f in files if is_landmark(f)]
+        landmarks += programs_in(self.installer.path("scripts"))
         landmarks += filter(Path.exists, (self.installer.python, folder / "pyvenv.cfg"))
         record = store.Record(
             packages=self.versions(only_from_indexes=False),

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import stat
 from pathlib import Path
 
@@ -15,10 +16,16 @@ def files_in(site: Path) -> list[Path]:
     return found
 
 
+def programs_in(scripts: Path) -> list[Path]:
+    """Lists the programs of the installed packages, without those of pip and venv."""
+    own = r"(?i)pip[\d.]*(\.exe)?|(de)?activate(\.\w+)?|__pycache__"
+    return [f for f in scripts.glob("*") if f.name.isprintable() and not re.fullmatch(own, f.name)]
+
+
 def is_landmark(file: Path) -> bool:
     """Tells whether a path in site-packages is a module at the top, or stands for a package."""
     return len(file.parts) == 1 or (
-        len(file.parts) == 2 and file.name in ("__init__.py", "METADATA")
+        len(file.parts) == 2 and file.name in ("__init__.py", "METADATA", "direct_url.json")
     )
 
 

@@ -1,4 +1,4 @@
-"""Reads which indexes pip and uv are configured with, and gives pip's to uv."""
+"""Reads which indexes pip and uv are configured with."""
 
 import configparser
 import contextlib
@@ -264,78 +264,6 @@ def has_default(layer: Table) -> bool:
     if isinstance(indexes, list) and any(index.get("default") for index in indexes):
         return True
     return any(layer.get(name) for name in ("default-index", "index-url", NO_INDEX))
-
-
-def pips_index_for_uv(layers: list[Table], skipped: set[str]) -> tuple[list[str], dict[str, str]]:
-    """Gives the flags and variables that lead uv to pip's indexes, unless uv has a default index.
-
-    The variables are those that rank below the indexes of a project or script.
-    """
-    if any(map(has_default, layers)):
-        return [], {}
-    pip = pip_options()
-    extra = [url for url in pip.get("extra-index-url", "").split() if url not in skipped]
-    has_others = any(layer.get("index") or layer.get("extra-index-url") for layer in layers)
-    like_pip = extra and not has_others and not any("index-strategy" in layer for layer in layers)
-    # Of equal versions pip takes the last index's, and uv the first's. uv's last is its default.
-    urls = [pip.get("index-url", ""), *extra]
-    if like_pip:
-        urls.reverse()
-    urls.sort(key=lambda url: not url or is_public(url))
-    links = [url for url in pip.get("find-links", "").split() if url not in skipped]
-    given = {
-        "UV_INDEX_URL": urls[-1],
-        "UV_EXTRA_INDEX_URL": " ".join(urls[:-1]),
-        "UV_FIND_LINKS": ",".join(filter(is_there, map(os.path.expanduser, links))),
-        "UV_INSECURE_HOST": " ".join(pip.get("trusted-host", "").split()),
-        "SSL_CERT_FILE": os.path.expanduser(pip.get("cert", "")),  # noqa: PTH111
-        "SSL_CLIENT_CERT": os.path.expanduser(pip.get("client-cert", "")),  # noqa: PTH111
-        "ALL_PROXY": pip.get("proxy", ""),
-    }
-    if like_pip:
-        given["UV_INDEX_STRATEGY"] = "unsafe-best-match"  # pip takes the best version of any index
-    if any(urls) and wants_keyring(pip):
-        given["UV_KEYRING_PROVIDER"] = "subprocess"
-    flags = ["--no-index"] if is_on(pip.get(NO_INDEX)) and not has_others else []
-    return flags, {name: v for name, v in given.items() if v and not os.environ.get(name)}
-
-
-def pips_limits_for_uv(layers: list[Table], lines: list[str]) -> dict[str, str]:
-    """Gives the variables for pip's constraints and pre-releases, unless uv has its own."""
-    pip, given = pip_options(), {}
-    constraints = " ".join(filter(is_there, pip.get("constraint", "").split()))
-    if constraints and not os.environ.get("UV_CONSTRAINT"):
-        given["UV_CONSTRAINT"] = constraints
-    wants_pre = is_on(pip.get("pre")) or "--pre" in map(str.strip, lines)
-    if wants_pre and not any("prerelease" in layer for layer in layers):
-        given["UV_PRERELEASE"] = "allow"
-    return given
-
-
-def ignored_by_uv(*, has_synced: bool) -> list[str]:
-    """Names the options in pip's configuration that decide what is installed, and that uv lacks."""
-    names = ["no-binary", "only-binary", "no-deps", "uploaded-prior-to"]
-    names += ["require-hashes", "requirement", "all-releases", "only-final"]
-    names += ["constraint", "pre"] if has_synced else []
-    pip = pip_options()
-    return [name for name in names if pip.get(name, "0").lower() not in ("0", "false", "no", "off")]
-
-
-def unreachable_in(failure: str, more: list[str]) -> set[str]:
-    """Gives the indexes that uv couldn't reach, of pip's further indexes and links and of more."""
-    pip = pip_options()
-    pages = re.findall(r"(?:\bfetch: `?|An index URL \()([^\s`)]+)", anonymous(failure))
-    failed = {page.rstrip("/") for page in pages}
-    # An index is asked for the page of a package, which ends with a slash.
-    failed |= {page.rsplit("/", 2)[0] for page in pages if page.endswith("/")}
-    urls = [url for name in LISTS for url in pip.get(name, "").split()]
-    return {url for url in urls + more if anonymous(url).rstrip("/") in failed}
-
-
-def is_there(location: str) -> bool:
-    """Tells whether a location is remote or exists. pip skips a missing one, and uv fails."""
-    path = path_of(location, Path.cwd())
-    return path is None or os.path.exists(path)  # noqa: PTH110 - never raises
 
 
 def wants_keyring(pip: Table) -> bool:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from importlib import metadata
 from pathlib import Path
 
-from . import indexes, programs, uvlock
+from . import handover, indexes, programs, uvlock
 from .documents import Document
 from .formats import Table, name_of
 from .public import is_public
@@ -142,7 +142,8 @@ class Installer:
 
     def uv_configuration(self, layers: list[Table]) -> tuple[list[str], Changes]:
         """Gives the flags and variables for a uv that has these options of its own."""
-        flags, env = indexes.pips_index_for_uv(layers, self.skipped)
+        flags, env = handover.pips_index_for_uv(layers, self.skipped)
+        self.warnings += handover.warnings_of_order(layers, self.skipped)
         preferred = [url for url in self.preferred if url not in self.skipped]
         if preferred:
             first = options_in(self.lines).get("extra-index-url", [])

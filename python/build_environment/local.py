@@ -13,6 +13,7 @@ from urllib.parse import unquote
 
 from .documents import members_of, project_of
 from .formats import Table, digest, name_of, table_if_any, text_of, uv_table
+from .revision import revision_of
 from .wanted import Needs
 
 ARCHIVES = (".whl", ".zip", ".tar", ".gz", ".tgz", ".bz2", ".tbz", ".xz", ".txz", ".lz", ".tlz")
@@ -150,6 +151,8 @@ class Locals:
         for path in sorted(self.copied | self.linked):
             if content := content_of(Origin(path, editable=path not in self.copied)):
                 yield content
+        # A digest of its own, since an image can have the sources without their repository.
+        yield from filter(None, map(revision_of, sorted(self.copied)))
 
     def covers(self, origin: Origin) -> bool:
         """Tells whether `contents` changes with an origin."""

@@ -87,12 +87,19 @@ def is_whole(folder: Path, *, thorough: bool) -> bool:
 
 
 def _has_all(folder: Path, record: Record, *, thorough: bool) -> bool:
-    if is_stale(record):
+    if is_stale(record) or _has_replacement(folder, record):
         return False
     paths = [*record.landmarks, FILES]
     if thorough and (folder / FILES).exists():
         paths += os.fsdecode((folder / FILES).read_bytes()).splitlines()
     return all(os.path.exists(f"{folder}/{path}") for path in paths)  # noqa: PTH110 - it's faster
+
+
+def _has_replacement(folder: Path, record: Record) -> bool:
+    """Tells whether an index's package was installed again from a path or a URL, in its version."""
+    built = (path for path in record.landmarks if path.endswith("METADATA"))
+    origins = {path.removesuffix("METADATA") + "direct_url.json" for path in built}
+    return any((folder / path).exists() for path in origins.difference(record.landmarks))
 
 
 def additions(folder: Path, record: Record) -> list[str]:

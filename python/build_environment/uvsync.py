@@ -17,6 +17,7 @@ from . import indexes, programs, uvlock
 from .documents import Document
 from .formats import uv_table
 from .installers import Installer, options_in
+from .public import is_public
 from .variables import FOR_UV_SYNC, WITHOUT_GROUPS, Changes
 
 GROUP = "snakepit-sdk"  # the dependency group that the mirror's project gets
@@ -70,7 +71,8 @@ def configuration(installer: Installer, d: Document) -> tuple[list[str], Changes
     for name, (variable, separator) in indexes.LISTS.items():
         if told.get(name):
             others = env.get(variable) or os.environ.get(variable, "")
-            env[variable] = separator.join(filter(None, [*told[name], others]))
+            urls = [*told[name], *others.split(separator)]
+            env[variable] = separator.join(sorted(filter(None, urls), key=is_public))
     return flags, env
 
 

@@ -20,7 +20,7 @@ from packaging.version import Version
 
 from build_environment import (
     formats,
-    indexes,
+    handover,
     installers,
     local,
     passwords,
@@ -804,10 +804,10 @@ def test_a_deleted_module_that_setuptools_has_kept_is_named_in_a_warning(
 
 @pytest.mark.usefixtures("installer")
 def test_the_public_index_loses_every_tie(monkeypatch):
-    monkeypatch.setattr(indexes, "is_public", lambda url: url == "https://public.test")
+    monkeypatch.setattr(handover, "is_public", lambda url: url == "https://public.test")
     monkeypatch.setenv("PIP_INDEX_URL", "https://private.test")
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", "https://public.test")
-    _, env = indexes.pips_index_for_uv([], set())
+    _, env = handover.pips_index_for_uv([], set())
     assert (env["UV_EXTRA_INDEX_URL"], env["UV_INDEX_URL"]) == (
         "https://private.test",
         "https://public.test",
@@ -850,7 +850,7 @@ def test_the_pip_conf_of_the_interpreters_environment_reaches_pip_and_uv(tmp_pat
     for name in "PIP_INDEX_URL", "PIP_CONFIG_FILE":
         monkeypatch.delenv(name, raising=False)
     assert installers.pip_variables()["PIP_INDEX_URL"] == "file:///private"
-    assert "file:///private" in str(indexes.pips_index_for_uv([], set()))
+    assert "file:///private" in str(handover.pips_index_for_uv([], set()))
 
 
 def test_a_password_that_uv_has_cut_at_a_hash_is_masked():

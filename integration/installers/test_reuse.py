@@ -1,0 +1,37 @@
+"""Changes that no requirement shows, after which an environment mustn't be reused."""
+
+import shutil
+from pathlib import Path
+
+from machine import BACKEND, UV, project
+
+
+def test_a_missing_program_is_damage(either):
+    either.publish("alpha", "1.0", files={"alpha-1.0.data/scripts/alpha": "#!/bin/sh\n"})
+    Path(either.ask(packages=["alpha"])["dir"], "bin/alpha").unlink()
+    assert Path(either.ask(packages=["alpha"])["dir"], "bin/alpha").exists()
+
+
+def test_a_patch_in_the_same_version_reaches_no_other_project(with_uv):
+    with_uv.publish("alpha", "1.0")
+    patch = with_uv.publish("alpha", "1.0", index="patched")
+    with_uv.write({"other/a.py": ""})
+    first = with_uv.ask(packages=["alpha"])
+    with_uv.run(UV, "pip", "install", "--python", first["dir"], patch)
+    assert with_uv.word(first, "alpha") == "patched"
+    assert with_uv.word(with_uv.ask("other", packages=["alpha"]), "alpha") == "public"
+
+
+def test_a_version_from_git_follows_commits_and_tags(with_uv):
+    def is_built_after(*command):
+        with_uv.run(shutil.which("git"), "-c", "user.name=a", "-c", "user.email=a@b", *command)
+        return with_uv.ask(packages=["./corp"], setup=True)["built"]
+
+    files = project("corp", more=BACKEND + "[tool.setuptools_scm]")
+    with_uv.write({"corp/pyproject.toml": files, "corp/corp.py": "WORD = 1"})
+    assert is_built_after("init")
+    assert is_built_after("commit", "--allow-empty", "-m", "first")
+    assert is_built_after("tag", "v2")
+    assert not is_built_after("pack-refs", "--all")
+    shutil.rmtree(with_uv.work / ".git")
+    assert not with_uv.ask(packages=["./corp"])["built"]
