@@ -6,6 +6,7 @@ import asyncio
 import signal
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 import pytest
@@ -180,3 +181,18 @@ def test_worker_closes_its_adapter_after_the_clean_up_of_cancelled_calls(tmp_pat
         worker.process.send_signal(signal.SIGTERM)
         assert worker.process.wait(PATIENCE) == 0
         assert worker.stderr().splitlines() == ["cleaned up", "closed True"]
+
+
+@pytest.mark.parametrize("slots", [1, 4])
+def test_def_tool_gets_an_event_loop_with_any_number_of_slots(slots: int) -> None:
+    class Legacy(Adapter):
+        @tool
+        def wait(self) -> str:
+            return asyncio.get_event_loop().run_until_complete(asyncio.sleep(0, "done"))
+
+    Legacy.slots = slots
+    with Harness(Legacy) as tools:
+        calls = [tools.start("wait") for _ in range(8)]
+        assert [call.result() for call in calls] == ["done"] * 8
+    with ThreadPoolExecutor() as other, pytest.raises(RuntimeError, match="no current event loop"):
+        other.submit(asyncio.get_event_loop).result()

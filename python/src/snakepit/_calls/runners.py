@@ -10,7 +10,7 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Protocol
 
 from snakepit import errors
-from snakepit._calls import interrupt
+from snakepit._calls import interrupt, threadloop
 from snakepit._calls.call import Encoded
 from snakepit._calls.execution import end_child, run_async_tool
 from snakepit._telemetry import tracing
@@ -88,6 +88,7 @@ class ThreadRunner:
             for _ in range(self._threads):
                 self._jobs.put(None)
 
+    @threadloop.on_demand()
     def _work(self) -> None:
         while True:
             call = self._jobs.get()
