@@ -444,3 +444,18 @@ def test_method_with_lru_cache_is_a_tool():
 
     with Harness(Tools) as tools:
         assert tools.call("double", n=2) == 4
+
+
+@pytest.mark.parametrize("dispatches", [False, True])
+def test_field_gives_its_default(dispatches):
+    class Cleaner(BaseAdapter):
+        @tool()
+        def clean(self, path=pydantic.Field(), dry_run=pydantic.Field(default=False)):  # noqa: B008
+            return [path, dry_run]
+
+    if dispatches:
+        Cleaner.execute_tool = lambda self, name, given, _: self.call_tool(name, **given)
+    with Harness(Cleaner) as tools:
+        assert tools.call("clean", path="a") == ["a", False]
+        with pytest.raises(errors.InvalidArgumentsError, match="missing argument 'path'"):
+            tools.call("clean")

@@ -7,6 +7,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
+from snakepit._tools.elixir.defaults import with_defaults
 from snakepit._tools.elixir.metadata import MARK
 from snakepit._tools.elixir.metadata import ToolMetadata as ToolMetadata  # noqa: PLC0414  public
 from snakepit._tools.elixir.metadata import tools_of as tools_of  # noqa: PLC0414  public
@@ -92,6 +93,8 @@ class BaseAdapter:
         if not hasattr(method, MARK) and (is_attribute or _is_internal(tool_name, method)):
             msg += ": without @tool, only the public methods that its class has added are tools"
             raise AttributeError(msg)
+        if hasattr(method, MARK):
+            kwargs = with_defaults(inspect.signature(method), kwargs)
         return method(**kwargs)
 
     def register_with_session(self, session_id: str, stub: object) -> list[str]:  # noqa: ARG002

@@ -16,6 +16,7 @@ from snakepit._tools import parameters
 from snakepit._tools.elixir import keywords, pickles
 from snakepit._tools.elixir.chunks import chunks_of, holds_chunks, is_chunk
 from snakepit._tools.elixir.correlation import CORRELATION_HEADER, current_id
+from snakepit._tools.elixir.defaults import with_defaults
 from snakepit._tools.elixir.metadata import hidden_in, tools_of
 from snakepit._tools.elixir.plaindata import to_plain
 from snakepit._tools.elixir.sessioncontext import SessionContext
@@ -68,7 +69,7 @@ def _run(kind: type, signature: inspect.Signature, streams: bool, /, **given: An
         if hasattr(adapter, "execute_tool"):
             result = steps.run(_execute_tool, adapter, ctx.tool, given, context)
         else:
-            positional, named = parameters.bind(signature, given)
+            positional, named = parameters.bind(signature, with_defaults(signature, given))
             result = steps.run(getattr(adapter, ctx.tool), *positional, **named)
         is_iterator = isinstance(result, Iterator | AsyncIterator)
         is_asked_for = _asks_for_stream(port) and (holds_chunks(result) or is_chunk(result))
