@@ -22,7 +22,9 @@ from pydantic import (
     BaseModel,
     ConfigDict,
     Field,
+    OnErrorOmit,
     SecretStr,
+    SkipValidation,
     TypeAdapter,
     ValidationError,
     WrapSerializer,
@@ -34,6 +36,7 @@ from pydantic import (
     with_config,
 )
 from pydantic.alias_generators import to_camel
+from pydantic_core import core_schema
 from typing_extensions import TypedDict
 
 from hinted import signature_of
@@ -435,3 +438,68 @@ def test_a_validator_of_bytes_inside_a_models_field_runs_once():
         parts: list[Annotated[bytes, AfterValidator(lambda data: data + b"!")]]
 
     assert received(Parts, {"parts": ["aGk="]}).parts == [b"hi!"]
+
+
+@pytest.mark.parametrize(
+    ("hint", "value"),
+    [
+        (SkipValidation[int], "x"),
+        (Annotated[int, SkipValidation], "x"),
+        (list[SkipValidation[int]], [1, "x"]),
+        (list[OnErrorOmit[int]], [1, "x", None, 2]),
+        (list[OnErrorOmit[Annotated[int, Field(gt=1)]]], [1, 2]),
+        (list[OnErrorOmit[Annotated[int, AfterValidator(lambda n: int("1" * n))]]], [0, 2]),
+        (list[OnErrorOmit[create_model("Item", n=(int, ...))]], [{"n": 1}, {}]),
+        (dict[str, OnErrorOmit[int]], {"a": 1, "b": "x"}),
+    ],
+)
+def test_markers_that_excuse_a_wrong_value(hint, value) -> None:
+    @tool
+    def f(x: hint) -> str:
+        return repr(x)
+
+    with Harness(f) as tools:
+        assert tools.call("f", x=value) == repr(TypeAdapter(hint).validate_python(value))
+
+
+class Masked:
+    @classmethod
+    def __get_pydantic_core_schema__(cls, source, handler):
+        mask = core_schema.plain_serializer_function_ser_schema(lambda _: "***")
+        return core_schema.no_info_after_validator_function(
+            str.upper, handler(source), serialization=mask
+        )
+
+
+class Parsed:
+    @classmethod
+    def __get_pydantic_core_schema__(cls, source, _handler):
+        return core_schema.no_info_plain_validator_function(
+            lambda text: source(*text.split(":")),
+            serialization=core_schema.to_string_ser_schema(),
+        )
+
+
+@pytest.mark.parametrize(
+    "hint",
+    [
+        Annotated[str, Masked],
+        Annotated[str, Masked()],
+        Annotated[Path, Parsed],
+        Annotated[slice, Parsed],
+        Annotated[slice, Parsed()],
+    ],
+)
+def test_marker_with_a_core_schema_validates_and_serializes(hint) -> None:
+    got = []
+
+    @tool
+    def f(x: hint) -> hint:
+        got.append(x)
+        return x
+
+    adapter = TypeAdapter(hint)
+    expected = adapter.validate_python("a:b")
+    with Harness(f, declared=True) as tools:
+        assert tools.call("f", x="a:b") == adapter.dump_python(expected, mode="json")
+    assert got == [expected]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import inspect
 import sys
 from typing import TYPE_CHECKING, Annotated, Any, get_args
 
@@ -91,6 +92,13 @@ def _is_pydantic(item: object) -> bool:
     return type(item).__module__.partition(".")[0] in ("pydantic", "pydantic_core")
 
 
+def _has_own_schema(item: object) -> bool:
+    """Recognizes a marker for pydantic, which may be a class. A model only documents the hint."""
+    if isinstance(item, type) and "pydantic" in sys.modules and not hasattr(item, "model_fields"):
+        return inspect.isroutine(getattr(item, "__get_pydantic_core_schema__", None))
+    return hasattr(type(item), "__get_pydantic_core_schema__")
+
+
 def _read_one(item: Any, base: Node, extra: Extra) -> None:
     kind = type(item)
     known = sys.modules.get("annotated_types")
@@ -105,7 +113,7 @@ def _read_one(item: Any, base: Node, extra: Extra) -> None:
         extra.schema |= {k: v for k, v in texts.items() if v}
         if getattr(item, "discriminator", None) is not None:
             extra.pydantic = True
-    elif _is_pydantic(item) or hasattr(kind, "__get_pydantic_core_schema__"):
+    elif _is_pydantic(item) or _has_own_schema(item):
         extra.exact = False
         extra.pydantic = True
         Applicability(base).check_pydantic(item)

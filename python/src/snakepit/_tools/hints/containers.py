@@ -8,7 +8,7 @@ import collections.abc
 import contextlib
 import itertools
 import sys
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, get_args
 
 import msgspec
 from typing_extensions import override
@@ -83,6 +83,15 @@ def listed(value: Any) -> Any:
     return None
 
 
+def is_omission(marker: object) -> bool:
+    """Recognizes the marker of pydantic's OnErrorOmit[T], on which the item's container acts."""
+    return getattr(marker, "__name__", "") == "_OnErrorOmit"
+
+
+def _omits_misfits(items: Iterable[Any]) -> bool:
+    return any(is_omission(m) for item in items for m in getattr(item, "__metadata__", ()))
+
+
 class Sequence(Node):
     """A type with items of one kind."""
 
@@ -94,6 +103,7 @@ class Sequence(Node):
         self._kind = kind
         self._make = SEQUENCES.get(kind)
         self.item = item
+        self._omits_misfits = _omits_misfits(get_args(hint)[:1])
         self.exact = kind in _NATIVE
         self._list: Any = list.__class_getitem__(item.hint)
 
@@ -142,6 +152,8 @@ class Sequence(Node):
             try:
                 out.append(self.item.convert(item, tried))
             except Misfit as e:
+                if self._omits_misfits:
+                    continue
                 raise e.in_item(i) from None
         return out
 
@@ -223,6 +235,7 @@ class Map(Node):
         self._kind = kind
         self._key = key
         self._value = value
+        self._omits_misfits = _omits_misfits(get_args(hint)[1:])
         self._is_flat = all(isinstance(n, Scalar) and n.exact for n in (key, value))
         self._flat: Any = dict.__class_getitem__((key.hint, value.hint))
         self.exact = kind in _NATIVE
@@ -261,6 +274,8 @@ class Map(Node):
             try:
                 out[key] = self._value.convert(v, tried)
             except Misfit as e:
+                if self._omits_misfits:
+                    continue
                 raise e.in_map(k) from None
             except TypeError as e:  # a key that can't be hashed
                 raise Misfit(str(e)) from None

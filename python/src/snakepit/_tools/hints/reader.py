@@ -26,6 +26,7 @@ from snakepit._tools.hints import (
     fields,
     frames,
     initializers,
+    markers,
     metatest,
     models,
     records,
@@ -143,6 +144,7 @@ class Reader:
         inner, *metadata = get_args(hint)
         if get_origin(inner) in _UNIONS and _options_for_urls(inner, metadata):
             return self.read(_with_url_constraints_inside(inner, metadata))
+        metadata = [m for m in metadata if not containers.is_omission(m)]
         base = self.read(inner)
         if isinstance(base, OneOf) and models.is_left_to_right(metadata):
             base = base.in_order()
@@ -343,6 +345,8 @@ def _with_url_constraints_inside(union: Any, metadata: list[Any]) -> Any:
 def _validated(inner: Any, metadata: list[Any], base: Node) -> Node:
     """Makes the node of an Annotated hint that pydantic checks."""
     raw = any(map(models.takes_raw, metadata))
+    if not raw and any(map(markers.decides_type, metadata)):
+        return markers.Marked(Annotated[(inner, *metadata)], base)
     return models.Validated(Annotated[(inner, *metadata)], base, raw=raw)
 
 
