@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import inspect
+import itertools
+import logging
 from collections.abc import AsyncIterable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.signature import LEFT_OUT
 
@@ -14,6 +16,8 @@ if TYPE_CHECKING:
     from snakepit._tools.shape import Shape
     from snakepit._tools.signature import Signature
 
+_logger: Final = logging.getLogger("snakepit")
+
 
 def adapted(function: Callable[..., Any], shape: Shape, signature: Signature) -> Callable[..., Any]:
     """Gives what takes the arguments that a Signature has bound; mostly the function itself."""
@@ -21,9 +25,31 @@ def adapted(function: Callable[..., Any], shape: Shape, signature: Signature) ->
         return function
     # validate_call knows a parameter only by its alias.
     keys = {name: key for key, name in signature.renamed.items()} if shape.validates else {}
-    if signature.leaves_out or shape.by_place or keys:
-        function = _rearranging(function, shape.by_place, keys)
+    by_place = shape.by_place or _places_for_memoizer(shape, signature)
+    if signature.leaves_out or by_place or keys:
+        function = _rearranging(function, by_place, keys)
     return _streaming(function, signature) if signature.stream else function
+
+
+def _places_for_memoizer(shape: Shape, signature: Signature) -> tuple[str, ...]:
+    """Gives the parameters that a cache must find in ``*args``, or logs that it can't have them."""
+    by_name = {signature.renamed.get(key, key) for key in signature.checkers}
+    by_name -= set(signature.positional)
+    if shape.memoizer is None or not (by_name or signature.extra):
+        return ()
+    places = [n for n, p in shape.parameters.items() if p.kind is p.POSITIONAL_OR_KEYWORD]
+    # A Context or a resource is no part of a key.
+    leading = tuple(itertools.takewhile(by_name.__contains__, places))
+    passed = leading if shape.memoizer.takes_places else ()
+    if set(passed) != by_name or signature.extra:
+        _logger.error(
+            "tool %r: its decorator %s keeps results under *args and gets arguments in **kwargs, "
+            "so callers can get each other's results; put kwargs into the key, or use "
+            "@tool(cache=…)",
+            signature.name,
+            shape.memoizer.name,
+        )
+    return passed
 
 
 def _rearranging(

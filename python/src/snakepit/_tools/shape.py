@@ -15,6 +15,7 @@ import typing_extensions
 from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
+from snakepit._tools import memoizers
 from snakepit._tools.hints import MISSING, declared, fields, names
 from snakepit._tools.signature import LEFT_OUT
 from snakepit._tools.wrappercode import KeywordUse, runs_a_loop
@@ -51,6 +52,7 @@ class Shape:
     """pydantic's validate_call checks the arguments again."""
     names: dict[str, Any] = field(default_factory=dict[str, Any])
     """The classes of the functions around it."""
+    memoizer: memoizers.Memoizer | None = None
 
     def reshaped(self, hints: Mapping[str, Any], without: Container[str]) -> Shape:
         """Gives a shape with other hints and fewer parameters."""
@@ -151,6 +153,7 @@ def shape_of(
         left_out=frozenset(walk.left_out(parameters)),
         validates=validates,
         names=local_names(chain[-1]),
+        memoizer=memoizers.find(chain),
     )
 
 

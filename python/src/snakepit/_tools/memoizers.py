@@ -1,0 +1,102 @@
+"""Finds a hand-written cache that makes its key of ``*args`` and not of ``**kwargs``.
+
+Wrappers get a tool's arguments by name, so such a cache would give all callers the first result.
+"""
+
+from __future__ import annotations
+
+import ast
+import functools
+import inspect
+import textwrap
+import tokenize
+from dataclasses import dataclass
+from types import CodeType, MethodType
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._api import layers
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+_STORING_METHODS: Final = ("set", "setex", "setdefault", "put", "add")
+
+
+@dataclass(frozen=True, slots=True)
+class Memoizer:
+    """A wrapper that keeps results under its ``*args`` alone."""
+
+    name: str
+    takes_places: bool
+    """No wrapper of the function depends on getting the arguments by name."""
+
+
+def find(chain: list[Any]) -> Memoizer | None:
+    """Looks for such a wrapper among a function's layers, of which the outermost is the first."""
+    binding = (MethodType, staticmethod, classmethod)
+    wrappers = [layers.own_function(layer) for layer in chain[:-1] if type(layer) not in binding]
+    passing = [f.__code__ for f in wrappers if f is not None and _only_passes_on(f.__code__)]
+    found = next(filter(_stores_under_places, passing), None)
+    if found is None:
+        return None
+    name = found.co_qualname.partition(".")[0]
+    return Memoizer(name, takes_places=len(passing) == len(wrappers))
+
+
+@functools.lru_cache(maxsize=256)
+def _tree_of(code: CodeType) -> ast.AST:
+    """Parses a function; the tree is empty if its source is missing."""
+    try:
+        return ast.parse(textwrap.dedent(inspect.getsource(code)))
+    except (OSError, SyntaxError, tokenize.TokenError):
+        return ast.parse("")
+
+
+def _only_passes_on(code: CodeType) -> bool:
+    """Reports whether a wrapper uses ``**kwargs`` only in ``f(*args, **kwargs)``, for one f."""
+    own = inspect.getargs(code)
+    if not own.varargs or not own.varkw or own.args not in ([], ["self"], ["cls"]):
+        return False
+    nodes = list(ast.walk(_tree_of(code)))
+    uses = [n for n in nodes if isinstance(n, ast.Name) and n.id == own.varkw]
+    end = f"*{own.varargs}, **{own.varkw})"
+    calls = [n for n in nodes if isinstance(n, ast.Call) and ast.unparse(n).endswith(end)]
+    # f may be an argument too, as in retrying(f, *args, **kwargs).
+    targets = [set(map(ast.unparse, [c.func, *c.args[:-1]])) - set(own.args) for c in calls]
+    return len(calls) == len(uses) > 0 and bool(set.intersection(*targets))
+
+
+def _stores_under_places(code: CodeType) -> bool:
+    own, tree = inspect.getargs(code), _tree_of(code)
+    # Only the call uses **kwargs, so what is made of them is the result.
+    results = _made_of(str(own.varkw), tree)
+    places = _made_of(str(own.varargs), tree) - results
+    keys = [_names([key]) for key, kept in _stores(tree) if _names(kept) & results]
+    return any(key & places and not key & results for key in keys)
+
+
+def _made_of(name: str, tree: ast.AST) -> set[str]:
+    """Gives a variable, and those that are computed from it."""
+    found = {name}
+    kinds = (ast.Assign, ast.AnnAssign, ast.AugAssign, ast.NamedExpr)
+    for node in sorted((n for n in ast.walk(tree) if isinstance(n, kinds)), key=lambda n: n.lineno):
+        targets = node.targets if isinstance(node, ast.Assign) else [node.target]
+        if node.value is not None and _names([node.value]) & found:
+            found |= {target.id for target in targets if isinstance(target, ast.Name)}
+    return found
+
+
+def _stores(tree: ast.AST) -> Iterator[tuple[ast.expr, list[ast.expr]]]:
+    """Gives the key and the values of each ``a[key] = value`` and ``a.set(key, value)``."""
+    for node in ast.walk(tree):
+        match node:
+            case ast.Assign(targets, value):
+                yield from ((t.slice, [value]) for t in targets if isinstance(t, ast.Subscript))
+            case ast.Call(ast.Attribute(attr=method), [key, *values]) if method in _STORING_METHODS:
+                yield key, values
+            case _:
+                pass
+
+
+def _names(nodes: Iterable[ast.AST]) -> set[str]:
+    return {part.id for node in nodes for part in ast.walk(node) if isinstance(part, ast.Name)}

@@ -1,0 +1,115 @@
+"""Hand-written caches that make their key of *args alone."""
+
+import functools
+
+import pytest
+import tenacity
+
+from snakepit import Adapter, Context, tool
+from snakepit.testing import Harness
+
+
+def by_tuple(f):
+    seen = {}
+
+    @functools.wraps(f)
+    def wrapper(*args, **kwargs):
+        if args not in seen:
+            seen[args] = f(*args, **kwargs)
+        return seen[args]
+
+    return wrapper
+
+
+def by_text(f):
+    seen = {}
+
+    @functools.wraps(f)
+    async def wrapper(*args, **kwargs):
+        key = f"{f.__name__}:{args}"
+        if key not in seen:
+            result = f(*args, **kwargs)
+            seen.setdefault(key, (result, "time"))
+        return seen[key][0]
+
+    return wrapper
+
+
+def guarded(f):
+    @functools.wraps(f)
+    def wrapper(*args, **kwargs):
+        return "refused" if kwargs.get("n") == 13 else f(*args, **kwargs)
+
+    return wrapper
+
+
+def retried(f):
+    return tenacity.retry(by_tuple(f))
+
+
+@pytest.mark.parametrize("memoized", [by_tuple, by_text, retried])
+@pytest.mark.parametrize("name", ["below", "above"])
+def test_calls_are_told_apart_and_still_cached(memoized, name, caplog) -> None:
+    runs = []
+
+    class Tools(Adapter):
+        @tool
+        @memoized
+        def below(self, n: int, m: int = 2):
+            runs.append(n)
+            return n * m
+
+        @memoized
+        @tool
+        def above(self, n: int, m: int = 2, ctx: Context | None = None):
+            assert ctx is not None
+            runs.append(n)
+            return n * m
+
+    with Harness(Tools) as tools:
+        calls = [{"n": 2}, {"n": 3}, {"m": 1, "n": 3}, {"n": 2}]
+        assert [tools.call(name, **given) for given in calls] == [4, 6, 3, 4]
+    assert (runs, caplog.messages) == ([2, 3, 3], [])
+
+
+def test_guard_that_reads_keywords_keeps_them_and_the_cache_is_reported(caplog) -> None:
+    @tool
+    @guarded
+    @by_tuple
+    def f(n: int):
+        return n
+
+    with Harness(f) as tools:
+        assert tools.call("f", n=13) == "refused"
+    assert [r.levelname for r in caplog.records if "by_tuple keeps" in r.message] == ["ERROR"]
+
+
+def test_parameter_without_a_place_is_reported(caplog) -> None:
+    @tool
+    @by_tuple
+    def f(n: int, *, unit: str):
+        return f"{n} {unit}"
+
+    Harness(f).close()
+    assert "put kwargs into the key" in caplog.text
+
+
+def test_wrapper_that_keeps_no_result_gets_names(caplog) -> None:
+    counts = {}
+
+    def counted(f):
+        @functools.wraps(f)
+        def wrapper(*args, **kwargs):
+            counts[args] = counts.get(args, 0) + 1
+            return f(*args, **kwargs)
+
+        return wrapper
+
+    @tool
+    @counted
+    def f(items: list[int]):
+        return items
+
+    with Harness(f) as tools:
+        assert tools.call("f", items=[1]) == [1]
+    assert (counts, caplog.messages) == ({(): 1}, [])
