@@ -1,6 +1,7 @@
 """Subclasses of containers, sparse matrices and images arrive as what they hold, or as a marker."""
 
 import collections
+import datetime as dt
 import email.message
 import itertools
 from collections.abc import Mapping
@@ -153,3 +154,24 @@ def test_excluded_field_below_a_container_in_a_model_stays_out():
 
     users = Sorted(b=User("b", "secret"), a=User("a", "secret"))
     assert arrived(Team(users=users)) == {"users": {"a": {"name": "a"}, "b": {"name": "b"}}}
+
+
+@pytest.mark.arrow
+def test_scalars_and_zoned_times_of_arrow_arrive_as_they_are():
+    import pyarrow as pa  # noqa: PLC0415
+
+    items = ["Ann", 3, None, b"ab", [1, 2], {"a": "b"}]
+    assert arrived([pa.scalar(item) for item in items]) == items
+    (time,) = arrived(pa.array([pd.Timestamp("2024-01-01", tz="Asia/Tokyo")]))
+    assert time.isoformat() == "2024-01-01T00:00:00+09:00"
+
+
+def test_span_with_signed_parts_keeps_its_length():
+    signed = subclass(dt.timedelta, seconds=-3600)
+    assert arrived(signed(hours=-1)) == dt.timedelta(hours=-1)
+
+
+def test_lost_unit_is_reported_once(caplog):
+    quantity = np.ones(1).view(subclass(np.ndarray, to_value=None))
+    assert arrived([quantity, quantity]) == [1, 1]
+    assert caplog.text.count("without its unit") == 1

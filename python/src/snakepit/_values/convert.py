@@ -12,6 +12,8 @@ import dataclasses
 import datetime as dt
 import decimal
 import enum
+import functools
+import logging
 import math
 import os
 import re
@@ -46,6 +48,7 @@ def _from_numpy(value: Any) -> Any:
     if isinstance(value, np.ma.MaskedArray):
         return _masked(np, value)
     if isinstance(value, np.ndarray):
+        _report_lost_unit(value.__class__)
         return _ndarray(np, value)
     if isinstance(value, np.generic):
         dtype = value.dtype
@@ -55,6 +58,14 @@ def _from_numpy(value: Any) -> Any:
             return _item(np, value)
         return _NO if dtype.kind in "VO" else value.item()
     return _NO
+
+
+@functools.lru_cache(maxsize=256)
+def _report_lost_unit(kind: Any) -> None:
+    """Log once that the quantities of a library such as pint or astropy become bare numbers."""
+    if hasattr(kind, "to_base_units") or hasattr(kind, "to_value"):
+        text = "a %s is sent without its unit; return its number in the unit that callers expect"
+        logging.getLogger("snakepit").error(text, kind.__name__)
 
 
 def _masked(np: Any, value: Any) -> Any:
@@ -216,6 +227,13 @@ def _from_subclass(value: Any) -> Any:
     return _NO
 
 
+def _plain_span(value: dt.timedelta) -> dt.timedelta:
+    """Convert a subclass, whose parts may mean something else: those of pendulum have signs."""
+    by_parts = dt.timedelta(value.days, value.seconds, value.microseconds)
+    is_same = abs(by_parts.total_seconds() - value.total_seconds()) < 1
+    return by_parts if is_same else dt.timedelta.__pos__(value)
+
+
 _BASES: Final[tuple[tuple[type, Callable[[Any], Any]], ...]] = (
     (int, int.__int__),
     (float, float.__float__),
@@ -226,7 +244,7 @@ _BASES: Final[tuple[tuple[type, Callable[[Any], Any]], ...]] = (
     (dt.datetime, datetime_ext),
     (dt.date, lambda v: dt.date(v.year, v.month, v.day)),
     (dt.time, time_ext),
-    (dt.timedelta, lambda v: dt.timedelta(v.days, v.seconds, v.microseconds)),
+    (dt.timedelta, _plain_span),
     (decimal.Decimal, decimal.Decimal),
     (uuid.UUID, lambda v: uuid.UUID(bytes=v.bytes)),
     (list, lambda v: items_of(v, list)),
@@ -258,6 +276,7 @@ def _from_array_method(value: Any) -> Any:
     kind = type(value)
     if np is None or not (hasattr(kind, "__array__") or hasattr(kind, "__array_interface__")):
         return _NO
+    _report_lost_unit(value.__class__)
     found = _tensor(np, _without_palette(value))
     if not isinstance(found, np.ndarray) or found.dtype.kind not in DTYPE_KINDS:
         return _NO
@@ -365,6 +384,20 @@ def _from_arrow(value: Any) -> Any:
     return Ext(codes.ARROW, kind + sink.getvalue().to_pybytes())
 
 
+def _from_arrow_items(value: Any) -> Any:
+    """Convert a scalar, whose buffer is no content, and times whose zone numpy would drop."""
+    pa = sys.modules.get("pyarrow")
+    if pa is None:
+        return _NO
+    if isinstance(value, pa.Scalar):
+        return value.as_py()
+    if not isinstance(value, (pa.Array, pa.ChunkedArray)):
+        return _NO
+    # numpy's times are in UTC.
+    is_local = getattr(value.type, "tz", None) not in (None, "UTC", "+00:00")
+    return value.to_pylist() if is_local and len(value) <= MAX_LISTED else _NO
+
+
 def _from_tolist(value: Any) -> Any:
     if hasattr(type(value), "nnz") or not callable(getattr(type(value), "tolist", None)):
         return _NO
@@ -417,6 +450,7 @@ _CONVERSIONS: Final[tuple[Callable[[Any], Any], ...]] = (
     _from_abstract,
     _by_method("to_dict"),
     _from_row,
+    _from_arrow_items,
     _from_array_method,
     _from_buffer,
     _from_path,
