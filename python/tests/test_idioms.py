@@ -761,3 +761,26 @@ def test_override_of_a_stream_cannot_return_a_text(load: Load) -> None:
     """)
     with pytest.raises(errors.ToolFailedError, match="instead of chunks"):
         list(tools.stream("f"))
+
+
+@pytest.mark.parametrize("order", ["@resource\n@{}", "@{}\n@resource"])
+@pytest.mark.parametrize(
+    ("decorator", "head"),
+    [
+        ("contextlib.contextmanager", "def opened() -> Iterator[Rows]"),
+        ("contextlib.asynccontextmanager", "async def opened() -> AsyncIterator[Rows]"),
+        ("wraps", "def opened() -> Iterator[Rows]"),
+    ],
+)
+def test_resource_yields_below_a_decorator(load: Load, order, decorator, head, *, caplog, capsys):
+    lines = [
+        "from collections.abc import AsyncIterator, Iterator",
+        "from snakepit import resource",
+        "class Rows(list): ...",
+        f"{order.format(decorator)}\n{head}:\n yield Rows([1])\n print('closed')",
+        "@tool\ndef f(rows: Rows, maybe: Rows | None = None): return rows",
+    ]
+    with load("\n".join(lines)) as tools:
+        assert tools.call("f") == [1]
+    assert capsys.readouterr().out == "closed\n"
+    assert "'maybe' is an argument; to get the resource" in caplog.text

@@ -8,8 +8,16 @@ import functools
 import inspect
 import sys
 import threading
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterable,
+    AsyncIterator,
+    Generator,
+    Iterable,
+    Iterator,
+)
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, Literal, get_args, overload
+from typing import TYPE_CHECKING, Any, Final, Literal, get_args, get_origin, overload
 
 from typing_extensions import override
 
@@ -28,6 +36,10 @@ if TYPE_CHECKING:
 _MARK: Final = "__snakepit_resource__"
 # A resource can use resources of its own scope, and of the scopes before it in this list.
 _SCOPES: Final = ("preload", "worker", "session")
+_STEPS: Final[tuple[object, ...]] = (
+    *(Iterable, Iterator, Generator, contextlib.AbstractContextManager),
+    *(AsyncIterable, AsyncIterator, AsyncGenerator, contextlib.AbstractAsyncContextManager),
+)
 _CACHED: Final = type(functools.cache(len))
 
 
@@ -86,6 +98,7 @@ class _Provider:
     kind: Any
     needs: dict[str, _Provider | None]
     """By parameter; None stands for the session."""
+    yields: bool
 
 
 @dataclass
@@ -156,7 +169,10 @@ class Resources:
             raise DefinitionError(msg)
         hints = shape.hints
         kind = hints.pop("return", None)
-        if _yields(function):
+        # Below a decorator, such as contextmanager, the hint says whether it still yields.
+        has_steps = shape.yields and (kind is None or get_origin(kind) in _STEPS)
+        yields = _yields(function) or (has_steps and not (scope == "preload" and shape.is_async))
+        if yields:
             kind = next(iter(get_args(kind)), None)  # the T of Iterator[T]
         needs: dict[str, _Provider | None] = {
             n: p
@@ -171,7 +187,7 @@ class Resources:
         elif kind is Any or kind.__module__ == "builtins" or self.needed({name: kind}):
             msg = f"resource {name}: {kind} isn't its type alone; give it a class or a NewType"
             raise DefinitionError(msg)
-        self._providers.append(_Provider(function, scope, kind, needs))
+        self._providers.append(_Provider(function, scope, kind, needs, yields))
         return True
 
     def __bool__(self) -> bool:
@@ -271,8 +287,10 @@ class Resources:
         own.run(variables.assign, self._variables_of(p.needs))
         made = own.run(p.function, **given)
         value = made
-        if _yields(p.function):
-            value = self._step(made, own)
+        steps = getattr(made, "gen", made) if p.yields else None  # contextmanager keeps it in gen
+        has_steps = isinstance(steps, Generator | AsyncGenerator)
+        if has_steps:
+            value = self._step(steps, own)
         elif inspect.iscoroutine(made):
             value = self._run(made, own)
         changed = variables.changed_in(own)
@@ -280,10 +298,10 @@ class Resources:
             scope.assigned[p.function] = changed
         else:
             variables.assign(changed)
-        if _yields(p.function):
+        if has_steps:
             own.run(running.set, None)
             # The exits are callbacks, so that the failure of one isn't raised inside of the others.
-            scope.exits.callback(self._exit, made, own, changed)
+            scope.exits.callback(self._exit, steps, own, changed)
         return value
 
     def _step(self, steps: Any, own: contextvars.Context, *default: None) -> Any:

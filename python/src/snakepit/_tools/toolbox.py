@@ -127,6 +127,7 @@ def make_tool(
     """
     hints = shape.hints
     needs = resources.needed(hints)
+    _warn_of_near_resources(d.name, {n: h for n, h in hints.items() if n not in needs}, resources)
     if d.batch:
         hints = {name: _item(d, name, hint) for name, hint in hints.items() if name not in needs}
         shape = replace(shape, left_out=frozenset())  # each call has an item in each list
@@ -171,6 +172,13 @@ def _warn_of_hints(signature: Signature) -> None:
         _logger.error("tool %r: %s", signature.name, sentence)
     for sentence in signature.ignored:
         _logger.warning("tool %r: %s", signature.name, sentence)
+
+
+def _warn_of_near_resources(tool: str, hints: dict[str, Any], resources: Resources) -> None:
+    """Reports a hint such as ``Database | None``, which callers fill although it's a resource's."""
+    for name in resources.needed({name: bare(hint) for name, hint in hints.items()}):
+        text = "tool %r: %r is an argument; to get the resource, write its type alone as the hint"
+        _logger.error(text, tool, name)
 
 
 def _warn_of_list_code(tool: str, hint: Any) -> None:
