@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import enum
 import functools
+import logging
 import math
 import os
 import re
@@ -55,7 +56,7 @@ def _simpler(value: Any) -> Any:
         with contextlib.suppress(Exception):  # the next one may do
             return _converted(value, name, functools.partial(getattr(type(value), name), value))
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return {f.name: getattr(value, f.name) for f in dataclasses.fields(value)}
+        return _fields_of(value)
     if isinstance(value, enum.Enum):
         return value.value
     if isinstance(value, uuid.UUID):
@@ -65,6 +66,25 @@ def _simpler(value: Any) -> Any:
             with contextlib.suppress(Exception):
                 return _converted(value, name, getattr(value, name))
     return marker_of(value)
+
+
+def _fields_of(value: Any) -> dict[str, Any]:
+    """Gives a dataclass's fields. The Elixir project's orjson sends its public attributes."""
+    sent = {f.name: getattr(value, f.name) for f in dataclasses.fields(value)}
+    public = {name for name in (*sent, *getattr(value, "__dict__", ())) if name[:1] != "_"}
+    if public != sent.keys():
+        _report_fields(type(value).__qualname__, ", ".join(sorted(public ^ sent.keys())[:10]))
+    return sent
+
+
+@functools.lru_cache(maxsize=256)
+def _report_fields(kind: str, names: str) -> None:
+    logging.getLogger("snakepit").error(
+        "a %s is sent with its fields, also private ones, and without other attributes; that "
+        "differs from the Elixir project in %s: give the class a method to_dict",
+        kind,
+        names,
+    )
 
 
 def _converted(value: object, name: str, convert: Callable[[], Any]) -> Any:
