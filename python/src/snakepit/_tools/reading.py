@@ -31,7 +31,7 @@ from snakepit._tools.signature import LEFT_OUT, Signature, Unfillable
 
 if TYPE_CHECKING:
     import inspect
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
 _STREAMS: Final[tuple[object, ...]] = (
     collections.abc.Iterator,
@@ -122,14 +122,23 @@ class _Reader:
             name=self._tool,
             unfillable=unfillable,
             ignored=tuple(self._ignored),
-            misread=tuple(
-                f"{name!r} is an argument like any other, since nothing fills a {found.source}(); "
-                "a tool can't read HTTP's headers, so have callers send an argument or metadata"
-                for name, found in self._declared.items()
-                if found.source
-            ),
+            misread=tuple(self._misread()),
             user_code=any(c is not None and c.user_code for c in checkers),
         )
+
+    def _misread(self) -> Iterator[str]:
+        for name, found in self._declared.items():
+            if found.source:
+                yield (
+                    f"{name!r} is an argument like any other, since nothing fills a "
+                    f"{found.source}(); a tool can't read HTTP's headers, so have callers send an "
+                    "argument or metadata"
+                )
+            if found.default is ... and "ellipsis" not in repr(found.hint):
+                yield (
+                    f"{name!r} isn't required, and is Ellipsis if a caller leaves it out; remove "
+                    "`= ...`, or add types.EllipsisType to its hint if you mean that"
+                )
 
     def _take(self, p: inspect.Parameter) -> None:
         hint = self._hints.get(p.name, Any)

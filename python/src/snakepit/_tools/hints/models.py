@@ -13,7 +13,9 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
+from snakepit._tools.hints.clashes import Clashes
 from snakepit._tools.hints.coreschema import Core, has_own_dump, inside, is_root_model
+from snakepit._tools.hints.decoders import Decoders
 from snakepit._tools.hints.dumpschema import dump_schema
 from snakepit._tools.hints.inapplicable import validator_of
 from snakepit._tools.hints.node import (
@@ -167,16 +169,27 @@ class Validated(Node):
         value = self._for_pydantic(value, tried)
         failure = sys.modules["pydantic"].ValidationError
         untouched = _with_own_containers(value) if self._may_spoil_retry else value
+        options: Mapping[str, Any] = self._options
+        if self._clashes is not None:
+            options = self._options | self._clashes.options_for(value)
         try:
-            return self._validator.validate_python(value, **self._options)
+            return self._validator.validate_python(value, **options)
         except failure as e:
             zoned = _with_zones(untouched, e)
             if zoned is None:
                 raise misfit_of(e, value) from None
         try:
-            return self._validator.validate_python(zoned, **self._options)
+            return self._validator.validate_python(zoned, **options)
         except failure as e:
             raise misfit_of(e, value) from None
+
+    @functools.cached_property
+    def _clashes(self) -> Clashes | None:
+        try:
+            found = Clashes(core_schema_of(self.hint))
+        except sys.modules["pydantic"].PydanticUserError:  # the check itself reports it
+            return None
+        return found if found.exist and "by_name" in self._options else None
 
     @functools.cached_property
     def _may_spoil_retry(self) -> bool:
@@ -206,7 +219,7 @@ class Validated(Node):
         """Converts the fields whose JSON form pydantic reads as something else."""
         given = dict(value)
         for key, preparation in self._misread.items():
-            if key not in given:
+            if key not in given or self._decoders[self._keys[key]].read(given[key]):
                 continue
             try:
                 given[key] = preparation.convert(given[key], tried)
@@ -221,6 +234,14 @@ class Validated(Node):
             for name in filter(self._is_misread, self._fields)
         }
         return {key: misread[name] for key, name in self._keys.items() if name in misread}
+
+    @functools.cached_property
+    def _decoders(self) -> dict[str, Decoders]:
+        takes_hex = config_of(self.kind).get("val_json_bytes") == "hex"
+        return {
+            name: Decoders(self.kind, name, field.metadata, takes_hex=takes_hex)
+            for name, field in self._infos.items()
+        }
 
     def _is_misread(self, name: str) -> bool:
         """Reports whether a field holds a type whose JSON form pydantic doesn't decode."""

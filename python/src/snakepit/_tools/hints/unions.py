@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from typing_extensions import override
 
 from snakepit._tools.hints import ranking
+from snakepit._tools.hints.containers import Map
 from snakepit._tools.hints.node import (
     NOT_NATIVE,
     Definitions,
@@ -87,6 +88,8 @@ class OneOf(Node):
             else:
                 if option.casts and len(self._arrays) > 1 and option.loses(value, made):
                     return self._without_loss(value, made, tried)
+                if option.drops_keys and type(made) is type(value) is dict and not self._in_order:
+                    return self._with_other_keys(value, made, option, tried)
                 return made
         failure = self._failure(value, nearest)
         failure.of_type = of_type
@@ -105,6 +108,14 @@ class OneOf(Node):
         """Gives the union for pydantic's union_mode="left_to_right"."""
         made = OneOf(self.hint, self.options)
         made._in_order = True
+        return made
+
+    def _with_other_keys(self, value: Any, made: Any, chosen: Node, tried: Tried) -> Any:
+        """Keeps the keys that a TypedDict has dropped, if the value fits a map of the union too."""
+        maps = [option for option in self.options if isinstance(option, Map)]
+        for option in maps if maps and not all(map(chosen.reads_key, value)) else ():
+            with contextlib.suppress(Misfit):
+                return {**option.convert(value, tried), **made}
         return made
 
     def _without_loss(self, value: Any, rounded: Any, tried: Tried) -> Any:

@@ -1,0 +1,72 @@
+"""Models in which one field's name is another field's alias.
+
+Callers may use a field's name beside its alias, so such a key would fill both fields. The other
+keys of the value show which of the two the caller means.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from snakepit._tools.hints.coreschema import Core, inside
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+class Clashes:
+    """The keys of all classes in one core schema."""
+
+    def __init__(self, schema: Core) -> None:
+        self._clashing: set[object] = set()
+        self._only_names: set[object] = set()
+        self._only_aliases: set[object] = set()
+        self._names_beside_clash: set[object] = set()
+        for keys in _classes_in(schema):
+            read = set().union(*keys.values())
+            clashing = {name for name in keys if name in read and name not in keys[name]}
+            self._clashing |= clashing
+            self._only_names |= keys.keys() - read
+            self._only_aliases |= read - keys.keys()
+            if clashing:
+                self._names_beside_clash |= keys.keys() - read
+        self.exist = bool(self._clashing)
+
+    def options_for(self, value: Any) -> dict[str, bool | None]:
+        """Gives the options of validate_python with which no key fills two fields."""
+        given = set(_keys_in(value))
+        if given.isdisjoint(self._clashing):
+            return {}
+        if given.isdisjoint(self._only_names):
+            return {"by_name": None}  # each class's own config decides
+        if given.isdisjoint(self._only_aliases) and given & self._names_beside_clash:
+            return {"by_alias": False}
+        return {}
+
+
+def _classes_in(schema: Core) -> Iterator[dict[object, set[object]]]:
+    """Gives the keys that pydantic reads for each field of each class, by the field's name."""
+    for part in inside(schema):
+        if part["type"] not in ("model-fields", "dataclass-args", "typed-dict"):
+            continue
+        fields = part["fields"]
+        named = fields if isinstance(fields, dict) else {f["name"]: f for f in fields}
+        yield {name: _first_keys(f.get("validation_alias", name)) for name, f in named.items()}
+
+
+def _first_keys(alias: str | list[Any]) -> set[object]:
+    """Reads an alias, which is a key, a path of keys, or a list of paths."""
+    if isinstance(alias, str):
+        return {alias}
+    return {path[0] for path in alias} if isinstance(alias[0], list) else {alias[0]}
+
+
+def _keys_in(value: Any) -> Iterator[object]:
+    left = [value]
+    while left:
+        part = left.pop()
+        if isinstance(part, dict):
+            yield from part
+            left += part.values()
+        elif isinstance(part, list | tuple):
+            left += part

@@ -1,0 +1,92 @@
+"""Keys and bytes that the SDK must leave to a pydantic model."""
+
+import base64
+import zlib
+from collections.abc import Iterable
+from types import EllipsisType
+from typing import Annotated
+
+import pytest
+from pydantic import BaseModel, BeforeValidator, Field, create_model, field_validator
+from typing_extensions import TypedDict
+
+from hinted import refusal, signature_of, take
+
+
+class Event(BaseModel):
+    id: int | None = Field(None, alias="user_id")
+    event: int = Field(alias="id")
+
+
+class Log(BaseModel):
+    events: list[Event]
+
+
+@pytest.mark.parametrize(
+    ("sent", "got"),
+    [({"id": 5}, (None, 5)), ({"id": 5, "user_id": 1}, (1, 5)), ({"id": 1, "event": 5}, (1, 5))],
+)
+def test_key_fills_one_field(sent, got) -> None:
+    for made in take(Event, sent), take(Log, {"events": [sent]}).events[0]:
+        assert (made.id, made.event) == got
+
+
+def from_hex(value):
+    return bytes.fromhex(value) if isinstance(value, str) else value
+
+
+class ByDecorator(BaseModel):
+    data: bytes
+
+    @field_validator("data", mode="before")
+    @classmethod
+    def decode(cls, value, info):
+        assert info.field_name == "data"
+        return from_hex(value)
+
+
+class ByConfig(BaseModel, val_json_bytes="hex"):
+    data: bytes
+
+
+def by_hint(validator):
+    return create_model("ByHint", data=(Annotated[bytes, BeforeValidator(validator)], ...))
+
+
+@pytest.mark.parametrize("model", [ByDecorator, ByConfig, by_hint(from_hex)])
+@pytest.mark.parametrize("sent", ["deadbeef", "3q2+7w==", b"\xde\xad\xbe\xef"])
+def test_model_decodes_its_bytes(model, sent) -> None:
+    assert take(model, {"data": sent}).data.hex() == "deadbeef"
+
+
+@pytest.mark.parametrize(
+    ("validator", "data"),
+    [
+        (zlib.decompress, zlib.compress(b"abc")),
+        (lambda v: v.strip(), b" abc "),
+        (lambda v: v.encode() if isinstance(v, str) else v, b"abc"),
+    ],
+)
+def test_other_validators_get_decoded_bytes(validator, data) -> None:
+    assert take(by_hint(validator), {"data": base64.b64encode(data).decode()}).data == b"abc"
+
+
+def test_union_with_a_map_loses_no_key() -> None:
+    class Filter(TypedDict):
+        a: int
+
+    assert take(Filter | dict[str, int], {"a": 1, "b": 2}) == {"a": 1, "b": 2}
+    assert take(Filter | dict[str, int], {"a": 1, "b": "x"}) == {"a": 1}
+
+
+@pytest.mark.parametrize("sent", ["ab", {"a": 1}])
+def test_iterable_checks_the_items_of_a_text_or_a_map(sent) -> None:
+    assert take(Iterable[str], sent) == sent
+    assert "Expected `int`" in refusal(Iterable[int], sent).message
+
+
+def test_ellipsis_as_a_default_is_reported(caplog) -> None:
+    signature_of(bool | EllipsisType, default=...)
+    assert not caplog.records
+    signature_of(Annotated[bool, Field()], default=...)
+    assert [r.levelname for r in caplog.records if "isn't required" in r.message] == ["ERROR"]
