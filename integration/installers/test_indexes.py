@@ -557,3 +557,42 @@ def test_an_extra_index_of_pip_that_uv_lacks_is_named(with_uv):
     with_uv.publish("alpha", "1.0")
     with_uv.env["PIP_EXTRA_INDEX_URL"] = with_uv.url("private")
     assert "an extra-index-url of pip" in with_uv.ask(packages=["alpha"])["warning"]
+
+
+def with_source_for_a_group(machine, source):
+    machine.publish("alpha", "9.0")
+    machine.publish("alpha", "1.0", index="private")
+    more = (
+        f'[dependency-groups]\nml = ["alpha"]\n[tool.uv.sources]\nalpha = {source}\n'
+        '[[tool.uv.index]]\nname = "own"\nurl = "ROOT/private"\nexplicit = true'
+    )
+    machine.write({"pyproject.toml": project("mine", more=more)})
+    machine.write({"lib/pyproject.toml": project("alpha", more=BACKEND)})
+    machine.write({"lib/alpha.py": "WORD = 'private'"})
+
+
+@pytest.mark.parametrize("locked", [False, True])
+@pytest.mark.parametrize("source", ['{index = "own"}', '{path = "lib"}'])
+def test_a_projects_source_counts_for_the_knob_packages(with_uv, source, locked):
+    with_source_for_a_group(with_uv, source)
+    if locked:
+        with_uv.uv("lock")
+    built = with_uv.ask(project=".", packages=["alpha>=1"])
+    assert (with_uv.word(built, "alpha"), built.get("warning")) == ("private", None)
+
+
+def test_a_source_that_does_not_count_is_named(with_uv):
+    with_source_for_a_group(with_uv, '{index = "own"}')
+    with_uv.publish("beta", "1.0", "alpha")
+    built = with_uv.ask(project=".", packages=["beta"])
+    assert "alpha is installed without its source" in built["warning"]
+
+
+def test_a_package_beside_a_project_does_not_replace_its_local_one(with_uv):
+    with_uv.publish("alpha", "1")
+    with_uv.publish("beta", "1.0", "alpha")
+    sources = '[tool.uv.sources]\nalpha = {path = "lib"}'
+    with_uv.write({"pyproject.toml": project("mine", "alpha", more=sources)})
+    with_uv.write({"lib/pyproject.toml": project("alpha", more=BACKEND)})
+    with_uv.write({"lib/alpha.py": "WORD = 'local'"})
+    assert with_uv.word(with_uv.ask(project=".", packages=["beta"]), "alpha") == "local"

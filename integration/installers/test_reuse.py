@@ -28,6 +28,7 @@ def test_a_version_from_git_follows_commits_and_tags(with_uv):
         return with_uv.ask(packages=["./corp"], setup=True)["built"]
 
     files = project("corp", more=BACKEND + "[tool.setuptools_scm]")
+    files = files.replace('version = "1"', 'dynamic = ["version"]')
     with_uv.write({"corp/pyproject.toml": files, "corp/corp.py": "WORD = 1"})
     assert is_built_after("init")
     assert is_built_after("commit", "--allow-empty", "-m", "first")
@@ -35,3 +36,13 @@ def test_a_version_from_git_follows_commits_and_tags(with_uv):
     assert not is_built_after("pack-refs", "--all")
     shutil.rmtree(with_uv.work / ".git")
     assert not with_uv.ask(packages=["./corp"])["built"]
+
+
+def test_an_editable_package_follows_a_moved_link(either):
+    for name in "one", "two":
+        files = {"pyproject.toml": project("lib", more=BACKEND), "lib.py": f"WORD = {name!r}"}
+        either.write({f"{name}/{file}": text for file, text in files.items()})
+        either.write({"r.txt": "-e ./current"})
+        (either.work / "current").unlink(missing_ok=True)
+        (either.work / "current").symlink_to(name)
+        assert either.word(either.ask(requirements="r.txt", setup=True), "lib") == name

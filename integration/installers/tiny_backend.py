@@ -34,7 +34,7 @@ def build(folder, files):
     requires = project.get("dependencies", [])
     if "dependencies" in project.get("dynamic", ()):
         requires = Path("requirements.txt").read_text().split()
-    return write_wheel(folder, project["name"], project["version"], files, requires).name
+    return write_wheel(folder, project["name"], project.get("version", "1"), files, requires).name
 
 
 def build_wheel(folder, *_, **__):

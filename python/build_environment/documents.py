@@ -97,6 +97,12 @@ class Document:
         names = set(map(name_of, self.uv.get("sources", {})))
         return names.intersection(map(name_of, filter(applies, self.requirements())))
 
+    def all_sources(self) -> dict[str, list[Table]]:
+        """Gives the sources of the document and of its workspace, by the package's name."""
+        tables = (uv_table(t).get("sources", {}) for t in (self.workspace, self.table))
+        told = {name_of(name): source for table in tables for name, source in table.items()}
+        return {name: s if isinstance(s, list) else [s] for name, s in told.items()}
+
     def has_indexes(self) -> bool:
         """Tells whether uv is told of an index that serves packages without a source."""
         indexes = [*self.uv.get("index", []), *uv_table(self.workspace).get("index", [])]

@@ -14,11 +14,27 @@ from .keep import keeping
 from .request import SDK, InstallError
 from .uvlock import UvLock
 from .variables import leave_out_dev
-from .versions import normal_pin
+from .versions import applies, normal_pin
 from .wanted import Needs, without_sdk
 
 PLAIN_LIMIT = re.compile(r"\s*([\w.-]+)\s*(?:\[[^]]*])?\s*([<>=!~][\w\s.,*+<>=!~]*?)\s*(\\?$|--)")
+NAME_AND_EXTRAS = re.compile(r"\s*(\w[\w.-]*\s*(?:\[[^]]*])?)\s*(?:[<>=!~;(\\]|$)")
 TOOLS = {SDK, "pip", "setuptools"}  # no lock has them
+
+
+def with_source_in(d: Document, requirements: list[str]) -> list[str]:
+    """Gives the names and extras of the requirements for which a document has a source.
+
+    The source may be there for an extra or a group that the pool doesn't install.
+    """
+    sources, found = d.all_sources(), []
+    for line in without_sdk(requirements) if d.has_sources() else ():
+        named = NAME_AND_EXTRAS.match(line)
+        if named is None or name_of(line) in (d.name, *d.sourced()) or not applies(line):
+            continue
+        if any(not s.keys() & {"extra", "group"} for s in sources.get(name_of(line), [])):
+            found.append(named[1])
+    return found
 
 
 @dataclass
@@ -57,10 +73,25 @@ class Filler:
                 choices += [f"--extra={extra}" for extra in self.needs.own_extras()]
             elif self.needs.project:
                 choices.append(f"--no-install-package={self.needs.project.name}")
-            uvsync.sync(self.installer, d, self.sdk(), choices, self.scratch)
+            added = [self.sdk(), *with_source_in(d, others)]
+            uvsync.sync(self.installer, d, added, choices, self.scratch)
         if self.needs.packages or self.needs.lines:
-            self.install_beside_documents(pins + self.kept())
+            synced = set(self.installer.installed())
+            beside_sync = replace(self, installer=self.installer.sparing(synced))
+            beside_sync.install_beside_documents(pins + self.kept())
+            self.warn_of_unused_sources(synced)
         self.check_fit([name for d in self.needs.documents for name in self.left_to_others(d)])
+
+    def warn_of_unused_sources(self, synced: set[str]) -> None:
+        """Warns of each package that has a source, and has come from an index after `uv sync`."""
+        later = {n: p for n, p in self.installer.installed().items() if n not in synced}
+        for d in self.needs.documents:
+            self.installer.warnings += [
+                f"{name} is installed without its source in {d.path}, so it may be another "
+                "package: name it in the knob packages, or the project's extra that has it"
+                for name in sorted(d.all_sources().keys() & later.keys())
+                if not later[name].read_text("direct_url.json")
+            ]
 
     def check_fit(self, names: list[str]) -> None:
         """Warns if one document's source has given a version that another's package excludes."""

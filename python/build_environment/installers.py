@@ -7,7 +7,7 @@ import re
 import shutil
 import sys
 import sysconfig
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from importlib import metadata
 from pathlib import Path
 
@@ -84,6 +84,14 @@ class Installer:
         """Gives the environment's packages by their names."""
         found = map(metadata.Distribution.at, self.path("purelib").glob("*.*-info"))
         return {name_of(d.name): d for d in found}
+
+    def sparing(self, names: set[str]) -> "Installer":
+        """Gives this installer without the flags that would replace these packages.
+
+        uv would take a package that it has to install again from an index, not from its source.
+        """
+        kept = (flag for flag in self.rebuilds if name_of(flag.partition("=")[2]) not in names)
+        return replace(self, rebuilds=["--refresh" if f == "--reinstall" else f for f in kept])
 
     def install(self, *arguments: object, cwd: Path | None = None) -> None:
         """Runs `pip install` or `uv pip install`."""

@@ -126,8 +126,9 @@ class Locals:
                 self.copied.update(members_of(path) if source.get("workspace") else ())
 
     def paths(self) -> list[str]:
-        """Lists all paths."""
-        return sorted(map(str, self.copied | self.linked | self.searched))
+        """Lists all paths. An editable install has a link's target, which a deploy may move."""
+        targets = map(os.path.realpath, self.linked)
+        return sorted({*map(str, self.copied | self.linked | self.searched), *targets})
 
     def with_sources(self) -> list[Path]:
         """Lists the pyproject.toml of each project for whose dependencies uv has sources."""
@@ -204,6 +205,7 @@ def metadata_in(folder: Path) -> list[Path]:
             files += [folder / name for name in MENTIONED.findall(text_of(setup))]
             files += read_from_above(folder, text_of(setup))
     files += folder.glob("requirements/*")
+    files += folder.glob("src")  # if it's there, an editable install leads into it
     return files + [file for file in folder.iterdir() if METADATA.fullmatch(file.name)]
 
 

@@ -4,7 +4,7 @@ import os
 import re
 from pathlib import Path
 
-from .formats import digest, text_of
+from .formats import digest, table_if_any, text_of
 
 FROM_GIT = re.compile(
     r"setuptools[-_]scm|hatch[-_]vcs|flit[-_]scm|versioneer|versioningit|(git|dynamic)[-_]versioning"
@@ -16,6 +16,8 @@ def revision_of(project: Path) -> str:
     """Digests the commit and the tags of a project's repository, if its build reads them."""
     build_files = (project / name for name in ("pyproject.toml", "setup.py", "setup.cfg"))
     if not any(FROM_GIT.search(text_if_any(file)) for file in build_files):
+        return ""
+    if "version" in table_if_any(project / "pyproject.toml").get("project", {}):
         return ""
     places = (folder / ".git" for folder in (project, *project.parents))
     git = next(filter(os.path.exists, places), None)

@@ -24,8 +24,10 @@ GROUP = "snakepit-sdk"  # the dependency group that the mirror's project gets
 SDK_MARKER = "python_version >= '3.11'"  # a project may support older ones, which the SDK doesn't
 
 
-def sync(installer: Installer, d: Document, sdk: str, choices: list[str], scratch: Path) -> None:
-    """Installs a document's packages and the requirement sdk. choices are flags of `uv sync`."""
+def sync(
+    installer: Installer, d: Document, added: list[str], choices: list[str], scratch: Path
+) -> None:
+    """Installs a document's packages and those added. choices are flags of `uv sync`."""
     root = Path(tempfile.mkdtemp(dir=scratch)).resolve()
     copy = mirror(d, root)
     flags, env = configuration(installer, d)
@@ -33,7 +35,7 @@ def sync(installer: Installer, d: Document, sdk: str, choices: list[str], scratc
     env |= dict.fromkeys(("VIRTUAL_ENV", "UV_PROJECT_ENVIRONMENT"), str(installer.folder))
     common = ["--python", installer.python, "--directory", copy.parent, "--project", copy.parent]
     target = ["--script", copy] if d.is_script else ["--group", GROUP]
-    add = "add", *common, *target, "--frozen", "--marker", SDK_MARKER, sdk
+    add = "add", *common, *target, "--frozen", "--marker", SDK_MARKER, *added
     # uv would write the variables' indexes into the copy, and can't if that has an inline list.
     without_indexes: Changes = dict.fromkeys(("UV_INDEX", "UV_DEFAULT_INDEX"))
     programs.run(installer.uv, *add, env=env | WITHOUT_GROUPS | without_indexes)
