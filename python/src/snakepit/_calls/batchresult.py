@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import functools
 import io
 import itertools
+import logging
 import numbers
+import sys
 from collections import UserString
 from collections.abc import Mapping, MappingView, Set
 from typing import TYPE_CHECKING, Any
@@ -36,6 +39,8 @@ def items_of(result: Any, tool: Tool, encoders: Sequence[Callable[[Any], Any]]) 
         kind = errors.qualified_name(type(result))
         text = f"{tool.name} gave a {kind} for a batch, where it must give a list: {why}"
         raise errors.InvalidResultError(text, hint="return a list with one item for each call")
+    if _is_shuffled_series(result):
+        _report_shuffled(tool.name)
     count, iterator = len(encoders), iter(result)
     if type(result) in (list, tuple) or hasattr(result, "ndim"):  # these have all items at once
         items = list(itertools.islice(iterator, count))
@@ -69,6 +74,25 @@ def _why_no_sequence(result: object) -> str:
     if dimensions == 0 or not (hasattr(kind, "__iter__") or hasattr(kind, "__getitem__")):
         return "it has no items"
     return ""
+
+
+def _is_shuffled_series(result: Any) -> bool:
+    """Recognizes a series of pandas whose labels are its places in another order."""
+    pd = sys.modules.get("pandas")
+    if pd is None or not isinstance(result, pd.Series):
+        return False
+    labels, places = list(result.index), list(range(len(result)))
+    return result.index.name is None and set(labels) == set(places) and labels != places
+
+
+@functools.cache
+def _report_shuffled(tool: str) -> None:
+    """Only logs, since the order is right after a look-up such as ``prices[ids]``."""
+    logging.getLogger("snakepit").error(
+        "%s gave a series for a batch whose labels are out of order, and its callers get the items "
+        "by place, so maybe each other's; return series.sort_index() or series.tolist()",
+        tool,
+    )
 
 
 def _has_columns(result: tuple[Any, ...], hinted: TupleHolds) -> bool:
