@@ -784,3 +784,16 @@ def test_resource_yields_below_a_decorator(load: Load, order, decorator, head, *
         assert tools.call("f") == [1]
     assert capsys.readouterr().out == "closed\n"
     assert "'maybe' is an argument; to get the resource" in caplog.text
+
+
+def test_resource_whose_decorator_makes_a_list_is_that_list(load: Load) -> None:
+    tools = load("""
+        from collections.abc import Iterator
+        from snakepit import resource
+        @resource
+        @(lambda f: functools.wraps(f)(lambda: list(f())))
+        def words() -> Iterator[str]: yield "a"
+        @tool
+        def f(given: Iterator[str]): return given
+    """)
+    assert tools.call("f") == ["a"]

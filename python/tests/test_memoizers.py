@@ -94,6 +94,21 @@ def test_parameter_without_a_place_is_reported(caplog) -> None:
     assert "put kwargs into the key" in caplog.text
 
 
+def test_wrapper_that_only_records_results_gets_names() -> None:
+    last = {}
+
+    def recorded(f):
+        @functools.wraps(f)
+        def wrapper(*args, **kwargs):
+            last[args] = f(*args, **kwargs)
+            return last[args]
+
+        return wrapper
+
+    with Harness(tool(name="f")(recorded(lambda items: items))) as tools:
+        assert tools.call("f", items=[1]) == [1]
+
+
 def test_wrapper_that_keeps_no_result_gets_names(caplog) -> None:
     counts = {}
 

@@ -16,6 +16,7 @@ from hinted import refusal, signature_of, take
 class Event(BaseModel):
     id: int | None = Field(None, alias="user_id")
     event: int = Field(alias="id")
+    meta: dict[str, int] = {}
 
 
 class Log(BaseModel):
@@ -27,6 +28,7 @@ class Log(BaseModel):
     [({"id": 5}, (None, 5)), ({"id": 5, "user_id": 1}, (1, 5)), ({"id": 1, "event": 5}, (1, 5))],
 )
 def test_key_fills_one_field(sent, got) -> None:
+    sent = sent | {"meta": {"event": 0, "user_id": 0}}
     for made in take(Event, sent), take(Log, {"events": [sent]}).events[0]:
         assert (made.id, made.event) == got
 
@@ -65,6 +67,7 @@ def test_model_decodes_its_bytes(model, sent) -> None:
         (zlib.decompress, zlib.compress(b"abc")),
         (lambda v: v.strip(), b" abc "),
         (lambda v: v.encode() if isinstance(v, str) else v, b"abc"),
+        (lambda v: (v.encode() if isinstance(v, str) else v).lower(), b"ABC"),
     ],
 )
 def test_other_validators_get_decoded_bytes(validator, data) -> None:

@@ -72,7 +72,27 @@ def _stores_under_places(code: CodeType) -> bool:
     results = _made_of(str(own.varkw), tree)
     places = _made_of(str(own.varargs), tree) - results
     keys = [_names([key]) for key, kept in _stores(tree) if _names(kept) & results]
-    return any(key & places and not key & results for key in keys)
+    is_stored = any(key & places and not key & results for key in keys)
+    # A wrapper that only records results, or falls back on them, looks nothing up before its call.
+    last_call = max(
+        n.lineno for n in ast.walk(tree) if isinstance(n, ast.Name) and n.id == own.varkw
+    )
+    asked = [key for key in _lookups(tree) if key.lineno <= last_call]
+    return is_stored and bool(_names(asked) & places)
+
+
+def _lookups(tree: ast.AST) -> Iterator[ast.expr]:
+    """Gives the key of each ``key in a``, ``a[key]`` and ``a.get(key)``."""
+    for node in ast.walk(tree):
+        match node:
+            case (
+                ast.Compare(key, [ast.In() | ast.NotIn()])
+                | ast.Subscript(_, key, ast.Load())
+                | ast.Call(ast.Attribute(attr="get" | "exists" | "setdefault"), [key, *_])
+            ):
+                yield key
+            case _:
+                pass
 
 
 def _made_of(name: str, tree: ast.AST) -> set[str]:

@@ -10,10 +10,8 @@ import sys
 import threading
 from collections.abc import (
     AsyncGenerator,
-    AsyncIterable,
     AsyncIterator,
     Generator,
-    Iterable,
     Iterator,
 )
 from dataclasses import dataclass, field
@@ -37,8 +35,8 @@ _MARK: Final = "__snakepit_resource__"
 # A resource can use resources of its own scope, and of the scopes before it in this list.
 _SCOPES: Final = ("preload", "worker", "session")
 _STEPS: Final[tuple[object, ...]] = (
-    *(Iterable, Iterator, Generator, contextlib.AbstractContextManager),
-    *(AsyncIterable, AsyncIterator, AsyncGenerator, contextlib.AbstractAsyncContextManager),
+    *(Iterator, Generator, contextlib.AbstractContextManager),
+    *(AsyncIterator, AsyncGenerator, contextlib.AbstractAsyncContextManager),
 )
 _CACHED: Final = type(functools.cache(len))
 
@@ -89,6 +87,15 @@ def _is_resource(name: str, value: Any) -> bool:
 
 def _yields(function: Callable[..., Any]) -> bool:
     return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+
+
+def _allows_steps(hint: Any) -> bool:
+    """Reports whether a generator below a decorator may yield its object, not a list's items."""
+    if get_origin(hint) not in _STEPS:
+        return hint is None
+    item = next(iter(get_args(hint)), Any)
+    is_own_type = item is not Any and getattr(item, "__module__", "builtins") != "builtins"
+    return is_own_type or item in (None, type(None))
 
 
 @dataclass(eq=False)
@@ -169,8 +176,7 @@ class Resources:
             raise DefinitionError(msg)
         hints = shape.hints
         kind = hints.pop("return", None)
-        # Below a decorator, such as contextmanager, the hint says whether it still yields.
-        has_steps = shape.yields and (kind is None or get_origin(kind) in _STEPS)
+        has_steps = shape.yields and _allows_steps(kind)
         yields = _yields(function) or (has_steps and not (scope == "preload" and shape.is_async))
         if yields:
             kind = next(iter(get_args(kind)), None)  # the T of Iterator[T]

@@ -8,10 +8,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from snakepit._tools.hints.containers import Map
 from snakepit._tools.hints.coreschema import Core, inside
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+
+    from snakepit._tools.hints.node import Node
 
 
 class Clashes:
@@ -19,6 +22,7 @@ class Clashes:
 
     def __init__(self, schema: Core) -> None:
         self._clashing: set[object] = set()
+        self._names: set[object] = set()
         self._only_names: set[object] = set()
         self._only_aliases: set[object] = set()
         self._names_beside_clash: set[object] = set()
@@ -26,20 +30,21 @@ class Clashes:
             read = set().union(*keys.values())
             clashing = {name for name in keys if name in read and name not in keys[name]}
             self._clashing |= clashing
+            self._names |= keys.keys()
             self._only_names |= keys.keys() - read
             self._only_aliases |= read - keys.keys()
             if clashing:
                 self._names_beside_clash |= keys.keys() - read
         self.exist = bool(self._clashing)
 
-    def options_for(self, value: Any) -> dict[str, bool | None]:
+    def options_for(self, node: Node, value: Any) -> dict[str, bool | None]:
         """Gives the options of validate_python with which no key fills two fields."""
-        given = set(_keys_in(value))
+        given = set(_keys_in(node, value))
         if given.isdisjoint(self._clashing):
             return {}
         if given.isdisjoint(self._only_names):
             return {"by_name": None}  # each class's own config decides
-        if given.isdisjoint(self._only_aliases) and given & self._names_beside_clash:
+        if given <= self._names - self._only_aliases and given & self._names_beside_clash:
             return {"by_alias": False}
         return {}
 
@@ -51,22 +56,29 @@ def _classes_in(schema: Core) -> Iterator[dict[object, set[object]]]:
             continue
         fields = part["fields"]
         named = fields if isinstance(fields, dict) else {f["name"]: f for f in fields}
-        yield {name: _first_keys(f.get("validation_alias", name)) for name, f in named.items()}
+        yield {name: _keys_of(f.get("validation_alias", name)) for name, f in named.items()}
 
 
-def _first_keys(alias: str | list[Any]) -> set[object]:
-    """Reads an alias, which is a key, a path of keys, or a list of paths."""
+def _keys_of(alias: str | list[Any]) -> set[object]:
+    """Reads an alias: a key, a path of keys, or a list of paths. Longer paths are left out."""
     if isinstance(alias, str):
         return {alias}
-    return {path[0] for path in alias} if isinstance(alias[0], list) else {alias[0]}
+    paths = alias if isinstance(alias[0], list) else [alias]
+    return {path[0] for path in paths if len(path) == 1}
 
 
-def _keys_in(value: Any) -> Iterator[object]:
-    left = [value]
+def _keys_in(root: Node, whole: Any) -> Iterator[object]:
+    """Gives the keys of the maps that stand for classes, and not those of a caller's own data."""
+    left, seen = [(root, whole)], set()
     while left:
-        part = left.pop()
-        if isinstance(part, dict):
-            yield from part
-            left += part.values()
-        elif isinstance(part, list | tuple):
-            left += part
+        node, value = left.pop()
+        if not isinstance(value, dict | list | tuple) or (id(node), id(value)) in seen:
+            continue
+        seen.add((id(node), id(value)))
+        left += ((option, value) for option in node.alternatives())
+        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+            part = node.part_at(key)
+            if part is not None:
+                left.append((part, item))
+            if type(key) is str and node.reads_key(key) and not isinstance(node, Map):
+                yield key

@@ -130,7 +130,8 @@ class Sequence(Node):
     @override
     def convert(self, value: Any, tried: Tried) -> Any:
         if self._make is None and not isinstance(value, _ARRAYS):
-            if isinstance(value, str | dict):  # JSON can bring these in the place of a list
+            # JSON can bring these in the place of a list. A map may stand for its pairs.
+            if isinstance(value, str | dict) and not self.item.fixed:
                 self._items(list(dict.fromkeys(value)), tried)
             if isinstance(value, self._kind):
                 return value

@@ -36,14 +36,18 @@ class Decoders:
             return False
         if self._takes_hex and all(_HEX.fullmatch(t) and len(t) % 2 == 0 for t in texts):
             return True
-        with contextlib.suppress(Exception):  # a validator may take only bytes
-            made = copied(value)
+        of_text = self._bytes_of(copied(value))
+        # Code that treats a text as its UTF-8 is written for bytes.
+        return bool(of_text) and of_text != self._bytes_of(_encoded(value))
+
+    def _bytes_of(self, value: Any) -> list[Any] | None:
+        """Gives the bytes that the validators make; None if they make something else."""
+        with contextlib.suppress(Exception):  # a validator may take only bytes, or only text
             for validator in reversed(self._validators):  # pydantic's order
-                made = self._run(validator, made)
-                items = _items(made)
-                if items and all(isinstance(item, bytes | bytearray) for item in items):
-                    return items != [text.encode() for text in texts]
-        return False
+                value = self._run(validator, value)
+            if all(isinstance(item, bytes | bytearray) for item in _items(value)):
+                return _items(value)
+        return None
 
     def _run(self, validator: Callable[..., Any], value: Any) -> Any:
         try:
@@ -57,3 +61,11 @@ def _items(value: Any) -> list[Any]:
     if isinstance(value, dict):
         return list(value.values())
     return list(value) if isinstance(value, list | tuple) else [value]
+
+
+def _encoded(value: Any) -> Any:
+    if isinstance(value, str):
+        return value.encode(errors="replace")
+    if isinstance(value, dict):
+        return {key: _encoded(item) for key, item in value.items()}
+    return list(map(_encoded, value))

@@ -171,7 +171,7 @@ class Validated(Node):
         untouched = _with_own_containers(value) if self._may_spoil_retry else value
         options: Mapping[str, Any] = self._options
         if self._clashes is not None:
-            options = self._options | self._clashes.options_for(value)
+            options = self._options | self._clashes.options_for(self, value)
         try:
             return self._validator.validate_python(value, **options)
         except failure as e:
