@@ -3,7 +3,7 @@
 import shutil
 from pathlib import Path
 
-from machine import BACKEND, UV, project
+from machine import BACKEND, UV, own, project, script
 
 
 def test_a_missing_program_is_damage(either):
@@ -46,3 +46,29 @@ def test_an_editable_package_follows_a_moved_link(either):
         (either.work / "current").unlink(missing_ok=True)
         (either.work / "current").symlink_to(name)
         assert either.word(either.ask(requirements="r.txt", setup=True), "lib") == name
+
+
+def run_behind_a_link(machine):
+    """Makes the environment of another pool the machine's interpreter, as `setup` does."""
+    machine.publish("alpha", "2.0")
+    link = machine.work / ".venv"
+    link.symlink_to(machine.ask(packages=["alpha"])["dir"])
+    machine.python = link / "bin/python"
+    return link
+
+
+def test_a_script_in_another_pools_environment_is_told_or_gets_its_lock(with_uv):
+    with_uv.publish("alpha", "1.0")
+    with_uv.write({"a.py": script("alpha"), "locked.py": script("alpha")})
+    with_uv.uv("lock --script locked.py")
+    run_behind_a_link(with_uv)
+    assert "built for another pool" in with_uv.ask(script="a.py")["warning"]
+    assert own(with_uv.ask(script="locked.py")) == ["alpha==1.0"]
+
+
+def test_a_repair_does_not_stand_on_the_damaged_environment(with_uv):
+    link = run_behind_a_link(with_uv)
+    (link / "pyvenv.cfg").unlink()
+    repaired = with_uv.ask(packages=["alpha"])
+    link.unlink()
+    assert with_uv.word(repaired, "alpha") == "public"

@@ -16,6 +16,7 @@ from .documents import Document
 from .formats import Table, name_of
 from .public import is_public
 from .request import CannotBuildError, InstallError
+from .store import PINS
 from .variables import FOR_PIP, FOR_UV, Changes
 
 PROBE = "msgspec"  # the SDK needs it, so every index that can fill an environment has it
@@ -78,7 +79,10 @@ class Installer:
         self.places.clear()
         self.warnings.clear()
         without_pip = ["--without-pip"] if self.uv else []
-        programs.run(sys.executable, "-m", "venv", *without_pip, self.folder)
+        base = Path(sys.executable)
+        if sys.prefix == sys.base_prefix and (base.parent.parent / PINS).exists():
+            base = base.resolve()  # it's a damaged environment's, behind a link that will move
+        programs.run(base, "-m", "venv", *without_pip, self.folder)
 
     def installed(self) -> dict[str, metadata.Distribution]:
         """Gives the environment's packages by their names."""

@@ -39,12 +39,12 @@ def unmet(script: Table) -> list[str]:
 
 
 def has_origins(r: Request) -> bool:
-    """Tells whether a script has URLs, or options for uv such as sources and overrides."""
+    """Tells whether a script has URLs, a lock, or options for uv such as sources and overrides."""
     table = script_of(Path(r.script))
     d = Document(Path(r.script), table, Path(f"{r.script}.lock"), is_script=True)
     wanted = table.get("dependencies", [])
     has_url = any("@" in p.partition(";")[0] and name_of(p) != SDK for p in wanted)
-    return has_url or bool(wanted and (d.uv or d.has_indexes()))
+    return has_url or bool(wanted and (d.uv or d.has_indexes() or d.lock.exists()))
 
 
 def is_another_pools(r: Request) -> bool:
@@ -57,7 +57,7 @@ def warning_of_origins(r: Request, why: Exception | None) -> str:
     failure = f"Its environment can't be built: {reason_of(why)}. " if why else ""
     return (
         f"{r.script} runs in {sys.executable}, whose packages may not come from the script's "
-        f"sources, indexes and other options for uv. {failure}"
+        f"sources, indexes, lock and other options for uv. {failure}"
         "`snakepit setup` builds an environment from those"
     )
 
@@ -73,8 +73,19 @@ def warning_of_versions(r: Request) -> str:
         lacks.insert(0, f"Python {script['requires-python']} (it is {platform.python_version()})")
         advice = "Set the knob python to an interpreter that fits, and run `snakepit setup`"
     if not lacks:
-        return warning_of_origins(r, None) if has_origins(r) else ""
+        return warning_of_origins(r, None) if has_origins(r) else warning_of_borrowing(r, script)
     return f"{r.script} runs in {sys.executable}, which lacks {', '.join(lacks)}. {advice}"
+
+
+def warning_of_borrowing(r: Request, script: Table) -> str:
+    """Says that a script gets its packages from an environment that was built for another pool."""
+    names = set(map(name_of, script.get("dependencies", []))) - {SDK}
+    if not names or not Path(sys.prefix, PINS).exists():
+        return ""
+    return (
+        f"{r.script} runs in {sys.prefix}, which was built for another pool, maybe from other "
+        f"sources or indexes. `snakepit setup {r.script}` gives it an environment of its own"
+    )
 
 
 def warning_of_failure(r: Request, lacks: list[str], why: Exception) -> str:

@@ -29,6 +29,7 @@ def pins_of(r: Request, needs: Needs) -> Pins:
         return Pins(rest.split(), current=True)
     if first != HEADING + needs.former_digest() and not r.setup:
         msg = f"the requirements have changed since {r.lock} was written: run `snakepit setup`"
+        msg += ". If another configuration in that folder has a pool of this name, rename one"
         raise ValueError(msg)
     # uv's lock decides the versions that it has. A merge can leave lines that aren't pins.
     # Earlier versions read no lock of a workspace or a script, and only `setup` moves their pins.
