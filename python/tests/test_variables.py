@@ -1,5 +1,6 @@
 """Each call of a real worker has context variables of its own, on every path."""
 
+import asyncio
 import contextvars
 import sys
 from types import ModuleType
@@ -197,3 +198,15 @@ def test_async_close_resets_what_async_setup_has_set():
     with Harness(Tools) as tools:
         assert tools.call("look") == "loaded"
     assert tools.adapter.at_close == "none"
+
+
+def test_work_in_the_default_executor_leaves_no_variable():
+    user = contextvars.ContextVar("user")
+
+    @tool
+    async def finds_a_user():
+        token = await asyncio.get_running_loop().run_in_executor(None, user.set, "ann")
+        return token.old_value is not token.MISSING
+
+    with Harness(finds_a_user) as tools:
+        assert not any(tools.call("finds_a_user") for _ in range(40))

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import threading
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
+from typing_extensions import override
+
 if TYPE_CHECKING:
-    import contextvars
     from collections.abc import Awaitable, Callable
 
 
@@ -31,6 +34,7 @@ class ToolLoop:
         with self._lock:
             if self._loop is None:
                 self._loop = asyncio.new_event_loop()
+                self._loop.set_default_executor(_Executor(thread_name_prefix="asyncio"))
                 args = (self._loop,)
                 threading.Thread(target=_run, args=args, name="tool-loop", daemon=True).start()
             return self._loop
@@ -57,6 +61,14 @@ class ToolLoop:
             loop, self._loop = self._loop, None
         if loop is not None:
             call_in_loop(loop, loop.stop)
+
+
+class _Executor(ThreadPoolExecutor):
+    """Serves run_in_executor. A thread would keep one call's context variables for the next."""
+
+    @override
+    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        return super().submit(contextvars.Context().run, fn, *args, **kwargs)
 
 
 def call_in_loop(loop: asyncio.AbstractEventLoop, work: Callable[[], object]) -> None:
