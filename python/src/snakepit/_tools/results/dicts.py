@@ -101,10 +101,13 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     made, invalid = fieldcode.instance_of(named, kind)
     once = _changed_by_code(named, made, traits)
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
-    doubtful = {name for name in twice if _differ(twice[name], once[name])}
+    doubtful = {name for name in twice if differ(twice[name], once[name])}
     unvalidated = invalid & (traits.validated - traits.serialized)
     # A mask for a text raises for a number, and few serializers make a number of a text.
     unmasked = {n for n in invalid & traits.serialized if _is_text(n, traits) and n not in once}
+    # A computed field may mask the raw value that a row has under the same key.
+    raw = {f.validation_alias for f in traits.fields.values() if type(f.validation_alias) is str}
+    unvalidated |= raw & traits.computed.keys() & value.keys()
     for name in doubtful | unvalidated | {n for n in unmasked if sources.has_no_fields(named[n])}:
         _report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
@@ -128,11 +131,11 @@ def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
         return
     now = fieldcode.outputs_of(made, traits.computed.keys() & dump.keys())
     plain = (n for n, item in now.items() if type(item) is type(dump[n]) and _is_plain(item))
-    odd = {name for name in plain if _differ(now[name], dump[name])}
+    odd = {name for name in plain if differ(now[name], dump[name])}
     kind: Any = type(made)
     again = fieldcode.outputs_of(fieldcode.instance_of(dump, kind)[0], odd) if odd else {}
     for name in again:
-        if not _differ(again[name], now[name]):  # else it's an id or a time
+        if not differ(again[name], now[name]):  # else it's an id or a time
             _log_stale(kind, name)
 
 
@@ -168,10 +171,11 @@ def _changed_by_code(value: Mapping[Any, Any], made: Any, traits: Traits) -> dic
     """Gives the new values of the fields that the author's code changes."""
     coded = (traits.validated | traits.serialized) & value.keys()
     once = fieldcode.outputs_of(made, coded) if coded else {}
-    return {name: item for name, item in once.items() if _differ(item, value[name])}
+    return {name: item for name, item in once.items() if differ(item, value[name])}
 
 
-def _differ(one: Any, other: Any) -> bool:
+def differ(one: Any, other: Any) -> bool:
+    """Reports whether two values are known to be different."""
     try:
         return one is not other and bool(one != other) and repr(one) != repr(other)  # as of NaN
     except (ValueError, TypeError):  # arrays
@@ -190,7 +194,7 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
         again = fieldcode.instance_of({**value, **once}, type(made))[0]
         once = {n: item for n, item in once.items() if type(item) is type(value[n]) is float}
     twice = fieldcode.outputs_of(again, once)
-    return {name for name in twice if _differ(twice[name], once[name])}
+    return {name for name in twice if differ(twice[name], once[name])}
 
 
 def _leave_parts_open(value: Mapping[Any, Any], made: Any, traits: Traits) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import sys
 from typing import Any, Final
@@ -10,9 +11,9 @@ from typing_extensions import is_typeddict
 
 from snakepit import errors
 from snakepit._tools.hints import Misfit
-from snakepit._tools.hints.coreschema import has_own_dump, is_root_model, with_result_names
+from snakepit._tools.hints.coreschema import has_own_dump, inside, is_root_model, with_result_names
 from snakepit._tools.hints.models import core_schema_of
-from snakepit._tools.results import dicts, held, sources
+from snakepit._tools.results import dicts, held, owndump, sources
 from snakepit._tools.results.serializer import serializer_of
 from snakepit._tools.results.traits import MAX_CLASSES
 
@@ -61,13 +62,32 @@ class Dumper:
 
     def _by_own_dump(self, value: Any) -> Any:
         """Calls the author's model_dump, and drops the fields that only a subclass has."""
-        dumped = as_python(value, aliases=self._aliases)
+        dumped = self._in_declared_form(as_python(value, aliases=self._aliases), value)
         if not isinstance(dumped, dict):
             return dumped
         undeclared = _keys_of(type(value)) - _keys_of(self._hint)
         if self._hint.model_config.get("extra") != "allow":
             undeclared |= set(value.model_extra or ())
         return {key: item for key, item in dumped.items() if key not in undeclared}
+
+    def _in_declared_form(self, dumped: Any, value: Any) -> Any:
+        """Tries names and aliases, since the override may have asked for either."""
+        plain_dump = functools.partial(
+            type(value).__pydantic_serializer__.to_python, warnings=False
+        )
+        for aliases in (False, True) if self._has_aliases else (False,):
+            # The override may leave out or convert a field that can't be serialized.
+            with contextlib.suppress(Exception):
+                to_json = _dumper_of(self._hint, aliases=aliases)._to_json  # noqa: SLF001
+                declared = held.with_held(functools.partial(to_json, value))
+                plain = plain_dump(value, **{"by_alias": True} if aliases else {})
+                dumped = owndump.merged(dumped, plain, declared)
+        return dumped
+
+    @functools.cached_property
+    def _has_aliases(self) -> bool:
+        parts = inside(core_schema_of(self._hint))
+        return any("serialization_alias" in part or "alias" in part for part in parts)
 
     def _dump_as(self, hint: Any, value: Any) -> Any:
         return _dumper_of(hint, aliases=self._aliases).dump(value)

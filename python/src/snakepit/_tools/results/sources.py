@@ -7,6 +7,7 @@ import dataclasses
 import enum
 import functools
 import inspect
+import logging
 import math
 import sys
 from collections.abc import Mapping
@@ -181,10 +182,34 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
         data = source.given
     made = validator(data)
     is_model = hasattr(kind, "model_fields")
+    for name, alias in _read_by_alias(kind) if is_model and source.undeclared else ():
+        if name in source.given and not source_of(value, [alias]).given:
+            _report_own_name(kind, name, alias)
     _drain_iterables(made, source, kind)
     if not (made.model_fields_set if is_model else source.given or traits_of(kind).has_code):
         source.refuse_without(_fields(kind), kind)  # it would be all defaults
     return made, source.undeclared
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _read_by_alias(kind: Any) -> list[tuple[str, str]]:
+    """Lists the optional fields that pydantic would read only under another key, with that key."""
+    if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
+        return []
+    optional = ((name, f) for name, f in kind.model_fields.items() if not f.is_required())
+    keys = ((name, f.validation_alias) for name, f in optional if f.validation_alias != f.alias)
+    return [(name, key) for name, key in keys if type(key) is str]
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _report_own_name(kind: Any, name: str, alias: str) -> None:
+    logging.getLogger("snakepit").error(
+        "a row in the place of %s has no %r, so its own %r is sent, where pydantic would take the "
+        "default; return an instance",
+        kind.__name__,
+        alias,
+        name,
+    )
 
 
 def _drain_iterables(made: Any, source: Source, kind: Any) -> None:
