@@ -23,6 +23,7 @@ from pydantic import (
     ConfigDict,
     Field,
     OnErrorOmit,
+    PlainSerializer,
     SecretStr,
     SkipValidation,
     TypeAdapter,
@@ -503,3 +504,85 @@ def test_marker_with_a_core_schema_validates_and_serializes(hint) -> None:
     with Harness(f, declared=True) as tools:
         assert tools.call("f", x="a:b") == adapter.dump_python(expected, mode="json")
     assert got == [expected]
+
+
+class Renaming(BaseModel):
+    @model_validator(mode="before")
+    @classmethod
+    def rename(cls, value):
+        return {key.lower(): item for key, item in value.items()}
+
+
+Now = create_model("Now", __base__=Renaming, text=(str, ...))
+Later = create_model("Later", __base__=Now, at=(str, ""))
+END = "2024-12-31T23:59:59.9999999Z"
+
+
+@pytest.mark.parametrize(
+    ("hint", "value"),
+    [
+        (Now | Later, {"text": "a"}),
+        (Now | Later, {"text": "a", "at": "noon"}),
+        (Now | Later, {"text": "a", "AT": "noon"}),
+        (list[Path] | list[str], ["s3://b/k"]),
+        (list[bytes] | list[str], ["test"]),
+        (dict[str, list[float]] | dict[str, list[int]], {"a": [2**53 + 1]}),
+        (dt.datetime, END),
+        (dt.datetime | str, END),
+        (dict[str, list[dt.time | None]], {"a": ["23:59:59.999999999", None]}),
+        (tuple[dt.datetime, str], [END, END]),
+    ],
+)
+def test_unions_and_fine_times_lose_nothing(hint, value) -> None:
+    assert received(hint, value) == TypeAdapter(hint).validate_python(value)
+
+
+@pytest.mark.parametrize("by_alias", [False, True])
+def test_an_own_model_dump_keeps_masks_and_declared_fields(by_alias) -> None:
+    class Card(BaseModel):
+        number: Annotated[str, PlainSerializer(lambda n: n[-1], when_used="json")]
+        note: str | None = None
+
+    class StoredCard(Card):
+        pin: int
+
+    class Wallet(BaseModel):
+        cards: list[Card] = Field(serialization_alias="all")
+        hidden: int = 1
+
+        def model_dump(self, **_):
+            dump = super().model_dump(exclude={"hidden"}, exclude_none=True, by_alias=by_alias)
+            return dump | {"added": 1}
+
+    class StoredWallet(Wallet):
+        cards: list[StoredCard] = Field(serialization_alias="all")
+
+    value = StoredWallet(cards=[StoredCard(number="1234", pin=7)])
+    assert sent(Wallet, value) == {"all" if by_alias else "cards": [{"number": "4"}], "added": 1}
+
+
+def test_rows_that_pydantic_reads_by_an_alias_are_reported(caplog) -> None:
+    class Profile(BaseModel):
+        email: str | None = Field(None, validation_alias="public_email")
+
+    class Card(BaseModel):
+        raw: str = Field(validation_alias="number", exclude=True)
+
+        @computed_field
+        def number(self) -> str:
+            return self.raw[-1]
+
+    assert sent(Profile, {"email": "a", "public_email": "b"}) == {"email": "b"}
+    assert not caplog.records
+    sent(Profile, {"email": "a", "id": 1})
+    sent(Card, {"number": "1234"})
+    assert "has no 'public_email'" in caplog.text
+    assert "its field 'number' is sent as it is" in caplog.text
+
+
+def test_a_bound_in_the_metadata_of_a_field_is_reported() -> None:
+    @dataclasses.dataclass
+    class Order:
+        count: int = dataclasses.field(default=1, metadata={"ge": 1})
+
+    assert "ge in its metadata" in signature_of(Order).ignored[0]

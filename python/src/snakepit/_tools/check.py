@@ -15,6 +15,7 @@ from snakepit._tools.hints import (
     Misfit,
     Node,
     as_it_is,
+    finetimes,
     msgspec_knows,
     reaches_user_code,
     readings,
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
 class Checker:
     """Checks values against one hint, and makes of them what the hint asks for."""
 
-    __slots__ = ("_defaults", "_hint", "native", "node", "user_code")
+    __slots__ = ("_defaults", "_hint", "has_times", "native", "node", "user_code")
 
     def __init__(self, node: Node) -> None:
         """Finds out whether msgspec can do the whole check by itself.
@@ -43,6 +44,7 @@ class Checker:
         self._defaults = ClassDefaults(node)
         self.native = NOT_NATIVE if self._defaults.is_needed else self._hint
         """The hint for msgspec; NOT_NATIVE where that alone wouldn't give the right value."""
+        self.has_times = finetimes.has_times(node)
         self.user_code = reaches_user_code(node)
         """A check may run code of the tool's author, so a value mustn't be checked twice."""
 
@@ -117,6 +119,8 @@ def check(value: object, hint: Checker, path: str, payload: bytes) -> Any:
     Raises:
         InvalidArgumentsError: the value doesn't fit; the error has the path.
     """
+    if hint.has_times and finetimes.may_be_in(payload):
+        value = finetimes.cut(hint.node, value)
     if not hint.user_code:  # nearly all values fit as they are, and need no search
         try:
             return hint.check(value, path)

@@ -123,6 +123,7 @@ class _Reader:
             unfillable=unfillable,
             ignored=tuple(self._ignored),
             misread=tuple(self._misread()),
+            has_times=any(c is not None and c.has_times for c in checkers),
             user_code=any(c is not None and c.user_code for c in checkers),
         )
 

@@ -10,7 +10,7 @@ import msgspec
 
 from snakepit import _values, errors
 from snakepit._tools.check import Checker, suggest
-from snakepit._tools.hints import as_it_is
+from snakepit._tools.hints import as_it_is, finetimes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -90,6 +90,7 @@ class Signature:
     """A sentence for each parameter that gets another value than its author will expect."""
     user_code: bool
     """The check may run code of the tool's author, so arguments mustn't be checked twice."""
+    has_times: bool = False
     numbers: frozenset[str] = frozenset()
     """The arguments of ``**kwargs`` that get a quoted number as the number, whatever the hint."""
     made_inside: tuple[str, ...] = ()
@@ -112,6 +113,8 @@ class Signature:
         """
         if self.synonyms:
             given = self._by_keys(given)
+        if self.has_times and isinstance(given, dict) and finetimes.may_be_in(payload):
+            given = {key: self._with_cut_times(key, value) for key, value in given.items()}
         searches_first = self.user_code or (self.numbers and self._has_text_for_a_number(given))
         quoted = self._quoted(payload) if searches_first else None
         extra = self.extra
@@ -147,6 +150,10 @@ class Signature:
                 raise errors.InvalidArgumentsError(text, path=f"$.{key}")
             found[key] = value
         return found
+
+    def _with_cut_times(self, key: str, value: Any) -> Any:
+        checker = self.checker_of(key)
+        return finetimes.cut(checker.node, value) if checker and checker.has_times else value
 
     def _quoted(self, payload: bytes | memoryview) -> _QuotedArguments:
         quoted = _values.find_quoted(payload)

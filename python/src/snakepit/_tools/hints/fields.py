@@ -78,7 +78,7 @@ def read_fields(
             written = _inside_init_var(written, hint, local_names, ignore)
         shown = MISSING if required else default
         found = declared(unwrapped(written), shown)
-        for why in filter(None, (*found.ignored, found.refusal)):
+        for why in filter(None, (*found.ignored, found.refusal, _unread_metadata(kind, name))):
             ignore(f"the field {name}: {why}")
         try:
             node = read(found.hint)
@@ -96,6 +96,14 @@ def read_fields(
             yield Field(name, key, node, shown, required, Declaration(Any, aliases=found.aliases))
         else:
             yield Field(name, key, node, found.default, found.required, found)
+
+
+def _unread_metadata(kind: Any, name: str) -> str:
+    """Names what pydantic would read of ``dataclasses.field(metadata=…)``; empty if nothing."""
+    metadata = getattr(getattr(kind, "__dataclass_fields__", {}).get(name), "metadata", ())
+    known = ("gt", "ge", "lt", "le", "multiple_of", "min_length", "max_length", "pattern", "alias")
+    unread = ", ".join(key for key in (*known, "exclude") if key in metadata)
+    return f"{unread} in its metadata; write pydantic's Field instead" if unread else ""
 
 
 def _is_init_var(hint: Any) -> bool:

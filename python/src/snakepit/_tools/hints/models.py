@@ -102,8 +102,8 @@ class Validated(Node):
         self._fields: dict[str, Node] = {}
         self._infos: Mapping[str, Any] = {}  # pydantic's FieldInfo, by the field's name
         has_fields = hasattr(self.kind, "__pydantic_fields__") and not is_root_model(self.kind)
-        # A validator that sees the whole map may read any key.
-        self.drops_keys = has_fields and not _validates_before(self.kind, "")
+        self.may_rename = has_fields and _validates_before(self.kind, "")
+        self.drops_keys = has_fields and not self.may_rename
 
     def read_fields(self, read: Callable[[Any], Node]) -> None:
         """Reads the hints of a model's fields."""

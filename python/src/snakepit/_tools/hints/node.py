@@ -188,6 +188,8 @@ class Node(ABC):
     """The hint is an array's and names a dtype, to which convert casts."""
     drops_keys: bool = False
     """The hint is a class that ignores the keys of a map for which it has no field."""
+    may_rename: bool = False
+    """The hint is a class with a validator that sees the whole map, and so may read any key."""
     rechecked: bool = False
     """In a field of pydantic, the author's validators would run again on what convert has made."""
     makes_instance: bool = False

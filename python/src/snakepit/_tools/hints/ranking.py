@@ -1,7 +1,7 @@
 """Which option of a union a map is meant for, as pydantic finds it.
 
 It's the class of whose fields the map fills the most, and among those one that converts no value.
-The hints and the value decide alone, so no validator runs for it.
+The hints and the value decide alone, unless a model's validator may read a key that has no field.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from snakepit._tools.hints.node import reachable
+from snakepit._tools.hints.unquoting import copied
 
 if TYPE_CHECKING:
     from snakepit._tools.hints.node import Node
@@ -21,7 +22,7 @@ _Fit: TypeAlias = tuple[int, bool]
 
 def rivals_among(options: list[Node]) -> list[Node]:
     """Gives the options that may drop keys, if there are several."""
-    rivals = [o for o in options if any(node.drops_keys for node in reachable(o))]
+    rivals = [o for o in options if any(map(_has_fields, reachable(o)))]
     return rivals if len(rivals) > 1 else []
 
 
@@ -59,11 +60,27 @@ class _Fits:
         count, is_exact = 0, not node.coerces(value)
         is_map = isinstance(value, dict)
         for key, item in value.items() if is_map else enumerate(value):
-            if is_map and node.drops_keys and node.reads_key(key):
+            if is_map and _has_fields(node) and node.reads_key(key):
                 count += 1
             part = node.part_at(key)
             if part is not None:
                 filled, is_part_exact = self.of(part, item)
                 count += filled
                 is_exact = is_exact and (is_part_exact or node.reads_text_at(key))
+        if is_map and node.may_rename and not all(map(node.reads_key, value)):
+            count += _filled_by_validator(node, value)
         return count, is_exact
+
+
+def _has_fields(node: Node) -> bool:
+    return node.drops_keys or node.may_rename
+
+
+def _filled_by_validator(node: Node, value: dict[Any, Any]) -> int:
+    """Counts the fields that a model fills beyond those whose keys a map has."""
+    try:
+        made = node.convert(copied(value), {})
+    except Exception:  # noqa: BLE001  the author's validators raise anything
+        return 0
+    filled = getattr(made, "model_fields_set", value)
+    return max(len(filled) - sum(map(node.reads_key, value)), 0)
