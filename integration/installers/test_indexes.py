@@ -596,3 +596,15 @@ def test_a_package_beside_a_project_does_not_replace_its_local_one(with_uv):
     with_uv.write({"lib/pyproject.toml": project("alpha", more=BACKEND)})
     with_uv.write({"lib/alpha.py": "WORD = 'local'"})
     assert with_uv.word(with_uv.ask(project=".", packages=["beta"]), "alpha") == "local"
+
+
+def test_a_package_with_a_source_is_resolved_with_the_others(with_uv):
+    with_source_for_a_group(with_uv, '{index = "own"}')
+    with_uv.publish("alpha", "2.0", "num", index="private")
+    with_uv.publish("gamma", "1.0", "num<2")
+    for version in "1.0", "2.0":
+        with_uv.publish("num", version)
+    built = with_uv.ask(project=".", packages=["alpha", "gamma"])
+    assert own(built) == ["alpha==2.0", "gamma==1.0", "num==1.0"]
+    with_uv.write({"r.txt": "-c c.txt\nnum", "c.txt": "alpha<20"})
+    assert own(with_uv.ask(project=".", requirements="r.txt")) == ["num==2.0"]

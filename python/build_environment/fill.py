@@ -8,9 +8,10 @@ from pathlib import Path
 
 from . import placeholder, programs, uvsync
 from .documents import Document
-from .formats import name_of
+from .formats import Table, name_of
 from .installers import Installer
 from .keep import keeping
+from .local import ARCHIVES
 from .request import SDK, InstallError
 from .uvlock import UvLock
 from .variables import leave_out_dev
@@ -18,23 +19,32 @@ from .versions import applies, normal_pin
 from .wanted import Needs, without_sdk
 
 PLAIN_LIMIT = re.compile(r"\s*([\w.-]+)\s*(?:\[[^]]*])?\s*([<>=!~][\w\s.,*+<>=!~]*?)\s*(\\?$|--)")
-NAME_AND_EXTRAS = re.compile(r"\s*(\w[\w.-]*\s*(?:\[[^]]*])?)\s*(?:[<>=!~;(\\]|$)")
+BY_NAME = re.compile(r"\w[\w.-]*\s*(\[[^]]*])?\s*([<>=!~(]|$)")
 TOOLS = {SDK, "pip", "setuptools"}  # no lock has them
 
 
-def with_source_in(d: Document, requirements: list[str]) -> list[str]:
-    """Gives the names and extras of the requirements for which a document has a source.
+def synced_with(d: Document, packages: list[str]) -> list[str]:
+    """Gives the entries of the knob packages that `uv sync` must resolve with a document.
 
-    The source may be there for an extra or a group that the pool doesn't install.
+    There are none unless the document has a source for one, and wouldn't install that one itself.
     """
-    sources, found = d.all_sources(), []
-    for line in without_sdk(requirements) if d.has_sources() else ():
-        named = NAME_AND_EXTRAS.match(line)
-        if named is None or name_of(line) in (d.name, *d.sourced()) or not applies(line):
-            continue
-        if any(not s.keys() & {"extra", "group"} for s in sources.get(name_of(line), [])):
-            found.append(named[1])
-    return found
+    sources = d.all_sources()
+    usable = {name for name, told in sources.items() if any(map(is_general, told))}
+    left_out = {d.name, *d.sourced(), *(sources.keys() - usable)}
+    bare = (p.partition(";")[0].strip() for p in without_sdk(packages) if applies(p))
+    named = [p for p in bare if BY_NAME.match(p) and name_of(p) not in left_out]
+    named = [p for p in named if not p.endswith(ARCHIVES)]
+    return named if usable.intersection(map(name_of, named)) else []
+
+
+def is_general(source: Table) -> bool:
+    """Tells whether a source counts on this machine, whatever the extras and groups."""
+    return holds_here(source) and not source.keys() & {"extra", "group"}
+
+
+def holds_here(source: Table) -> bool:
+    """Tells whether a source has no marker, or one that holds on this machine."""
+    return "marker" not in source or applies(f"source ; {source['marker']}")
 
 
 @dataclass
@@ -73,7 +83,7 @@ class Filler:
                 choices += [f"--extra={extra}" for extra in self.needs.own_extras()]
             elif self.needs.project:
                 choices.append(f"--no-install-package={self.needs.project.name}")
-            added = [self.sdk(), *with_source_in(d, others)]
+            added = [self.sdk(), *synced_with(d, self.needs.packages)]
             uvsync.sync(self.installer, d, added, choices, self.scratch)
         if self.needs.packages or self.needs.lines:
             synced = set(self.installer.installed())
@@ -87,9 +97,10 @@ class Filler:
         later = {n: p for n, p in self.installer.installed().items() if n not in synced}
         for d in self.needs.documents:
             self.installer.warnings += [
-                f"{name} is installed without its source in {d.path}, so it may be another "
+                f"{name} is installed without its source for {d.path}, so it may be another "
                 "package: name it in the knob packages, or the project's extra that has it"
-                for name in sorted(d.all_sources().keys() & later.keys())
+                for name, sources in d.all_sources().items()
+                if name in later and any(map(holds_here, sources))
                 if not later[name].read_text("direct_url.json")
             ]
 

@@ -83,7 +83,7 @@ def warning_of_borrowing(r: Request, script: Table) -> str:
     if not names or not Path(sys.prefix, PINS).exists():
         return ""
     return (
-        f"{r.script} runs in {sys.prefix}, which was built for another pool, maybe from other "
+        f"{r.script} runs in {sys.prefix}, which may have been built for another pool, from other "
         f"sources or indexes. `snakepit setup {r.script}` gives it an environment of its own"
     )
 

@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING, Any
 from typing_extensions import override
 
 from snakepit._tools.hints import ranking
-from snakepit._tools.hints.classes import Made
-from snakepit._tools.hints.containers import Map, Sequence
+from snakepit._tools.hints.containers import Map
 from snakepit._tools.hints.node import (
     NOT_NATIVE,
     Definitions,
@@ -22,9 +21,8 @@ from snakepit._tools.hints.node import (
     Tried,
     got,
     msgspec_takes,
-    reachable,
 )
-from snakepit._tools.hints.scalars import Scalar, without_numpy
+from snakepit._tools.hints.scalars import without_numpy
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -92,7 +90,7 @@ class OneOf(Node):
                     return self._without_loss(value, made, tried)
                 if option.drops_keys and type(made) is type(value) is dict and not self._in_order:
                     return self._with_other_keys(value, made, option, tried)
-                return self._unconverted(value, made, tried) if option in self._flat else made
+                return made
         failure = self._failure(value, nearest)
         failure.of_type = of_type
         if isinstance(value, collections.abc.Mapping | list | tuple):
@@ -110,23 +108,6 @@ class OneOf(Node):
         """Gives the union for pydantic's union_mode="left_to_right"."""
         made = OneOf(self.hint, self.options)
         made._in_order = True
-        return made
-
-    @functools.cached_property
-    def _flat(self) -> list[Node]:
-        """The lists and maps of scalars, if there are several."""
-        found = [o for o in self.options if isinstance(o, Sequence | Map) and _is_flat(o)]
-        return list(found) if len(found) > 1 and not self._in_order else []
-
-    def _unconverted(self, value: Any, made: Any, tried: Tried) -> Any:
-        """Gives a container as it is if another option takes it so, as list[str] does a path."""
-        for option in self._flat if type(made) is type(value) else ():
-            with contextlib.suppress(Misfit, ValueError):  # arrays inside can't be compared
-                if made == value:
-                    break
-                other = option.convert(value, tried)
-                if other == value:
-                    return other
         return made
 
     def _with_other_keys(self, value: Any, made: Any, chosen: Node, tried: Tried) -> Any:
@@ -170,7 +151,3 @@ class OneOf(Node):
         """Finds a part for which no caller can send a value, if every option has such a part."""
         found = [o.impossible(seen) for o in self.options]
         return found[0] if all(found) else None
-
-
-def _is_flat(node: Node) -> bool:
-    return all(isinstance(part, Scalar | Made | Sequence | Map | OneOf) for part in reachable(node))
