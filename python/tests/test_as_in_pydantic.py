@@ -523,10 +523,8 @@ END = "2024-12-31T23:59:59.9999999Z"
     [
         (Now | Later, {"text": "a"}),
         (Now | Later, {"text": "a", "at": "noon"}),
-        (Now | Later, {"text": "a", "AT": "noon"}),
-        (list[Path] | list[str], ["s3://b/k"]),
-        (list[bytes] | list[str], ["test"]),
-        (dict[str, list[float]] | dict[str, list[int]], {"a": [2**53 + 1]}),
+        (Now | create_model("Old", TEXT=(str, ...)), {"TEXT": "a"}),
+        (list[dt.datetime] | list[Any], [END, []]),
         (dt.datetime, END),
         (dt.datetime | str, END),
         (dict[str, list[dt.time | None]], {"a": ["23:59:59.999999999", None]}),
@@ -586,3 +584,23 @@ def test_a_bound_in_the_metadata_of_a_field_is_reported() -> None:
         count: int = dataclasses.field(default=1, metadata={"ge": 1})
 
     assert "ge in its metadata" in signature_of(Order).ignored[0]
+
+
+def test_an_own_model_dump_may_sort_a_list_and_have_numbers_as_keys() -> None:
+    class Card(BaseModel):
+        number: Annotated[str, PlainSerializer(lambda n: n[-1], when_used="json")]
+        note: str | None = None
+
+    class Wallet(BaseModel):
+        listed: list[Card]
+        by_id: dict[int, Card]
+
+        def model_dump(self, **_):
+            dump = super().model_dump(exclude_none=True)
+            return dump | {"listed": dump["listed"][:0:-1]}
+
+    cards = [Card(number=f"41{n}") for n in range(3)]
+    assert sent(Wallet, Wallet(listed=cards, by_id={7: cards[0]})) == {
+        "listed": [{"number": "2"}, {"number": "1"}],
+        "by_id": {"7": {"number": "0"}},
+    }

@@ -10,6 +10,7 @@ import re
 from typing import Any, Final
 
 from snakepit._tools.hints.node import Node, reachable
+from snakepit._tools.hints.scalars import Anything
 
 _ROUNDS_UP: Final = re.compile(rb":\d\d\.\d{6}[5-9]")
 _FINE: Final = re.compile(r"(:\d\d\.\d{6})\d+")
@@ -32,6 +33,8 @@ def cut(root: Node, value: Any) -> Any:
     while left:
         nodes, holder, key = left.pop()
         options, item = _options_of(nodes), holder[key]
+        if any(isinstance(option, Anything) for option in options):
+            continue
         if type(item) is str and _takes_as_time(options, item):
             holder[key] = _FINE.sub(r"\1", item)
         elif options and type(item) in (dict, list):

@@ -133,6 +133,12 @@ class Validated(Node):
         return key in self._keys or key in self._path_starts
 
     @override
+    def missing_in(self, value: dict[Any, Any]) -> int:
+        required = ((name, f) for name, f in self._infos.items() if f.is_required())
+        keys = ([name, *(path[0] for path in paths_of(f))] for name, f in required)
+        return sum(map(value.keys().isdisjoint, keys))
+
+    @override
     def reads_text_at(self, key: object) -> bool:
         name = self._field_at(key)
         if not name:

@@ -225,6 +225,10 @@ class Node(ABC):
         """Reports whether a class declares a field for a map's key."""
         return self.part_at(key) is not None
 
+    def missing_in(self, value: dict[Any, Any]) -> int:  # noqa: ARG002
+        """Counts the required fields for which a map has no key, if the hint may_rename."""
+        return 0
+
     def reads_text_at(self, key: object) -> bool:  # noqa: ARG002
         """Reports whether this hint's own code reads the field under a key as it was sent."""
         return False

@@ -1,7 +1,7 @@
 """Which option of a union a map is meant for, as pydantic finds it.
 
 It's the class of whose fields the map fills the most, and among those one that converts no value.
-The hints and the value decide alone, unless a model's validator may read a key that has no field.
+The hints and the value decide alone, so no validator runs for it.
 """
 
 from __future__ import annotations
@@ -9,7 +9,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from snakepit._tools.hints.node import reachable
-from snakepit._tools.hints.unquoting import copied
 
 if TYPE_CHECKING:
     from snakepit._tools.hints.node import Node
@@ -67,20 +66,10 @@ class _Fits:
                 filled, is_part_exact = self.of(part, item)
                 count += filled
                 is_exact = is_exact and (is_part_exact or node.reads_text_at(key))
-        if is_map and node.may_rename and not all(map(node.reads_key, value)):
-            count += _filled_by_validator(node, value)
+        if is_map and node.may_rename:
+            count += node.missing_in(value)  # its validator fills them, or the next option is tried
         return count, is_exact
 
 
 def _has_fields(node: Node) -> bool:
     return node.drops_keys or node.may_rename
-
-
-def _filled_by_validator(node: Node, value: dict[Any, Any]) -> int:
-    """Counts the fields that a model fills beyond those whose keys a map has."""
-    try:
-        made = node.convert(copied(value), {})
-    except Exception:  # noqa: BLE001  the author's validators raise anything
-        return 0
-    filled = getattr(made, "model_fields_set", value)
-    return max(len(filled) - sum(map(node.reads_key, value)), 0)

@@ -7,9 +7,11 @@ replaced by the declared form of that part.
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from snakepit._tools.results.dicts import differ
+
+_LISTS: Final = (list, tuple)
 
 
 def merged(own: Any, plain: Any, declared: Any) -> Any:
@@ -20,11 +22,17 @@ def merged(own: Any, plain: Any, declared: Any) -> Any:
         plain: what pydantic's own model_dump gives.
         declared: the declared result without the override.
     """
-    if type(own) is type(plain) is type(declared) is dict and declared.keys() <= plain.keys():
-        return _merged_fields(own, plain, declared)
-    if _are_lists(own, plain, declared):
-        return list(map(merged, own, plain, declared))
-    return declared if _is_part_of(own, plain) else own
+    if type(own) is type(plain) is type(declared) is dict:
+        if declared.keys() <= plain.keys():
+            return _merged_fields(own, plain, declared)
+        if len(declared) == len(plain) and not all(type(key) is str for key in plain):
+            by_own_keys = dict(zip(plain, declared.values(), strict=True))  # JSON's keys are texts
+            return _merged_fields(own, plain, by_own_keys)
+    if all(type(v) in _LISTS for v in (own, plain, declared)) and len(plain) == len(declared):
+        return _merged_items(own, plain, declared)
+    is_comparable = type(own) is type(plain) and not hasattr(own, "shape")
+    is_same = is_comparable and not differ(_without_gaps(own), _without_gaps(plain))
+    return declared if is_same else own
 
 
 def _merged_fields(own: dict[Any, Any], plain: dict[Any, Any], declared: dict[Any, Any]) -> Any:
@@ -35,14 +43,21 @@ def _merged_fields(own: dict[Any, Any], plain: dict[Any, Any], declared: dict[An
     }
 
 
-def _are_lists(*values: Any) -> bool:
-    return all(type(v) in (list, tuple) for v in values) and len(set(map(len, values))) == 1
+def _merged_items(own: Any, plain: Any, declared: Any) -> list[Any]:
+    """Pairs items by their content, since the override may sort or filter, and else by place."""
+    texts = [repr(_without_gaps(item)) for item in plain]
+    places = {text: place for place, text in enumerate(texts)}
+    items = []
+    for place, item in enumerate(own):
+        text = repr(_without_gaps(item))
+        stays = len(own) == len(plain) and (text == texts[place] or text not in places)
+        twin = place if stays else places.get(text)
+        items.append(item if twin is None else merged(item, plain[twin], declared[twin]))
+    return items
 
 
-def _is_part_of(own: Any, plain: Any) -> bool:
-    """Reports whether an override has changed nothing, but for leaving out what is None."""
-    if type(own) is type(plain) is dict:
-        return all(_is_part_of(own.get(key), plain.get(key)) for key in own | plain)
-    if _are_lists(own, plain):
-        return all(map(_is_part_of, own, plain))
-    return type(own) is type(plain) and not hasattr(own, "shape") and not differ(own, plain)
+def _without_gaps(dump: Any) -> Any:
+    """Leaves out what is None, as many overrides do."""
+    if type(dump) is dict:
+        return {key: _without_gaps(item) for key, item in dump.items() if item is not None}
+    return list(map(_without_gaps, dump)) if type(dump) in _LISTS else dump
