@@ -608,3 +608,10 @@ def test_a_package_with_a_source_is_resolved_with_the_others(with_uv):
     assert own(built) == ["alpha==2.0", "gamma==1.0", "num==1.0"]
     with_uv.write({"r.txt": "-c c.txt\nnum", "c.txt": "alpha<20"})
     assert own(with_uv.ask(project=".", requirements="r.txt")) == ["num==2.0"]
+
+
+def test_sources_may_be_an_inline_table(with_uv):
+    wheel = with_uv.publish("alpha", "1.0", index="private")
+    more = f'[tool.uv]\nsources = {{alpha = {{path = "{wheel}"}}}}'
+    with_uv.write({"pyproject.toml": project("mine", "alpha", more=more)})
+    assert with_uv.word(with_uv.ask(project="."), "alpha") == "private"

@@ -18,6 +18,7 @@ from .documents import Document
 from .formats import uv_table
 from .installers import Installer, options_in
 from .public import is_public
+from .request import SDK
 from .variables import FOR_UV_SYNC, WITHOUT_GROUPS, Changes
 
 GROUP = "snakepit-sdk"  # the dependency group that the mirror's project gets
@@ -35,7 +36,9 @@ def sync(
     env |= dict.fromkeys(("VIRTUAL_ENV", "UV_PROJECT_ENVIRONMENT"), str(installer.folder))
     common = ["--python", installer.python, "--directory", copy.parent, "--project", copy.parent]
     target = ["--script", copy] if d.is_script else ["--group", GROUP]
-    add = "add", *common, *target, "--frozen", "--marker", SDK_MARKER, *added
+    # uv can't write the SDK's source into an inline table, so it does that only to replace one.
+    raw = [] if SDK in d.all_sources() else ["--raw-sources"]
+    add = "add", *common, *target, *raw, "--frozen", "--marker", SDK_MARKER, *added
     # uv would write the variables' indexes into the copy, and can't if that has an inline list.
     without_indexes: Changes = dict.fromkeys(("UV_INDEX", "UV_DEFAULT_INDEX"))
     programs.run(installer.uv, *add, env=env | WITHOUT_GROUPS | without_indexes)
