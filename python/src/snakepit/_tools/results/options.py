@@ -8,13 +8,12 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import enum
 import functools
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints.node import got
-from snakepit._tools.results import held, sources
+from snakepit._tools.results import held, sources, tags
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -35,14 +34,6 @@ class Option:
     def dump(self) -> Callable[[Any], Any]:
         """The result of make_dump, which few unions ever need."""
         return self.make_dump()
-
-    def allows(self, value: Any) -> bool:
-        """Reports whether no Literal of the option speaks against a value."""
-        for key, allowed in self.literals.items():
-            part = _without_enum(_part_of(value, key))
-            if type(part) in (str, int) and part not in map(_without_enum, allowed):
-                return False
-        return True
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -78,7 +69,7 @@ class Box:
         if discriminator is None or callable(discriminator):
             return discriminator and discriminator(self.value)
         paths = [discriminator] if isinstance(discriminator, str) else discriminator
-        found = (_part_of(self.value, p if isinstance(p, str) else p[0]) for p in paths)
+        found = (tags.part_of(self.value, p if isinstance(p, str) else p[0]) for p in paths)
         return next((tag for tag in found if tag is not None), None)
 
     def by_nearest_option(self) -> Any:
@@ -98,7 +89,7 @@ class Box:
         is_for_another = options.is_for_another(value)
         if is_for_another and not (_has_text(value) and options.others_lack_text):
             return value
-        allowed = [option for option in options.declaring if option.allows(value)]
+        allowed = [option for option in options.declaring if tags.allow(option.literals, value)]
         dumps = _dumps_by(allowed or options.declaring, value)
         if dumps:  # a value with an unknown tag gets the fewest fields
             return (max if allowed else min)(dumps, key=_size)
@@ -135,16 +126,8 @@ def _dumps_by(options: list[Option], value: Any) -> list[Any]:
     return [dump for dump in dumps if dump != {} or value == {}]
 
 
-def _without_enum(value: Any) -> Any:
-    return value.value if isinstance(value, enum.Enum) else value
-
-
 def _has_text(value: Any) -> bool:
     return isinstance(value, Mapping) and any(type(item) is str for item in value.values())
-
-
-def _part_of(value: Any, key: str) -> Any:
-    return value.get(key) if isinstance(value, Mapping) else getattr(value, key, None)
 
 
 def _size(dump: Any) -> int:

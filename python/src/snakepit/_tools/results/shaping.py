@@ -16,7 +16,7 @@ from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
-from snakepit._tools.results import sources, unfiltered
+from snakepit._tools.results import sources, tags, unfiltered
 from snakepit._tools.results.containers import items_of, records_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
@@ -163,8 +163,10 @@ class Shaping:
             return self.shape(own, value)
         if sources.has_no_fields(value):
             return value
-        for option in options:  # a field may have a wrong type, which isn't checked here
-            if id(option) not in self._plan.declaring:
+        # A field may have a wrong type, which isn't checked here.
+        kinds = [getattr(option, "kind", None) for option in options]
+        for option, kind in zip(options, kinds, strict=True):
+            if id(option) not in self._plan.declaring or tags.rule_out(kind, kinds, value):
                 continue
             with contextlib.suppress(Misfit):
                 return self.shape(option, value)

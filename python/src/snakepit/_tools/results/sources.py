@@ -21,7 +21,7 @@ from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.hints.models import misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
-from snakepit._tools.results import masks
+from snakepit._tools.results import iterators, masks, tags
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
@@ -154,6 +154,7 @@ def unchecked(value: Any, kinds: Collection[Any]) -> Any:
     Raises:
         Misfit: the value is another thing, or the classes have code that must not be skipped.
     """
+    kinds = [kind for kind in kinds if not tags.rule_out(kind, list(kinds), value)] or kinds
     refusal = got(" | ".join(kind.__name__ for kind in kinds), value)
     for kind in kinds:
         try:
@@ -174,6 +175,7 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
     if is_root_model(kind):
         root = value.root if is_root_model(type(value)) else value
         return validator(root), 0
+    iterators.drain(value, kind)
     source = source_of(value, _fields(kind))
     entries = _entries(value)
     data = source.given | dict(entries) if entries is not None else value

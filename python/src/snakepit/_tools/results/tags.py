@@ -1,0 +1,53 @@
+"""Fields with a Literal, which say for which option of a union an invalid row is meant."""
+
+from __future__ import annotations
+
+import enum
+import functools
+from collections.abc import Mapping
+from typing import Any, Literal, get_args, get_origin
+
+from snakepit._tools.hints import bare, fields, names
+from snakepit._tools.results.traits import MAX_CLASSES
+
+
+def allow(literals: Mapping[str, list[Any]], value: Any) -> bool:
+    """Reports whether none of the Literals, by their keys, speaks against a value."""
+    for key, allowed in literals.items():
+        part = _without_enum(part_of(value, key))
+        if type(part) in (str, int) and part not in map(_without_enum, allowed):
+            return False
+    return True
+
+
+def rule_out(kind: Any, others: list[Any], value: Any) -> bool:
+    """Reports whether a value's tag isn't a class's own, and is that of another class."""
+    wrong = [key for key, own in _literals_of(kind).items() if not allow({key: own}, value)]
+    tables = map(_literals_of, others)
+    return any(key in t and allow({key: t[key]}, value) for t in tables for key in wrong)
+
+
+def part_of(value: Any, key: str) -> Any:
+    """Gives a value's item or attribute; None if it has none."""
+    return value.get(key) if isinstance(value, Mapping) else getattr(value, key, None)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _literals_of(kind: Any) -> dict[str, list[Any]]:
+    hints = {name: bare(fields.unwrapped(hint)) for name, hint in _hints_of(kind).items()}
+    return {name: list(get_args(h)) for name, h in hints.items() if get_origin(h) is Literal}
+
+
+def _hints_of(kind: Any) -> dict[str, Any]:
+    if hasattr(kind, "model_fields"):
+        return {name: field.annotation for name, field in kind.model_fields.items()}
+    if not isinstance(kind, type) or not fields.is_record(kind):
+        return {}
+    try:
+        return fields.field_hints(kind, {}, lambda _: None, lenient=True)
+    except names.ERRORS:
+        return {}
+
+
+def _without_enum(value: Any) -> Any:
+    return value.value if isinstance(value, enum.Enum) else value
