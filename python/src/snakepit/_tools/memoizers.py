@@ -19,6 +19,7 @@ from snakepit._api import layers
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+_OUTPUT: Final = ("print", "log", "trace", "debug", "info", "warning", "error", "exception")
 _STORING_METHODS: Final = ("set", "setex", "setdefault", "put", "add")
 
 
@@ -45,17 +46,29 @@ def find(chain: list[Any]) -> Memoizer | None:
 
 @functools.lru_cache(maxsize=256)
 def _tree_of(code: CodeType) -> ast.AST:
-    """Parses a function; the tree is empty if its source is missing."""
+    """Parses a function, without its logging; the tree is empty if its source is missing."""
     try:
-        return ast.parse(textwrap.dedent(inspect.getsource(code)))
+        tree = ast.parse(textwrap.dedent(inspect.getsource(code)))
     except (OSError, SyntaxError, tokenize.TokenError):
         return ast.parse("")
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Expr) and _only_logs(node.value):
+            node.value = ast.Constant(None)
+    return tree
+
+
+def _only_logs(node: ast.expr) -> bool:
+    """Recognizes a call that writes values out, unless it needs a key, as in ``kwargs["user"]``."""
+    is_output = isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in _OUTPUT
+    return is_output and not any(isinstance(part, ast.Subscript) for part in ast.walk(node))
 
 
 def _only_passes_on(code: CodeType) -> bool:
     """Reports whether a wrapper uses ``**kwargs`` only in ``f(*args, **kwargs)``, for one f."""
     own = inspect.getargs(code)
-    if not own.varargs or not own.varkw or own.args not in ([], ["self"], ["cls"]):
+    is_method = code.co_name == "__call__" and len(own.args) == 1
+    has_only_receiver = is_method or own.args in ([], ["self"], ["cls"])
+    if not own.varargs or not own.varkw or not has_only_receiver:
         return False
     nodes = list(ast.walk(_tree_of(code)))
     uses = [n for n in nodes if isinstance(n, ast.Name) and n.id == own.varkw]

@@ -67,7 +67,8 @@ class _Fits:
                 count += filled
                 is_exact = is_exact and (is_part_exact or node.reads_text_at(key))
         if is_map and node.may_rename:
-            count += node.missing_in(value)  # its validator fills them, or the next option is tried
+            # Its validator fills these from the other keys, or else the next option is tried.
+            count += min(node.missing_in(value), sum(not node.reads_key(key) for key in value))
         return count, is_exact
 
 
