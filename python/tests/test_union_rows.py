@@ -1,9 +1,10 @@
 """Rows that are tried against several classes of a return hint."""
 
+from dataclasses import dataclass
 from typing import Annotated, Literal
 
 import pytest
-from pydantic import BaseModel, Field, create_model
+from pydantic import BaseModel, Field, RootModel, create_model
 from typing_extensions import TypedDict
 
 from snakepit import tool
@@ -49,3 +50,42 @@ def test_invalid_row_gets_the_fields_of_its_tag(base, discriminator) -> None:
     row = guest | {"key": "secret"}
     assert sent(hint, row) == guest
     assert sent(create_model("Page", user=(hint, ...)), {"user": row}) == {"user": guest}
+
+
+def test_invalid_row_may_have_its_tag_under_an_alias() -> None:
+    class Admin(BaseModel):
+        role: Literal["admin"] = Field("admin", alias="type")
+        name: str
+        key: str
+
+    class Guest(BaseModel):
+        role: Literal["guest"] = Field("guest", alias="type")
+        name: str
+
+    row = {"type": "guest", "name": None, "key": "secret"}
+    assert sent(Admin | Guest, row) == {"role": "guest", "name": None}
+
+
+@pytest.mark.parametrize("check", [False, True])
+def test_iterators_keep_their_items_inside_any_container(check) -> None:
+    @dataclass
+    class Plain:
+        xs: list[int]
+
+    class Keys(TypedDict):
+        xs: list[int]
+
+    class Whole(BaseModel):
+        plain: Plain
+        keys: Keys
+        pair: tuple[str, list[int]]
+        root_of: RootModel[list[int]]
+
+    def row(make):
+        inner = {"plain": {"xs": make([1])}, "keys": {"xs": make([2])}}
+        return inner | {"pair": ("a", make([3])), "root_of": make([4])}
+
+    failure = create_model("Failure", error=(str, ...))
+    assert sent(Whole | failure, row(iter), check_results=check) == row(list) | {"pair": ["a", [3]]}
+    groups = RootModel[dict[str, list[int]]]
+    assert sent(groups | failure, {"a": iter([1])}, check_results=check) == {"a": [1]}

@@ -71,17 +71,22 @@ class Dumper:
         return {key: item for key, item in dumped.items() if key not in undeclared}
 
     def _in_declared_form(self, dumped: Any, value: Any) -> Any:
+        with contextlib.suppress(Exception):  # the override may leave out the field that raises
+            return self._merged(dumped, value)
+        try:
+            return self._merged(dumped, owndump.with_sent_fields(value, dumped))
+        except Exception as e:  # noqa: BLE001  the author's serializers raise anything
+            owndump.report_unfiltered(self._hint, _misfit_of(e))
+        return dumped
+
+    def _merged(self, dumped: Any, value: Any) -> Any:
         """Tries names and aliases, since the override may have asked for either."""
-        plain_dump = functools.partial(
-            type(value).__pydantic_serializer__.to_python, warnings=False
-        )
+        plain_dump = type(value).__pydantic_serializer__.to_python
         for aliases in (False, True) if self._has_aliases else (False,):
-            # The override may leave out or convert a field that can't be serialized.
-            with contextlib.suppress(Exception):
-                to_json = _dumper_of(self._hint, aliases=aliases)._to_json  # noqa: SLF001
-                declared = held.with_held(functools.partial(to_json, value))
-                plain = plain_dump(value, **{"by_alias": True} if aliases else {})
-                dumped = owndump.merged(dumped, plain, declared)
+            to_json = _dumper_of(self._hint, aliases=aliases)._to_json  # noqa: SLF001
+            declared = held.with_held(functools.partial(to_json, value))
+            plain = plain_dump(value, warnings=False, **{"by_alias": True} if aliases else {})
+            dumped = owndump.merged(dumped, plain, declared)
         return dumped
 
     @functools.cached_property

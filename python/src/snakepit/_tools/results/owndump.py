@@ -7,9 +7,16 @@ replaced by the declared form of that part.
 
 from __future__ import annotations
 
-from typing import Any, Final
+import copy
+import functools
+import logging
+from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.results.dicts import differ
+from snakepit._tools.results.dicts import differ, refuses_doubt
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of
+
+if TYPE_CHECKING:
+    from snakepit._tools.hints import Misfit
 
 _LISTS: Final = (list, tuple)
 
@@ -33,6 +40,36 @@ def merged(own: Any, plain: Any, declared: Any) -> Any:
     is_comparable = type(own) is type(plain) and not hasattr(own, "shape")
     is_same = is_comparable and not differ(_without_gaps(own), _without_gaps(plain))
     return declared if is_same else own
+
+
+def with_sent_fields(model: Any, own: Any) -> Any:
+    """Copies a model without the fields that its override has left out."""
+    made = copy.copy(model)
+    for name, field in fields_of(type(model)).items():
+        if name not in own and field.serialization_alias not in own:
+            vars(made).pop(name, None)
+    return made
+
+
+def report_unfiltered(kind: Any, cause: Misfit) -> None:
+    """Logs that an override's dump is sent as it is.
+
+    Raises:
+        Misfit: the cause, if check_results is on.
+    """
+    if refuses_doubt.get():
+        raise cause
+    _log_unfiltered(kind)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _log_unfiltered(kind: Any) -> None:
+    logging.getLogger("snakepit").error(
+        "a serializer or a computed field of %s raises, so what its own model_dump gives is sent "
+        "without the serializers for JSON, and with the fields of subclasses inside it; "
+        "model_dump_json() shows the exception",
+        kind.__name__,
+    )
 
 
 def _merged_fields(own: dict[Any, Any], plain: dict[Any, Any], declared: dict[Any, Any]) -> Any:

@@ -172,10 +172,10 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
         pydantic.ValidationError: they don't fit.
     """
     validator = _validator(kind)
+    iterators.drain(value, kind)
     if is_root_model(kind):
         root = value.root if is_root_model(type(value)) else value
         return validator(root), 0
-    iterators.drain(value, kind)
     source = source_of(value, _fields(kind))
     entries = _entries(value)
     data = source.given | dict(entries) if entries is not None else value

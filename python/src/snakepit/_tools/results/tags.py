@@ -7,7 +7,7 @@ import functools
 from collections.abc import Mapping
 from typing import Any, Literal, get_args, get_origin
 
-from snakepit._tools.hints import bare, fields, names
+from snakepit._tools.results.rowkeys import hints_by_key
 from snakepit._tools.results.traits import MAX_CLASSES
 
 
@@ -34,19 +34,8 @@ def part_of(value: Any, key: str) -> Any:
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
 def _literals_of(kind: Any) -> dict[str, list[Any]]:
-    hints = {name: bare(fields.unwrapped(hint)) for name, hint in _hints_of(kind).items()}
-    return {name: list(get_args(h)) for name, h in hints.items() if get_origin(h) is Literal}
-
-
-def _hints_of(kind: Any) -> dict[str, Any]:
-    if hasattr(kind, "model_fields"):
-        return {name: field.annotation for name, field in kind.model_fields.items()}
-    if not isinstance(kind, type) or not fields.is_record(kind):
-        return {}
-    try:
-        return fields.field_hints(kind, {}, lambda _: None, lenient=True)
-    except names.ERRORS:
-        return {}
+    hints = hints_by_key(kind)
+    return {key: list(get_args(h)) for key, h in hints.items() if get_origin(h) is Literal}
 
 
 def _without_enum(value: Any) -> Any:

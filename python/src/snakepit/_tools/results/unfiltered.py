@@ -27,7 +27,7 @@ def warn_of_validators(hint: Any) -> None:
     for part in (part for part in parts if type(part).__name__ in VALIDATORS):
         name = getattr(part.func, "__qualname__", type(part).__name__)
         text = "the validator %s doesn't run on a result outside a model; a serializer would"
-        _logger.warning(text, name)
+        _logger.error(text, name)
 
 
 def report_lost_types(kind: Any, hints: dict[str, Any]) -> None:
