@@ -94,8 +94,7 @@ class Document:
 
     def sourced(self) -> set[str]:
         """Names the document's requirements that have a source."""
-        names = set(map(name_of, self.uv.get("sources", {})))
-        return names.intersection(map(name_of, filter(applies, self.requirements())))
+        return self.all_sources().keys() & map(name_of, filter(applies, self.requirements()))
 
     def all_sources(self) -> dict[str, list[Table]]:
         """Gives the sources of the document and of its workspace, by the package's name."""

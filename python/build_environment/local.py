@@ -142,10 +142,10 @@ class Locals:
             indexes = [*d.uv.get("index", []), *uv_table(d.workspace).get("index", [])]
             urls = {index.get("name"): index.get("url", "") for index in indexes}
             needed = set(map(name_of, d.without_dev().requirements()))
-            for name, told in d.uv.get("sources", {}).items():
-                for source in told if isinstance(told, list) else [told]:
-                    if name_of(name) in needed and urls.get(source.get("index", "")):
-                        yield name_of(name), urls[source["index"]], file
+            for name, sources in d.all_sources().items():
+                for source in sources:
+                    if name in needed and urls.get(source.get("index", "")):
+                        yield name, urls[source["index"]], file
 
     def contents(self) -> Iterator[str]:
         """Gives a digest for each path that is there and whose content counts."""
