@@ -604,3 +604,26 @@ def test_an_own_model_dump_may_sort_a_list_and_have_numbers_as_keys() -> None:
         "listed": [{"number": "2"}, {"number": "1"}],
         "by_id": {"7": {"number": "0"}},
     }
+
+
+@pytest.mark.parametrize("left_out", [{"broken"}, set()])
+def test_an_own_model_dump_beside_a_serializer_that_raises(left_out, caplog) -> None:
+    class Card(BaseModel):
+        number: Annotated[str, PlainSerializer(lambda n: n[-1], when_used="json")]
+        broken: Annotated[int, PlainSerializer(lambda n: 1 / n, when_used="json")] = 0
+
+        def model_dump(self, **_):
+            return super().model_dump(exclude=left_out)
+
+    expected = {"number": "4"} if left_out else {"number": "1234", "broken": 0}
+    assert sent(Card, Card(number="1234")) == expected
+    assert ("a computed field of Card raises" in caplog.text) == (not left_out)
+
+
+def test_an_ignored_constraint_shows_at_the_default_log_level(caplog) -> None:
+    @tool
+    def f(text: Annotated[str, Field(coerce_numbers_to_str=True)]):
+        return text
+
+    Harness(f).close()
+    assert [r.levelname for r in caplog.records if "is ignored" in r.message] == ["ERROR"]

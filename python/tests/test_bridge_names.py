@@ -14,6 +14,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import numpy as np
+import pandas as pd
 import pytest
 from google.protobuf import any_pb2
 
@@ -210,3 +211,10 @@ def test_logging_follows_its_variable_and_has_the_correlation_id():
     )
     wanted = ["own error at ''", "- debug at 'debug'", "own error at 'debug'"]
     assert (ran.stderr.splitlines(), ran.stdout) == (wanted, "c1 True\n")
+
+
+def test_rows_that_to_dict_loses_are_reported(caplog) -> None:
+    frame = pd.DataFrame({"n": [1]})
+    assert (serialization.to_plain(frame), caplog.text) == ({"n": {"0": 1}}, "")
+    assert serialization.to_plain(pd.concat([frame, frame + 1])) == {"n": {"0": 2}}
+    assert [r.levelname for r in caplog.records if "repeated label" in r.message] == ["ERROR"]

@@ -1,6 +1,7 @@
 """Hand-written caches that make their key of *args alone."""
 
 import functools
+import json
 import logging
 
 import pytest
@@ -131,3 +132,23 @@ def test_wrapper_that_keeps_no_result_gets_names(caplog) -> None:
     with Harness(f) as tools:
         assert tools.call("f", items=[1]) == [1]
     assert (counts, caplog.messages) == ({(): 1}, [])
+
+
+def test_cache_in_files_tells_calls_apart(tmp_path) -> None:
+    def in_files(f):
+        @functools.wraps(f)
+        def wrapper(*args, **kwargs):
+            path = tmp_path / repr(args)
+            if path.exists():
+                with path.open() as file:
+                    return json.load(file)
+            result = f(*args, **kwargs)
+            with path.open("w") as file:
+                json.dump(result, file)
+            return result
+
+        return wrapper
+
+    with Harness(tool(name="f")(in_files(lambda n: -n))) as tools:
+        assert [tools.call("f", n=n) for n in (1, 2, 1)] == [-1, -2, -1]
+    assert len(list(tmp_path.iterdir())) == 2

@@ -67,7 +67,7 @@ def follow_setup(toolbox: Toolbox, before: Mapping[str, object]) -> None:
             continue
         if not marked.wraps(own[m.attribute], m):
             text = "setup has set %r, and the tool of that name goes on running the method"
-            _logger.warning(text, m.attribute)
+            _logger.error(text, m.attribute)
             continue
         try:
             toolbox.tools[name] = _wrapped_anew(m, toolbox)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 import functools
 import inspect
+import math
 import textwrap
 import tokenize
 from dataclasses import dataclass
@@ -91,7 +92,30 @@ def _stores_under_places(code: CodeType) -> bool:
         n.lineno for n in ast.walk(tree) if isinstance(n, ast.Name) and n.id == own.varkw
     )
     asked = [key for key in _lookups(tree) if key.lineno <= last_call]
-    return is_stored and bool(_names(asked) & places)
+    if is_stored and _names(asked) & places:
+        return True
+    return _keeps_elsewhere(tree, str(own.varargs), results, last_call)
+
+
+def _keeps_elsewhere(tree: ast.AST, args: str, results: set[str], last_call: int) -> bool:
+    """Recognizes a cache in files, a database or helpers.
+
+    It returns something that it has found by all of ``*args`` before its call, and hands the call's
+    result to a function together with something that is made of ``*args``.
+    """
+    nodes = list(ast.walk(tree))
+    if any(_is_item_of(args, node) for node in nodes):
+        return False  # it may work with the instance alone
+    places = _made_of(args, tree, before=last_call)
+    early = [n for n in nodes if isinstance(n, ast.Return) and n.lineno < last_call]
+    late = [_names([n]) for n in nodes if isinstance(n, ast.Call) and n.lineno > last_call]
+    keys = _made_of(args, tree) - results
+    return bool(_names(early) & places - {args}) and any(n & results and n & keys for n in late)
+
+
+def _is_item_of(name: str, node: ast.AST) -> bool:
+    is_item = isinstance(node, ast.Subscript) and not isinstance(node.slice, ast.Slice)
+    return is_item and ast.unparse(node).startswith(f"{name}[")
 
 
 def _lookups(tree: ast.AST) -> Iterator[ast.expr]:
@@ -108,15 +132,23 @@ def _lookups(tree: ast.AST) -> Iterator[ast.expr]:
                 pass
 
 
-def _made_of(name: str, tree: ast.AST) -> set[str]:
-    """Gives a variable, and those that are computed from it."""
+def _made_of(name: str, tree: ast.AST, before: float = math.inf) -> set[str]:
+    """Gives a variable, and those that are computed from it before a line."""
     found = {name}
-    kinds = (ast.Assign, ast.AnnAssign, ast.AugAssign, ast.NamedExpr)
-    for node in sorted((n for n in ast.walk(tree) if isinstance(n, kinds)), key=lambda n: n.lineno):
-        targets = node.targets if isinstance(node, ast.Assign) else [node.target]
-        if node.value is not None and _names([node.value]) & found:
+    for targets, value in sorted(_assignments(tree), key=lambda pair: pair[1].lineno):
+        if value.lineno < before and _names([value]) & found:
             found |= {target.id for target in targets if isinstance(target, ast.Name)}
     return found
+
+
+def _assignments(tree: ast.AST) -> Iterator[tuple[list[ast.expr], ast.expr]]:
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Assign):
+            yield node.targets, node.value
+        elif isinstance(node, ast.AnnAssign | ast.AugAssign | ast.NamedExpr) and node.value:
+            yield [node.target], node.value
+        elif isinstance(node, ast.withitem) and node.optional_vars:
+            yield [node.optional_vars], node.context_expr
 
 
 def _stores(tree: ast.AST) -> Iterator[tuple[ast.expr, list[ast.expr]]]:

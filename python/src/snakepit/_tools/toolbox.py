@@ -168,10 +168,9 @@ def _with_factories(s: Signature) -> Signature:
 def _warn_of_hints(signature: Signature) -> None:
     if signature.unfillable is not None:
         _logger.error("tool %r %s", signature.name, signature.unfillable.text())
-    for sentence in signature.misread:
+    # The default log level hides warnings, and a check that is off must be seen.
+    for sentence in (*signature.misread, *signature.ignored):
         _logger.error("tool %r: %s", signature.name, sentence)
-    for sentence in signature.ignored:
-        _logger.warning("tool %r: %s", signature.name, sentence)
 
 
 def _warn_of_near_resources(tool: str, hints: dict[str, Any], resources: Resources) -> None:

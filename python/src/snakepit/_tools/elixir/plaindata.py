@@ -89,6 +89,8 @@ def _report_fields(kind: str, names: str) -> None:
 
 def _converted(value: object, name: str, convert: Callable[[], Any]) -> Any:
     """Calls a value's converter, and raises OverflowError if tolist gives too many elements."""
+    if name == "to_dict" and _has_repeated_labels(value):
+        _report_labels(type(value).__qualname__)
     if name != "tolist":
         return convert()
     if _fits(math.prod(getattr(value, "shape", ()))):
@@ -96,6 +98,20 @@ def _converted(value: object, name: str, convert: Callable[[], Any]) -> Any:
         if not isinstance(made, list) or _fits(len(made)):
             return made
     raise OverflowError
+
+
+def _has_repeated_labels(value: Any) -> bool:
+    is_of_pandas = any(kind.__name__ == "NDFrame" for kind in type(value).__mro__)
+    return is_of_pandas and not all(axis.is_unique for axis in value.axes)
+
+
+@functools.lru_cache(maxsize=256)
+def _report_labels(kind: str) -> None:
+    logging.getLogger("snakepit").error(
+        "a %s is sent by its to_dict, as in the Elixir project, and that keeps one value for each "
+        "repeated label: call reset_index, or rename the columns",
+        kind,
+    )
 
 
 def _fits(elements: int) -> bool:

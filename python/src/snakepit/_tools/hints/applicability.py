@@ -128,7 +128,7 @@ class Applicability:
         if self._must_warn and value is not None:
             self._must_warn = False
             text = "a constraint on `%s` is ignored, since it can't test a value of type %s (%s)"
-            _logger.warning(text, self._base.name, type_name(type(value)), constraint)
+            _logger.error(text, self._base.name, type_name(type(value)), constraint)
 
 
 def may_be_set(node: Node) -> bool:

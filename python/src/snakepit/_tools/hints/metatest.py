@@ -222,7 +222,7 @@ class _Test:
     def _warn_once(self, refusal: Exception, form: str) -> None:
         if self._must_warn:
             self._must_warn = False
-            _logger.warning(
+            _logger.error(
                 "a value passes although its constraint holds only for the value %s, and not "
                 "where it stands among the validators (%s). pydantic's Field would refuse it",
                 form,
