@@ -573,9 +573,8 @@ def test_rows_that_pydantic_reads_by_an_alias_are_reported(caplog) -> None:
     assert sent(Profile, {"email": "a", "public_email": "b"}) == {"email": "b"}
     assert not caplog.records
     sent(Profile, {"email": "a", "id": 1})
-    sent(Card, {"number": "1234"})
+    assert sent(Card, {"number": "1234"}) == {"number": "4"}
     assert "has no 'public_email'" in caplog.text
-    assert "its field 'number' is sent as it is" in caplog.text
 
 
 def test_a_bound_in_the_metadata_of_a_field_is_reported() -> None:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_root_model
-from snakepit._tools.results import fieldcode, sources
+from snakepit._tools.results import fieldcode, partialdump, sources
 from snakepit._tools.results.traits import MAX_CLASSES, Traits, traits_of
 
 if TYPE_CHECKING:
@@ -100,25 +100,41 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     named = {traits.sent[key]: item for key, item in value.items()}
     made, invalid = fieldcode.instance_of(named, kind)
     once = _changed_by_code(named, made, traits)
+    # A computed field may mask the raw value that a row has under the same key.
+    raw = {f.validation_alias for f in traits.fields.values() if type(f.validation_alias) is str}
+    raw &= traits.computed.keys() & value.keys()
+    once |= fieldcode.outputs_of(made, raw) if raw else {}
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
     doubtful = {name for name in twice if differ(twice[name], once[name])}
     unvalidated = invalid & (traits.validated - traits.serialized)
     # A mask for a text raises for a number, and few serializers make a number of a text.
     unmasked = {n for n in invalid & traits.serialized if _is_text(n, traits) and n not in once}
-    # A computed field may mask the raw value that a row has under the same key.
-    raw = {f.validation_alias for f in traits.fields.values() if type(f.validation_alias) is str}
-    unvalidated |= raw & traits.computed.keys() & value.keys()
+    unvalidated |= raw - once.keys()
     for name in doubtful | unvalidated | {n for n in unmasked if sources.has_no_fields(named[n])}:
         _report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
     if traits.computes_from_sent and not once and not invalid:
         _check_computed(named, made, traits)
-    sent = {}  # it gets no defaults: model_dump may have been told to leave those fields out
+    named |= _as_numbers(named, made, traits)
+    sent = {}
     for name, item in named.items():
         is_done = name in traits.serialized and name not in invalid
         key = _key_of(name, value, kind, traits, way)
         sent[key] = item if is_done else _as_it_is(item, name, traits, way)
+    added = set() if invalid or doubtful else partialdump.to_add(named.keys(), kind)
+    if added:
+        with contextlib.suppress(Misfit):  # the author's code may need what the dump lacks
+            whole = way.dump_as(kind, made)
+            sent |= {key: item for key, item in whole.items() if traits.sent.get(key) in added}
+    partialdump.report_missing(sent.keys(), kind, refuses=refuses_doubt.get())
     return sent
+
+
+def _as_numbers(dump: Mapping[str, Any], made: Any, traits: Traits) -> dict[str, Any]:
+    """Gives the numbers and flags that validation has made, as True of a database's 1."""
+    plain = (dump.keys() & traits.fields.keys()) - traits.validated - traits.serialized
+    items = ((name, getattr(made, name, None)) for name in plain)
+    return {n: item for n, item in items if type(item) in (bool, int, float) and item == dump[n]}
 
 
 def _is_text(name: str, traits: Traits) -> bool:

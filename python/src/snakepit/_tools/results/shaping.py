@@ -69,6 +69,11 @@ def _declares(node: Node) -> bool:
     return isinstance(node, Declared) or (isinstance(node, Validated) and node.serializes)
 
 
+def _has_parts(node: Node) -> bool:
+    is_record = unfiltered.is_record(node.hint) and not is_root_model(node.hint)
+    return is_record or isinstance(node, Sequence | Map)
+
+
 def _inside(root: Node) -> Iterator[Node]:
     """Gives a node and the nodes inside it, apart from those that pydantic serializes."""
     seen = {id(root)}
@@ -105,6 +110,8 @@ class Shaping:
             flat = self._flat(node, value)
             if flat is not None:
                 return flat
+        if type(value) is str and _has_parts(node):
+            unfiltered.report_json_text(node.name, value)
         dumper = self._plan.dumpers.get(id(node))
         if dumper is not None:
             return dumper.dump(value)

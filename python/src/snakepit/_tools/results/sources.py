@@ -21,7 +21,7 @@ from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.hints.models import misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
-from snakepit._tools.results import iterators, masks, tags
+from snakepit._tools.results import iterators, masks, nat, tags
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
@@ -231,7 +231,8 @@ def _drain_iterables(made: Any, source: Source, kind: Any) -> None:
 def _validator(kind: Any) -> Any:
     validate = _adapter_of(kind).validate_python
     options = {"from_attributes", "by_name"} & inspect.signature(validate).parameters.keys()
-    return functools.partial(validate, **dict.fromkeys(options, True))
+    with_options = functools.partial(validate, **dict.fromkeys(options, True))
+    return functools.partial(nat.validated, with_options)
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)

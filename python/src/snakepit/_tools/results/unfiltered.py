@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 import logging
+import re
 from collections.abc import Callable
 from typing import Annotated, Any, Final, TypeVar, get_args, get_origin
 
@@ -10,8 +12,9 @@ from typing_extensions import is_typeddict
 
 from snakepit._tools.hints import fields
 from snakepit._tools.hints.coreschema import is_pydantics
-from snakepit._tools.results.traits import VALIDATORS
+from snakepit._tools.results.traits import MAX_CLASSES, VALIDATORS
 
+_JSON_RECORD: Final = re.compile(r'\[?\s*\{\s*"')
 _logger: Final = logging.getLogger("snakepit")
 
 
@@ -48,6 +51,21 @@ def report_generic_base(kind: Any) -> None:
     for base in getattr(kind, "__orig_bases__", ()):
         if any(map(_names_record, get_args(base))):
             _report(f"the base of {kind.__name__}", f"use {base!r:.200} itself, or a BaseModel")
+
+
+def report_json_text(hint_name: str, value: object) -> None:
+    """Reports JSON as a text in the place of a record, or of a list of records."""
+    if isinstance(value, str) and _JSON_RECORD.match(value):
+        _log_json_text(hint_name)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _log_json_text(hint_name: str) -> None:
+    _logger.error(
+        "a result has JSON as a text in the place of `%s`, so callers get that text with all of "
+        "its fields; return the value itself",
+        hint_name,
+    )
 
 
 def is_record(hint: Any) -> bool:

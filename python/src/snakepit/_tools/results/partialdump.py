@@ -1,0 +1,64 @@
+"""A dump that lacks fields of the declared class.
+
+model_dump may have been told to leave them out, so a dump mostly gets no defaults. But in
+``{**body.model_dump(), "id": 1}`` they are missing because body is of a base class.
+"""
+
+from __future__ import annotations
+
+import functools
+import logging
+from typing import TYPE_CHECKING, Any
+
+from snakepit._tools.hints import Misfit
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
+
+if TYPE_CHECKING:
+    from collections.abc import Set as AbstractSet
+
+
+def to_add(given: AbstractSet[str], kind: Any) -> set[str]:
+    """Names the missing fields, if the given ones include the whole dump of a base class."""
+    traits = traits_of(kind)
+    missing = traits.aliases.keys() - given
+    computed = traits.computed.keys() & given
+    if not missing or not traits.required <= given:
+        return set()
+    if not any(computed <= names <= given for names in _dumps_of_bases(kind)):
+        return set()
+    # A computed field may read what the dump has lost, or what a serializer has changed.
+    has_hidden = traits.fields.keys() - traits.aliases.keys() or kind.__private_attributes__
+    return missing - traits.computed.keys() if has_hidden or traits.serialized else missing
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _dumps_of_bases(kind: Any) -> list[set[str]]:
+    """Gives the names in a dump, for each base of a model that has computed fields."""
+    return [
+        {*base.model_computed_fields, *(n for n, f in fields_of(base).items() if not f.exclude)}
+        for base in kind.__mro__[1:]
+        if isinstance(getattr(base, "model_computed_fields", None), dict)
+        and base.model_computed_fields
+    ]
+
+
+def report_missing(keys: AbstractSet[str], kind: Any, *, refuses: bool) -> None:
+    """Logs a computed field that the schema requires and a dump lacks.
+
+    Raises:
+        Misfit: there is such a field, and refuses is true.
+    """
+    traits = traits_of(kind)
+    for name in traits.computed.keys() - {traits.sent[key] for key in keys}:
+        if getattr(kind.__pydantic_decorators__.computed_fields[name].info, "exclude_if", None):
+            continue
+        text = f"a dict stands for {kind.__name__}, and lacks its computed field `{name}`"
+        if refuses:
+            msg = f"{text}; return an instance"
+            raise Misfit(msg)
+        _log(text)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _log(text: str) -> None:
+    logging.getLogger("snakepit").error("in a result, %s; return an instance", text)

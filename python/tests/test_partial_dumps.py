@@ -1,0 +1,73 @@
+"""Dicts and texts in a model's place that are neither its row nor its whole dump."""
+
+import datetime as dt
+
+import pandas as pd
+import pytest
+from pydantic import BaseModel, Field, computed_field, create_model
+
+from snakepit import errors
+from test_union_rows import sent
+
+
+class Line(BaseModel):
+    price: int
+
+    @computed_field
+    def total(self) -> int:
+        return self.price * 2
+
+
+class LineOut(Line):
+    id: int
+    paid: bool
+    currency: str = "EUR"
+
+    @computed_field
+    def url(self) -> str:
+        return f"/lines/{self.id}"
+
+
+@pytest.mark.parametrize("check", [False, True])
+def test_the_dump_of_a_base_gets_what_the_declared_class_adds(check, caplog) -> None:
+    value = Line(price=2).model_dump() | {"id": 7, "paid": 1}
+    result = sent(LineOut, value, check_results=check)
+    assert result == LineOut(**value).model_dump()
+    assert (type(result["paid"]), caplog.text) == (bool, "")
+
+
+def test_a_dump_without_a_computed_field_is_reported(caplog) -> None:
+    value = LineOut(price=2, id=7, paid=True).model_dump(exclude={"total", "currency"})
+    assert sent(LineOut, value) == value
+    assert "lacks its computed field `total`" in caplog.text
+    with pytest.raises(errors.InvalidResultError, match="total"):
+        sent(LineOut, value, check_results=True)
+
+
+def test_a_computed_field_masks_the_key_of_its_own_name() -> None:
+    class Public(BaseModel):
+        raw: str = Field(exclude=True, validation_alias="email")
+
+        @computed_field
+        def email(self) -> str:
+            return self.raw[0] + "***"
+
+    for email in "ann@example.com", "a***":
+        assert sent(Public, {"email": email}) == {"email": "a***"}
+
+
+def test_a_missing_date_of_pandas_is_null() -> None:
+    row = create_model("Row", day=(dt.date | None, ...))
+    page = create_model("Page", rows=(list[row], ...))
+    frame = pd.DataFrame({"day": pd.to_datetime(["2024-01-02", None])})
+    expected = [{"day": "2024-01-02"}, {"day": None}]
+    for rows in frame, frame.to_dict("records"), list(frame.itertuples()):
+        assert sent(list[row], rows) == expected
+        assert sent(page, {"rows": rows}) == {"rows": expected}
+
+
+def test_json_as_a_text_is_reported(caplog) -> None:
+    text = Line(price=2).model_dump_json()
+    assert (sent(Line | str, text), caplog.text) == (text, "")
+    assert sent(Line, text) == text
+    assert "JSON as a text" in caplog.text
