@@ -3,6 +3,7 @@
 import shutil
 from pathlib import Path
 
+import pytest
 from machine import BACKEND, UV, own, project, script
 
 
@@ -72,3 +73,21 @@ def test_a_repair_does_not_stand_on_the_damaged_environment(with_uv):
     repaired = with_uv.ask(packages=["alpha"])
     link.unlink()
     assert with_uv.word(repaired, "alpha") == "public"
+
+
+@pytest.mark.parametrize("line", ["-e ./lib", "./lib"])
+def test_what_a_package_names_in_its_cache_keys_counts(with_uv, line):
+    keys = '\n[tool.uv]\ncache-keys = [{file = "**/*.{in,tmpl}"}, {env = "FLAVOUR"}]'
+    with_uv.write({"lib/pyproject.toml": project("lib", more=BACKEND + keys), "r.txt": line})
+    with_uv.write({"lib/lib.py": "", "lib/gen/a.tmpl": "1"})
+
+    def is_built():
+        return with_uv.ask(requirements="r.txt", setup=True)["built"]
+
+    assert [is_built(), is_built()] == [True, False]
+    with_uv.write({"lib/gen/a.tmpl": "2"})
+    assert is_built()
+    with_uv.env["FLAVOUR"] = "cuda"
+    assert is_built()
+    del with_uv.env["FLAVOUR"]  # a host may lack what only the build had
+    assert not with_uv.ask(requirements="r.txt")["built"]

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
 
+from . import cachekeys
 from .documents import members_of, project_of
 from .formats import Table, digest, name_of, table_if_any, text_of, uv_table
 from .revision import revision_of
@@ -154,6 +155,8 @@ class Locals:
                 yield content
         # A digest of its own, since an image can have the sources without their repository.
         yield from filter(None, map(revision_of, sorted(self.copied)))
+        for path in sorted(self.copied | self.linked):
+            yield from declared_inputs(Origin(path, editable=path not in self.copied))
 
     def covers(self, origin: Origin) -> bool:
         """Tells whether `contents` changes with an origin."""
@@ -166,6 +169,18 @@ def content_of(origin: Origin) -> str:
     files = metadata_in(origin.path) if origin.editable else sources_in(origin.path)
     hashes = [(str(file), hash_of(file)) for file in sorted(files)]
     return digest(hashes) if hashes else ""
+
+
+def declared_inputs(origin: Origin) -> Iterator[str]:
+    """Digests each kind of input that a project names in tool.uv.cache-keys."""
+    yield from map(digest, cachekeys.variables_of(origin.path))
+    files = [file for file in cachekeys.files_of(origin.path) if not METADATA.fullmatch(file.name)]
+    if files:
+        # An editable build writes into its project, so an undone edit needs a new build too.
+        times = list(cachekeys.times_of(files)) if origin.editable else []
+        yield digest([(str(file), hash_of(file)) for file in files], times)
+    if any(key.get("git") for key in cachekeys.keys_of(origin.path)):
+        yield from filter(None, [revision_of(origin.path)])
 
 
 def origin_of(direct_url: str, scratch: Path) -> Origin | None:
