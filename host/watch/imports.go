@@ -110,18 +110,16 @@ func (w *Watcher) watchImport(path string) {
 }
 
 func (w *Watcher) watchFolder(folder string) {
-	if w.watched[folder] {
+	if w.watched[folder] != nil {
 		return
 	}
 	if len(w.watched) >= maxFolders {
 		w.imports.blind = errors.New("more folders than can be watched: " + folder)
 		return
 	}
-	if err := w.notify.Add(folder); err != nil {
+	if err := w.startWatch(folder); err != nil {
 		w.imports.blind = fmt.Errorf("watch %s: %w", folder, err)
-		return
 	}
-	w.watched[folder] = true
 }
 
 // digestOf reads a file. All folders have the same digest: a package that was missing has come.

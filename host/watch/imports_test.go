@@ -78,3 +78,18 @@ func TestGeneratedModulesAndNeighboursOfImportedFilesAreNoChange(t *testing.T) {
 	case <-time.After(time.Second):
 	}
 }
+
+func TestImportedFileIsFollowedAfterAFolderAboveIsRenamed(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "lib", "deep", "a.py")
+	write(t, file, "a = 1")
+	_, changes := beginWithImports(t, file)
+	if err := os.Rename(filepath.Join(dir, "lib"), filepath.Join(dir, "old")); err != nil {
+		t.Fatal(err)
+	}
+	write(t, file, "a = 2")
+	mustTell(t, changes, "the new folder")
+	write(t, file, "a = 3")
+	mustTell(t, changes, "its next change")
+}

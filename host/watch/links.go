@@ -62,7 +62,7 @@ func firstLink(path string) (link, rest string, err error) {
 func (w *Watcher) notice(path string) {
 	w.alone[path] = true
 	folder := filepath.Dir(path)
-	if !w.watched[folder] && w.notify.Add(folder) == nil {
-		w.watched[folder] = true
+	if w.watched[folder] == nil {
+		_ = w.startWatch(folder) // see above
 	}
 }

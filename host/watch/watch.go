@@ -30,9 +30,9 @@ type Watcher struct {
 	notify *fsnotify.Watcher
 
 	// All paths are real ones, without symbolic links before their last part.
-	sources map[string]bool // folders whose Python files count
-	alone   map[string]bool // links, and the files behind them: each counts, but not its neighbours
-	watched map[string]bool // the folders of both, and those of imports
+	sources map[string]bool        // folders whose Python files count
+	alone   map[string]bool        // links, and the files behind them: each counts, but not its neighbours
+	watched map[string]fs.FileInfo // the folders of both, and those of imports
 
 	imports       imports
 	sourceChanged bool // an event has counted since Run last looked
@@ -63,8 +63,9 @@ func New(roots []string) (*Watcher, error) {
 // scan watches all folders, also those that are new, and no others any more: a link may lead
 // elsewhere by now. If it fails, the earlier ones stay watched as well.
 func (w *Watcher) scan() error {
+	w.dropReplaced()
 	before := w.notify.WatchList()
-	w.sources, w.alone, w.watched = map[string]bool{}, map[string]bool{}, map[string]bool{}
+	w.sources, w.alone, w.watched = map[string]bool{}, map[string]bool{}, map[string]fs.FileInfo{}
 	w.scanImports()
 	for _, root := range w.roots {
 		if err := w.addRoot(root); err != nil {
@@ -72,7 +73,7 @@ func (w *Watcher) scan() error {
 		}
 	}
 	for _, folder := range before {
-		if !w.watched[folder] {
+		if w.watched[folder] == nil {
 			_ = w.notify.Remove(folder) // it may be gone, and its watch with it
 		}
 	}
@@ -100,10 +101,10 @@ func (w *Watcher) add(folder string) error {
 	if len(w.sources) >= maxFolders {
 		return errors.New("more folders than can be watched: " + folder)
 	}
-	if err := w.notify.Add(folder); err != nil {
+	if err := w.startWatch(folder); err != nil {
 		return err
 	}
-	w.sources[folder], w.watched[folder] = true, true
+	w.sources[folder] = true
 	entries, err := os.ReadDir(folder)
 	if err != nil {
 		return err
@@ -157,6 +158,8 @@ func (w *Watcher) Run(ctx context.Context, changed func(ctx context.Context, bli
 // await blocks until what may be a change is complete. It returns false if ctx ends before.
 func (w *Watcher) await(ctx context.Context) bool {
 	var settled, late <-chan time.Time // nil: nothing has changed yet
+	check := time.NewTicker(checkEvery)
+	defer check.Stop()
 	for {
 		select {
 		case e := <-w.notify.Events:
@@ -167,6 +170,10 @@ func (w *Watcher) await(ctx context.Context) bool {
 			}
 		case <-w.notify.Errors: // events were lost, and any file may have changed
 			w.sourceChanged = true
+		case <-check.C:
+			if !w.dropReplaced() {
+				continue
+			}
 		case <-settled:
 			return true
 		case <-late:

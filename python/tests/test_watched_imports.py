@@ -64,3 +64,11 @@ def test_the_list_is_bounded(tmp_path, monkeypatch):
 
 def test_a_list_that_is_gone_disturbs_no_import(tmp_path):
     imports.ImportList(tmp_path / "gone").add(str(tmp_path / "a.py"))
+
+
+def test_a_link_behind_two_dots_stays_in_the_path(tmp_path):
+    for folder in "list", "r1":
+        (tmp_path / folder).mkdir()
+    (tmp_path / "current").symlink_to("r1")
+    imports.ImportList(tmp_path / "list").add(f"{tmp_path}/list/../current/a.py")
+    assert entries(tmp_path / "list") == {str(tmp_path / "current/a.py")}

@@ -81,7 +81,8 @@ class ImportList:
 
     def _write(self, file: Path) -> None:
         if ".." in file.parts:  # behind a link, only the file system knows where that leads
-            file = file.parent.resolve() / file.name
+            climbed = next(folder for folder in (file, *file.parents) if folder.name == "..")
+            file = climbed.resolve() / file.relative_to(climbed)
         content = os.fsencode(file)
         entry = self._folder / hashlib.sha256(content).hexdigest()[:32]
         fd = os.open(entry, os.O_WRONLY | os.O_CREAT, 0o600)
