@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -210,5 +211,35 @@ def where() -> str: return now() if now() == AT_IMPORT else "it has changed"
 		if got := strings.TrimSpace(p.must(t, "call", "snakepit.yaml", "where")); got != want {
 			t.Errorf("%q: got %q, want %q", knobs, got, want)
 		}
+	}
+}
+
+func TestReloadSaysThatItKeepsOutdatedPackages(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.useUV(t)
+	p.write(t, "tools.py", versionTool)
+	p.write(t, "snakepit.yaml", "requirements: needs.txt\npool_size: 1\n")
+	p.write(t, "needs.txt", "six==1.15.0\n")
+	s := p.serve(t, "tools.py", "-c", "snakepit.yaml")
+	p.must(t, "reload")
+	p.write(t, "needs.txt", "six==1.16.0\n")
+	p.must(t, "reload")
+	p.must(t, "reload", "--config")
+	p.must(t, "reload")
+	s.stop(t, syscall.SIGTERM)
+	if n := strings.Count(s.stderr.String(), "the workers keep their packages"); n != 1 {
+		t.Errorf("%d reloads were reported, want only the second:\n%s", n, s.stderr)
+	}
+}
+
+func TestScriptBlockOfAModuleIsReportedAsUnread(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write(t, "tools.py", "# /// script\n# dependencies = []\n# ///\n"+versionTool)
+	s := p.serve(t, "tools", "--workers", "1")
+	s.stop(t, syscall.SIGTERM)
+	if !strings.Contains(s.stderr.String(), "tools.py isn't read") {
+		t.Errorf("no warning:\n%s", s.stderr)
 	}
 }

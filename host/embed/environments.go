@@ -69,9 +69,26 @@ func loadWithEnvironments(ctx context.Context, cfg Config, over config.Overrides
 		if env.Warning != "" {
 			s.warnOfEnvironment(cfg, p.Name, env.Warning)
 		}
+		if file := moduleWithMetadata(p.Settings, s.pools[i].Command); file != "" {
+			s.warnOfEnvironment(cfg, p.Name, "the script block of "+file+" isn't read, since the adapter is named as a module: name the file")
+		}
 		runIn(&s.pools[i].Command, env)
 	}
 	return s, nil
+}
+
+// moduleWithMetadata returns the file of an adapter that is named as a module, if the file has a
+// block of PEP 723.
+func moduleWithMetadata(k config.Settings, cmd driver.Command) string {
+	if len(cmd.Sources) == 0 || python.File(k.Adapter) != "" || strings.HasPrefix(k.Adapter, exec.Prefix) {
+		return ""
+	}
+	module, _, _ := strings.Cut(k.Adapter, ":")
+	file := filepath.Join(filepath.Dir(cmd.Sources[0]), strings.ReplaceAll(module, ".", "/")+".py")
+	if !environment.HasMetadata(file) {
+		return ""
+	}
+	return file
 }
 
 // warnOfEnvironment adds a warning for the log. If the log doesn't show warnings, Config.Progress

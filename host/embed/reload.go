@@ -20,11 +20,18 @@ import (
 // by it. It blocks until the last old worker has ended. progress, which may be nil, is
 // called after each step. If a new worker can't start, Reload returns that error and
 // the remaining old workers serve on. When ctx ends no further worker is replaced.
+// A pool keeps its environment; the log has an error if its requirements have changed.
 func (h *Host) Reload(ctx context.Context, pool string, progress func(host.ReloadProgress)) error {
 	if err := h.refuseEnded(); err != nil {
 		return err
 	}
-	return h.engine.Reload(ctx, pool, host.ReloadOptions{Progress: progress})
+	return h.reloadWorkers(ctx, pool, host.ReloadOptions{Progress: progress})
+}
+
+func (h *Host) reloadWorkers(ctx context.Context, pool string, opts host.ReloadOptions) error {
+	err := h.engine.Reload(ctx, pool, opts)
+	h.reportOutdatedEnvironments(ctx, pool) // also after a failure, whose cause may be a missing package
+	return err
 }
 
 // DrainWorker replaces a worker: it grants it no new calls once another worker is

@@ -15,8 +15,12 @@ import (
 func (a *api) Reload(req *snakepitv1.ReloadRequest, stream grpc.ServerStreamingServer[snakepitv1.ReloadResponse]) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
+	reload := a.cfg.Reload
+	if reload == nil {
+		reload = a.engine.Reload
+	}
 	var unsent error
-	err := a.engine.Reload(ctx, req.GetPool(), host.ReloadOptions{Progress: func(p host.ReloadProgress) {
+	err := reload(ctx, req.GetPool(), host.ReloadOptions{Progress: func(p host.ReloadProgress) {
 		if unsent != nil {
 			return
 		}

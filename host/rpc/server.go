@@ -51,6 +51,8 @@ type Config struct {
 	Upgrade func(ctx context.Context) (pid int, err error)
 	// ReloadConfig reads the host's configuration again; nil: it has none to read.
 	ReloadConfig func(ctx context.Context) (config.Reload, error)
+	// Reload replaces the workers of a pool, or of all pools; nil: the engine's Reload alone does.
+	Reload func(ctx context.Context, pool string, opts host.ReloadOptions) error
 	// Overrides are the knobs that are set for all hosts; nil: there can't be any.
 	Overrides PoolOverrides
 	// Owner tells where clients reach the node that owns a session; empty: this node,

@@ -1,0 +1,63 @@
+package embed
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/config"
+)
+
+const outdatedText = "the workers keep their packages, and the pool's requirements ask for others: run `snakepit reload --config`"
+
+// reportOutdatedEnvironments logs each pool whose workers have other packages than a new start
+// would give them. An empty name stands for all pools.
+func (h *Host) reportOutdatedEnvironments(ctx context.Context, name string) {
+	next, err := loadSettings(h.cfg, h.overrides())
+	if err != nil {
+		return // A reload of workers doesn't need the configuration, and ReloadConfig reports its errors.
+	}
+	now := h.applied.Load()
+	for i, p := range next.pools {
+		if name != "" && p.Name != name {
+			continue
+		}
+		env, err := next.environmentOf(i).Find(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			h.reportOutdated(p.Name, "the workers keep their packages: "+err.Error())
+		case now.isOutdated(p.Name, env):
+			h.reportOutdated(p.Name, outdatedText)
+		case env.Warning != "" && !now.hasWarned(env.Warning):
+			h.reportOutdated(p.Name, env.Warning)
+		}
+	}
+}
+
+// isOutdated reports whether a pool runs in another environment than wanted.
+func (s *settings) isOutdated(pool string, wanted environment.Environment) bool {
+	i := slices.IndexFunc(s.pools, func(p host.PoolConfig) bool { return p.Name == pool })
+	if i < 0 || wanted.Dir == "" && !wanted.Missing {
+		return false
+	}
+	used, _ := os.Stat(filepath.Dir(filepath.Dir(s.pools[i].Command.Path))) // nil is the same as no file
+	found, _ := os.Stat(wanted.Dir)
+	return !os.SameFile(used, found)
+}
+
+func (s *settings) hasWarned(text string) bool {
+	return slices.ContainsFunc(s.loaded.Warnings, func(w config.Warning) bool { return w.Text == text })
+}
+
+func (h *Host) reportOutdated(pool, text string) {
+	h.logger.Error("a reload doesn't change a pool's environment", "pool", pool, "error", text)
+	if h.cfg.Logger == nil && h.cfg.Slog == nil {
+		_, _ = io.WriteString(h.cfg.progress(), "warning: "+text+"\n") // progress may be lost
+	}
+}
