@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import importlib
 import importlib.util
+import logging
 import os
 import re
 import sys
@@ -17,7 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 from snakepit._adapter import collect
 from snakepit._api.tool import Definition, DefinitionError, definitions_in
-from snakepit._tools import adapterargs, check, childmain, marked
+from snakepit._tools import adapterargs, check, childmain, marked, shadowing
 from snakepit._tools.collection import own_adapters
 from snakepit._tools.toolbox import MAX_SLOTS, Toolbox
 
@@ -98,6 +99,10 @@ def find(target: str) -> object:
     found: object = getattr(module, name, None)
     if found is None:
         raise DefinitionError(_no_such_name(module, name))
+    if isinstance(found, type) and own_adapters(module) == [found]:
+        for m in marked.in_module(module):
+            text = "tool %r isn't served: it's outside the class; name the adapter without :%s"
+            logging.getLogger("snakepit").error(text, m.definition.name, name)
     return found
 
 
@@ -156,7 +161,10 @@ def _import_file(path: Path) -> ModuleType:
     if not path.is_file():
         msg = f"there is no file {path}"
         raise DefinitionError(msg)
+    shadowing.report_for(path)
     _let_import_from(path.parent)
+    if path.is_symlink():  # Python imports from beside the real file
+        sys.path.append(str(path.resolve().parent))
     name = path.stem
     if "." in name or name in sys.modules:  # a package's module, or another one
         name = "snakepit_adapter_" + re.sub(r"\W", "_", name)
@@ -185,4 +193,6 @@ def _refuse_shadowed(module: ModuleType) -> None:
             continue
         lines = f"lines {first.place[1]} and {definition.place[1]}"
         msg = f"two tools are named {definition.name!r}: {qualname} is defined in {lines}"
+        if first.name != definition.name:
+            msg = f"the function {qualname} is defined in {lines}: rename one, to keep both tools"
         raise DefinitionError(msg)

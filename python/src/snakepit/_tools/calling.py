@@ -26,6 +26,13 @@ def adapted(function: Callable[..., Any], shape: Shape, signature: Signature) ->
     # validate_call knows a parameter only by its alias.
     keys = {name: key for key, name in signature.renamed.items()} if shape.validates else {}
     by_place = shape.by_place or _places_for_memoizer(shape, signature)
+    if shape.reads_places and len(signature.checkers) > len(by_place + signature.positional):
+        _logger.error(
+            "tool %r: its decorator %s goes through *args, and gets arguments in **kwargs; let it "
+            "read kwargs too, or end the tool's parameters with a /",
+            signature.name,
+            shape.reads_places,
+        )
     if signature.leaves_out or by_place or keys:
         function = _rearranging(function, by_place, keys)
     return _streaming(function, signature) if signature.stream else function

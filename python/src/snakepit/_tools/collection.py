@@ -143,7 +143,7 @@ def _collect_module(
     else:
         adapterargs.refuse(given, module.__name__)
     tools.report_lost(marked.lost_in_module(module, served, kind))
-    tools.report_lost(marked.lost_in_imports(module, served), logging.WARNING)
+    tools.report_lost(marked.lost_in_imports(module, served))
     return _toolbox(module.__name__ if kind is None else kind.__qualname__, tools, adapter)
 
 
@@ -225,7 +225,8 @@ class _Tools:
         found = marked.in_class(type(adapter))
         self.add(found, adapter)
         self.report_lost(marked.lost_in_class(type(adapter), found))
-        self.report_lost(marked.renamed_in_class(type(adapter), found), logging.WARNING)
+        self.report_lost(marked.renamed_in_class(type(adapter), found))
+        self.report_lost(marked.lost_in_attributes(adapter, found))
         return found
 
     def add(self, found: Iterable[Marked], adapter: object | None) -> None:
@@ -253,10 +254,10 @@ class _Tools:
             shape, known = _shape_on_instance(m, function, owner, shape), None
         return make_tool(m.definition, function, shape, self._resources, known)
 
-    def report_lost(self, lost: Iterable[marked.Lost], level: int = logging.ERROR) -> None:
+    def report_lost(self, lost: Iterable[marked.Lost]) -> None:
         """Logs the marked functions that weren't found."""
         for definition, why in lost:
-            self._report(definition, why, level)
+            self._report(definition, why, logging.ERROR)
 
     def _report(self, definition: Definition, why: str, level: int) -> None:
         self.faults.append(f"tool {definition.name!r} isn't served: {why}")

@@ -20,6 +20,7 @@ Lost: TypeAlias = tuple[Definition, str]
 
 _NEAR: Final = 4  # a model may reach the adapter, and so each of its methods, by a longer way
 _REPLACED: Final = "a decorator or an assignment has replaced it by something that doesn't wrap it"
+_RENAMED: Final = "a later @tool has given it another name; write a function for each name"
 _LOCAL: Final = (
     "it was defined inside a function; give it a name in the module, as in globals()[name] = …"
 )
@@ -168,7 +169,9 @@ def lost_in_module(
         if scope in classes or (definition.attribute, name) in found:
             continue
         if any(m.definition.origin is definition.origin for m in served):
-            continue  # it's served under another name
+            if all(m.definition.name != name for m in served):
+                yield definition, f"{qualname}: {_RENAMED}"
+            continue
         why = _OF_ANOTHER_CLASS if scope else _REPLACED
         yield definition, f"{qualname}: {_LOCAL if scope.endswith('<locals>') else why}"
 
@@ -199,9 +202,25 @@ def lost_in_class(kind: type, served: Iterable[Marked]) -> Iterator[Lost]:
     """Gives the tools that a class and its bases have defined and don't have."""
     served = list(served)
     found = {m.attribute for m in served} | {m.definition.attribute for m in served}
+    names = {m.definition.name for m in served}
+    origins = {id(m.definition.origin) for m in served}
     for base in kind.__mro__:
         module = getattr(sys.modules.get(base.__module__), "__dict__", {})
         for (qualname, _), definition in marked_in(module).items():
             scope, _, attribute = qualname.rpartition(".")
-            if scope == base.__qualname__ and attribute in vars(base) and attribute not in found:
+            if scope != base.__qualname__:
+                continue
+            if attribute in vars(base) and attribute not in found:
                 yield definition, f"{qualname}: {_REPLACED}"
+            elif definition.name not in names and id(definition.origin) in origins:
+                yield definition, f"{qualname}: {_RENAMED}"
+
+
+def lost_in_attributes(adapter: object, served: Iterable[Marked]) -> Iterator[Lost]:
+    """Gives the tools of each object that an adapter holds, if it serves none of their names."""
+    names = {m.definition.name for m in served}
+    for attribute, value in list(getattr(adapter, "__dict__", {}).items()):
+        held = [m.definition for m in in_class(type(value))]
+        if names.isdisjoint(d.name for d in held):
+            why = f"it's a method of self.{attribute}; derive the adapter from that class"
+            yield from ((definition, why) for definition in held)

@@ -1,6 +1,7 @@
-"""Finds a hand-written cache that makes its key of ``*args`` and not of ``**kwargs``.
+"""Finds a hand-written cache or check that reads ``*args`` and not ``**kwargs``.
 
-Wrappers get a tool's arguments by name, so such a cache would give all callers the first result.
+Wrappers get a tool's arguments by name. So such a cache would give all callers the first result,
+and such a check would pass everything.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ import ast
 import functools
 import inspect
 import math
+import re
 import textwrap
 import tokenize
 from dataclasses import dataclass
@@ -43,6 +45,17 @@ def find(chain: list[Any]) -> Memoizer | None:
         return None
     name = found.co_qualname.partition(".")[0]
     return Memoizer(name, takes_places=len(passing) == len(wrappers))
+
+
+def looping_over_places(chain: list[Any]) -> str:
+    """Names a wrapper that checks or changes each of ``*args``, and none of ``**kwargs``."""
+    functions = filter(None, map(layers.own_function, chain[:-1]))
+    for code in filter(_only_passes_on, (f.__code__ for f in functions)):
+        loops = (n for n in ast.walk(_tree_of(code)) if isinstance(n, ast.For | ast.comprehension))
+        all_places = rf"(?<![\w*.]){inspect.getargs(code).varargs}\b(?!\[\d+])"
+        if any(re.search(all_places, ast.unparse(loop.iter)) for loop in loops):
+            return str(code.co_qualname).partition(".")[0]
+    return ""
 
 
 @functools.lru_cache(maxsize=256)

@@ -8,7 +8,7 @@ import typing
 from dataclasses import dataclass, field, replace
 from inspect import Parameter
 from types import MethodType
-from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 
 import typing_extensions
 
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 _BY_PLACE: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
 _VALIDATE_CALL: Final = "pydantic._internal"
+_WITHOUT_BOUND: Final = "the type that the class gives to a TypeVar without a bound; give it one"
 _VARIADIC: Final = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
 
 
@@ -53,6 +54,8 @@ class Shape:
     names: dict[str, Any] = field(default_factory=dict[str, Any])
     """The classes of the functions around it."""
     memoizer: memoizers.Memoizer | None = None
+    reads_places: str = ""
+    """The name of a wrapper that goes through ``*args`` and only passes ``**kwargs`` on."""
 
     def reshaped(self, hints: Mapping[str, Any], without: Container[str]) -> Shape:
         """Gives a shape with other hints and fewer parameters."""
@@ -141,7 +144,7 @@ def shape_of(
     return Shape(
         parameters=parameters,
         hints=_with_variables_filled(
-            _resolved(name, written, chain[-1], owner, unresolved), owner, chain[-1]
+            _resolved(name, written, chain[-1], owner, unresolved), owner, chain[-1], unresolved
         ),
         doc=described.__doc__,
         module=getattr(described, "__module__", None) or __name__,
@@ -154,6 +157,7 @@ def shape_of(
         validates=validates,
         names=local_names(chain[-1]),
         memoizer=memoizers.find(chain),
+        reads_places=memoizers.looping_over_places(chain),
     )
 
 
@@ -328,7 +332,7 @@ def _resolved(
 
 
 def _with_variables_filled(
-    hints: dict[str, Any], owner: type | None, innermost: Any
+    hints: dict[str, Any], owner: type | None, innermost: Any, unresolved: list[tuple[str, str]]
 ) -> dict[str, Any]:
     """Fills the type variables of a tool that ``Users(Crud[User])`` inherits.
 
@@ -340,7 +344,10 @@ def _with_variables_filled(
         own = values.get(kind, {})
         if own and kind.__qualname__ == defined_in:
             bounded = {v: given for v, given in own.items() if getattr(v, "__bound__", None)}
-            return {n: _filled(h, own if n == "return" else bounded) for n, h in hints.items()}
+            filled = {n: _filled(h, own if n == "return" else bounded) for n, h in hints.items()}
+            typed = {v: t for v, t in own.items() if t is not Any and not isinstance(t, TypeVar)}
+            unresolved += [(n, _WITHOUT_BOUND) for n, h in filled.items() if h != _filled(h, typed)]
+            return filled
         for base in vars(kind).get("__orig_bases__", ()):
             variables = getattr(get_origin(base), "__parameters__", ())
             given = [fields.substitute(arg, own) for arg in get_args(base)]

@@ -43,6 +43,7 @@ MAX_SLOTS: Final = 1024
 
 TupleHolds: TypeAlias = Literal["results", "columns", "unknown"]
 
+_SCALARS: Final = (bool, int, float, str)
 _logger: Final = logging.getLogger("snakepit")
 
 
@@ -153,6 +154,7 @@ def make_tool(
     )
     if d.batch:
         _warn_of_list_code(d.name, shape.hints.get("return"))
+        _warn_of_batch_defaults(d.name, shape, hints)
         made = replace(made, tuple_holds=_tuple_holds(shape.hints.get("return")))
     if d.cache:
         made = replace(made, cache=Cache(d.cache, d.ttl), signature=_with_factories(s))
@@ -187,6 +189,17 @@ def _warn_of_list_code(tool: str, hint: Any) -> None:
     if any(type(part).__name__.endswith("Serializer") for part in parts):
         text = "tool %r: the serializer of a batch's list doesn't run; put it on the items' hint"
         _logger.error(text, tool)
+
+
+def _warn_of_batch_defaults(tool: str, shape: Shape, item_hints: dict[str, Any]) -> None:
+    """Reports defaults that seem to be written for the whole batch: a list of False is true."""
+    for name, p in shape.parameters.items():
+        if name not in item_hints and type(p.default) in _SCALARS:
+            text = "tool %r: in a batch %r is a list, with an item for each call; give it that hint"
+            _logger.error(text, tool, name)
+        elif type(p.default) is list and bare(item_hints.get(name)) in _SCALARS:
+            text = "tool %r: the default of %r is each call's item; write a value, not a list"
+            _logger.error(text, tool, name)
 
 
 def _views(d: Definition, hints: dict[str, Any]) -> frozenset[str]:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args, get_origin
 import msgspec
 import typing_extensions
 
-from snakepit._tools.hints import names
+from snakepit._tools.hints import initializers, names
 from snakepit._tools.hints.declarations import MISSING, Declaration, declared, is_declaration
 from snakepit._tools.hints.node import HintError, Node
 
@@ -70,6 +70,7 @@ def read_fields(
     except names.ERRORS as e:
         msg = f"the hints of {kind.__name__} can't be resolved: {e}"
         raise HintError(msg) from None
+    parameters = initializers.parameter_names(kind)
     init_vars = list(_init_vars(kind, hints))
     for name, key, default, required in (*listed(kind, hints), *init_vars):
         written = hints.get(name, Any)
@@ -80,6 +81,8 @@ def read_fields(
         found = declared(unwrapped(written), shown)
         for why in filter(None, (*found.ignored, found.refusal, _unread_metadata(kind, name))):
             ignore(f"the field {name}: {why}")
+        if not required and parameters.get(name, name) != name:
+            ignore(f"the alias {parameters[name]} of attrs; callers name that field {name}")
         try:
             node = read(found.hint)
         except HintError as e:

@@ -24,7 +24,8 @@ def does_more(kind: Any) -> bool:
 
 def parameter_names(kind: Any) -> dict[str, str]:
     """Gives the parameter for each field of attrs, which drops a leading underscore."""
-    return {a.name: a.alias for a in getattr(kind, "__attrs_attrs__", ())}
+    attributes = getattr(kind, "__attrs_attrs__", ())
+    return {a.name: getattr(a, "alias", a.name.lstrip("_")) for a in attributes}
 
 
 def takes(kind: Any, fields: Iterable[str]) -> bool:

@@ -222,6 +222,8 @@ class Reader:
             model.read_fields(self.read)
             return model
         self._note_typed_base(kind)
+        if hasattr(kind, "__get_validators__"):
+            self._ignored.append(f"the validators of {kind.__name__}, which are for pydantic 1")
         if fields.is_record(kind):
             return self._configured(hint, kind) or self._record(hint)
         return self._container(hint, kind) or self._other(hint, kind)
