@@ -615,3 +615,10 @@ def test_sources_may_be_an_inline_table(with_uv):
     more = f'[tool.uv]\nsources = {{alpha = {{path = "{wheel}"}}}}'
     with_uv.write({"pyproject.toml": project("mine", "alpha", more=more)})
     assert with_uv.word(with_uv.ask(project="."), "alpha") == "private"
+
+
+def test_a_source_counts_for_a_line_of_the_requirements(with_uv):
+    with_source_for_a_group(with_uv, '{index = "own"}')
+    with_uv.write({"r.txt": "alpha  # ours"})
+    built = with_uv.ask(project=".", requirements="r.txt")
+    assert (with_uv.word(built, "alpha"), built.get("warning")) == ("private", None)

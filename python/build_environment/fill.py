@@ -84,6 +84,7 @@ class Filler:
             elif self.needs.project:
                 choices.append(f"--no-install-package={self.needs.project.name}")
             added = [self.sdk(), *synced_with(d, self.needs.packages)]
+            added += [p for line in self.named_in_file() for p in synced_with(d, [line])]
             uvsync.sync(self.installer, d, added, choices, self.scratch)
         if self.needs.packages or self.needs.lines:
             synced = set(self.installer.installed())
@@ -91,6 +92,15 @@ class Filler:
             beside_sync.install_beside_documents(pins + self.kept())
             self.warn_of_unused_sources(synced)
         self.check_fit([name for d in self.needs.documents for name in self.left_to_others(d)])
+
+    def named_in_file(self) -> list[str]:
+        """Gives the lines of the knob requirements' own file, without their options.
+
+        The files that it includes may be constraints, which install nothing.
+        """
+        lines = [] if self.needs.pylock else self.needs.lines
+        own = (line.strip() for line, file in lines if file == lines[0][1])
+        return [re.split(r"\s+--|\s*\\$", line)[0] for line in own if line[:1].isalnum()]
 
     def warn_of_unused_sources(self, synced: set[str]) -> None:
         """Warns of each package that has a source, and has come from an index after `uv sync`."""

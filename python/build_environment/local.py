@@ -14,7 +14,7 @@ from urllib.parse import unquote
 from . import cachekeys
 from .documents import members_of, project_of
 from .formats import Table, digest, name_of, table_if_any, text_of, uv_table
-from .revision import revision_of
+from .revision import commit_of, revision_of
 from .wanted import Needs
 
 ARCHIVES = (".whl", ".zip", ".tar", ".gz", ".tgz", ".bz2", ".tbz", ".xz", ".txz", ".lz", ".tlz")
@@ -175,12 +175,21 @@ def declared_inputs(origin: Origin) -> Iterator[str]:
     """Digests each kind of input that a project names in tool.uv.cache-keys."""
     yield from map(digest, cachekeys.variables_of(origin.path))
     files = [file for file in cachekeys.files_of(origin.path) if not METADATA.fullmatch(file.name)]
+    files = [f for f in files if not any(part.endswith(".egg-info") for part in f.parts)]
+    if origin.editable:  # its modules are imported where they are, and a build writes the others
+        files = [file for file in files if file.suffix not in (".py", ".so", ".pyd", ".o")]
     if files:
-        # An editable build writes into its project, so an undone edit needs a new build too.
-        times = list(cachekeys.times_of(files)) if origin.editable else []
+        # An editable build compiles into its project, so an undone edit needs a new build too.
+        code = [f for f in files if CODE.fullmatch(f.name) and not is_from_cython(f)]
+        times = list(cachekeys.times_of(code)) if origin.editable else []
         yield digest([(str(file), hash_of(file)) for file in files], times)
     if any(key.get("git") for key in cachekeys.keys_of(origin.path)):
-        yield from filter(None, [revision_of(origin.path)])
+        yield from filter(None, [commit_of(origin.path)])
+
+
+def is_from_cython(file: Path) -> bool:
+    """Tells whether a build has made a file of a .pyx beside it."""
+    return file.suffix != ".pyx" and file.with_suffix(".pyx").exists()
 
 
 def origin_of(direct_url: str, scratch: Path) -> Origin | None:

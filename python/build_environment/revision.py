@@ -19,6 +19,11 @@ def revision_of(project: Path) -> str:
         return ""
     if "version" in table_if_any(project / "pyproject.toml").get("project", {}):
         return ""
+    return commit_of(project)
+
+
+def commit_of(project: Path) -> str:
+    """Digests the commit and the tags of a project's repository. It's empty without one."""
     places = (folder / ".git" for folder in (project, *project.parents))
     git = next(filter(os.path.exists, places), None)
     if git is None:
