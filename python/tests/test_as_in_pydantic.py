@@ -573,7 +573,8 @@ def test_rows_that_pydantic_reads_by_an_alias_are_reported(caplog) -> None:
     assert sent(Profile, {"email": "a", "public_email": "b"}) == {"email": "b"}
     assert not caplog.records
     sent(Profile, {"email": "a", "id": 1})
-    assert sent(Card, {"number": "1234"}) == {"number": "4"}
+    assert sent(Card, {"number": "1234"}) == {"number": "1234"}  # it may be the dump
+    assert "its field 'number' is sent as it is" in caplog.text
     assert "has no 'public_email'" in caplog.text
 
 
@@ -626,3 +627,37 @@ def test_an_ignored_constraint_shows_at_the_default_log_level(caplog) -> None:
 
     Harness(f).close()
     assert [r.levelname for r in caplog.records if "is ignored" in r.message] == ["ERROR"]
+
+
+@pytest.mark.parametrize("key", [str, "***{}".format])
+def test_an_own_model_dump_beside_a_serializer_that_sorts_or_masks_keys(key) -> None:
+    def in_order(scores):
+        return {key(n): scores[n] for n in sorted(scores)}
+
+    class Scores(BaseModel):
+        by_id: Annotated[dict[int, str], PlainSerializer(in_order, when_used="json")]
+
+        def model_dump(self, **_):
+            return super().model_dump(exclude_none=True)
+
+    assert sent(Scores, Scores(by_id={2: "b", 1: "a"})) == {"by_id": {key(1): "a", key(2): "b"}}
+
+
+def test_a_validator_that_changes_the_case_of_keys_counts_in_a_union() -> None:
+    class Lowered(BaseModel):
+        sent_at: str = ""
+
+        @model_validator(mode="before")
+        @classmethod
+        def lower(cls, data):
+            return {key.lower(): value for key, value in data.items()}
+
+    class Other(BaseModel):
+        TZ: str = ""
+
+    @tool
+    def f(x: Lowered | Other):
+        return x.model_dump()
+
+    with Harness(f) as tools:
+        assert tools.call("f", x={"SENT_AT": "now", "TZ": "UTC"}) == {"sent_at": "now"}

@@ -4,7 +4,7 @@ import datetime as dt
 
 import pandas as pd
 import pytest
-from pydantic import BaseModel, Field, computed_field, create_model
+from pydantic import BaseModel, computed_field, create_model
 
 from snakepit import errors
 from test_union_rows import sent
@@ -44,16 +44,18 @@ def test_a_dump_without_a_computed_field_is_reported(caplog) -> None:
         sent(LineOut, value, check_results=True)
 
 
-def test_a_computed_field_masks_the_key_of_its_own_name() -> None:
-    class Public(BaseModel):
-        raw: str = Field(exclude=True, validation_alias="email")
+def test_what_a_dump_has_left_out_does_not_come_back(caplog) -> None:
+    class Out(Line):
+        quota: int | None = 100
 
         @computed_field
-        def email(self) -> str:
-            return self.raw[0] + "***"
+        def note(self) -> str | None:
+            return None
 
-    for email in "ann@example.com", "a***":
-        assert sent(Public, {"email": email}) == {"email": "a***"}
+    value = Out(price=1, quota=None).model_dump(exclude_none=True)
+    assert (sent(Out, value, check_results=True), caplog.text) == (value, "")
+    value = LineOut(price=2, id=7, paid=True, currency="USD").model_dump(exclude={"currency"})
+    assert sent(LineOut, value) == value
 
 
 def test_a_missing_date_of_pandas_is_null() -> None:

@@ -217,10 +217,10 @@ def lost_in_class(kind: type, served: Iterable[Marked]) -> Iterator[Lost]:
 
 
 def lost_in_attributes(adapter: object, served: Iterable[Marked]) -> Iterator[Lost]:
-    """Gives the tools of each object that an adapter holds, if it serves none of their names."""
+    """Gives the tools of each public attribute of an adapter, if it serves none of their names."""
     names = {m.definition.name for m in served}
     for attribute, value in list(getattr(adapter, "__dict__", {}).items()):
-        held = [m.definition for m in in_class(type(value))]
+        held = [] if attribute.startswith("_") else [m.definition for m in in_class(type(value))]
         if names.isdisjoint(d.name for d in held):
-            why = f"it's a method of self.{attribute}; derive the adapter from that class"
+            why = f"it's a method of self.{attribute}; derive from its class, or make it private"
             yield from ((definition, why) for definition in held)

@@ -53,9 +53,20 @@ def looping_over_places(chain: list[Any]) -> str:
     for code in filter(_only_passes_on, (f.__code__ for f in functions)):
         loops = (n for n in ast.walk(_tree_of(code)) if isinstance(n, ast.For | ast.comprehension))
         all_places = rf"(?<![\w*.]){inspect.getargs(code).varargs}\b(?!\[\d+])"
-        if any(re.search(all_places, ast.unparse(loop.iter)) for loop in loops):
+        has_loop = any(re.search(all_places, ast.unparse(loop.iter)) for loop in loops)
+        if has_loop and _refuses_or_replaces(code):
             return str(code.co_qualname).partition(".")[0]
     return ""
+
+
+def _refuses_or_replaces(code: CodeType) -> bool:
+    """Tells a wrapper that can change a call from one that only describes it for a log."""
+    nodes = list(ast.walk(_tree_of(code)))
+    exits = [n for n in nodes if isinstance(n, ast.Assert | ast.Return) or getattr(n, "exc", None)]
+    stored = {n.id for n in nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)}
+    checks = (step for n in nodes if isinstance(n, ast.For) for step in n.body)
+    has_check = any(isinstance(s, ast.Expr) and isinstance(s.value, ast.Call) for s in checks)
+    return len(exits) > 1 or has_check or inspect.getargs(code).varargs in stored
 
 
 @functools.lru_cache(maxsize=256)
@@ -74,7 +85,11 @@ def _tree_of(code: CodeType) -> ast.AST:
 def _only_logs(node: ast.expr) -> bool:
     """Recognizes a call that writes values out, unless it needs a key, as in ``kwargs["user"]``."""
     is_output = isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in _OUTPUT
-    return is_output and not any(isinstance(part, ast.Subscript) for part in ast.walk(node))
+    return is_output and not any(map(_reads_a_key, ast.walk(node)))
+
+
+def _reads_a_key(node: ast.AST) -> bool:
+    return isinstance(node, ast.Subscript) or getattr(node, "attr", "") in ("get", "pop")
 
 
 def _only_passes_on(code: CodeType) -> bool:

@@ -6,6 +6,7 @@ The hints and the value decide alone, so no validator runs for it.
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from snakepit._tools.hints.node import reachable
@@ -68,9 +69,15 @@ class _Fits:
                 is_exact = is_exact and (is_part_exact or node.reads_text_at(key))
         if is_map and node.may_rename:
             # Its validator fills these from the other keys, or else the next option is tried.
-            count += min(node.missing_in(value), sum(not node.reads_key(key) for key in value))
+            unread = [key for key in value if not node.reads_key(key)]
+            alike = sum(node.reads_key(_in_snake_case(key)) for key in unread if type(key) is str)
+            count += max(alike, min(node.missing_in(value), len(unread)))
         return count, is_exact
 
 
 def _has_fields(node: Node) -> bool:
     return node.drops_keys or node.may_rename
+
+
+def _in_snake_case(key: str) -> str:
+    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|[- ]", "_", key).lower()

@@ -100,16 +100,14 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     named = {traits.sent[key]: item for key, item in value.items()}
     made, invalid = fieldcode.instance_of(named, kind)
     once = _changed_by_code(named, made, traits)
-    # A computed field may mask the raw value that a row has under the same key.
-    raw = {f.validation_alias for f in traits.fields.values() if type(f.validation_alias) is str}
-    raw &= traits.computed.keys() & value.keys()
-    once |= fieldcode.outputs_of(made, raw) if raw else {}
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
     doubtful = {name for name in twice if differ(twice[name], once[name])}
     unvalidated = invalid & (traits.validated - traits.serialized)
     # A mask for a text raises for a number, and few serializers make a number of a text.
     unmasked = {n for n in invalid & traits.serialized if _is_text(n, traits) and n not in once}
-    unvalidated |= raw - once.keys()
+    # A computed field may mask the raw value that a row has under the same key.
+    raw = {f.validation_alias for f in traits.fields.values() if type(f.validation_alias) is str}
+    unvalidated |= raw & traits.computed.keys() & value.keys()
     for name in doubtful | unvalidated | {n for n in unmasked if sources.has_no_fields(named[n])}:
         _report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}

@@ -10,17 +10,34 @@ from typing import Any, Final, Union, get_args, get_origin
 
 from snakepit._tools.hints import bare
 from snakepit._tools.hints.coreschema import is_root_model
+from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.rowkeys import hints_by_key
 from snakepit._tools.results.traits import MAX_CLASSES
 
 _LISTS: Final = (list, tuple, set, frozenset, collections.deque)
+_SCALARS: Final = frozenset({type(None), bool, int, float, str, *FORMS})
 _MAX_DEPTH: Final = 255  # pydantic validates no deeper
 
 
 def drain(row: Any, kind: Any) -> None:
     """Puts a list in the place of each such iterator, in the row itself and in the rows inside."""
-    if _parts_of(kind) and not isinstance(row, Iterator | tuple):
+    if _parts_of(kind) and not isinstance(row, Iterator | tuple) and not _is_plain_data(row):
         _drained(row, kind, {}, 0)
+
+
+def _is_plain_data(row: Any) -> bool:
+    """Reports whether a row has only dicts, lists, tuples and scalars. It reads no hints."""
+    left, seen = [row], set()
+    while left:
+        value = left.pop()
+        if type(value) not in (dict, list, tuple):
+            return False
+        if id(value) not in seen:
+            seen.add(id(value))
+            items = value.values() if type(value) is dict else value
+            if not _SCALARS.issuperset(map(type, items)):
+                left += [item for item in items if type(item) not in _SCALARS]
+    return True
 
 
 def _drained(value: Any, hint: Any, seen: dict[tuple[int, int], Any], depth: int) -> Any:

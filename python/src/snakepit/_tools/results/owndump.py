@@ -8,11 +8,13 @@ replaced by the declared form of that part.
 from __future__ import annotations
 
 import copy
+import enum
 import functools
 import logging
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.results.dicts import differ, refuses_doubt
+from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of
 
 if TYPE_CHECKING:
@@ -32,9 +34,9 @@ def merged(own: Any, plain: Any, declared: Any) -> Any:
     if type(own) is type(plain) is type(declared) is dict:
         if declared.keys() <= plain.keys():
             return _merged_fields(own, plain, declared)
-        if len(declared) == len(plain) and not all(type(key) is str for key in plain):
-            by_own_keys = dict(zip(plain, declared.values(), strict=True))  # JSON's keys are texts
-            return _merged_fields(own, plain, by_own_keys)
+        texts = {key: _text_of(key) for key in plain}
+        if declared.keys() == set(texts.values()):
+            return _merged_fields(own, plain, {key: declared[text] for key, text in texts.items()})
     if all(type(v) in _LISTS for v in (own, plain, declared)) and len(plain) == len(declared):
         return _merged_items(own, plain, declared)
     is_comparable = type(own) is type(plain) and not hasattr(own, "shape")
@@ -72,6 +74,12 @@ def _log_unfiltered(kind: Any) -> None:
     )
 
 
+def _text_of(key: Any) -> str:
+    """Gives a map's key as JSON has it."""
+    key = key.value if isinstance(key, enum.Enum) else key
+    return str(key).lower() if type(key) is bool else str(FORMS.get(type(key), str)(key))
+
+
 def _merged_fields(own: dict[Any, Any], plain: dict[Any, Any], declared: dict[Any, Any]) -> Any:
     return {
         key: merged(item, plain[key], declared[key]) if key in plain else item
@@ -82,12 +90,15 @@ def _merged_fields(own: dict[Any, Any], plain: dict[Any, Any], declared: dict[An
 
 def _merged_items(own: Any, plain: Any, declared: Any) -> list[Any]:
     """Pairs items by their content, since the override may sort or filter, and else by place."""
+    if {*map(type, own), *map(type, plain)} <= {int, float, str} and own == plain:
+        return list(declared)
     texts = [repr(_without_gaps(item)) for item in plain]
     places = {text: place for place, text in enumerate(texts)}
     items = []
     for place, item in enumerate(own):
         text = repr(_without_gaps(item))
-        stays = len(own) == len(plain) and (text == texts[place] or text not in places)
+        is_changed = len(own) == len(plain) and text not in places
+        stays = is_changed or texts[place : place + 1] == [text]
         twin = place if stays else places.get(text)
         items.append(item if twin is None else merged(item, plain[twin], declared[twin]))
     return items

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import functools
 import logging
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
@@ -18,11 +18,11 @@ if TYPE_CHECKING:
 
 
 def to_add(given: AbstractSet[str], kind: Any) -> set[str]:
-    """Names the missing fields, if the given ones include the whole dump of a base class."""
+    """Names the missing fields, if a base's whole dump is given, and a computed field lacks."""
     traits = traits_of(kind)
     missing = traits.aliases.keys() - given
     computed = traits.computed.keys() & given
-    if not missing or not traits.required <= given:
+    if _always_computed(kind) <= given or not traits.required <= given:
         return set()
     if not any(computed <= names <= given for names in _dumps_of_bases(kind)):
         return set()
@@ -42,6 +42,17 @@ def _dumps_of_bases(kind: Any) -> list[set[str]]:
     ]
 
 
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _always_computed(kind: Any) -> set[str]:
+    """Names the computed fields that neither exclude_none nor exclude_if takes out of a dump."""
+    return {
+        name
+        for name, hint in traits_of(kind).computed.items()
+        if hint is not Any and type(None) not in get_args(hint)
+        if not getattr(kind.__pydantic_decorators__.computed_fields[name].info, "exclude_if", None)
+    }
+
+
 def report_missing(keys: AbstractSet[str], kind: Any, *, refuses: bool) -> None:
     """Logs a computed field that the schema requires and a dump lacks.
 
@@ -49,9 +60,7 @@ def report_missing(keys: AbstractSet[str], kind: Any, *, refuses: bool) -> None:
         Misfit: there is such a field, and refuses is true.
     """
     traits = traits_of(kind)
-    for name in traits.computed.keys() - {traits.sent[key] for key in keys}:
-        if getattr(kind.__pydantic_decorators__.computed_fields[name].info, "exclude_if", None):
-            continue
+    for name in _always_computed(kind) - {traits.sent[key] for key in keys}:
         text = f"a dict stands for {kind.__name__}, and lacks its computed field `{name}`"
         if refuses:
             msg = f"{text}; return an instance"
