@@ -5,6 +5,7 @@ import datetime as dt
 import email.message
 import itertools
 from collections.abc import Mapping
+from http.cookies import SimpleCookie
 from typing import Annotated, Any
 
 import numpy as np
@@ -13,8 +14,9 @@ import pydantic
 import pytest
 from PIL import Image
 
-from snakepit import errors
+from snakepit import errors, tool
 from snakepit._values import Marker, decode, encode
+from snakepit.testing import Harness
 
 
 def arrived(value):
@@ -175,3 +177,8 @@ def test_lost_unit_is_reported_once(caplog):
     quantity = np.ones(1).view(subclass(np.ndarray, to_value=None))
     assert arrived([quantity, quantity]) == [1, 1]
     assert caplog.text.count("without its unit") == 1
+
+
+def test_a_cookie_does_not_arrive_without_its_value() -> None:
+    with Harness(tool(name="f")(lambda: SimpleCookie("a=b"))) as tools:
+        assert tools.call("f")["a"].type == "http.cookies.Morsel"

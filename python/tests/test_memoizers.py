@@ -1,4 +1,4 @@
-"""Hand-written caches that make their key of *args alone."""
+"""Hand-written wrappers, above all caches, that depend on how they get their arguments."""
 
 import functools
 import json
@@ -152,3 +152,23 @@ def test_cache_in_files_tells_calls_apart(tmp_path) -> None:
     with Harness(tool(name="f")(in_files(lambda n: -n))) as tools:
         assert [tools.call("f", n=n) for n in (1, 2, 1)] == [-1, -2, -1]
     assert len(list(tmp_path.iterdir())) == 2
+
+
+def test_a_wrapper_that_pops_an_optional_argument_sees_it_missing() -> None:
+    def with_old_name(f):
+        @functools.wraps(f)
+        def wrapper(*args, **kwargs):
+            if "size" in kwargs:
+                kwargs["limit"] = kwargs.pop("size")
+            return [kwargs.pop("unit", "rows"), f(*args, **kwargs)]
+
+        return wrapper
+
+    @tool
+    @with_old_name
+    def f(limit: int = 10, size: int | None = None, unit: str | None = None):
+        return size or unit or limit
+
+    with Harness(f) as tools:
+        assert tools.call("f", limit=3) == ["rows", 3]
+        assert tools.call("f", size=4, unit="pages") == ["pages", 4]

@@ -11,7 +11,7 @@ import itertools
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping
 
 _BEFORE_A_JUMP: Final = ("PRECALL", "CALL", "COPY", "TO_BOOL")
 _HAVE_RUN: Final = frozenset({"asyncio", "anyio", "trio", "uvloop", "Runner"})
@@ -24,9 +24,10 @@ _ASK_FOR_THE_LOOP: Final = frozenset(
 class KeywordUse:
     """What a wrapper does with its ``**kwargs``."""
 
-    def __init__(self, function: Any, parameters: Iterable[str]) -> None:
+    def __init__(self, function: Any, parameters: Mapping[str, inspect.Parameter]) -> None:
         """Reads the code of a wrapper, which passes these parameters on."""
         self._all = frozenset(parameters)
+        self._none_by_default = {name for name, p in parameters.items() if p.default is None}
         self._steps = list(dis.get_instructions(function.__code__))
         own = inspect.getargs(function.__code__)
         self._name = own.varkw or "".join(own.args[-1:])  # wrapt passes a dict, as the last one
@@ -44,6 +45,7 @@ class KeywordUse:
         by_name = self._keys(self._calls_of("setdefault")) | self._given_beside()
         by_name |= (tested - self._keys(self._value_reads())) | (tested & self._written())
         by_name |= self._only_read_for_absence() & self._keys(self._stores_by_key())
+        by_name |= self._popped_if_given() & self._none_by_default
         keyed = self._calls_of("setdefault") + (self._tests() if self._written() else [])
         fills_any = self._merges() or not all(self._keys([place]) for place in keyed)
         return by_name | (self._all - self._looked_at() if fills_any else set())
@@ -54,6 +56,12 @@ class KeywordUse:
         if any(map(_subscripts, following)):
             return set(self._all)
         return (self._looked_at() - self.filled()) | self._read_after_merge()
+
+    def _popped_if_given(self) -> set[str]:
+        """Gives the keys that it pops only with a fallback, or after a test."""
+        pops = self._calls_of("pop")
+        bare = self._keys(i for i in pops if "CALL" in self._steps[i + 1].opname)
+        return self._keys(pops) - (bare - self._keys(self._tests()))
 
     def _read_after_merge(self) -> set[str]:
         """Gives the keys that it reads from a map and names nowhere else, if it merges maps."""

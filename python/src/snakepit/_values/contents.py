@@ -69,6 +69,8 @@ def entries_of(value: Mapping[Any, Any]) -> dict[Any, Any]:
 def _pairs(value: Any) -> Iterable[Any]:
     if not isinstance(value, dict):
         return _call(value, "items")
+    if type(value).__name__ == "Morsel":  # its items are only a cookie's attributes
+        raise Unfaithful("its value isn't among its items")
     # In the multi-value dicts of Werkzeug and Django, items gives only one value of each key.
     if _method(type(value), "getlist") and _method(type(value), "lists"):
         return _call(value, "lists")
