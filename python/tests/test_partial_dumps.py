@@ -1,10 +1,11 @@
 """Dicts and texts in a model's place that are neither its row nor its whole dump."""
 
 import datetime as dt
+from types import SimpleNamespace
 
 import pandas as pd
 import pytest
-from pydantic import BaseModel, computed_field, create_model
+from pydantic import AliasChoices, AliasPath, BaseModel, Field, computed_field, create_model
 
 from snakepit import errors
 from test_union_rows import sent
@@ -73,3 +74,38 @@ def test_json_as_a_text_is_reported(caplog) -> None:
     assert (sent(Line | str, text), caplog.text) == (text, "")
     assert sent(Line, text) == text
     assert "JSON as a text" in caplog.text
+
+
+def test_a_dict_that_can_be_no_dump_is_a_row() -> None:
+    class User(BaseModel):
+        public_id: str = Field(serialization_alias="id")
+        role: str = "user"
+
+    assert sent(Line, {"price": 2, "total": None}) == {"price": 2, "total": 4}
+    assert sent(User, {"public_id": "u", "id": 7}) == {"public_id": "u", "role": "user"}
+
+
+def test_a_stale_sum_of_inner_models_is_reported(caplog) -> None:
+    class Order(BaseModel):
+        lines: list[Line]
+
+        @computed_field
+        def sum(self) -> int:
+            return sum(line.total for line in self.lines)
+
+    dump = Order(lines=[Line(price=1)]).model_dump()
+    assert (sent(Order, dump), caplog.text) == (dump, "")
+    sent(Order, dump | {"sum": 0})
+    assert "computes another value" in caplog.text
+
+
+@pytest.mark.parametrize("alias", ["shown", AliasChoices("a", "shown"), AliasPath("all", 0)])
+def test_a_rows_own_value_does_not_stand_in_for_an_alias_in_silence(alias, caplog) -> None:
+    user = create_model("User", email=(str | None, Field(None, validation_alias=alias)))
+    page = create_model("Page", users=(list[user], ...))
+    rows = [SimpleNamespace(email="secret"), SimpleNamespace(email="secret", shown="a", all=["a"])]
+    expected = [{"email": None}, {"email": "a"}]
+    assert sent(list[user], rows) == expected
+    assert (sent(page, {"users": rows}), caplog.text) == ({"users": expected}, "")
+    assert sent(user, {"email": "dumped"}) == {"email": "dumped"}
+    assert "its own 'email' is sent" in caplog.text

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Annotated, Literal
 
 import pytest
-from pydantic import BaseModel, Field, RootModel, create_model
+from pydantic import AfterValidator, BaseModel, Discriminator, Field, RootModel, Tag, create_model
 from typing_extensions import TypedDict
 
 from snakepit import tool
@@ -89,3 +89,33 @@ def test_iterators_keep_their_items_inside_any_container(check) -> None:
     assert sent(Whole | failure, row(iter), check_results=check) == row(list) | {"pair": ["a", [3]]}
     groups = RootModel[dict[str, list[int]]]
     assert sent(groups | failure, {"a": iter([1])}, check_results=check) == {"a": [1]}
+
+
+class Public(BaseModel):
+    shown: Annotated[str, AfterValidator(str.lower)]
+
+
+class Private(Public):
+    salary: int
+
+
+TAGGED = Annotated[Private, Tag("all")] | Annotated[Public, Tag("some")]
+BY_SHOWN = Discriminator(lambda v: v["shown"] if isinstance(v, dict) else v.shown)
+
+
+@pytest.mark.parametrize(
+    ("hint", "more"),
+    [
+        (Annotated[TAGGED, BY_SHOWN], {}),
+        (Annotated[TAGGED, Field(discriminator=BY_SHOWN)], {}),
+        (Annotated[Public | Private, Field(union_mode="left_to_right")], {}),
+        (Public | Private, {"salary": 9}),
+    ],
+)
+def test_a_row_gets_the_option_that_pydantic_chooses(hint, more) -> None:
+    row, expected = {"shown": "some", "salary": 9}, {"shown": "some", **more}
+    assert sent(hint, row) == expected
+    assert sent(list[hint], [row]) == [expected]
+    assert sent(create_model("Page", rows=(list[hint], ...)), {"rows": [row]}) == {
+        "rows": [expected]
+    }

@@ -39,7 +39,7 @@ class OneOf(Node):
     def __init__(self, hint: Any, options: list[Node]) -> None:
         self.hint = hint
         self.options = options
-        self._in_order = False
+        self.is_in_order = False
         self.fixed = any(o.fixed for o in options)
         self.bounded = any(o.bounded for o in options)
         self.crashes = self.fixed and self.bounded
@@ -88,7 +88,7 @@ class OneOf(Node):
             else:
                 if option.casts and len(self._arrays) > 1 and option.loses(value, made):
                     return self._without_loss(value, made, tried)
-                if option.drops_keys and type(made) is type(value) is dict and not self._in_order:
+                if option.drops_keys and type(made) is type(value) is dict and not self.is_in_order:
                     return self._with_other_keys(value, made, option, tried)
                 return made
         failure = self._failure(value, nearest)
@@ -102,12 +102,12 @@ class OneOf(Node):
 
     @functools.cached_property
     def _rivals(self) -> list[Node]:
-        return [] if self._in_order else ranking.rivals_among(self.options)
+        return [] if self.is_in_order else ranking.rivals_among(self.options)
 
     def in_order(self) -> OneOf:
         """Gives the union for pydantic's union_mode="left_to_right"."""
         made = OneOf(self.hint, self.options)
-        made._in_order = True
+        made.is_in_order = True
         return made
 
     def _with_other_keys(self, value: Any, made: Any, chosen: Node, tried: Tried) -> Any:

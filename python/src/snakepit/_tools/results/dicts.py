@@ -10,15 +10,17 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import dataclasses
+import datetime as dt
 import functools
 import logging
 import math
 import sys
 from collections.abc import Mapping
+from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
-from snakepit._tools.hints.coreschema import is_root_model
+from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.results import fieldcode, partialdump, sources
 from snakepit._tools.results.traits import MAX_CLASSES, Traits, traits_of
 
@@ -41,12 +43,23 @@ class Way:
     """The knob result_aliases."""
 
 
+class _Chosen(dict[Any, Any]):
+    """A dict inside a row, with the class that the row's validation has chosen for it."""
+
+    def __init__(self, entries: Mapping[Any, Any], kind: type) -> None:
+        super().__init__(entries)
+        self.kind = kind
+
+
 def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
     """Gives an instance of one of the classes, or else the dict that is to be sent.
 
     Raises:
         Misfit: the value is another thing.
     """
+    if isinstance(value, _Chosen):
+        kinds = [value.kind] if value.kind in kinds else kinds
+        value = dict(value)
     for kind in kinds:
         traits = traits_of(kind)
         if traits.has_code and _is_dump(value, kind, traits):
@@ -76,6 +89,8 @@ def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
     """Reports whether a dict has something that only serializing the class gives."""
     if not value or not value.keys() <= traits.sent.keys() or traits.has_own_form:
         return False
+    if partialdump.is_impossible(value, kind):
+        return False
     if not traits.only_sent.isdisjoint(value):
         return True
     if traits.unsent:
@@ -102,7 +117,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     once = _changed_by_code(named, made, traits)
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
     doubtful = {name for name in twice if differ(twice[name], once[name])}
-    unvalidated = invalid & (traits.validated - traits.serialized)
+    unvalidated = invalid & (traits.with_validators - traits.serialized)
     # A mask for a text raises for a number, and few serializers make a number of a text.
     unmasked = {n for n in invalid & traits.serialized if _is_text(n, traits) and n not in once}
     # A computed field may mask the raw value that a row has under the same key.
@@ -113,7 +128,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     named |= {name: item for name, item in once.items() if name not in doubtful}
     if traits.computes_from_sent and not once and not invalid:
         _check_computed(named, made, traits)
-    named |= _as_numbers(named, made, traits)
+    named |= _converted(named, made, traits)
     sent = {}
     for name, item in named.items():
         is_done = name in traits.serialized and name not in invalid
@@ -128,11 +143,22 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     return sent
 
 
-def _as_numbers(dump: Mapping[str, Any], made: Any, traits: Traits) -> dict[str, Any]:
-    """Gives the numbers and flags that validation has made, as True of a database's 1."""
-    plain = (dump.keys() & traits.fields.keys()) - traits.validated - traits.serialized
-    items = ((name, getattr(made, name, None)) for name in plain)
-    return {n: item for n, item in items if type(item) in (bool, int, float) and item == dump[n]}
+def _converted(dump: Mapping[str, Any], made: Any, traits: Traits) -> dict[str, Any]:
+    """Gives the scalars that validation has made, as True of a database's 1.
+
+    A text stays unless it becomes a number or a text, since it may be from a dump in JSON mode.
+    """
+    found = {}
+    names = (dump.keys() & traits.fields.keys()) - traits.serialized
+    names = {name for name in names if sources.has_no_fields(dump[name])}
+    for name, item in fieldcode.outputs_of(made, names).items():
+        given = dump[name]
+        if name in traits.validated and differ(item, given):
+            continue
+        is_plain = type(item) in (bool, int, float, str)
+        if is_plain or (type(item) in (Decimal, dt.date) and type(given) is not str):
+            found[name] = item
+    return found
 
 
 def _is_text(name: str, traits: Traits) -> bool:
@@ -199,6 +225,9 @@ def differ(one: Any, other: Any) -> bool:
 def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
     """Names the fields that each run of the author's code changes, if the dict may be a dump."""
     once = _changed_by_code(value, made, traits) if value.keys() <= traits.sent.keys() else {}
+    # A value of another type than its JSON hasn't been through a serializer for JSON.
+    only_json = traits.for_json - traits.with_validators
+    once = {n: v for n, v in once.items() if n not in only_json or type(v) is type(value[n])}
     if not once:
         return set()
     try:
@@ -218,7 +247,17 @@ def _leave_parts_open(value: Mapping[Any, Any], made: Any, traits: Traits) -> No
     for name in (traits.nested & value.keys()) - traits.validated - traits.serialized:
         is_by_name = traits.fields[name].validation_alias in (None, name)
         if is_by_name and _has_records(value[name]) and name in getattr(made, "__dict__", ()):
-            vars(made)[name] = value[name]
+            vars(made)[name] = _with_choices(value[name], vars(made)[name])
+
+
+def _with_choices(given: Any, made: Any) -> Any:
+    if isinstance(given, Mapping) and is_pydantics(type(made)):
+        return _Chosen(given, type(made))
+    if type(given) is type(made) is dict and given.keys() == made.keys():
+        return {key: _with_choices(item, made[key]) for key, item in given.items()}
+    if type(given) is type(made) is list and len(given) == len(made):
+        return list(map(_with_choices, given, made))
+    return given
 
 
 def _has_records(item: Any) -> bool:
@@ -253,8 +292,8 @@ def _report(kind: Any, name: str) -> None:
 def _log_doubt(kind: Any, name: str) -> None:
     _logger.error(
         "a result has a dict in the place of %s, and its field %r is sent as it is: the dict may "
-        "come from model_dump, and the field's validator or serializer would change it again; "
-        "return an instance of %s",
+        "come from model_dump, and the field's validator or serializer would change it again, or "
+        "raises for it; return an instance of %s",
         kind.__name__,
         name,
         kind.__name__,

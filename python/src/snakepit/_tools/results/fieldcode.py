@@ -27,11 +27,22 @@ def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
 
 
 def outputs_of(made: Any, names: Collection[str]) -> dict[str, Any]:
-    """Serializes fields in Python mode. It leaves out a field whose serializer raises."""
-    serializer = type(made).__pydantic_serializer__
+    """Serializes fields. It leaves out a field whose serializer raises.
+
+    The mode is Python's, except for a field with a serializer for JSON.
+    """
+    kind: Any = type(made)
+    for_json = traits_of(kind).for_json.intersection(names)
+    return _in_mode("python", made, set(names) - for_json) | _in_mode("json", made, for_json)
+
+
+def _in_mode(mode: str, made: Any, names: set[str]) -> dict[str, Any]:
+    if not names:
+        return {}
+    dump = type(made).__pydantic_serializer__.to_python
     with contextlib.suppress(Exception):
-        dumped = serializer.to_python(made, include=set(names), by_alias=False, warnings=False)
+        dumped = dump(made, mode=mode, include=names, by_alias=False, warnings=False)
         return {name: dumped[name] for name in names if name in dumped}
     if len(names) == 1:
         return {}
-    return {n: item for name in names for n, item in outputs_of(made, [name]).items()}
+    return {n: item for name in names for n, item in _in_mode(mode, made, {name}).items()}

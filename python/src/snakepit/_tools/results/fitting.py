@@ -110,8 +110,8 @@ class Fitting:
             except Misfit as e:
                 deepest = e if e.depth > deepest.depth else deepest
                 continue
-            if not distance:
-                return 0, option
+            if not distance or node.is_in_order:
+                return distance, option
             fitting.append((distance, option))
         return min(fitting, key=lambda pair: pair[0]) if fitting else deepest
 

@@ -14,7 +14,20 @@ from snakepit._tools.hints import Misfit
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
     from collections.abc import Set as AbstractSet
+
+
+def is_impossible(value: Mapping[str, Any], kind: Any) -> bool:
+    """Reports whether a dict with all required fields has something that no dump has.
+
+    That is a field under two keys, or None for a computed field whose hint doesn't allow it.
+    """
+    traits = traits_of(kind)
+    named = {traits.sent[key]: item for key, item in value.items()}
+    has_gap = any(named.get(name, "") is None for name in _always_computed(kind))
+    is_whole = not traits.unsent and traits.required <= value.keys()
+    return is_whole and (has_gap or len(named) < len(value))
 
 
 def to_add(given: AbstractSet[str], kind: Any) -> set[str]:

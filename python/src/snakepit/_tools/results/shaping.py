@@ -118,7 +118,8 @@ class Shaping:
         if isinstance(node, OneOf):
             return self._option(node, value)
         for inner in node.alternatives():  # of an alias, or of an Annotated hint
-            return self.shape(inner, value)
+            chosen = tags.by_function(node.hint, inner, value) if type(inner) is OneOf else None
+            return self.shape(chosen or inner, value)
         if is_root_model(type(value)):
             value = value.root
         return value if sources.has_no_fields(value) else self._container(node, value)

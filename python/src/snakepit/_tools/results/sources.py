@@ -14,14 +14,15 @@ from collections.abc import Mapping
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.hints import Misfit
+from snakepit._tools.hints import Misfit, declared
 from snakepit._tools.hints import fields as hint_fields
 from snakepit._tools.hints.containers import listed
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
+from snakepit._tools.hints.declarations import is_field
 from snakepit._tools.hints.models import misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
-from snakepit._tools.results import iterators, masks, nat, tags
+from snakepit._tools.results import aliasreads, iterators, masks, nat, tags
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
@@ -182,36 +183,24 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
     # A dataclass reads no attributes, and a model's attributes have what the model hides.
     if entries is None and (not hasattr(kind, "model_fields") or is_pydantics(type(value))):
         data = source.given
-    made = validator(data)
+    made = validator(_for_own_init(data, kind))
     is_model = hasattr(kind, "model_fields")
-    for name, alias in _read_by_alias(kind) if is_model and source.undeclared else ():
-        if name in source.given and not source_of(value, [alias]).given:
-            _report_own_name(kind, name, alias)
+    aliasreads.correct(made, data)
     _drain_iterables(made, source, kind)
     if not (made.model_fields_set if is_model else source.given or traits_of(kind).has_code):
         source.refuse_without(_fields(kind), kind)  # it would be all defaults
     return made, source.undeclared
 
 
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _read_by_alias(kind: Any) -> list[tuple[str, str]]:
-    """Lists the optional fields that pydantic would read only under another key, with that key."""
+def _for_own_init(data: Any, kind: Any) -> Any:
+    """Gives each field its alias, since a model's own __init__ validates without by_name."""
+    if type(data) is not dict or not getattr(kind, "__pydantic_custom_init__", False):
+        return data
     if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
-        return []
-    optional = ((name, f) for name, f in kind.model_fields.items() if not f.is_required())
-    keys = ((name, f.validation_alias) for name, f in optional if f.validation_alias != f.alias)
-    return [(name, key) for name, key in keys if type(key) is str]
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _report_own_name(kind: Any, name: str, alias: str) -> None:
-    logging.getLogger("snakepit").error(
-        "a row in the place of %s has no %r, so its own %r is sent, where pydantic would take the "
-        "default; return an instance",
-        kind.__name__,
-        alias,
-        name,
-    )
+        return data
+    fields = traits_of(kind).fields
+    aliases = {n: f.validation_alias for n, f in fields.items() if type(f.validation_alias) is str}
+    return {key if aliases.get(key, key) in data else aliases[key]: v for key, v in data.items()}
 
 
 def _drain_iterables(made: Any, source: Source, kind: Any) -> None:
@@ -256,16 +245,29 @@ def _unchecked(value: Any, kind: Any) -> Any:
     if is_root_model(kind):
         return kind.model_construct(value)
     fields = _fields(kind)
-    source = source_of(value, fields)
-    source.refuse_without(fields, kind)
     traits = traits_of(kind)
-    if traits.validated or any(f.validation_alias != f.alias for f in traits.fields.values()):
+    names = {f.alias: name for name, f in traits.fields.items() if f.alias not in (None, *fields)}
+    source = source_of(value, [*fields, *names])
+    source = dataclasses.replace(
+        source, given={names.get(k, k): v for k, v in source.given.items()}
+    )
+    source.refuse_without(fields, kind)
+    has_other_keys = any(f.validation_alias != f.alias for f in traits.fields.values())
+    if traits.with_validators or has_other_keys:
         # A validator may mask a field, and an alias may take it from another key.
         try:
             validated(value, kind)
         except sys.modules["pydantic"].ValidationError as e:
             raise misfit_of(e, value) from None
+    if traits.validated and getattr(kind, "__pydantic_custom_init__", True):
+        _report_skipped_init(kind)
     return constructed({n: _converted(v, kind, n) for n, v in source.given.items()}, kind)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _report_skipped_init(kind: Any) -> None:
+    text = "a row doesn't fit %s, so it's sent without what the class's initializer does"
+    logging.getLogger("snakepit").error(text, kind.__name__)
 
 
 def _converted(item: Any, kind: Any, name: str) -> Any:
@@ -290,6 +292,16 @@ def constructed(given: Mapping[str, Any], kind: Any) -> Any:
         return kind.model_construct(**given)
     made = object.__new__(kind)
     for f in dataclasses.fields(kind):
-        default = None if f.default is dataclasses.MISSING else f.default
-        object.__setattr__(made, f.name, given.get(f.name, default))
+        object.__setattr__(made, f.name, given[f.name] if f.name in given else _default_of(f))
     return made
+
+
+def _default_of(f: dataclasses.Field[Any]) -> Any:
+    if f.default_factory is not dataclasses.MISSING:
+        return f.default_factory()
+    if f.default is dataclasses.MISSING:
+        return None
+    if not is_field(f.default):
+        return f.default
+    found = declared(Any, f.default)
+    return None if found.required or found.takes_data else found.make({})

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import functools
 import sys
-from typing import TYPE_CHECKING, Any, Final, get_args, get_type_hints
+from typing import TYPE_CHECKING, Any, Final, NewType, get_args, get_origin, get_type_hints
 
+from snakepit._tools.hints import unaliased
 from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics
 from snakepit._tools.hints.models import config_of, core_schema_of
 
@@ -13,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 MAX_CLASSES: Final = 1024  # an adapter may make a class in each call
+_LIBRARIES: Final = ("pydantic", "sqlmodel", "sqlalchemy")  # their __init__ changes no value
 _SERIALIZERS: Final = ("PlainSerializer", "WrapSerializer")
 VALIDATORS: Final = ("BeforeValidator", "AfterValidator", "PlainValidator", "WrapValidator")
 
@@ -43,6 +45,24 @@ def _is_validated(kind: Any, name: str) -> bool:
     return any(type(p).__name__ in VALIDATORS or hasattr(p, "get_secret_value") for p in parts)
 
 
+def has_initializer(kind: Any) -> bool:
+    """Reports whether the author has given a class of pydantic an __init__ or a hook after it."""
+    if not is_pydantics(kind):
+        return False
+    names = ("__init__", "model_post_init")
+    if not hasattr(kind, "model_fields"):
+        return hasattr(kind, "__post_init__")
+    modules = (getattr(getattr(kind, name, None), "__module__", "pydantic") for name in names)
+    return any(str(module).partition(".")[0] not in _LIBRARIES for module in modules)
+
+
+def _is_for_json(kind: Any, name: str) -> bool:
+    decorated = kind.__pydantic_decorators__.field_serializers.values()
+    infos = [d.info for d in decorated if {name, "*"} & set(d.info.fields)]
+    infos += [part for part in _parts_of(kind, name) if type(part).__name__ in _SERIALIZERS]
+    return any(info.when_used.startswith("json") for info in infos)
+
+
 def _holds_classes(kind: Any, name: str) -> bool:
     return any(isinstance(part, type) and is_pydantics(part) for part in _parts_of(kind, name))
 
@@ -55,10 +75,16 @@ def _parts_of(kind: Any, name: str) -> Iterator[Any]:
     """Gives everything inside a field's hint, such as the parts of each Annotated."""
     field = fields_of(kind)[name]
     left = [field.annotation, *field.metadata]
+    aliases: list[Any] = []  # one may refer to itself
     while left:
         part = left.pop()
         yield part
         left += get_args(part)
+        left += [part.__supertype__] if isinstance(part, NewType) else []
+        alias = get_origin(part) or part
+        if type(alias).__name__ == "TypeAliasType" and alias not in aliases:
+            aliases.append(alias)
+            left.append(unaliased(part))
 
 
 class Traits:
@@ -68,8 +94,12 @@ class Traits:
         self.has_code = _has_code(core_schema_of(kind))
         """The class, or one inside it, may send another thing than it was given."""
         self.fields = fields_of(kind)
-        self.validated = {name for name in self.fields if _is_validated(kind, name)}
+        self.with_validators = {name for name in self.fields if _is_validated(kind, name)}
+        self.validated = set(self.fields) if has_initializer(kind) else self.with_validators
+        """The fields that the author's code may change when an instance is made."""
         self.serialized = {name for name in self.fields if serializers_of(kind, name)}
+        self.for_json = {name for name in self.serialized if _is_for_json(kind, name)}
+        """The fields with a serializer that a plain model_dump doesn't run."""
         self.nested = {name for name in self.fields if _holds_classes(kind, name)}
         """The fields in which there are further classes of pydantic."""
         decorators = getattr(kind, "__pydantic_decorators__", None)
@@ -81,9 +111,8 @@ class Traits:
         aliases |= {name: field.info.alias for name, field in computed.items()}
         self.aliases = aliases
         """The alias of each field that is sent, or None."""
-        is_whole = self.fields.keys() <= aliases.keys() and not self.serialized
-        has_private = bool(getattr(kind, "__private_attributes__", None))
-        self.computes_from_sent = is_whole and not has_private and not self.nested
+        classes = (part["cls"] for part in inside(core_schema_of(kind)) if "cls" in part)
+        self.computes_from_sent = all(map(_sends_all, classes))
         """A dump has all from which the computed fields can be made."""
         self.sends_aliases = bool(config_of(kind).get("serialize_by_alias"))
         self.sent = {alias: name for name, alias in aliases.items() if alias}
@@ -103,6 +132,12 @@ def traits_of(kind: Any) -> Traits:
     return Traits(kind)
 
 
+def _sends_all(kind: Any) -> bool:
+    """Reports whether a class's dump has each of its values unchanged."""
+    hides = (f.exclude or serializers_of(kind, name) for name, f in fields_of(kind).items())
+    return not any(hides) and not getattr(kind, "__private_attributes__", None)
+
+
 def _hint_of(computed: Any) -> Any:
     """Gives the hint of a computed field, which newer versions leave in its function."""
     if type(computed.info.return_type).__name__ != "PydanticUndefinedType":
@@ -117,6 +152,8 @@ def _has_code(schema: Core) -> bool:
     if schema["type"].startswith("function-") or schema["type"] == "computed-field":
         return True
     if schema.get("serialization_alias") or schema.get("serialization_exclude"):
+        return True
+    if schema["type"] in ("model", "dataclass") and has_initializer(schema["cls"]):
         return True
     fields = schema["fields"].values() if schema["type"] == "model-fields" else ()
     if fields and all(field["schema"]["type"] == "default" for field in fields):

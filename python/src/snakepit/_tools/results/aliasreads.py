@@ -1,0 +1,94 @@
+"""Optional fields that pydantic reads only under a validation_alias, and the SDK by name too.
+
+A dump has such a field under its name. A row may have a private value there, as ``email`` beside
+``public_email``. An object is no dump, so its field gets the default. A dict is reported.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import logging
+from collections.abc import Mapping
+from typing import Any, Final
+
+from snakepit._tools.hints.coreschema import inside, is_pydantics
+from snakepit._tools.hints.models import core_schema_of, paths_of
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
+
+_ABSENT: Final = object()
+
+
+def correct(made: Any, row: Any) -> None:
+    """Looks at each model in what validation has made of a row."""
+    kind: Any = type(made)
+    if made is row or row is _ABSENT:
+        return
+    if kind in (list, tuple) and isinstance(row, list | tuple) and len(made) == len(row):
+        for item, given in zip(made, row, strict=True):
+            correct(item, given)
+    elif kind is dict:
+        for key, item in made.items():
+            correct(item, _at(row, [key]))
+    elif hasattr(kind, "model_fields") and _has_such_fields(kind):
+        for name in fields_of(kind):
+            _correct_field(made, name, row)
+
+
+def _correct_field(made: Any, name: str, row: Any) -> None:
+    kind: Any = type(made)
+    field, traits = fields_of(kind)[name], traits_of(kind)
+    if name not in traits.nested and name not in _read_by_alias(kind):
+        return
+    by_alias = next((v for p in paths_of(field) if (v := _at(row, p)) is not _ABSENT), _ABSENT)
+    given = _at(row, [name]) if by_alias is _ABSENT else by_alias
+    is_by_name = by_alias is _ABSENT and given is not _ABSENT and given is not field.default
+    if not is_by_name or name not in _read_by_alias(kind):
+        correct(getattr(made, name, None), given)
+    elif _is_plain_object(row) and not traits.validated and field.default_factory is None:
+        vars(made)[name] = field.get_default()
+    else:
+        _report(kind, name, ".".join(map(str, paths_of(field)[0])))
+
+
+def _is_plain_object(row: Any) -> bool:
+    """Reports false for the values whose own fields a release has sent."""
+    has_fields = dataclasses.is_dataclass(row) or is_pydantics(type(row))
+    marks = ("to_dict", "_asdict", "__attrs_attrs__", "__struct_fields__", "keys")
+    return not has_fields and not any(hasattr(type(row), mark) for mark in marks)
+
+
+def _at(row: Any, path: list[Any]) -> Any:
+    for key in path:
+        if isinstance(row, Mapping):
+            row = row.get(key, _ABSENT)
+        elif type(key) is int and isinstance(row, list | tuple):
+            row = row[key] if -len(row) <= key < len(row) else _ABSENT
+        else:
+            row = getattr(row, str(key), _ABSENT)
+    return row
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _has_such_fields(kind: Any) -> bool:
+    models = (part["cls"] for part in inside(core_schema_of(kind)) if part["type"] == "model")
+    return any(map(_read_by_alias, models))
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _read_by_alias(kind: Any) -> set[str]:
+    if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
+        return set()
+    optional = ((name, f) for name, f in kind.model_fields.items() if not f.is_required())
+    return {name for name, f in optional if f.validation_alias not in (None, f.alias)}
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _report(kind: Any, name: str, alias: str) -> None:
+    logging.getLogger("snakepit").error(
+        "a row in the place of %s has no %r, so its own %r is sent, where pydantic would take the "
+        "default; return an instance",
+        kind.__name__,
+        alias,
+        name,
+    )
