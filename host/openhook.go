@@ -82,7 +82,7 @@ func hookFailed(hook string, p *pool.Pool, m *pool.Member, err error) error {
 	p.CheckException(m, &e)
 	e.Message = driver.HookMethod(hook) + ": " + e.Message
 	e.MayHaveRun = false
-	if e.Hint == "" {
+	if e.Hint == "" && (hook == driver.HookOpen || hook == driver.HookRestore) {
 		e.Hint = "the tool hasn't run"
 	}
 	return &e

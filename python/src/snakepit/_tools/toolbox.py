@@ -23,6 +23,7 @@ from typing import (
 )
 
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
+from snakepit._sessions import lateend
 from snakepit._tools import calling, reading
 from snakepit._tools.cache import Cache
 from snakepit._tools.hints import bare, has_factory, has_items, unaliased
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
 
     from snakepit._api.context import Context
+    from snakepit._sessions.session import Session
     from snakepit._tools.shape import Shape
     from snakepit._tools.signature import Signature
 
@@ -288,7 +290,7 @@ def _ending(hook: Hook, own: Tool | None, end: Callable[[str], object]) -> Tool:
     is_async = own is not None and own.signature.is_async
 
     def run(ctx: Context, **given: Any) -> Any:
-        failure = None if ctx.session is None else _failure_of(end, ctx.session.id, hook)
+        failure = None if ctx.session is None else _failure_of(end, ctx.session, hook)
         with _logged_if_overtaken(failure):
             value: Any = None if own is None else own.function(ctx=ctx, **given)
         if failure is None:
@@ -305,14 +307,16 @@ def _ending(hook: Hook, own: Tool | None, end: Callable[[str], object]) -> Tool:
     return hook_tool(hook, run_async if is_async else run, is_async=is_async)
 
 
-def _failure_of(end: Callable[[str], object], session: str, hook: Hook) -> Exception | None:
+def _failure_of(end: Callable[[str], object], session: Session, hook: Hook) -> Exception | None:
     """Calls end. A session that arrives doesn't fail for what is left of its last stay."""
+    is_late = hook in (OPEN, RESTORE)
     try:
-        end(session)
+        with lateend.without_writes(session) if is_late else contextlib.nullcontext():
+            end(session.id)
     except Exception as e:
-        if hook not in (OPEN, RESTORE):
+        if not is_late:
             return e
-        _logger.exception("the last end of the session %r has failed", session)
+        _logger.exception("the last end of the session %r has failed", session.id)
     return None
 
 

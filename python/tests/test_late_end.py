@@ -1,0 +1,39 @@
+"""A worker that has missed the end of a session, whose id then arrives again."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from snakepit import Session, resource, tool
+from snakepit.testing import Harness
+
+closed = []
+
+
+class Cart(list): ...
+
+
+@resource(scope="session")
+def cart(session: Session) -> Iterator[Cart]:
+    items = Cart(session.state.get("cart", []))
+    yield items
+    if "old" in items:
+        session.state["cart"] = items
+        closed.append(items)
+
+
+@tool
+def add(items: Cart, item: str) -> list[str]:
+    items.append(item)
+    return items
+
+
+@pytest.mark.parametrize("arrive", [Harness.open_session, Harness.restore_session])
+def test_old_resources_end_without_writing_into_the_new_state(arrive, caplog) -> None:
+    closed.clear()
+    with Harness(add, session="s") as tools:
+        tools.call("add", item="old")
+        arrive(tools)
+        assert (tools.call("add", item="new"), tools.state()) == (["new"], {})
+    assert closed == [["old"]]
+    assert "its write is dropped" in caplog.text
