@@ -465,3 +465,30 @@ for _ in range(20):
 def test_a_cloner_that_the_kernel_refuses_raises() -> None:
     with pytest.raises(OSError, match="Invalid argument"):
         Cloner().fork(cgroup=-1)
+
+
+def test_a_worker_keeps_what_the_import_has_done_to_the_environment(tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("REMOVED", "1")
+    source = """
+        import os
+        from snakepit import tool
+
+        os.environ["ADDED"] = "yes"
+        os.environ.setdefault("GPU", "0")
+        del os.environ["REMOVED"]
+
+        class Tools:
+            def __init__(self) -> None:
+                print(*map(os.getenv, ("ADDED", "GPU", "REMOVED")))
+
+            @tool
+            def hello(self) -> None: ...
+    """
+    server = Server(adapter(tmp_path, source))
+    assert [server.line(), server.line()][1] == "snakepit-forkserver|1|ready"
+    worker = Worker(server, errors=True)
+    token = f"SNAKEPIT_WORKER_TOKEN={OTHER}"
+    worker.order(tmp_path, COOKIE, "PLUGIN_PROTOCOL_VERSIONS=1", token, "GPU=3", "REMOVED=1")
+    assert "yes 3 None" in {worker.line(), worker.line()}
+    worker.end()
+    server.end()

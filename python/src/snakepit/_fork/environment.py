@@ -5,7 +5,10 @@ from __future__ import annotations
 import ctypes
 import os
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeAlias
+
+Changes: TypeAlias = dict[bytes, tuple[bytes | None, bytes | None]]
+"""The old and the new value of each changed variable; None stands for a missing one."""
 
 TOKEN: Final = b"SNAKEPIT_WORKER_TOKEN="
 
@@ -30,6 +33,26 @@ def replace_environment(environment: list[bytes]) -> None:
     for key, value in wanted.items():
         if os.environb.get(key) != value:
             os.environb[key] = value
+
+
+def changes_since(before: dict[bytes, bytes]) -> Changes:
+    """Compares the environment with an earlier copy of it."""
+    pairs = {key: (before.get(key), os.environb.get(key)) for key in {*before, *os.environb}}
+    return {key: (old, new) for key, (old, new) in pairs.items() if old != new}
+
+
+def repeat_changes(changes: Changes) -> None:
+    """Does to a worker's environment what the import has done, as by ``load_dotenv``.
+
+    A variable stays if the host has given this worker a value of its own, such as its GPU.
+    """
+    for key, (old, new) in changes.items():
+        if os.environb.get(key) != old:
+            continue
+        if new is None:
+            del os.environb[key]
+        else:
+            os.environb[key] = new
 
 
 def overwrite_token(token: bytes) -> None:

@@ -36,7 +36,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from snakepit import _adapter, _target, _worker
 from snakepit._fork.clone import Cloner
-from snakepit._fork.environment import replace_environment
+from snakepit._fork.environment import Changes, changes_since, repeat_changes, replace_environment
 from snakepit._fork.forkcheck import unfit
 from snakepit._process import activation, stackdump
 from snakepit._process.exitfunctions import ImportedFunctions
@@ -87,7 +87,9 @@ def serve(target: str) -> NoReturn:
     log.install(_target.package(target))
     functions = ImportedFunctions()
     adapterargs.take()  # each worker gets its own; programs that the import starts get none
+    before = dict(os.environb)
     found = _find(target)
+    changes = changes_since(before)
     _warm_up(found)
     if reason := unfit():
         _stdout.announce(_UNFIT + " ".join(reason.split())[:1000])
@@ -101,7 +103,7 @@ def serve(target: str) -> NoReturn:
     gc.disable()
     gc.freeze()
     _stdout.announce(_FAILED if isinstance(found, _Failure) else _READY)
-    Forkserver(requests, target, found, functions, collects=collects).run()
+    Forkserver(requests, target, found, functions, collects=collects, changes=changes).run()
 
 
 def _warm_up(found: object) -> None:
@@ -152,6 +154,7 @@ class Forkserver:
         functions: ImportedFunctions,
         *,
         collects: bool,
+        changes: Changes,
     ) -> None:
         """Prepares to serve; the current parent is the shim.
 
@@ -161,7 +164,9 @@ class Forkserver:
             found: the imported target, or a _Failure.
             functions: what the import has registered with atexit.
             collects: whether the garbage collector was on after the import; workers do the same.
+            changes: what the import has done to the environment.
         """
+        self._changes = changes
         self._collects = collects
         self._requests = requests
         self._target = target
@@ -259,6 +264,7 @@ class Forkserver:
         os.chdir(folder)
         replace_environment(environment)
         activation.activate()
+        repeat_changes(self._changes)
         reseed()
         self._functions.forget()
         if self._collects:
