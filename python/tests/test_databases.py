@@ -2,6 +2,7 @@
 
 import pytest
 from sqlalchemy import StaticPool
+from sqlalchemy.orm import Query
 from sqlmodel import Field, Session, SQLModel, create_engine, select
 
 from snakepit import errors
@@ -66,3 +67,9 @@ def test_field_that_a_flush_has_dropped_is_loaded(database):
 def test_row_with_a_name_twice_is_a_marker(database):
     row = database.connection().exec_driver_sql("select 1 as id, 2 as id").one()
     assert result(object, row).why == "it has a name more than once"
+
+
+def test_query_gives_its_rows_for_a_list(database):
+    committed(database)
+    assert sent(list[PublicHero], Query(Hero, database)) == [{"name": "Ann"}]
+    assert sent(list[tuple[str, int]], Query([Hero.name, Hero.id], database)) == [["Ann", 1]]

@@ -99,3 +99,9 @@ def test_an_invalid_row_keeps_aliased_values_and_gets_real_defaults() -> None:
         tags: list[str] = Field(default_factory=list)
 
     assert sent(Row, {"name": None, "n": 1}) == {"name": None, "count": 1, "tags": []}
+
+
+def test_a_text_that_may_be_a_secret_is_hashed_in_doubt(caplog) -> None:
+    kind = create_model("Model", x=for_json(str, lambda text: text.encode().hex()))
+    assert sent(kind, {"x": "a"}) == {"x": "61"}
+    assert "for a second time if the dict is a dump" in caplog.text

@@ -2,10 +2,19 @@
 
 import datetime as dt
 from types import SimpleNamespace
+from typing import Annotated
 
 import pandas as pd
 import pytest
-from pydantic import AliasChoices, AliasPath, BaseModel, Field, computed_field, create_model
+from pydantic import (
+    AliasChoices,
+    AliasPath,
+    BaseModel,
+    BeforeValidator,
+    Field,
+    computed_field,
+    create_model,
+)
 
 from snakepit import errors
 from test_union_rows import sent
@@ -109,3 +118,37 @@ def test_a_rows_own_value_does_not_stand_in_for_an_alias_in_silence(alias, caplo
     assert (sent(page, {"users": rows}), caplog.text) == ({"users": expected}, "")
     assert sent(user, {"email": "dumped"}) == {"email": "dumped"}
     assert "its own 'email' is sent" in caplog.text
+
+
+class Account(BaseModel):
+    password: str | None = Field(None, exclude=True)
+    name: str = "ann"
+
+    @computed_field
+    def has_password(self) -> bool:
+        return self.password is not None
+
+    @computed_field
+    def avatar(self) -> str:
+        return None
+
+
+def test_an_inner_dump_is_not_computed_again_beside_a_hook() -> None:
+    class Outer(BaseModel):
+        account: Account
+        hides: bool = False
+
+        def model_post_init(self, _):
+            if self.hides:
+                self.account.name = "*"
+
+    inner = {"name": "ann", "has_password": True, "avatar": None}
+    assert sent(Outer, {"account": inner})["account"] == inner
+    assert sent(Outer, {"account": {"name": "ann"}, "hides": True})["account"]["name"] == "*"
+
+
+def test_an_instance_that_a_validator_gives_is_not_changed() -> None:
+    user = create_model("User", email=(str | None, Field(None, validation_alias="shown")))
+    kept = user(shown="a")
+    page = create_model("Page", user=(Annotated[user, BeforeValidator(lambda _: kept)], ...))
+    assert sent(page, SimpleNamespace(user=SimpleNamespace(email="b"))) == {"user": {"email": "a"}}

@@ -321,7 +321,7 @@ class Card(BaseModel):
 def test_row_that_looks_like_a_dump_is_masked_and_filtered(row, caplog):
     want = row | {"number": "*34", "holder": "*na"}
     assert sent(Card, row) == want | ({"owner": ANN} if "owner" in row else {})
-    assert "is sent as it is" not in caplog.text
+    assert not [text for text in caplog.messages if "lacks its computed field `owner`" not in text]
 
 
 def test_records_under_a_serializer_are_filtered_although_one_is_invalid():

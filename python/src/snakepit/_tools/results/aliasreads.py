@@ -19,23 +19,29 @@ from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
 _ABSENT: Final = object()
 
 
-def correct(made: Any, row: Any) -> None:
-    """Looks at each model in what validation has made of a row."""
+def correct(made: Any, row: Any, *, is_direct: bool = True) -> None:
+    """Looks at each model in what validation has made of a row.
+
+    Args:
+        made: the result of the validation.
+        row: its input.
+        is_direct: no code of the author can have reordered, replaced or kept what was made.
+    """
     kind: Any = type(made)
-    if made is row or row is _ABSENT:
+    if made is row or row is _ABSENT or isinstance(row, str):
         return
     if kind in (list, tuple) and isinstance(row, list | tuple) and len(made) == len(row):
         for item, given in zip(made, row, strict=True):
-            correct(item, given)
+            correct(item, given, is_direct=is_direct)
     elif kind is dict:
         for key, item in made.items():
-            correct(item, _at(row, [key]))
+            correct(item, _at(row, [key]), is_direct=is_direct)
     elif hasattr(kind, "model_fields") and _has_such_fields(kind):
         for name in fields_of(kind):
-            _correct_field(made, name, row)
+            _correct_field(made, name, row, is_direct=is_direct)
 
 
-def _correct_field(made: Any, name: str, row: Any) -> None:
+def _correct_field(made: Any, name: str, row: Any, *, is_direct: bool) -> None:
     kind: Any = type(made)
     field, traits = fields_of(kind)[name], traits_of(kind)
     if name not in traits.nested and name not in _read_by_alias(kind):
@@ -44,8 +50,10 @@ def _correct_field(made: Any, name: str, row: Any) -> None:
     given = _at(row, [name]) if by_alias is _ABSENT else by_alias
     is_by_name = by_alias is _ABSENT and given is not _ABSENT and given is not field.default
     if not is_by_name or name not in _read_by_alias(kind):
-        correct(getattr(made, name, None), given)
-    elif _is_plain_object(row) and not traits.validated and field.default_factory is None:
+        correct(
+            getattr(made, name, None), given, is_direct=is_direct and name not in traits.validated
+        )
+    elif is_direct and _is_plain_object(row) and not (traits.validated or field.default_factory):
         vars(made)[name] = field.get_default()
     else:
         _report(kind, name, ".".join(map(str, paths_of(field)[0])))

@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from collections import UserString
 from collections.abc import ItemsView, Iterator, KeysView, Mapping, Sequence, ValuesView
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.containers import listed
@@ -23,6 +23,12 @@ if TYPE_CHECKING:
 
     from snakepit._tools.hints.coreschema import Core
 
+_QUERIES: Final = (
+    "django.db.models.query.QuerySet",
+    "peewee.SelectBase",
+    "sqlalchemy.orm.query.Query",
+)
+
 
 def is_series(value: object) -> bool:
     """Reports whether a value is a series of pandas or polars."""
@@ -34,6 +40,11 @@ def is_row(value: object) -> bool:
     """Reports whether a value is a sequence with names, as the rows of SQLAlchemy and sqlite3."""
     kind = type(value)
     return isinstance(value, Sequence) and (hasattr(kind, "_fields") or hasattr(kind, "keys"))
+
+
+def is_query(value: object) -> bool:
+    """Reports whether a value is a query of Django, peewee or SQLAlchemy that only reads rows."""
+    return any(f"{kind.__module__}.{kind.__name__}" in _QUERIES for kind in type(value).__mro__)
 
 
 def rows_of(value: Any) -> Any:
@@ -80,9 +91,11 @@ def is_one_record(value: Any, items: Iterable[Any], kinds: Iterable[Any] = ()) -
 
 def items_of(value: Any, expected: str) -> Iterable[Any]:
     """Gives the items of what travels as a list. expected names the hint in the error."""
+    if type(value) is list:
+        return value
     if is_series(value):
         return value.to_list()  # type: ignore[no-any-return]
-    if is_row(value):
+    if is_row(value) or is_query(value):
         return tuple(value)
     value = rows_of(value)
     is_text = isinstance(value, str | bytes | bytearray | memoryview | UserString)

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
 _logger: Final = logging.getLogger("snakepit")
+_JSON: Final = frozenset({type(None), bool, int, float, str, list, dict})
 
 refuses_doubt: Final = contextvars.ContextVar("refuses_doubt", default=False)
 """check_results is on. A variable, since pydantic's serializers pass nothing on to fitted."""
@@ -73,16 +74,26 @@ def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
     traits = traits_of(chosen)
     if not traits.has_code or traits.has_own_form or is_root_model(chosen):
         return made
-    doubtful = _doubtful(value, made, traits)
-    _leave_parts_open(value, made, traits)
+    touched = fieldcode.touched(value, made)
+    doubtful = _doubtful(value, made, traits, touched)
+    _leave_parts_open(value, made, traits, touched)
     if not doubtful:
         return made
     sent = way.dump_as(chosen, made)
     for key in [key for key in sent if traits.sent.get(key) in doubtful]:
         name = traits.sent[key]
+        if type(value[name]) is str and _runs_in_doubt(name, traits):
+            _log_second_run(chosen, name)
+            continue
         _report(chosen, name)
         sent[key] = _as_it_is(value[name], name, traits, way)
     return sent
+
+
+def _runs_in_doubt(name: str, traits: Traits) -> bool:
+    """Is true for an initializer or a serializer for JSON, which may hash a secret text."""
+    others = traits.with_validators | (traits.serialized - traits.for_json)
+    return name not in others and not refuses_doubt.get()
 
 
 def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
@@ -114,7 +125,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     """Gives a dump as it is, but masked: it may be a row after all, or another class's dump."""
     named = {traits.sent[key]: item for key, item in value.items()}
     made, invalid = fieldcode.instance_of(named, kind)
-    once = _changed_by_code(named, made, traits)
+    once = _changed_by_code(named, made, fieldcode.touched(named, made))
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
     doubtful = {name for name in twice if differ(twice[name], once[name])}
     unvalidated = invalid & (traits.with_validators - traits.serialized)
@@ -150,6 +161,7 @@ def _converted(dump: Mapping[str, Any], made: Any, traits: Traits) -> dict[str, 
     """
     found = {}
     names = (dump.keys() & traits.fields.keys()) - traits.serialized
+    names = {name for name in names if getattr(made, name, None) is not dump[name]}
     names = {name for name in names if sources.has_no_fields(dump[name])}
     for name, item in fieldcode.outputs_of(made, names).items():
         given = dump[name]
@@ -207,10 +219,9 @@ def _key_of(name: str, dump: Mapping[Any, Any], kind: Any, traits: Traits, way: 
     return alias
 
 
-def _changed_by_code(value: Mapping[Any, Any], made: Any, traits: Traits) -> dict[str, Any]:
+def _changed_by_code(value: Mapping[Any, Any], made: Any, touched: set[str]) -> dict[str, Any]:
     """Gives the new values of the fields that the author's code changes."""
-    coded = (traits.validated | traits.serialized) & value.keys()
-    once = fieldcode.outputs_of(made, coded) if coded else {}
+    once = fieldcode.outputs_of(made, touched)
     return {name: item for name, item in once.items() if differ(item, value[name])}
 
 
@@ -222,12 +233,13 @@ def differ(one: Any, other: Any) -> bool:
         return False
 
 
-def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
+def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[str]) -> set[str]:
     """Names the fields that each run of the author's code changes, if the dict may be a dump."""
-    once = _changed_by_code(value, made, traits) if value.keys() <= traits.sent.keys() else {}
-    # A value of another type than its JSON hasn't been through a serializer for JSON.
-    only_json = traits.for_json - traits.with_validators
-    once = {n: v for n, v in once.items() if n not in only_json or type(v) is type(value[n])}
+    once = _changed_by_code(value, made, touched) if value.keys() <= traits.sent.keys() else {}
+    # The types of the values may show that no serializer for JSON has run.
+    for name in (traits.for_json - traits.with_validators) & once.keys():
+        if type(once[name]) is not type(value[name]) or {*map(type, value.values())} - _JSON:
+            del once[name]
     if not once:
         return set()
     try:
@@ -240,11 +252,13 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits) -> set[str]:
     return {name for name in twice if differ(twice[name], once[name])}
 
 
-def _leave_parts_open(value: Mapping[Any, Any], made: Any, traits: Traits) -> None:
+def _leave_parts_open(
+    value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[str]
+) -> None:
     """Puts the dicts inside a dict back, so that each is judged by its own class."""
     if traits.computed:  # they read the instances
         return
-    for name in (traits.nested & value.keys()) - traits.validated - traits.serialized:
+    for name in (traits.nested & value.keys()) - touched:
         is_by_name = traits.fields[name].validation_alias in (None, name)
         if is_by_name and _has_records(value[name]) and name in getattr(made, "__dict__", ()):
             vars(made)[name] = _with_choices(value[name], vars(made)[name])
@@ -306,4 +320,14 @@ def _report_aliases(kind: Any) -> None:
         "a result has a dict with the aliases of %s, and is sent so, while the tool's schema has "
         "the fields' names; set the knob result_aliases",
         kind.__name__,
+    )
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _log_second_run(kind: Any, name: str) -> None:
+    _logger.error(
+        "a result has a dict in the place of %s, and the class's code has changed its field %r, "
+        "for a second time if the dict is a dump; return an instance",
+        kind.__name__,
+        name,
     )

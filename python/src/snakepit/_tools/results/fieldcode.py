@@ -26,6 +26,21 @@ def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
     return sources.constructed(given, kind), invalid
 
 
+def touched(values: Mapping[str, Any], made: Any) -> set[str]:
+    """Names the given fields on which the class's own code runs.
+
+    An inner record doesn't count if validation has made just what the record's class makes of it.
+    """
+    kind: Any = type(made)
+    traits = traits_of(kind)
+    names = (traits.validated | traits.serialized) & values.keys()
+    for name in (names & traits.nested) - traits.serialized - traits.secret:
+        with contextlib.suppress(Exception):  # it may need the validator to become a record
+            if getattr(made, name) == sources.by_hint(values[name], traits.fields[name].annotation):
+                names.remove(name)
+    return names
+
+
 def outputs_of(made: Any, names: Collection[str]) -> dict[str, Any]:
     """Serializes fields. It leaves out a field whose serializer raises.
 

@@ -41,6 +41,8 @@ def merged(own: Any, plain: Any, declared: Any) -> Any:
         return _merged_items(own, plain, declared)
     is_comparable = type(own) is type(plain) and not hasattr(own, "shape")
     is_same = is_comparable and not differ(_without_gaps(own), _without_gaps(plain))
+    if not is_same and type(own) is type(plain) is type(declared) is dict and own.keys() - declared:
+        _report_unpaired()
     return declared if is_same else own
 
 
@@ -74,9 +76,19 @@ def _log_unfiltered(kind: Any) -> None:
     )
 
 
+@functools.cache
+def _report_unpaired() -> None:
+    logging.getLogger("snakepit").error(
+        "an overridden model_dump changes a map whose keys a serializer for JSON changes too, so "
+        'that map is sent without the serializers for JSON; dump it with mode="json"'
+    )
+
+
 def _text_of(key: Any) -> str:
     """Gives a map's key as JSON has it."""
     key = key.value if isinstance(key, enum.Enum) else key
+    if type(key) is tuple:
+        return ",".join(map(_text_of, key))
     return str(key).lower() if type(key) is bool else str(FORMS.get(type(key), str)(key))
 
 

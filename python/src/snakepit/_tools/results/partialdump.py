@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import functools
 import logging
-from typing import TYPE_CHECKING, Any, get_args
+from types import UnionType
+from typing import TYPE_CHECKING, Annotated, Any, Union, get_args, get_origin
 
-from snakepit._tools.hints import Misfit
+from snakepit._tools.hints import Misfit, unaliased
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
 
 if TYPE_CHECKING:
@@ -26,7 +27,7 @@ def is_impossible(value: Mapping[str, Any], kind: Any) -> bool:
     traits = traits_of(kind)
     named = {traits.sent[key]: item for key, item in value.items()}
     has_gap = any(named.get(name, "") is None for name in _always_computed(kind))
-    is_whole = not traits.unsent and traits.required <= value.keys()
+    is_whole = traits.computes_from_sent and traits.required <= value.keys()
     return is_whole and (has_gap or len(named) < len(value))
 
 
@@ -40,8 +41,7 @@ def to_add(given: AbstractSet[str], kind: Any) -> set[str]:
     if not any(computed <= names <= given for names in _dumps_of_bases(kind)):
         return set()
     # A computed field may read what the dump has lost, or what a serializer has changed.
-    has_hidden = traits.fields.keys() - traits.aliases.keys() or kind.__private_attributes__
-    return missing - traits.computed.keys() if has_hidden or traits.serialized else missing
+    return missing if traits.computes_from_sent else missing - traits.computed.keys()
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
@@ -61,9 +61,15 @@ def _always_computed(kind: Any) -> set[str]:
     return {
         name
         for name, hint in traits_of(kind).computed.items()
-        if hint is not Any and type(None) not in get_args(hint)
+        if not _allows_none(hint)
         if not getattr(kind.__pydantic_decorators__.computed_fields[name].info, "exclude_if", None)
     }
+
+
+def _allows_none(hint: Any) -> bool:
+    hint = unaliased(hint)
+    parts = get_args(hint) if get_origin(hint) in (Annotated, Union, UnionType) else ()
+    return hint is Any or hint is type(None) or any(map(_allows_none, parts))
 
 
 def report_missing(keys: AbstractSet[str], kind: Any, *, refuses: bool) -> None:

@@ -140,6 +140,11 @@ def first_valid(value: Any, kinds: Collection[Any]) -> Any:
     return None
 
 
+def by_hint(value: Any, hint: Any) -> Any:
+    """Validates a value by any hint, and raises what pydantic or a validator raises."""
+    return _validator(hint)(value)
+
+
 def is_taken(item: Any, kinds: Collection[Any]) -> bool:
     """Reports whether one of pydantic's classes validates a number or a text."""
     for kind in kinds:
@@ -198,7 +203,8 @@ def _for_own_init(data: Any, kind: Any) -> Any:
         return data
     if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
         return data
-    fields = traits_of(kind).fields
+    taken = inspect.signature(kind.__init__).parameters
+    fields = {name: f for name, f in traits_of(kind).fields.items() if name not in taken}
     aliases = {n: f.validation_alias for n, f in fields.items() if type(f.validation_alias) is str}
     return {key if aliases.get(key, key) in data else aliases[key]: v for key, v in data.items()}
 

@@ -41,8 +41,13 @@ def _is_validated(kind: Any, name: str) -> bool:
         return True
     if _for_field(decorators.field_validators | decorators.validators, name):
         return True
-    parts = _parts_of(kind, name)  # validation is also what makes a secret of a text
-    return any(type(p).__name__ in VALIDATORS or hasattr(p, "get_secret_value") for p in parts)
+    if _has_secret(kind, name):  # validation is what makes a secret of a text
+        return True
+    return any(type(part).__name__ in VALIDATORS for part in _parts_of(kind, name))
+
+
+def _has_secret(kind: Any, name: str) -> bool:
+    return any(hasattr(part, "get_secret_value") for part in _parts_of(kind, name))
 
 
 def has_initializer(kind: Any) -> bool:
@@ -100,6 +105,7 @@ class Traits:
         self.serialized = {name for name in self.fields if serializers_of(kind, name)}
         self.for_json = {name for name in self.serialized if _is_for_json(kind, name)}
         """The fields with a serializer that a plain model_dump doesn't run."""
+        self.secret = {name for name in self.fields if _has_secret(kind, name)}
         self.nested = {name for name in self.fields if _holds_classes(kind, name)}
         """The fields in which there are further classes of pydantic."""
         decorators = getattr(kind, "__pydantic_decorators__", None)
