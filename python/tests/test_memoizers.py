@@ -28,7 +28,7 @@ def by_text(f):
 
     @functools.wraps(f)
     async def wrapper(*args, **kwargs):
-        logging.getLogger(__name__).debug("%s %s", args, kwargs)
+        logging.getLogger(__name__).debug("%s %s", kwargs.get("trace"), kwargs)
         key = f"{f.__name__}:{args}"
         if key not in seen:
             result = f(*args, **kwargs)

@@ -36,7 +36,7 @@ CASES = {
             @tool
             def g(self): ...
         class A(Adapter):
-            def __init__(self): self.part = Part()
+            def __init__(self): vars(self).update({"part": Part(), "_own": Part(), 404: ""})
             @tool
             def f(self): ...
     """,

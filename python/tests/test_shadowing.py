@@ -45,4 +45,4 @@ def test_only_a_real_clash_is_reported(tmp_path, adapter, homes, taken, is_repor
 
 
 def test_the_users_own_order_is_no_clash(tmp_path):
-    assert run(tmp_path, "svc/tools.py", [".", "lib"], path=(".", "lib")) == (".", False)
+    assert run(tmp_path, "svc/tools.py", [".", "lib"], path=("link", ".", "lib")) == (".", False)

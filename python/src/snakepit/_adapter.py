@@ -64,6 +64,10 @@ def setup(toolbox: Toolbox, loop: ToolLoop) -> None:
         before = dict(getattr(toolbox.adapter, "__dict__", {}))
         _call_if_defined(toolbox.adapter, "setup", loop)
         collection.follow_setup(toolbox, before)
+        if toolbox.slots > 1:
+            from snakepit._tools import threadsettings  # noqa: PLC0415  others start without it
+
+            threadsettings.report_lost()
     except BaseException:
         toolbox.resources.close()
         raise

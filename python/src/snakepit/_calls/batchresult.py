@@ -7,12 +7,12 @@ import io
 import itertools
 import logging
 import numbers
-import sys
 from collections import UserString
 from collections.abc import Mapping, MappingView, Set
 from typing import TYPE_CHECKING, Any
 
 from snakepit import errors
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -78,7 +78,7 @@ def _why_no_sequence(result: object) -> str:
 
 def _is_shuffled_series(result: Any) -> bool:
     """Recognizes a series of pandas whose labels are its places in another order."""
-    pd = sys.modules.get("pandas")
+    pd = imported("pandas")
     if pd is None or not isinstance(result, pd.Series):
         return False
     labels, places = list(result.index), list(range(len(result)))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import inspect
 import sys
@@ -220,7 +221,10 @@ def lost_in_attributes(adapter: object, served: Iterable[Marked]) -> Iterator[Lo
     """Gives the tools of each public attribute of an adapter, if it serves none of their names."""
     names = {m.definition.name for m in served}
     for attribute, value in list(getattr(adapter, "__dict__", {}).items()):
-        held = [] if attribute.startswith("_") else [m.definition for m in in_class(type(value))]
+        held: list[Definition] = []
+        with contextlib.suppress(Exception):  # its class may hold a proxy that has no object yet
+            if not attribute.startswith("_"):
+                held = [m.definition for m in in_class(type(value))]
         if names.isdisjoint(d.name for d in held):
             why = f"it's a method of self.{attribute}; derive from its class, or make it private"
             yield from ((definition, why) for definition in held)

@@ -44,7 +44,10 @@ def find(chain: list[Any]) -> Memoizer | None:
     if found is None:
         return None
     name = found.co_qualname.partition(".")[0]
-    return Memoizer(name, takes_places=len(passing) == len(wrappers))
+    innermost = layers.own_signature(chain[-1]).parameters.keys()
+    # A line for the log may read an argument, as in kwargs.get("user").
+    reads = any("get" in code.co_names and innermost & code.co_consts for code in passing)
+    return Memoizer(name, takes_places=len(passing) == len(wrappers) and not reads)
 
 
 def looping_over_places(chain: list[Any]) -> str:
@@ -63,10 +66,13 @@ def _refuses_or_replaces(code: CodeType) -> bool:
     """Tells a wrapper that can change a call from one that only describes it for a log."""
     nodes = list(ast.walk(_tree_of(code)))
     exits = [n for n in nodes if isinstance(n, ast.Assert | ast.Return) or getattr(n, "exc", None)]
+    after_failure = {n for h in nodes if isinstance(h, ast.ExceptHandler) for n in ast.walk(h)}
     stored = {n.id for n in nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)}
     checks = (step for n in nodes if isinstance(n, ast.For) for step in n.body)
     has_check = any(isinstance(s, ast.Expr) and isinstance(s.value, ast.Call) for s in checks)
-    return len(exits) > 1 or has_check or inspect.getargs(code).varargs in stored
+    return (
+        len(set(exits) - after_failure) > 1 or has_check or inspect.getargs(code).varargs in stored
+    )
 
 
 @functools.lru_cache(maxsize=256)
@@ -85,11 +91,7 @@ def _tree_of(code: CodeType) -> ast.AST:
 def _only_logs(node: ast.expr) -> bool:
     """Recognizes a call that writes values out, unless it needs a key, as in ``kwargs["user"]``."""
     is_output = isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in _OUTPUT
-    return is_output and not any(map(_reads_a_key, ast.walk(node)))
-
-
-def _reads_a_key(node: ast.AST) -> bool:
-    return isinstance(node, ast.Subscript) or getattr(node, "attr", "") in ("get", "pop")
+    return is_output and not any(isinstance(part, ast.Subscript) for part in ast.walk(node))
 
 
 def _only_passes_on(code: CodeType) -> bool:

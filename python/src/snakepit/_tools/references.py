@@ -7,7 +7,6 @@ import datetime as dt
 import decimal
 import re
 import secrets
-import sys
 import types
 import uuid
 from collections.abc import Iterator, Mapping
@@ -19,6 +18,7 @@ from snakepit import errors
 from snakepit._api.context import current
 from snakepit._tools.resources import at_home
 from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
+from snakepit._values.libraries import imported
 
 MAX_REFERENCES: Final = 10_000  # of one session
 _KEY: Final = "$ref"
@@ -177,7 +177,7 @@ def _id_of(reference: Any) -> str:
 
 def _is_data(value: object) -> bool:
     return isinstance(value, _PLAIN) or any(
-        isinstance(value, getattr(sys.modules.get(module), name, ()))
+        isinstance(value, getattr(imported(module), name, ()))
         for module, names in _OF_LIBRARIES.items()
         for name in names
     )

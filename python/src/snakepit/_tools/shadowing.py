@@ -25,7 +25,7 @@ def report_for(adapter: Path) -> None:
     hosts = os.environ.get("PYTHONPATH", "").partition(os.pathsep)[0]
     home = adapter.resolve().parent
     added = {folder for folder in (hosts, str(adapter.parent)) if Path(folder).resolve() != home}
-    if added:
+    if added and b"sys.path.insert" not in adapter.read_bytes():  # else it chooses the order itself
         sys.meta_path.insert(0, _Comparison(str(home), added))
 
 
@@ -35,7 +35,7 @@ class _Comparison:
     def __init__(self, home: str, added: set[str]) -> None:
         self._home = home
         self._added = added
-        self._users_first = os.environ.get("PYTHONPATH", "").split(os.pathsep)[1:2]
+        self._users = os.environ.get("PYTHONPATH", "").split(os.pathsep)[1:]
         self._unchecked: set[str] = set()
         for folder in added:
             with contextlib.suppress(OSError):
@@ -58,19 +58,17 @@ class _Comparison:
         if plain is not None and plain != taken:
             logging.getLogger("snakepit").error(
                 "`import %s` takes %s, and Python alone would take %s: a worker imports from the "
-                "host's folder too, and from beside a linked adapter; rename one of the modules, "
-                "or put the right folder at the front of sys.path",
+                "host's folder too, and from beside a linked adapter; choose one of the folders "
+                "with sys.path.insert(0, …) in the adapter",
                 fullname,
                 taken,
                 plain,
             )
 
     def _plain_path(self) -> list[str]:
-        """Gives sys.path without the added folders, unless the user has added them too."""
-        folders = [folder for folder in reversed(sys.path) if folder]
-        for folder in self._added.intersection(folders).difference(self._users_first):
-            folders.remove(folder)
-        return [*reversed(folders), self._home]
+        """Gives the adapter's real folder, the user's PYTHONPATH, and the rest of sys.path."""
+        rest = [f for f in sys.path if f and (f not in self._added or sys.path.count(f) > 1)]
+        return [self._home, *self._users, *rest]
 
 
 def _file_of(name: str, folders: list[str]) -> Path | None:

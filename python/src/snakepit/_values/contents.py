@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import functools
 import itertools
-import sys
 from typing import TYPE_CHECKING, Any
 
 from snakepit._values.codes import MAX_LISTED
 from snakepit._values.exact import Unencodable
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -23,7 +23,7 @@ class Unfaithful(Unencodable):
 
 def is_sparse(value: object) -> bool:
     """Reports whether a value is a sparse matrix of scipy. Those of the format DOK are dicts."""
-    sparse = sys.modules.get("scipy.sparse")
+    sparse = imported("scipy.sparse")
     return sparse is not None and bool(sparse.issparse(value))
 
 

@@ -29,6 +29,7 @@ from snakepit._values import codes
 from snakepit._values.codes import DTYPE_KINDS, KIND_OF_FORMAT, MAX_LISTED, encoder
 from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
 from snakepit._values.exact import NO_ENCODING, Unencodable, datetime_ext, time_ext
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -40,7 +41,7 @@ _SIZES: Final = range(LARGE, 1 << 31)
 
 
 def _from_numpy(value: Any) -> Any:
-    np = sys.modules.get("numpy")
+    np = imported("numpy")
     if np is None:
         return _NO
     if isinstance(value, np.ma.mvoid) and _has_times(value.dtype):
@@ -137,7 +138,7 @@ def buffer_parts(value: Any) -> tuple[bytes, bytes | memoryview] | None:
         return (_bytes_head(len(value)), value) if len(value) in _SIZES else None
     if type(value) is memoryview:
         return _memoryview_parts(value)
-    np = sys.modules.get("numpy")
+    np = imported("numpy")
     if np is None or type(value) is not np.ndarray:
         return None
     if value.dtype.kind not in DTYPE_KINDS or value.nbytes not in _SIZES:
@@ -162,7 +163,7 @@ def _ext_head(code: int, dtype: str, shape: Iterable[int], size: int) -> bytes:
 
 def _from_pandas(value: Any) -> Any:
     """Convert NaT and NA to None, and what has no other form than its text, like 2024-02."""
-    pd = sys.modules.get("pandas")
+    pd = imported("pandas")
     if pd is None:
         return _NO
     if value is pd.NaT or value is pd.NA:  # NaT would count as a datetime otherwise
@@ -272,7 +273,7 @@ def _from_abstract(value: Any) -> Any:
 
 
 def _from_array_method(value: Any) -> Any:
-    np = sys.modules.get("numpy")
+    np = imported("numpy")
     kind = type(value)
     if np is None or not (hasattr(kind, "__array__") or hasattr(kind, "__array_interface__")):
         return _NO
@@ -285,7 +286,7 @@ def _from_array_method(value: Any) -> Any:
 
 def _unrounded(np: Any, value: Any, floats: Any) -> Any:
     """List the ints of pandas or pyarrow if floats, which they become beside gaps, rounds one."""
-    pd, pa = sys.modules.get("pandas"), sys.modules.get("pyarrow")
+    pd, pa = imported("pandas"), imported("pyarrow")
     of_pandas = pd is not None and isinstance(value, (pd.api.extensions.ExtensionArray, pd.Index))
     of_arrow = pa is not None and isinstance(value, (pa.Array, pa.ChunkedArray))
     if not (of_pandas or of_arrow) or not (np.abs(floats) >= np.float64(2**53)).any():
@@ -301,7 +302,7 @@ def _unrounded(np: Any, value: Any, floats: Any) -> Any:
 
 def _without_palette(value: Any) -> Any:
     """Give a Pillow image its colours. With a palette, its array has only indexes into that."""
-    pillow = sys.modules.get("PIL.Image")
+    pillow = imported("PIL.Image")
     if pillow is None or not isinstance(value, pillow.Image) or value.mode not in ("P", "PA"):
         return value
     transparent = value.mode == "PA" or "transparency" in value.info
@@ -367,14 +368,14 @@ def polars_elements(series: Any) -> Any:
 
 
 def _from_polars(value: Any) -> Any:
-    pl = sys.modules.get("polars")
+    pl = imported("polars")
     if pl is None or not isinstance(value, getattr(pl, "Series", ())):
         return _NO
     return polars_elements(value)
 
 
 def _from_arrow(value: Any) -> Any:
-    pa = sys.modules.get("pyarrow")
+    pa = imported("pyarrow")
     if pa is None or not isinstance(value, (pa.Table, pa.RecordBatch)):
         return _NO
     sink = pa.BufferOutputStream()
@@ -386,7 +387,7 @@ def _from_arrow(value: Any) -> Any:
 
 def _from_arrow_items(value: Any) -> Any:
     """Convert a scalar, whose buffer is no content, and times whose zone numpy would drop."""
-    pa = sys.modules.get("pyarrow")
+    pa = imported("pyarrow")
     if pa is None:
         return _NO
     if isinstance(value, pa.Scalar):

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import datetime as dt
 import importlib
-import sys
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from msgspec.msgpack import Ext
 
 from snakepit._values import codes
 from snakepit._values.convert import POLARS_NUMBERS, polars_elements
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -90,7 +90,7 @@ def frame_of(value: Any) -> Frame | None:
 
 def _is(value: object, module: str, name: str) -> bool:
     """Tells whether a value is of a class, without importing its module."""
-    kind = getattr(sys.modules.get(module), name, None)
+    kind = getattr(imported(module), name, None)
     return isinstance(kind, type) and isinstance(value, kind)
 
 

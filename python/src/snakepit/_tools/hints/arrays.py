@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import contextlib
 import datetime as dt
-import sys
 import types
 from typing import TYPE_CHECKING, Any, Final, Union, get_args, get_origin
 
@@ -18,6 +17,7 @@ from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried,
 from snakepit._tools.hints.scalars import KINDS, NON_FINITE, Scalar
 from snakepit._tools.hints.unions import OneOf
 from snakepit._values import codes
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -69,7 +69,7 @@ _WIDE: Final = {
 
 def numpy() -> Any:
     """Gives numpy if an adapter has imported it, else None."""
-    return sys.modules.get("numpy")
+    return imported("numpy")
 
 
 def _dtype(kind: Any) -> Any:
@@ -473,7 +473,7 @@ def _replaced(value: Any, node: Node) -> Any:
 
 def is_array_like(hint: Any) -> bool:
     """Reports whether a hint is ``numpy.typing.ArrayLike``, or the union of it and None."""
-    typed = sys.modules.get("numpy.typing")
+    typed = imported("numpy.typing")
     if typed is None:
         return False
     # It's an alias from Python 3.12 on, and before that a union, in which None is one more option.

@@ -22,6 +22,7 @@ from snakepit._tools.hints.node import (
     Tried,
 )
 from snakepit._tools.hints.rules import LENGTHS, Rule
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -64,7 +65,7 @@ def read_extra(metadata: Iterable[Any], base: Node, ignore: Callable[[str], None
 
 def passed_over_by_pydantic(item: object) -> bool:
     """Reports whether a part of Annotated is a constraint that pydantic takes for a comment."""
-    known = sys.modules.get("annotated_types")
+    known = imported("annotated_types")
     return type(item) is msgspec.Meta or (known is not None and isinstance(item, known.Timezone))
 
 
@@ -77,7 +78,7 @@ def has_passed_over(hint: object) -> bool:
 
 def _flat(metadata: Iterable[Any]) -> Iterable[Any]:
     """Gives the parts of groups, such as annotated_types.Interval and pydantic.Field."""
-    known = sys.modules.get("annotated_types")
+    known = imported("annotated_types")
     for item in metadata:
         if type(item).__name__ == "FieldInfo" and _is_pydantic(item):
             yield item
@@ -101,7 +102,7 @@ def _has_own_schema(item: object) -> bool:
 
 def _read_one(item: Any, base: Node, extra: Extra) -> None:
     kind = type(item)
-    known = sys.modules.get("annotated_types")
+    known = imported("annotated_types")
     if isinstance(item, str):
         extra.schema.setdefault("description", item)
     elif kind is msgspec.Meta:

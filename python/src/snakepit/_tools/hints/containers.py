@@ -7,7 +7,6 @@ import collections
 import collections.abc
 import contextlib
 import itertools
-import sys
 from typing import TYPE_CHECKING, Any, Final, get_args
 
 import msgspec
@@ -25,6 +24,7 @@ from snakepit._tools.hints.node import (
     misfit_of,
 )
 from snakepit._tools.hints.scalars import Scalar, key_from_json
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -76,7 +76,7 @@ def listed(value: Any) -> Any:
     """Gives the items of what travels like a list; None for anything else."""
     if isinstance(value, (*_ARRAYS, collections.deque, range)):
         return value
-    np = sys.modules.get("numpy")
+    np = imported("numpy")
     if isinstance(value, array.array) or (np is not None and isinstance(value, np.ndarray)):
         items = value.tolist()
         return items if type(items) is list else None

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 
 import msgspec
 
+from snakepit._values.libraries import imported
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
@@ -91,7 +93,7 @@ def is_declaration(default: object) -> bool:
 
 def is_field(value: object) -> bool:
     """Recognizes pydantic's Field, and FastAPI's Query and Body, which derive from it."""
-    fields = sys.modules.get("pydantic.fields")
+    fields = imported("pydantic.fields")
     return fields is not None and isinstance(value, fields.FieldInfo) and hasattr(value, "metadata")
 
 

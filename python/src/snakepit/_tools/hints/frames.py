@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import array
 import re
-import sys
 from typing import TYPE_CHECKING, Any, Final, get_origin
 
 import msgspec
@@ -15,6 +14,7 @@ from typing_extensions import override
 
 from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried, got
 from snakepit._tools.hints.scalars import NON_FINITE
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -37,7 +37,7 @@ class Table(msgspec.Struct):
 def library(kind: Any) -> Any:
     """Finds the library whose frame or series a class is; None for other classes."""
     for name in ("pandas", "polars"):
-        found = sys.modules.get(name)
+        found = imported(name)
         if found is not None and issubclass(kind, (found.DataFrame, found.Series)):
             return found
     return None
@@ -75,7 +75,7 @@ class Frame(Node):
             return self.kind(value) if array else None
         if self._is_pandas and hasattr(value, "to_pandas"):
             return value.to_pandas()
-        pandas = sys.modules.get("pandas")
+        pandas = imported("pandas")
         if pandas is not None and isinstance(value, pandas.DataFrame):
             return self._library.from_pandas(value)
         if type(value).__module__.startswith("pyarrow"):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import datetime as dt
 import decimal
-import sys
 import uuid
 from typing import TYPE_CHECKING, Any, Final
 
@@ -23,6 +22,7 @@ from snakepit._tools.hints.node import (
     misfit_of,
 )
 from snakepit._values import codes
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -99,7 +99,7 @@ class Scalar(Node):
 
 def without_numpy(value: Any) -> Any:
     """Gives the Python value of numpy's scalars, and any other value as it is."""
-    np = sys.modules.get("numpy")
+    np = imported("numpy")
     if np is None or not isinstance(value, np.generic):
         return value
     plain = value.item()

@@ -1,0 +1,17 @@
+"""The libraries that an adapter has imported. The SDK imports none of them itself."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any
+
+
+def imported(name: str) -> Any:
+    """Gives a module, or None unless its import is complete.
+
+    While another call's thread imports a module, sys.modules has it without most of its names.
+    """
+    module = sys.modules.get(name)
+    if module is None or getattr(getattr(module, "__spec__", None), "_initializing", False):
+        return None
+    return module
