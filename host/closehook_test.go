@@ -3,6 +3,7 @@ package host_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -125,5 +126,26 @@ func TestStopHooksOfABusyHomeDoNotDoubleTheTimeOfAStop(t *testing.T) {
 			r.Errorf("%v after %v", err, time.Since(began))
 		}
 		<-busy
+	})
+}
+
+func TestResourcesOfABusyHomeEndBeforeTheirSessionGoesOn(t *testing.T) {
+	var read []byte
+	inBubble(t, alone(func(c *host.Config, l *hosttest.Launcher) {
+		writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
+		l.Slots = 1
+		l.Hooks["session_restore"] = takes(0)
+	}), func(r *rig) {
+		r.ready()
+		r.must(host.Request{Tool: "echo", Session: "s", Affinity: host.AffinityStrictQueue})
+		busy := r.start(r.Context(), host.Request{Tool: "busy"})
+		synctest.Wait()
+		reloaded := make(chan error)
+		go func() { reloaded <- r.Reload(r.Context(), "", host.ReloadOptions{}) }()
+		time.Sleep(7 * time.Second)
+		r.must(host.Request{Tool: "echo", Session: "s"})
+		if err := errors.Join(<-busy, <-reloaded); err != nil || !bytes.Contains(read, []byte("goodbye")) {
+			r.Errorf("%v, and the hook has read %q", err, read)
+		}
 	})
 }

@@ -105,7 +105,7 @@ func (l *leavingHome) handOver(ctx context.Context, s *session.Entry) {
 }
 
 // try hands a session over, and frees its turn and its place in l.saving. It returns false if that must be
-// tried again: there was no free slot for the save hook, or no lease.
+// tried again: there was no free slot for the save hook or for the end of resources, or no lease.
 func (l *leavingHome) try(ctx context.Context, s *session.Entry) (done bool) {
 	defer l.saving.leave()
 	defer s.PassUnused()
@@ -132,7 +132,7 @@ func (l *leavingHome) try(ctx context.Context, s *session.Entry) (done bool) {
 		hooks := &slotHooks{l.host, s, c, slot}
 		defer hooks.release()
 		return l.runHooks(ctx, hooks, save, saved)
-	case home != nil:
+	case home != nil, hasSessionResources(l.member):
 		return false
 	default: // the close hook alone is left, and no call has to wait for that
 		l.tellLater(ctx, l.takeOff(s, saved))

@@ -70,5 +70,5 @@ func (h *Host) decodeSaved(result []byte) (saved []byte, err error) {
 
 // logStateLost logs that a session goes on without what its home holds of it.
 func (h *Host) logStateLost(id driver.SessionID, home driver.WorkerID, why error) {
-	h.log.Warn("a session moves without what its worker holds of it", "session", id, "worker", home, "error", why)
+	h.log.Error("a session moves without what its worker holds of it", "session", id, "worker", home, "error", why)
 }

@@ -24,15 +24,17 @@ func (h *Host) runStopHooks(ctx context.Context, timeLeft time.Duration) {
 	defer cancel()
 	var homes sync.WaitGroup
 	for _, w := range h.Workers("") {
-		p, m := h.worker(w.ID)
-		if m == nil {
-			continue
-		}
-		if worker := m.Worker(); worker != nil && slices.Contains(worker.Description().Capabilities, capableStop) {
+		if p, m := h.worker(w.ID); m != nil && hasSessionResources(m) {
 			homes.Go(func() { h.runStopHooksOn(ctx, p, m) })
 		}
 	}
 	homes.Wait()
+}
+
+// hasSessionResources reports whether a worker has objects of sessions, which may write at their end.
+func hasSessionResources(m *pool.Member) bool {
+	worker := m.Worker()
+	return worker != nil && slices.Contains(worker.Description().Capabilities, capableStop)
 }
 
 func (h *Host) runStopHooksOn(ctx context.Context, p *pool.Pool, m *pool.Member) {

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from snakepit import Session, resource, tool
+from snakepit import Session, errors, resource, tool
 from snakepit.testing import Harness
 
 closed = []
@@ -37,3 +37,15 @@ def test_old_resources_end_without_writing_into_the_new_state(arrive, caplog) ->
         assert (tools.call("add", item="new"), tools.state()) == (["new"], {})
     assert closed == [["old"]]
     assert "its write is dropped" in caplog.text
+
+
+def test_a_write_that_another_owner_fences_is_logged(caplog) -> None:
+    def fenced(**_):
+        raise errors.FencedError("the session has a newer owner")
+
+    with Harness(add, session="s") as tools:
+        tools.call("add", item="old")
+        tools.host_tool("snakepit.state.set", fenced)
+        with pytest.raises(errors.FencedError):
+            tools.close_session(moved=True)
+    assert "the resource cart has failed" in caplog.text

@@ -6,6 +6,7 @@ import contextlib
 import contextvars
 import functools
 import inspect
+import logging
 import sys
 import threading
 from collections.abc import (
@@ -238,6 +239,8 @@ class Resources:
             where = getattr(e, "__notes__", ["a resource has failed"])[-1]
             if isinstance(e, errors.Error):
                 e.message = f"{where}: {e.message}"
+                if isinstance(e, errors.FencedError):  # the host repeats the hook, and that passes
+                    logging.getLogger("snakepit").exception("session %r: %s", session, e.message)
                 raise
             text = f"{where}: {errors.qualified_name(type(e))}: {e}"
             raise RuntimeError(text) from e
