@@ -194,7 +194,13 @@ def _shape_of(m: Marked, owner: type | None) -> Shape:
         kind = type(m.value).__name__
         msg = f"its decorator {kind} has no __get__, so Python doesn't give the method its self"
         raise DefinitionError(msg)
-    return shape if m.overridden is None else shape.overriding(_shape_of(m.overridden, owner))
+    if m.overridden is None:
+        return shape
+    whole = shape.overriding(_shape_of(m.overridden, owner))
+    # As in Python, an override's **kwargs have only what the caller has given.
+    by_name = {n for n, p in whole.parameters.items() if p.kind is not p.POSITIONAL_ONLY}
+    passed_on = by_name - shape.parameters.keys() - set(whole.by_place)
+    return replace(whole, left_out=whole.left_out | passed_on)
 
 
 def _shape_on_instance(m: Marked, function: object, owner: type | None, in_class: Shape) -> Shape:

@@ -65,9 +65,12 @@ def in_class(kind: type) -> list[Marked]:
     of_classes = [{m.attribute: m for m in _among(vars(c))} for c in kind.__mro__[:-1]]
     found = []
     for attribute in sorted({name for own in of_classes for name in own}):
-        marked = next(own[attribute] for own in of_classes if attribute in own)
-        value = next(vars(c)[attribute] for c in kind.__mro__ if attribute in vars(c))
-        found.append(marked if value is marked.value else _override(marked, value))
+        depth = next(i for i, own in enumerate(of_classes) if attribute in own)
+        marked = of_classes[depth][attribute]
+        values = [vars(c)[attribute] for c in kind.__mro__[:depth] if attribute in vars(c)]
+        for value in reversed(values[:1] + list(filter(layers.is_layer, values[1:]))):
+            marked = marked if value is marked.value else _override(marked, value)
+        found.append(marked)
     return _without_copies(found)
 
 

@@ -87,9 +87,14 @@ class Shape:
         """Completes the shape of a method by that of the method which it overrides."""
         own = self._passing_on(base) if _named(self.parameters) != self.parameters else self
         inherited = {name: hint for name, hint in base.hints.items() if name in own.parameters}
+        renamed = base.hints.keys() - own.parameters.keys()
+        for name, former in zip(own.parameters, base.parameters, strict=False):
+            if former in renamed and name not in (*base.parameters, *own.hints):
+                why = f"the base's hint is for {former!r}; give this parameter its own"
+                own = replace(own, unresolved=[*own.unresolved, (name, why)])
         if "return" in base.hints:
             inherited["return"] = base.hints["return"]
-        if own is self and own.yields and own.is_async is None:
+        if own.parameters is self.parameters and own.yields and own.is_async is None:
             own = replace(own, is_async=False)  # the base's hint may be an AsyncIterator
         if base.yields and not own.yields:
             own = replace(own, is_wrapped=True)  # what it returns must be chunks
