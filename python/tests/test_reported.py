@@ -1,9 +1,11 @@
 """What can't mean what its author expects is in the log at its default level."""
 
 import textwrap
+from collections.abc import Iterator
 
 import pytest
 
+from snakepit import tool
 from snakepit.testing import Harness
 
 HEAD = """
@@ -99,3 +101,25 @@ def test_the_start_logs_one_error(words, tmp_path, caplog, monkeypatch) -> None:
     Harness(f"{file}:A" if "class A" in CASES[words] else str(file)).close()
     (error,) = (r.message for r in caplog.records if r.levelname == "ERROR")
     assert words in error
+
+
+def test_a_whole_value_in_the_place_of_chunks_is_reported(caplog) -> None:
+    @tool
+    def rows(value) -> Iterator[object]:
+        return value
+
+    with Harness(rows) as tools:
+        assert (tools.call("rows", value=[1]), caplog.text) == ([1], "")
+        assert tools.call("rows", value={"error": 1}) == ["error"]
+    assert "has returned a dict" in caplog.text
+
+
+def test_an_inherited_key_is_resolved_in_its_own_module(tmp_path, caplog, monkeypatch) -> None:
+    monkeypatch.syspath_prepend(tmp_path)
+    base = "import typing\nif typing.TYPE_CHECKING: from decimal import Decimal\n"
+    (tmp_path / "lines.py").write_text(base + "class Line(typing.TypedDict): price: 'Decimal'")
+    own = "import lines\nclass Order(lines.Line): ...\n"
+    own += "@tool\ndef f(o: Order): return o['price'] * 2"
+    (tmp_path / "orders.py").write_text(HEAD + own)
+    with Harness(str(tmp_path / "orders.py")) as tools:
+        assert (tools.call("f", o={"price": "1.5"}), caplog.text) == (3, "")

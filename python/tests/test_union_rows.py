@@ -1,13 +1,23 @@
 """Rows that are tried against several classes of a return hint."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Annotated, Literal
 
 import pytest
-from pydantic import AfterValidator, BaseModel, Discriminator, Field, RootModel, Tag, create_model
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    Discriminator,
+    Field,
+    HttpUrl,
+    RootModel,
+    Tag,
+    create_model,
+)
 from typing_extensions import TypedDict
 
-from snakepit import tool
+from snakepit import errors, tool
 from snakepit.testing import Harness
 
 
@@ -119,3 +129,16 @@ def test_a_row_gets_the_option_that_pydantic_chooses(hint, more) -> None:
     assert sent(create_model("Page", rows=(list[hint], ...)), {"rows": [row]}) == {
         "rows": [expected]
     }
+
+
+def test_an_iterator_beside_a_record_filters_too(caplog) -> None:
+    row, hint = {"shown": "a", "salary": 9}, Public | Iterator[Public]
+    assert sent(hint, row) == {"shown": "a"}
+    assert sent(hint, [row]) == sent(hint, (r for r in [row])) == [{"shown": "a"}]
+    assert not caplog.text
+
+
+def test_the_check_takes_a_text_for_a_url_and_no_repeat_for_a_set() -> None:
+    assert sent(HttpUrl, "http://example.com/", check_results=True) == "http://example.com/"
+    with pytest.raises(errors.InvalidResultError, match="twice"):
+        sent(set[int], [1, 1], check_results=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import inspect
 import itertools
 import logging
@@ -22,7 +23,8 @@ _logger: Final = logging.getLogger("snakepit")
 def adapted(function: Callable[..., Any], shape: Shape, signature: Signature) -> Callable[..., Any]:
     """Gives what takes the arguments that a Signature has bound; mostly the function itself."""
     if not shape.is_wrapped:
-        return function
+        returns_chunks = signature.stream and not shape.yields
+        return _streaming(function, signature, _report_whole) if returns_chunks else function
     # validate_call knows a parameter only by its alias.
     keys = {name: key for key, name in signature.renamed.items()} if shape.validates else {}
     by_place = shape.by_place or _places_for_memoizer(shape, signature)
@@ -35,7 +37,7 @@ def adapted(function: Callable[..., Any], shape: Shape, signature: Signature) ->
         )
     if signature.leaves_out or by_place or keys:
         function = _rearranging(function, by_place, keys)
-    return _streaming(function, signature) if signature.stream else function
+    return _streaming(function, signature, _refuse_whole) if signature.stream else function
 
 
 def _places_for_memoizer(shape: Shape, signature: Signature) -> tuple[str, ...]:
@@ -70,19 +72,31 @@ def _rearranging(
     return call
 
 
-def _streaming(function: Callable[..., Any], signature: Signature) -> Callable[..., Any]:
-    """Refuses what a wrapper has made of the chunks, where iterating would take it apart."""
+def _refuse_whole(tool: str, kind: str) -> None:
+    msg = (
+        f"{tool} streams, but its override or decorator gave a {kind} instead of chunks: make a "
+        "function that returns it the tool"
+    )
+    raise TypeError(msg)
+
+
+@functools.lru_cache(maxsize=256)
+def _report_whole(tool: str, kind: str) -> None:
+    text = "tool %r streams, and has returned a %s, which a loop takes apart; yield it instead"
+    _logger.error(text, tool, kind)
+
+
+def _streaming(
+    function: Callable[..., Any], signature: Signature, on_whole: Callable[[str, str], None]
+) -> Callable[..., Any]:
+    """Calls on_whole for a value in the place of chunks, which iterating would take apart."""
 
     def chunks(value: object) -> object:
+        kind = type(value).__name__
         is_whole = isinstance(value, str | bytes | bytearray | Mapping)
-        is_whole = is_whole or _has_only_fields(value)
+        is_whole = is_whole or _has_only_fields(value) or kind == "DataFrame"
         if is_whole or not (isinstance(value, Iterable | AsyncIterable) or _is_indexed(value)):
-            msg = (
-                f"{signature.name} streams, but its override or decorator gave a "
-                f"{type(value).__name__} instead of chunks: make a function that returns it the "
-                "tool"
-            )
-            raise TypeError(msg)
+            on_whole(signature.name, kind)
         return value
 
     def call(*positional: Any, **named: Any) -> object:

@@ -239,10 +239,15 @@ def _hints_with_more_names(
     """Resolves hints that name local classes, or what only type checkers import."""
     resolved = {}
     for base in reversed(kind.__mro__):
-        module = getattr(sys.modules.get(base.__module__), "__dict__", {})
         variables = {t.__name__: t for t in vars(base).get("__type_params__", ())}
-        scope = names.Names(module, variables, {base.__name__: base, **local_names, **vars(base)})
+        others = {base.__name__: base, **local_names, **vars(base)}
+        scopes: dict[str, names.Names] = {}
         for name, written in vars(base).get("__annotations__", {}).items():
+            # A TypedDict has the keys of its bases, which other modules may have written.
+            home = getattr(written, "__forward_module__", None) or base.__module__
+            module = getattr(sys.modules.get(home), "__dict__", {})
+            fallback = getattr(sys.modules.get(base.__module__), "__dict__", {}) | others
+            scope = scopes.setdefault(home, names.Names(module, variables, fallback))
             resolved[name] = scope.resolve(written, unknown, lenient=lenient)
     return resolved
 

@@ -6,7 +6,16 @@ import collections
 import dataclasses
 import functools
 import sys
-from collections.abc import Awaitable, Coroutine, KeysView, ValuesView
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterator,
+    Awaitable,
+    Coroutine,
+    Generator,
+    Iterator,
+    KeysView,
+    ValuesView,
+)
 from types import GenericAlias
 from typing import TYPE_CHECKING, Annotated, Any, Final, Union, Unpack, get_args, get_origin
 
@@ -28,6 +37,7 @@ if TYPE_CHECKING:
     from snakepit._tools.hints.node import Schema
 
 
+_ITERATORS: Final = (Iterator, Generator, AsyncIterator, AsyncGenerator)
 _BUILT_IN: Final[dict[Any, type]] = {
     **dict.fromkeys((list, collections.deque, collections.UserList), list),
     **dict.fromkeys((dict, collections.OrderedDict, collections.UserDict), dict),
@@ -130,6 +140,8 @@ class ResultReader(Reader):
             return self.read(get_args(hint)[-1])
         if kind in (KeysView, ValuesView):
             return self.read(GenericAlias(list, get_args(hint) or (Any,)))
+        if kind in _ITERATORS and unfiltered.names_record(hint):  # an option beside a plain result
+            return self.read(GenericAlias(list, get_args(hint)[:1]))
         node = super()._other(hint, kind)
         if isinstance(node, Impossible):
             unfiltered.report_unread(hint)

@@ -7,13 +7,12 @@ import datetime as dt
 import sys
 from collections.abc import Mapping
 from decimal import Decimal
-from typing import Any, Final
+from typing import Any, Final, get_origin
 
 from snakepit._tools.hints import Misfit, Node
 from snakepit._tools.hints.configured import Configured
 from snakepit._tools.hints.constraints import Constrained
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
-from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.models import Validated, misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.reader import Alias
@@ -123,7 +122,7 @@ class Fitting:
             return distance
         if node.holds(value):
             return 0 if type(value) is node.kind else _SUBCLASS
-        if not is_pydantics(node.kind) and not isinstance(node, Configured):
+        if not hasattr(node.kind, "__pydantic_validator__") and not isinstance(node, Configured):
             return _simple(node, value)
         try:
             return _OTHER_CLASS + sources.validated(value, node.kind)[1]
@@ -154,6 +153,8 @@ class Fitting:
 
     def _items(self, node: Sequence | FixedTuple, value: Any) -> int:
         items = list(items_of(value, node.name))
+        if self._is_check and _repeats_in_set(node, items):
+            raise Misfit("Expected a set, got an item twice")
         if isinstance(node, Sequence):
             if isinstance(node.item, Scalar) and set(map(type, items)) <= {node.item.hint}:
                 return 0
@@ -182,6 +183,13 @@ class Fitting:
             except Misfit as e:
                 raise e.in_map(key) from None
         return distance
+
+
+def _repeats_in_set(node: Node, items: list[Any]) -> bool:
+    if (get_origin(node.hint) or node.hint) not in (set, frozenset):
+        return False
+    plain = [item for item in items if type(item) in (int, float, str)]
+    return len(set(plain)) < len(plain)
 
 
 def _simple(node: Node, value: Any) -> int:

@@ -20,7 +20,7 @@ _logger: Final = logging.getLogger("snakepit")
 
 def report_unread(hint: Any) -> None:
     """Reports a hint that allows anything, if there is a class with fields inside it."""
-    if _names_record(hint):
+    if names_record(hint):
         _report(f"the return hint {hint!r:.200}", "write it with list, tuple, dict or pydantic 2")
 
 
@@ -49,7 +49,7 @@ def report_generic_base(kind: Any) -> None:
     if get_origin(kind) is not None or not any(_is_open(field.type) for field in own):
         return
     for base in getattr(kind, "__orig_bases__", ()):
-        if any(map(_names_record, get_args(base))):
+        if any(map(names_record, get_args(base))):
             _report(f"the base of {kind.__name__}", f"use {base!r:.200} itself, or a BaseModel")
 
 
@@ -78,13 +78,14 @@ def _report(what: str, advice: str) -> None:
     _logger.error("%s filters no result, so callers get all fields; %s", what, advice)
 
 
-def _names_record(hint: Any) -> bool:
+def names_record(hint: Any) -> bool:
+    """Reports whether a hint has a class with fields at any depth."""
     if get_origin(hint) in (type, Callable):  # these hold no instance
         return False
     parts = hint if type(hint) in (list, tuple) else get_args(hint)
     parts = (*parts, *getattr(hint, "__orig_bases__", ())) if isinstance(hint, type) else parts
     is_of_version_1 = isinstance(hint, type) and hasattr(hint, "__fields_set__")
-    return is_record(hint) or is_of_version_1 or any(map(_names_record, parts))
+    return is_record(hint) or is_of_version_1 or any(map(names_record, parts))
 
 
 def _is_open(hint: Any) -> bool:
