@@ -135,6 +135,7 @@ func TestResourcesOfABusyHomeEndBeforeTheirSessionGoesOn(t *testing.T) {
 		writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
 		l.Slots = 1
 		l.Hooks["session_restore"] = takes(0)
+		l.Hooks["session_end_writes"] = takes(0) // only its name counts
 	}), func(r *rig) {
 		r.ready()
 		r.must(host.Request{Tool: "echo", Session: "s", Affinity: host.AffinityStrictQueue})

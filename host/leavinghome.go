@@ -132,7 +132,7 @@ func (l *leavingHome) try(ctx context.Context, s *session.Entry) (done bool) {
 		hooks := &slotHooks{l.host, s, c, slot}
 		defer hooks.release()
 		return l.runHooks(ctx, hooks, save, saved)
-	case home != nil, hasSessionResources(l.member):
+	case home != nil, isCapable(l.member, capableWrites):
 		return false
 	default: // the close hook alone is left, and no call has to wait for that
 		l.tellLater(ctx, l.takeOff(s, saved))

@@ -15,7 +15,8 @@ import (
 const (
 	stopHook       = "snakepit.session.stop"
 	capableStop    = "session_stop"
-	minStopHookRun = 5 * time.Second // what the stop hooks have when calls have used up ShutdownTimeout
+	capableWrites  = "session_end_writes" // the close hook must run before the session goes on elsewhere
+	minStopHookRun = 5 * time.Second      // what the stop hooks have when calls have used up ShutdownTimeout
 )
 
 // runStopHooks runs the stop hooks of all sessions, whose homes are about to end with the host.
@@ -24,17 +25,16 @@ func (h *Host) runStopHooks(ctx context.Context, timeLeft time.Duration) {
 	defer cancel()
 	var homes sync.WaitGroup
 	for _, w := range h.Workers("") {
-		if p, m := h.worker(w.ID); m != nil && hasSessionResources(m) {
+		if p, m := h.worker(w.ID); m != nil && isCapable(m, capableStop) {
 			homes.Go(func() { h.runStopHooksOn(ctx, p, m) })
 		}
 	}
 	homes.Wait()
 }
 
-// hasSessionResources reports whether a worker has objects of sessions, which may write at their end.
-func hasSessionResources(m *pool.Member) bool {
+func isCapable(m *pool.Member, capability string) bool {
 	worker := m.Worker()
-	return worker != nil && slices.Contains(worker.Description().Capabilities, capableStop)
+	return worker != nil && slices.Contains(worker.Description().Capabilities, capability)
 }
 
 func (h *Host) runStopHooksOn(ctx context.Context, p *pool.Pool, m *pool.Member) {

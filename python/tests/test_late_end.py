@@ -5,6 +5,7 @@ from collections.abc import Iterator
 import pytest
 
 from snakepit import Session, errors, resource, tool
+from snakepit._adapter import collect
 from snakepit.testing import Harness
 
 closed = []
@@ -49,3 +50,7 @@ def test_a_write_that_another_owner_fences_is_logged(caplog) -> None:
         with pytest.raises(errors.FencedError):
             tools.close_session(moved=True)
     assert "the resource cart has failed" in caplog.text
+
+
+def test_the_host_is_told_of_a_resource_that_may_write_at_its_end() -> None:
+    assert "session_end_writes" in collect(add).capabilities

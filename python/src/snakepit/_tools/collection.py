@@ -42,6 +42,8 @@ def toolbox_of(source: object, arguments: Mapping[str, object]) -> Toolbox:
     """
     resources = Resources(source)
     toolbox = replace(_collect(source, arguments, resources), resources=resources)
+    if resources.may_write_at_end():
+        toolbox = replace(toolbox, capabilities=(*toolbox.capabilities, "session_end_writes"))
     if resources.has_sessions():
         return with_session_end(toolbox, resources.end_session, hooks.STOP)
     return toolbox

@@ -210,6 +210,10 @@ class Resources:
         """Tells whether sessions have objects."""
         return any(p.scope == "session" for p in self._providers)
 
+    def may_write_at_end(self) -> bool:
+        """Tells whether a resource has its session, and code that runs at the session's end."""
+        return any(p.yields and None in p.needs.values() for p in self._providers)
+
     def preload(self) -> None:
         """Loads what forked workers share."""
         self._get_all({str(i): p for i, p in enumerate(self._providers) if p.scope == "preload"})
