@@ -176,7 +176,7 @@ def declared_inputs(origin: Origin) -> Iterator[str]:
     yield from map(digest, cachekeys.variables_of(origin.path))
     files = [file for file in cachekeys.files_of(origin.path) if not METADATA.fullmatch(file.name)]
     files = [f for f in files if not any(part.endswith(".egg-info") for part in f.parts)]
-    files = [f for f in files if not TRACES.fullmatch(f.name) and not is_generated(f.name)]
+    files = [f for f in files if not TRACES.fullmatch(f.name) and ".snakepit." not in f.name]
     if origin.editable:  # its modules are imported where they are, and a build writes the others
         files = [file for file in files if file.suffix not in (".py", ".so", ".pyd", ".o")]
     if files:

@@ -11,6 +11,7 @@ import pytest
 from pydantic import AfterValidator, BaseModel, Field, PlainSerializer, computed_field, create_model
 from typing_extensions import TypeAliasType
 
+from snakepit import errors
 from test_union_rows import sent
 
 
@@ -101,7 +102,9 @@ def test_an_invalid_row_keeps_aliased_values_and_gets_real_defaults() -> None:
     assert sent(Row, {"name": None, "n": 1}) == {"name": None, "count": 1, "tags": []}
 
 
-def test_a_text_that_may_be_a_secret_is_hashed_in_doubt(caplog) -> None:
+def test_a_text_that_may_be_encoded_already_is_reported_or_refused(caplog) -> None:
     kind = create_model("Model", x=for_json(str, lambda text: text.encode().hex()))
-    assert sent(kind, {"x": "a"}) == {"x": "61"}
-    assert "for a second time if the dict is a dump" in caplog.text
+    assert sent(kind, {"x": "61"}) == sent(kind, {"x": "a", "id": 1}) == {"x": "61"}
+    assert "'x' is sent as it is" in caplog.text
+    with pytest.raises(errors.InvalidResultError, match="return an instance"):
+        sent(kind, {"x": "61"}, check_results=True)

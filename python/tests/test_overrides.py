@@ -24,7 +24,7 @@ def test_a_mixin_has_the_defaults_and_hints_of_the_class_below_it() -> None:
             return {"text": f"{price * 2} {dry}", "password": "secret"}
 
     class Logged:
-        def run(self, *args, **kwargs):
+        def run(self, *args, **kwargs) -> object:
             return super().run(*args, **kwargs)
 
     class Service(Logged, Middle): ...

@@ -123,6 +123,10 @@ def test_a_rows_own_value_does_not_stand_in_for_an_alias_in_silence(alias, caplo
 class Account(BaseModel):
     password: str | None = Field(None, exclude=True)
     name: str = "ann"
+    __hash__ = None
+
+    def __eq__(self, other):
+        return True
 
     @computed_field
     def has_password(self) -> bool:

@@ -82,7 +82,7 @@ def _refuse_whole(tool: str, kind: str) -> None:
 
 @functools.lru_cache(maxsize=256)
 def _report_whole(tool: str, kind: str) -> None:
-    text = "tool %r streams, and has returned a %s, which a loop takes apart; yield it instead"
+    text = "tool %r streams, and has returned a %s in the place of chunks; yield it instead"
     _logger.error(text, tool, kind)
 
 

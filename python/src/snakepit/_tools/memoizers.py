@@ -18,6 +18,7 @@ from types import CodeType, MethodType
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._api import layers
+from snakepit._tools.wrappercode import KeywordUse
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -44,9 +45,9 @@ def find(chain: list[Any]) -> Memoizer | None:
     if found is None:
         return None
     name = found.co_qualname.partition(".")[0]
-    innermost = layers.own_signature(chain[-1]).parameters.keys()
+    innermost = layers.own_signature(chain[-1]).parameters
     # A line for the log may read an argument, as in kwargs.get("user").
-    reads = any("get" in code.co_names and innermost & code.co_consts for code in passing)
+    reads = any(KeywordUse(f, innermost).needed() & innermost.keys() for f in wrappers if f)
     return Memoizer(name, takes_places=len(passing) == len(wrappers) and not reads)
 
 

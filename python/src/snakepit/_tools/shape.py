@@ -99,6 +99,9 @@ class Shape:
         if base.yields and not own.yields:
             own = replace(own, is_wrapped=True)  # what it returns must be chunks
         written = {n: hint for n, hint in own.hints.items() if n in (*own.parameters, "return")}
+        passes_on = _named(self.parameters) != self.parameters
+        if passes_on and written.get("return") in (Any, object):
+            del written["return"]  # it would turn off the base's filter
         return replace(own, hints=inherited | written, doc=own.doc or base.doc)
 
     def _passing_on(self, base: Shape) -> Shape:

@@ -222,7 +222,7 @@ class Reader:
             model.read_fields(self.read)
             return model
         self._note_typed_base(kind)
-        if hasattr(kind, "__get_pydantic_core_schema__"):
+        if hasattr(kind, "__get_pydantic_core_schema__") and "pydantic_core" in sys.modules:
             self._ignored.append(f"the schema of {kind.__name__}; import pydantic in the adapter")
         elif hasattr(kind, "__get_validators__"):
             self._ignored.append(f"the validators of {kind.__name__}, which are for pydantic 1")

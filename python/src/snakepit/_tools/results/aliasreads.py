@@ -49,11 +49,12 @@ def _correct_field(made: Any, name: str, row: Any, *, is_direct: bool) -> None:
     by_alias = next((v for p in paths_of(field) if (v := _at(row, p)) is not _ABSENT), _ABSENT)
     given = _at(row, [name]) if by_alias is _ABSENT else by_alias
     is_by_name = by_alias is _ABSENT and given is not _ABSENT and given is not field.default
+    is_rows = is_direct or getattr(made, name, None) is given
     if not is_by_name or name not in _read_by_alias(kind):
         correct(
             getattr(made, name, None), given, is_direct=is_direct and name not in traits.validated
         )
-    elif is_direct and _is_plain_object(row) and not (traits.validated or field.default_factory):
+    elif is_rows and _is_plain_object(row) and not (traits.validated or field.default_factory):
         vars(made)[name] = field.get_default()
     else:
         _report(kind, name, ".".join(map(str, paths_of(field)[0])))

@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
 _logger: Final = logging.getLogger("snakepit")
-_JSON: Final = frozenset({type(None), bool, int, float, str, list, dict})
 
 refuses_doubt: Final = contextvars.ContextVar("refuses_doubt", default=False)
 """check_results is on. A variable, since pydantic's serializers pass nothing on to fitted."""
@@ -82,18 +81,9 @@ def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
     sent = way.dump_as(chosen, made)
     for key in [key for key in sent if traits.sent.get(key) in doubtful]:
         name = traits.sent[key]
-        if type(value[name]) is str and _runs_in_doubt(name, traits):
-            _log_second_run(chosen, name)
-            continue
         _report(chosen, name)
         sent[key] = _as_it_is(value[name], name, traits, way)
     return sent
-
-
-def _runs_in_doubt(name: str, traits: Traits) -> bool:
-    """Is true for an initializer or a serializer for JSON, which may hash a secret text."""
-    others = traits.with_validators | (traits.serialized - traits.for_json)
-    return name not in others and not refuses_doubt.get()
 
 
 def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
@@ -236,9 +226,9 @@ def differ(one: Any, other: Any) -> bool:
 def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[str]) -> set[str]:
     """Names the fields that each run of the author's code changes, if the dict may be a dump."""
     once = _changed_by_code(value, made, touched) if value.keys() <= traits.sent.keys() else {}
-    # The types of the values may show that no serializer for JSON has run.
+    # A value of another type than its JSON hasn't been through a serializer for JSON.
     for name in (traits.for_json - traits.with_validators) & once.keys():
-        if type(once[name]) is not type(value[name]) or {*map(type, value.values())} - _JSON:
+        if type(once[name]) is not type(value[name]):
             del once[name]
     if not once:
         return set()
@@ -320,14 +310,4 @@ def _report_aliases(kind: Any) -> None:
         "a result has a dict with the aliases of %s, and is sent so, while the tool's schema has "
         "the fields' names; set the knob result_aliases",
         kind.__name__,
-    )
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _log_second_run(kind: Any, name: str) -> None:
-    _logger.error(
-        "a result has a dict in the place of %s, and the class's code has changed its field %r, "
-        "for a second time if the dict is a dump; return an instance",
-        kind.__name__,
-        name,
     )

@@ -6,7 +6,7 @@ import contextlib
 from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.results import sources
-from snakepit._tools.results.traits import traits_of, validator_of
+from snakepit._tools.results.traits import fields_of, is_changed_by_dumping, traits_of, validator_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -35,10 +35,25 @@ def touched(values: Mapping[str, Any], made: Any) -> set[str]:
     traits = traits_of(kind)
     names = (traits.validated | traits.serialized) & values.keys()
     for name in (names & traits.nested) - traits.serialized - traits.secret:
+        hint = traits.fields[name].annotation
         with contextlib.suppress(Exception):  # it may need the validator to become a record
-            if getattr(made, name) == sources.by_hint(values[name], traits.fields[name].annotation):
+            if is_changed_by_dumping(hint) and _is_same(
+                getattr(made, name), sources.by_hint(values[name], hint)
+            ):
                 names.remove(name)
     return names
+
+
+def _is_same(one: Any, other: Any) -> bool:
+    """Compares records by all of their fields, since their own __eq__ may read only an id."""
+    if type(one) is not type(other):
+        return False
+    if isinstance(one, list | tuple):
+        return len(one) == len(other) and all(map(_is_same, one, other))
+    if isinstance(one, dict):
+        return one.keys() == other.keys() and all(_is_same(v, other[k]) for k, v in one.items())
+    names = fields_of(type(one))
+    return bool(one == other) and all(_is_same(getattr(one, n), getattr(other, n)) for n in names)
 
 
 def outputs_of(made: Any, names: Collection[str]) -> dict[str, Any]:

@@ -138,6 +138,13 @@ def traits_of(kind: Any) -> Traits:
     return Traits(kind)
 
 
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def is_changed_by_dumping(hint: Any) -> bool:
+    """Reports whether the dump of a hint's value can have other keys or values than its row."""
+    marks = ("serialization", "serialization_alias", "serialization_exclude", "computed_fields")
+    return any(part.get(mark) for part in inside(core_schema_of(hint)) for mark in marks)
+
+
 def _sends_all(kind: Any) -> bool:
     """Reports whether a class's dump has each of its values unchanged."""
     hides = (f.exclude or serializers_of(kind, name) for name, f in fields_of(kind).items())
