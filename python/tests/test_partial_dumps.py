@@ -156,3 +156,9 @@ def test_an_instance_that_a_validator_gives_is_not_changed() -> None:
     kept = user(shown="a")
     page = create_model("Page", user=(Annotated[user, BeforeValidator(lambda _: kept)], ...))
     assert sent(page, SimpleNamespace(user=SimpleNamespace(email="b"))) == {"user": {"email": "a"}}
+
+
+@pytest.mark.parametrize(("item", "dtype"), [("a", "category"), ("a", "object"), (1, "Int64")])
+def test_a_gap_in_an_array_of_pandas_is_null(item, dtype) -> None:
+    values = pd.Series([item, float("nan")], dtype=dtype).unique()
+    assert repr(sent(list[type(item) | None], values)) == repr([item, None])

@@ -36,6 +36,13 @@ def is_series(value: object) -> bool:
     return kind.__name__ == "Series" and kind.__module__.partition(".")[0] in ("pandas", "polars")
 
 
+def is_column(value: object) -> bool:
+    """Reports whether a value is an array of pandas' own, as ``unique()`` gives one."""
+    return any(kind.__name__ == "ExtensionArray" for kind in type(value).__mro__) and hasattr(
+        value, "isna"
+    )
+
+
 def is_row(value: object) -> bool:
     """Reports whether a value is a sequence with names, as the rows of SQLAlchemy and sqlite3."""
     kind = type(value)
@@ -95,6 +102,8 @@ def items_of(value: Any, expected: str) -> Iterable[Any]:
         return value
     if is_series(value):
         return value.to_list()  # type: ignore[no-any-return]
+    if is_column(value):
+        return value.tolist()  # type: ignore[no-any-return]
     if is_row(value) or is_query(value):
         return tuple(value)
     value = rows_of(value)

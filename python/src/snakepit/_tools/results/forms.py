@@ -14,7 +14,14 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import reachable
-from snakepit._tools.results.containers import is_one_record, is_query, is_row, is_series, rows_of
+from snakepit._tools.results.containers import (
+    is_column,
+    is_one_record,
+    is_query,
+    is_row,
+    is_series,
+    rows_of,
+)
 from snakepit._values.codes import MAX_LISTED
 
 if TYPE_CHECKING:
@@ -100,6 +107,8 @@ def _listed(node: Sequence | FixedTuple, value: Any) -> Any:
     """Gives a value's items, or else the value, where a list would lose its labels."""
     if type(value).__name__ == "ndarray" and value.size > MAX_LISTED and value.dtype.kind in "biuf":
         return value.tolist()  # its JSON would be a map
+    if is_column(value) or (type(value).__name__ == "ndarray" and value.dtype.kind == "O"):
+        return value.tolist()  # its gaps would go as NaN
     if not (isinstance(value, tuple) or is_row(value) or is_series(value) or is_query(value)):
         return rows_of(value) if isinstance(node.part_at(0), Map) else value
     items = value.to_list() if is_series(value) else tuple(value)
