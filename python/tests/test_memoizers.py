@@ -4,8 +4,10 @@ import functools
 import json
 import logging
 
+import cachetools
 import pytest
 import tenacity
+import wrapt
 
 from snakepit import Adapter, Context, tool
 from snakepit.testing import Harness
@@ -172,3 +174,26 @@ def test_a_wrapper_that_pops_an_optional_argument_sees_it_missing() -> None:
     with Harness(f) as tools:
         assert tools.call("f", limit=3) == ["rows", 3]
         assert tools.call("f", size=4, unit="pages") == ["pages", 4]
+
+
+def by_wrapt(f):
+    seen = {}
+
+    @wrapt.decorator
+    def memoized(wrapped, _instance, args, kwargs):
+        if args not in seen:
+            seen[args] = wrapped(*args, **kwargs)
+        return seen[args]
+
+    return memoized(f)
+
+
+@pytest.mark.parametrize("cached", [by_wrapt, cachetools.cached({}, key=lambda *a, **_: a)])
+def test_caches_of_libraries_that_read_only_args_tell_calls_apart(cached) -> None:
+    @tool
+    @cached
+    def f(user: str):
+        return user
+
+    with Harness(f) as tools:
+        assert [tools.call("f", user=user) for user in "aba"] == list("aba")

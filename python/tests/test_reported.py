@@ -15,6 +15,24 @@ from snakepit import Adapter, tool
 """
 
 CASES = {
+    "closed and extra_items of Open": """
+        from typing_extensions import TypedDict
+        class Plain(TypedDict): a: int
+        class Open(TypedDict, extra_items=int): a: int
+        @tool
+        def f(x: Open, y: Plain): ...
+    """,
+    "its decorator no_root goes through *args": """
+        import wrapt
+        @wrapt.decorator
+        def no_root(wrapped, instance, args, kwargs):
+            if args and args[0] == "root":
+                raise PermissionError
+            return wrapped(*args, **kwargs)
+        @tool
+        @no_root
+        def f(user: str): ...
+    """,
     "'old' isn't served: f: a later @tool": """
         @tool(name="new")
         @tool(name="old")

@@ -7,6 +7,7 @@ and such a check would pass everything.
 from __future__ import annotations
 
 import ast
+import dis
 import functools
 import inspect
 import math
@@ -23,6 +24,7 @@ from snakepit._tools.wrappercode import KeywordUse
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+_OF_WRAPT: Final = 4
 _OUTPUT: Final = ("print", "log", "trace", "debug", "info", "warning", "error", "exception")
 _STORING_METHODS: Final = ("set", "setex", "setdefault", "put", "add")
 
@@ -43,7 +45,8 @@ def find(chain: list[Any]) -> Memoizer | None:
     passing = [f.__code__ for f in wrappers if f is not None and _only_passes_on(f.__code__)]
     found = next(filter(_stores_under_places, passing), None)
     if found is None:
-        return None
+        has_key = any(map(_has_key_of_places, chain[:-1]))
+        return Memoizer("cached", takes_places=len(wrappers) == 1) if has_key else None
     name = found.co_qualname.partition(".")[0]
     innermost = layers.own_signature(chain[-1]).parameters
     # A line for the log may read an argument, as in kwargs.get("user").
@@ -51,16 +54,41 @@ def find(chain: list[Any]) -> Memoizer | None:
     return Memoizer(name, takes_places=len(passing) == len(wrappers) and not reads)
 
 
-def looping_over_places(chain: list[Any]) -> str:
-    """Names a wrapper that checks or changes each of ``*args``, and none of ``**kwargs``."""
+def reader_of_places(chain: list[Any], bound: int) -> str:
+    """Names a wrapper that checks or changes items of ``*args``, and none of ``**kwargs``."""
     functions = filter(None, map(layers.own_function, chain[:-1]))
     for code in filter(_only_passes_on, (f.__code__ for f in functions)):
         loops = (n for n in ast.walk(_tree_of(code)) if isinstance(n, ast.For | ast.comprehension))
-        all_places = rf"(?<![\w*.]){inspect.getargs(code).varargs}\b(?!\[\d+])"
+        all_places = rf"(?<![\w*.]){_arguments_of(code).varargs}\b(?!\[\d+])"
         has_loop = any(re.search(all_places, ast.unparse(loop.iter)) for loop in loops)
-        if has_loop and _refuses_or_replaces(code):
+        if (has_loop or _compares_a_place(code, bound)) and _refuses_or_replaces(code):
             return str(code.co_qualname).partition(".")[0]
     return ""
+
+
+def _arguments_of(code: CodeType) -> inspect.Arguments:
+    """Gives a wrapper's parameters. wrapt passes ``wrapped, instance, args, kwargs`` plainly."""
+    own = inspect.getargs(code)
+    is_for_wrapt = own.args[-2:] == ["args", "kwargs"] and len(own.args) >= _OF_WRAPT
+    return inspect.Arguments([], "args", "kwargs") if is_for_wrapt else own
+
+
+def _has_key_of_places(layer: Any) -> bool:
+    """Recognizes cachetools with a ``key=lambda *args, **kwargs: …`` that ignores kwargs."""
+    key = inspect.getattr_static(layer, "cache_key", None)
+    if not inspect.isfunction(key):
+        return False
+    own = inspect.getargs(key.__code__)
+    steps = (step.argval for step in dis.get_instructions(key))
+    used = [name for one in steps for name in (one if type(one) is tuple else (one,))]
+    return bool(own.varargs and own.varkw) and own.varargs in used and own.varkw not in used
+
+
+def _compares_a_place(code: CodeType, bound: int) -> bool:
+    """Finds a test such as ``args[0] < 0``, of another place than a method's instance."""
+    places = {f"{_arguments_of(code).varargs}[{i}]" for i in range(bound, bound + 3)}
+    tests = (n for n in ast.walk(_tree_of(code)) if isinstance(n, ast.Compare))
+    return any(ast.unparse(n) in places for t in tests for n in (t.left, *t.comparators))
 
 
 def _refuses_or_replaces(code: CodeType) -> bool:
@@ -71,9 +99,7 @@ def _refuses_or_replaces(code: CodeType) -> bool:
     stored = {n.id for n in nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)}
     checks = (step for n in nodes if isinstance(n, ast.For) for step in n.body)
     has_check = any(isinstance(s, ast.Expr) and isinstance(s.value, ast.Call) for s in checks)
-    return (
-        len(set(exits) - after_failure) > 1 or has_check or inspect.getargs(code).varargs in stored
-    )
+    return len(set(exits) - after_failure) > 1 or has_check or _arguments_of(code).varargs in stored
 
 
 @functools.lru_cache(maxsize=256)
@@ -97,7 +123,7 @@ def _only_logs(node: ast.expr) -> bool:
 
 def _only_passes_on(code: CodeType) -> bool:
     """Reports whether a wrapper uses ``**kwargs`` only in ``f(*args, **kwargs)``, for one f."""
-    own = inspect.getargs(code)
+    own = _arguments_of(code)
     is_method = code.co_name == "__call__" and len(own.args) == 1
     has_only_receiver = is_method or own.args in ([], ["self"], ["cls"])
     if not own.varargs or not own.varkw or not has_only_receiver:
@@ -112,7 +138,7 @@ def _only_passes_on(code: CodeType) -> bool:
 
 
 def _stores_under_places(code: CodeType) -> bool:
-    own, tree = inspect.getargs(code), _tree_of(code)
+    own, tree = _arguments_of(code), _tree_of(code)
     # Only the call uses **kwargs, so what is made of them is the result.
     results = _made_of(str(own.varkw), tree)
     places = _made_of(str(own.varargs), tree) - results

@@ -165,7 +165,7 @@ def shape_of(
         validates=validates,
         names=local_names(chain[-1]),
         memoizer=memoizers.find(chain),
-        reads_places=memoizers.looping_over_places(chain),
+        reads_places=memoizers.reader_of_places(chain, bound),
     )
 
 

@@ -47,6 +47,13 @@ def is_record(kind: Any) -> bool:
     )
 
 
+def has_rule_for_other_keys(kind: Any) -> bool:
+    """Reports whether a TypedDict has ``closed=True`` or ``extra_items``."""
+    nothing = getattr(typing_extensions, "NoExtraItems", None)
+    has_more = vars(kind).get("__extra_items__") not in (nothing, None)
+    return typing_extensions.is_typeddict(kind) and bool(has_more or vars(kind).get("__closed__"))
+
+
 def read_fields(
     hint: Any,
     read: Callable[[Any], Node],

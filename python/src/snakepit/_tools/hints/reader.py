@@ -222,6 +222,10 @@ class Reader:
             model.read_fields(self.read)
             return model
         self._note_typed_base(kind)
+        if fields.has_rule_for_other_keys(kind):
+            self._ignored.append(
+                f"closed and extra_items of {kind.__name__}: other keys are dropped"
+            )
         if hasattr(kind, "__get_pydantic_core_schema__") and "pydantic_core" in sys.modules:
             self._ignored.append(f"the schema of {kind.__name__}; import pydantic in the adapter")
         elif hasattr(kind, "__get_validators__"):
