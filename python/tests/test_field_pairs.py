@@ -51,7 +51,7 @@ REPEATABLE = {
     "lowered": (Annotated[str, pydantic.StringConstraints(to_lower=True)], "A"),
     "alias": (Annotated[int, Field(default=0, alias="X")], 1),
     "mask for JSON": (for_json(str, mask), "abc"),
-    "date for JSON": (for_json(dt.date, "{:%d.%m.}".format), dt.date(2024, 1, 2)),
+    "date for JSON": (for_json(dt.date, lambda day: f"{day:%d.%m.}"), dt.date(2024, 1, 2)),
     "mask in an alias": (TypeAliasType("Masked", Annotated[str, AfterValidator(mask)]), "abc"),
 }
 UNREPEATABLE = {
