@@ -1,6 +1,7 @@
 """A worker that has missed the end of a session, whose id then arrives again."""
 
 from collections.abc import Iterator
+from typing import NewType
 
 import pytest
 
@@ -14,8 +15,16 @@ closed = []
 class Cart(list): ...
 
 
+Store = NewType("Store", Session)
+
+
 @resource(scope="session")
-def cart(session: Session) -> Iterator[Cart]:
+def store(session: Session) -> Store:
+    return session
+
+
+@resource(scope="session")
+def cart(session: Store) -> Iterator[Cart]:
     items = Cart(session.state.get("cart", []))
     yield items
     if "old" in items:

@@ -191,9 +191,23 @@ def by_wrapt(f):
 @pytest.mark.parametrize("cached", [by_wrapt, cachetools.cached({}, key=lambda *a, **_: a)])
 def test_caches_of_libraries_that_read_only_args_tell_calls_apart(cached) -> None:
     @tool
+    @tenacity.retry(stop=tenacity.stop_after_attempt(1))
     @cached
     def f(user: str):
         return user
 
     with Harness(f) as tools:
+        assert [tools.call("f", user=user) for user in "aba"] == list("aba")
+
+
+def test_cached_method_whose_key_reads_only_args_tells_calls_apart() -> None:
+    seen = {}
+
+    class Tools(Adapter):
+        @tool
+        @cachetools.cachedmethod(lambda _: seen, key=lambda _, *a, **_named: a)
+        def f(self, user: str):
+            return user
+
+    with Harness(Tools) as tools:
         assert [tools.call("f", user=user) for user in "aba"] == list("aba")

@@ -162,3 +162,7 @@ def test_an_instance_that_a_validator_gives_is_not_changed() -> None:
 def test_a_gap_in_an_array_of_pandas_is_null(item, dtype) -> None:
     values = pd.Series([item, float("nan")], dtype=dtype).unique()
     assert repr(sent(list[type(item) | None], values)) == repr([item, None])
+
+
+def test_a_gap_stays_nan_where_the_hint_takes_floats() -> None:
+    assert str(sent(list[float], pd.array([None], dtype="Float64"))[0]) == "nan"

@@ -29,9 +29,10 @@ CASES = {
             if args and args[0] == "root":
                 raise PermissionError
             return wrapped(*args, **kwargs)
-        @tool
-        @no_root
-        def f(user: str): ...
+        class A(Adapter):
+            @tool
+            @no_root
+            def f(self, user: str): ...
     """,
     "'old' isn't served: f: a later @tool": """
         @tool(name="new")

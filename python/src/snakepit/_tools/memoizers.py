@@ -44,13 +44,14 @@ def find(chain: list[Any]) -> Memoizer | None:
     wrappers = [layers.own_function(layer) for layer in chain[:-1] if type(layer) not in binding]
     passing = [f.__code__ for f in wrappers if f is not None and _only_passes_on(f.__code__)]
     found = next(filter(_stores_under_places, passing), None)
-    if found is None:
-        has_key = any(map(_has_key_of_places, chain[:-1]))
-        return Memoizer("cached", takes_places=len(wrappers) == 1) if has_key else None
-    name = found.co_qualname.partition(".")[0]
+    if found is None and not any(map(_has_key_of_places, chain[:-1])):
+        return None
     innermost = layers.own_signature(chain[-1]).parameters
     # A line for the log may read an argument, as in kwargs.get("user").
     reads = any(KeywordUse(f, innermost).needed() & innermost.keys() for f in wrappers if f)
+    if found is None:  # cachetools is the one wrapper that does more than pass kwargs on
+        return Memoizer("cached", takes_places=len(passing) + 1 == len(wrappers) and not reads)
+    name = found.co_qualname.partition(".")[0]
     return Memoizer(name, takes_places=len(passing) == len(wrappers) and not reads)
 
 
@@ -76,6 +77,8 @@ def _arguments_of(code: CodeType) -> inspect.Arguments:
 def _has_key_of_places(layer: Any) -> bool:
     """Recognizes cachetools with a ``key=lambda *args, **kwargs: …`` that ignores kwargs."""
     key = inspect.getattr_static(layer, "cache_key", None)
+    if type(layer).__module__.startswith("cachetools"):  # a method's key has the instance bound
+        key = layers.layers_of(getattr(layer, "cache_key", None))[-1]
     if not inspect.isfunction(key):
         return False
     own = inspect.getargs(key.__code__)
@@ -86,7 +89,8 @@ def _has_key_of_places(layer: Any) -> bool:
 
 def _compares_a_place(code: CodeType, bound: int) -> bool:
     """Finds a test such as ``args[0] < 0``, of another place than a method's instance."""
-    places = {f"{_arguments_of(code).varargs}[{i}]" for i in range(bound, bound + 3)}
+    first = 0 if code.co_argcount else bound  # the wrapper may get the instance beside its args
+    places = {f"{_arguments_of(code).varargs}[{i}]" for i in range(first, first + 3)}
     tests = (n for n in ast.walk(_tree_of(code)) if isinstance(n, ast.Compare))
     return any(ast.unparse(n) in places for t in tests for n in (t.left, *t.comparators))
 

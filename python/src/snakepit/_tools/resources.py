@@ -108,6 +108,10 @@ class _Provider:
     """By parameter; None stands for the session."""
     yields: bool
 
+    def has_session(self) -> bool:
+        """Tells whether it gets the session, itself or through another resource."""
+        return any(p is None or p.has_session() for p in self.needs.values())
+
 
 @dataclass
 class _Scope:
@@ -212,7 +216,7 @@ class Resources:
 
     def may_write_at_end(self) -> bool:
         """Tells whether a resource has its session, and code that runs at the session's end."""
-        return any(p.yields and None in p.needs.values() for p in self._providers)
+        return any(p.yields and p.has_session() for p in self._providers)
 
     def preload(self) -> None:
         """Loads what forked workers share."""

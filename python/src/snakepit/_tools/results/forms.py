@@ -107,7 +107,8 @@ def _listed(node: Sequence | FixedTuple, value: Any) -> Any:
     """Gives a value's items, or else the value, where a list would lose its labels."""
     if type(value).__name__ == "ndarray" and value.size > MAX_LISTED and value.dtype.kind in "biuf":
         return value.tolist()  # its JSON would be a map
-    if is_column(value) or (type(value).__name__ == "ndarray" and value.dtype.kind == "O"):
+    has_objects = type(value).__name__ == "ndarray" and value.dtype.kind == "O"
+    if (has_objects or is_column(value)) and any(map(takes_gap, node.parts())):
         return value.tolist()  # its gaps would go as NaN
     if not (isinstance(value, tuple) or is_row(value) or is_series(value) or is_query(value)):
         return rows_of(value) if isinstance(node.part_at(0), Map) else value

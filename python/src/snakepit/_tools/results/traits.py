@@ -141,7 +141,13 @@ def traits_of(kind: Any) -> Traits:
 @functools.lru_cache(maxsize=MAX_CLASSES)
 def is_changed_by_dumping(hint: Any) -> bool:
     """Reports whether the dump of a hint's value can have other keys or values than its row."""
-    marks = ("serialization", "serialization_alias", "serialization_exclude", "computed_fields")
+    marks = (
+        "function",
+        "serialization",
+        "serialization_alias",
+        "serialization_exclude",
+        "computed_fields",
+    )
     return any(part.get(mark) for part in inside(core_schema_of(hint)) for mark in marks)
 
 
