@@ -174,7 +174,7 @@ class Login(TypedDict):
     token: SecretStr
 
 
-@case(differs(OTHER, {"token": "**********"}), with_knobs=FAILED)
+@case(differs(OTHER, {"token": "**********"}))
 def text_for_secret() -> Login:
     return {"token": "t0ken"}
 
