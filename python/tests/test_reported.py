@@ -142,3 +142,21 @@ def test_an_inherited_key_is_resolved_in_its_own_module(tmp_path, caplog, monkey
     (tmp_path / "orders.py").write_text(HEAD + own)
     with Harness(str(tmp_path / "orders.py")) as tools:
         assert (tools.call("f", o={"price": "1.5"}), caplog.text) == (3, "")
+
+
+def test_a_named_class_starts_beside_a_proxy_without_an_object(tmp_path, monkeypatch) -> None:
+    source = """
+        class Lazy:
+            def __call__(self): ...
+            @property
+            def __class__(self): raise RuntimeError("not configured")
+        class Other: settings = Lazy()
+        class A(Adapter):
+            @tool
+            def f(self): return 1
+    """
+    monkeypatch.syspath_prepend(tmp_path)
+    file = tmp_path / "proxied.py"
+    file.write_text(HEAD + textwrap.dedent(source))
+    with Harness(f"{file}:A") as tools:
+        assert tools.call("f") == 1

@@ -6,6 +6,7 @@ this name. Released hosts do so too, so the file and the function keep their nam
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import importlib.util
 import logging
@@ -99,11 +100,16 @@ def find(target: str) -> object:
     found: object = getattr(module, name, None)
     if found is None:
         raise DefinitionError(_no_such_name(module, name))
+    with contextlib.suppress(Exception):  # the module may hold a proxy that has no object yet
+        _report_tools_beside(found, name, module)
+    return found
+
+
+def _report_tools_beside(found: object, name: str, module: ModuleType) -> None:
     if isinstance(found, type) and own_adapters(module) == [found]:
         for m in marked.in_module(module):
             text = "tool %r isn't served: it's outside the class; name the adapter without :%s"
             logging.getLogger("snakepit").error(text, m.definition.name, name)
-    return found
 
 
 def _with_host_slots(toolbox: Toolbox) -> Toolbox:
