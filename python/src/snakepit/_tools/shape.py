@@ -85,7 +85,8 @@ class Shape:
 
     def overriding(self, base: Shape) -> Shape:
         """Completes the shape of a method by that of the method which it overrides."""
-        own = self._passing_on(base) if _named(self.parameters) != self.parameters else self
+        passes_on = _named(self.parameters) != self.parameters
+        own = self._passing_on(base) if passes_on else self
         inherited = {name: hint for name, hint in base.hints.items() if name in own.parameters}
         renamed = base.hints.keys() - own.parameters.keys()
         for name, former in zip(own.parameters, base.parameters, strict=False):
@@ -94,12 +95,11 @@ class Shape:
                 own = replace(own, unresolved=[*own.unresolved, (name, why)])
         if "return" in base.hints:
             inherited["return"] = base.hints["return"]
-        if own.parameters is self.parameters and own.yields and own.is_async is None:
+        if not passes_on and own.yields and own.is_async is None:
             own = replace(own, is_async=False)  # the base's hint may be an AsyncIterator
         if base.yields and not own.yields:
             own = replace(own, is_wrapped=True)  # what it returns must be chunks
         written = {n: hint for n, hint in own.hints.items() if n in (*own.parameters, "return")}
-        passes_on = _named(self.parameters) != self.parameters
         if passes_on and written.get("return") in (Any, object):
             del written["return"]  # it would turn off the base's filter
         return replace(own, hints=inherited | written, doc=own.doc or base.doc)

@@ -17,6 +17,7 @@ from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import got
 from snakepit._tools.results import held, sources
 from snakepit._tools.results.traits import traits_of
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -38,9 +39,8 @@ def is_series(value: object) -> bool:
 
 def is_column(value: object) -> bool:
     """Reports whether a value is an array of pandas' own, as ``unique()`` gives one."""
-    return any(kind.__name__ == "ExtensionArray" for kind in type(value).__mro__) and hasattr(
-        value, "isna"
-    )
+    pd = imported("pandas")
+    return pd is not None and isinstance(value, pd.api.extensions.ExtensionArray)
 
 
 def is_row(value: object) -> bool:

@@ -201,12 +201,17 @@ def _for_own_init(data: Any, kind: Any) -> Any:
     """Gives each field its alias, since a model's own __init__ validates without by_name."""
     if type(data) is not dict or not getattr(kind, "__pydantic_custom_init__", False):
         return data
+    aliases = _aliases_for_init(kind)
+    return {key if aliases.get(key, key) in data else aliases[key]: v for key, v in data.items()}
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _aliases_for_init(kind: Any) -> dict[str, str]:
     if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
-        return data
+        return {}
     taken = inspect.signature(kind.__init__).parameters
     fields = {name: f for name, f in traits_of(kind).fields.items() if name not in taken}
-    aliases = {n: f.validation_alias for n, f in fields.items() if type(f.validation_alias) is str}
-    return {key if aliases.get(key, key) in data else aliases[key]: v for key, v in data.items()}
+    return {n: f.validation_alias for n, f in fields.items() if type(f.validation_alias) is str}
 
 
 def _drain_iterables(made: Any, source: Source, kind: Any) -> None:
