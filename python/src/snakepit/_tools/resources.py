@@ -23,6 +23,7 @@ from typing_extensions import override
 from snakepit import errors
 from snakepit._api.context import current, running
 from snakepit._api.tool import DefinitionError, F
+from snakepit._sessions.lastingstate import LastingState
 from snakepit._sessions.session import Session
 from snakepit._tools import variables
 from snakepit._tools.hints import unaliased
@@ -31,6 +32,8 @@ from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
+
+    from snakepit._sessions.state import State
 
 _MARK: Final = "__snakepit_resource__"
 # A resource can use resources of its own scope, and of the scopes before it in this list.
@@ -137,11 +140,14 @@ class _LastingSession(Session):
 
     @override
     def __getattribute__(self, name: str) -> Any:
-        if name == "state" and running.get() is not None:
-            now = current().session
-            if now is not None and now == self:
-                return now.state
+        state = self._state_of_call() if name == "state" else None
+        if state is not None:
+            return LastingState(state, self._state_of_call)
         return super().__getattribute__(name)
+
+    def _state_of_call(self) -> State | None:
+        now = current().session if running.get() is not None else None
+        return now.state if now is not None and now == self else None
 
 
 class Resources:

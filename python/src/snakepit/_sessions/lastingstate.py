@@ -1,0 +1,87 @@
+"""A session's state that a resource may keep beyond the call that has opened it."""
+
+from __future__ import annotations
+
+import functools
+import logging
+from typing import TYPE_CHECKING, Any
+
+from typing_extensions import override
+
+from snakepit._sessions.state import State
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+
+class LastingState(State):
+    """Stands for the state of the session's running call.
+
+    A State has one call's copy, and writes through that call. A kept one would miss later writes.
+    """
+
+    def __init__(self, first: State, of_running_call: Callable[[], State | None]) -> None:
+        """Uses first where no call of the session runs, as in a thread that a call has started."""
+        self._first = first
+        self._of_running_call = of_running_call
+
+    @override
+    def __getitem__(self, key: str) -> Any:
+        return self._readable()[key]
+
+    @override
+    def __contains__(self, key: object) -> bool:
+        return key in self._readable()
+
+    @override
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._readable())
+
+    @override
+    def __len__(self) -> int:
+        return len(self._readable())
+
+    @override
+    def __repr__(self) -> str:
+        return repr(self._current())
+
+    @override
+    def version(self, key: str) -> int:
+        return self._readable().version(key)
+
+    @override
+    async def aload(self) -> None:
+        await self._current().aload()
+
+    @override
+    async def aversion(self, key: str) -> int:
+        return await self._current().aversion(key)
+
+    @override
+    def write(self, *args: Any, **kwargs: Any) -> int:
+        return self._current().write(*args, **kwargs)
+
+    @override
+    async def awrite(self, *args: Any, **kwargs: Any) -> int:
+        return await self._current().awrite(*args, **kwargs)
+
+    def _current(self) -> State:
+        state = self._of_running_call()
+        return self._first if state is None else state
+
+    def _readable(self) -> State:
+        """Gives the first call's copy where a read can't fetch, since released tools read that."""
+        state = self._current()
+        cannot_fetch = state._cache is None and state._port.in_loop()  # noqa: SLF001
+        if cannot_fetch and self._first._cache is not None:  # noqa: SLF001
+            _report_old_copy()
+            return self._first
+        return state
+
+
+@functools.cache
+def _report_old_copy() -> None:
+    logging.getLogger("snakepit").error(
+        "async code reads a session's state that a resource has kept, and gets the copy of an "
+        "earlier call; use `await state.aget(…)`, or `await state.aload()` first"
+    )

@@ -1,0 +1,60 @@
+"""A resource that keeps session.state itself, not the session."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import pytest
+
+from snakepit import Adapter, Context, Session, resource, tool
+from snakepit.testing import Harness
+
+
+@dataclass
+class Profile:
+    state: object
+
+
+@resource(scope="session")
+def profile(session: Session) -> Iterator[Profile]:
+    state = session.state
+    yield Profile(state)
+    state["last"] = state.get("name")
+
+
+class Names(Adapter):
+    @tool
+    def rename(self, ctx: Context, to: str) -> None:
+        ctx.session.state["name"] = to
+
+    @tool
+    def plain(self, p: Profile):
+        return dict(p.state).get("name")
+
+    @tool
+    async def awaited(self, p: Profile):
+        await p.state.amodify("reads", lambda n: n + 1, 0)
+        return await p.state.aget("name")
+
+    @tool
+    async def unloaded(self, p: Profile):
+        return p.state.get("name")
+
+
+@pytest.mark.parametrize("read", ["plain", "awaited"])
+def test_it_sees_later_writes_and_writes_at_its_end(read, caplog) -> None:
+    with Harness(Names, session="s") as tools:
+        assert tools.call(read) is None
+        for name in ("ann", "bob"):
+            tools.call("rename", to=name)
+            assert tools.call(read) == name
+        tools.close_session(moved=True)
+        assert tools.state()["last"] == "bob"
+    assert not caplog.text
+
+
+def test_an_old_copy_on_the_loop_is_reported(caplog) -> None:
+    with Harness(Names, session="s") as tools:
+        tools.call("rename", to="ann")
+        assert tools.call("plain") == tools.call("unloaded") == "ann"
+        tools.close_session()
+    assert "the copy of an earlier call" in caplog.text
