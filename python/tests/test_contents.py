@@ -17,6 +17,7 @@ from PIL import Image
 from snakepit import errors, tool
 from snakepit._values import Marker, decode, encode
 from snakepit.testing import Harness
+from test_union_rows import sent
 
 
 def arrived(value):
@@ -61,9 +62,11 @@ def test_dict_that_keeps_its_entries_elsewhere_arrives_with_them(methods):
     assert arrived(subclass(dict, **methods)()) == {"a": 1}
 
 
-def test_multi_value_dict_keeps_all_values():
+def test_multi_value_dict_keeps_all_values_unless_the_hint_has_one():
     kind = subclass(dict, items=lambda _: [("a", 1)], getlist=dict.get, lists=dict.items)
     assert arrived(kind(a=[1, 2])) == {"a": [1, 2]}
+    assert sent(dict[str, list[int]], kind(a=[1, 2])) == {"a": [1, 2]}
+    assert sent(dict[str, int], kind(a=[1, 2])) == {"a": 1}
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 import datetime as dt
 from types import SimpleNamespace
-from typing import Annotated
+from typing import Annotated, Any
 
 import pandas as pd
 import pytest
@@ -12,8 +12,11 @@ from pydantic import (
     BaseModel,
     BeforeValidator,
     Field,
+    Json,
+    PlainSerializer,
     computed_field,
     create_model,
+    model_validator,
 )
 
 from snakepit import errors
@@ -166,3 +169,55 @@ def test_a_gap_in_an_array_of_pandas_is_null(item, dtype) -> None:
 
 def test_a_gap_stays_nan_where_the_hint_takes_floats() -> None:
     assert str(sent(list[float], pd.array([None], dtype="Float64"))[0]) == "nan"
+
+
+@pytest.mark.parametrize("hint", [Any, object, Json[Any], Json])
+def test_a_dump_keeps_a_field_of_any_type(hint) -> None:
+    kind = create_model("Out", __base__=Line, note=(hint, ...))
+    dump = kind(price=1, note='"123"').model_dump()
+    assert sent(kind, dump) == dump
+
+
+def test_a_dump_with_parsed_json_is_not_serialized_again() -> None:
+    class Out(BaseModel):
+        data: Json[dict[str, int]]
+        price: Annotated[float, PlainSerializer(lambda cents: cents / 100)]
+
+    assert sent(Out, Out(data="{}", price=1250).model_dump()) == {"data": {}, "price": 12.5}
+
+
+@pytest.mark.parametrize("more", [{}, {"secret": "x"}])
+def test_a_tree_of_dicts_is_validated_once(more, caplog) -> None:
+    runs = []
+
+    class Tree(BaseModel):
+        colour: str = "red"
+        kids: list["Tree"]
+
+        @model_validator(mode="after")
+        def count(self):
+            runs.append(self)
+            return self
+
+    def tree(depth, fields):
+        return fields | {"kids": [tree(depth - 1, fields) for _ in range(2 if depth else 0)]}
+
+    assert sent(Tree, tree(5, more)) == tree(5, {"colour": "red"})
+    assert (len(runs), caplog.text) == (63, "")
+
+
+def test_check_results_refuses_a_map_that_would_miss_its_masks() -> None:
+    day = Annotated[dt.date, PlainSerializer(lambda d: f"{d:%d.%m}", when_used="json")]
+
+    class Card(BaseModel):
+        number: Annotated[str, PlainSerializer(lambda _: "****", when_used="json")]
+        note: str = ""
+
+    class Out(BaseModel):
+        cards: dict[day, Card]
+
+        def model_dump(self, **options):
+            return super().model_dump(**options | {"exclude_unset": True})
+
+    with pytest.raises(errors.InvalidResultError, match='mode="json"'):
+        sent(Out, Out(cards={dt.date(2020, 1, 1): Card(number="4111")}), check_results=True)

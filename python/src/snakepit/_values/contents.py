@@ -27,6 +27,12 @@ def is_sparse(value: object) -> bool:
     return sparse is not None and bool(sparse.issparse(value))
 
 
+def has_lists(value: object) -> bool:
+    """Recognizes the multi-value dicts of Werkzeug and Django, whose items has one value a key."""
+    kind: Any = type(value)
+    return isinstance(value, dict) and bool(_method(kind, "getlist") and _method(kind, "lists"))
+
+
 def items_of(value: Any, base: type[Any]) -> list[Any]:
     """Gives what a loop over a subclass of list, tuple, set or frozenset gives.
 
@@ -71,8 +77,7 @@ def _pairs(value: Any) -> Iterable[Any]:
         return _call(value, "items")
     if type(value).__name__ == "Morsel":  # its items are only a cookie's attributes
         raise Unfaithful("its value isn't among its items")
-    # In the multi-value dicts of Werkzeug and Django, items gives only one value of each key.
-    if _method(type(value), "getlist") and _method(type(value), "lists"):
+    if has_lists(value):
         return _call(value, "lists")
     if _overrides(value, dict, "items"):
         return _call(value, "items")

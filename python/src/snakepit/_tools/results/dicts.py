@@ -73,9 +73,11 @@ def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
     traits = traits_of(chosen)
     if not traits.has_code or traits.has_own_form or is_root_model(chosen):
         return made
-    touched = fieldcode.touched(value, made)
+    settled = fieldcode.settled(value, made)
+    unsettled = {key: item for key, item in value.items() if key not in settled}
+    touched = fieldcode.touched(unsettled, made)
     doubtful = _doubtful(value, made, traits, touched)
-    _leave_parts_open(value, made, traits, touched)
+    _leave_parts_open(unsettled, made, traits, touched)
     if not doubtful:
         return made
     sent = way.dump_as(chosen, made)
@@ -108,7 +110,8 @@ def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
 def _is_serializers_work(error: dict[str, Any], traits: Traits) -> bool:
     key = error["loc"][0] if error["loc"] else None
     is_given = error["type"] != "missing" and error["input"] is not None
-    return is_given and traits.sent.get(key) in traits.serialized
+    is_parsed = error["type"] in ("json_type", "json_invalid")  # the dump of a Json[…] field
+    return is_parsed or (is_given and traits.sent.get(key) in traits.serialized)
 
 
 def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> dict[Any, Any]:
@@ -152,7 +155,7 @@ def _converted(dump: Mapping[str, Any], made: Any, traits: Traits) -> dict[str, 
     found = {}
     names = (dump.keys() & traits.fields.keys()) - traits.serialized
     names = {name for name in names if getattr(made, name, None) is not dump[name]}
-    names = {name for name in names if sources.has_no_fields(dump[name])}
+    names = {name for name in names if sources.has_no_fields(dump[name])} - traits.parsed
     for name, item in fieldcode.outputs_of(made, names).items():
         given = dump[name]
         if name in traits.validated and differ(item, given):

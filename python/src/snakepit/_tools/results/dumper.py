@@ -7,8 +7,6 @@ import functools
 import sys
 from typing import Any, Final
 
-from typing_extensions import is_typeddict
-
 from snakepit import errors
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import has_own_dump, inside, is_root_model, with_result_names
@@ -27,7 +25,7 @@ class Dumper:
         self._hint = hint
         self._aliases = aliases
         self._has_own_dump = has_own_dump(hint)
-        self._is_class = isinstance(hint, type) and not is_typeddict(hint)
+        self._is_class = _has_instances(hint)
         self._is_secret = self._is_class and hasattr(hint, "get_secret_value")
         self._is_root = is_root_model(hint)
 
@@ -122,6 +120,15 @@ def as_python(model: Any, *, aliases: bool) -> Any:
     if hasattr(type(model), "model_dump"):
         return model.model_dump(**options)
     return type(model).__pydantic_serializer__.to_python(model, **options)
+
+
+def _has_instances(hint: Any) -> bool:
+    """Reports false for Any, a TypedDict and a plain protocol: isinstance refuses these classes."""
+    try:
+        isinstance(None, hint)
+    except TypeError:
+        return False
+    return isinstance(hint, type)
 
 
 def _keys_of(kind: Any) -> set[str]:

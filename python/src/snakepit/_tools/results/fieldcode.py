@@ -6,7 +6,13 @@ import contextlib
 from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.results import sources
-from snakepit._tools.results.traits import fields_of, is_changed_by_dumping, traits_of, validator_of
+from snakepit._tools.results.traits import (
+    fields_of,
+    is_changed_by_dumping,
+    is_changed_by_serializing,
+    traits_of,
+    validator_of,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -42,6 +48,34 @@ def touched(values: Mapping[str, Any], made: Any) -> set[str]:
             ):
                 names.remove(name)
     return names
+
+
+def settled(values: Mapping[str, Any], made: Any) -> set[str]:
+    """Names the fields whose inner records are sent alike, whether they are rows or dumps.
+
+    Judging them by their own classes would validate a tree once for each of its levels.
+    """
+    kind: Any = type(made)
+    traits = traits_of(kind)
+    names = set()
+    for name in (traits.nested & values.keys()) - traits.serialized:
+        with contextlib.suppress(Exception):  # arrays can't be compared, nor all hints hashed
+            is_plain = not is_changed_by_serializing(traits.fields[name].annotation)
+            if is_plain and _has_kept(getattr(made, name), values[name]):
+                names.add(name)
+    return names
+
+
+def _has_kept(made: Any, given: Any) -> bool:
+    """Reports whether validation has left each given field as it was, at any depth."""
+    if type(made) is type(given) is list:
+        return len(made) == len(given) and all(map(_has_kept, made, given))
+    if type(made) is type(given) is dict:
+        return made.keys() == given.keys() and all(_has_kept(v, given[k]) for k, v in made.items())
+    if type(given) is dict:
+        names = fields_of(type(made)).keys() & given.keys()
+        return bool(names) and all(_has_kept(getattr(made, name), given[name]) for name in names)
+    return sources.has_no_fields(given) and bool(made == given)
 
 
 def _is_same(one: Any, other: Any) -> bool:

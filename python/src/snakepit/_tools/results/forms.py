@@ -23,6 +23,7 @@ from snakepit._tools.results.containers import (
     rows_of,
 )
 from snakepit._values.codes import MAX_LISTED
+from snakepit._values.contents import has_lists
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -65,9 +66,11 @@ class Forms:
         if type(value) is not dict and is_row(value) and not hasattr(value, "_asdict"):
             names = value.keys()  # of a sqlite3.Row, which has no encoding
             value = dict(value) if len(set(names)) == len(names) else value
+        _, items = node.parts()
+        if type(value) is not dict and has_lists(value) and _is_scalar(items):
+            value = dict(value.items())  # one value of each key, as pydantic reads it
         if type(value) is not dict or self._is_as_hinted(node, value.values()):
             return value
-        _, items = node.parts()
         return {key: self.as_hinted(items, item, depth) for key, item in value.items()}
 
     def _items(self, node: Sequence | FixedTuple, value: Any, depth: int) -> Any:
@@ -96,6 +99,10 @@ def wants_parts(node: Node) -> bool:
 def kinds_of(node: Node) -> list[Any]:
     """Gives the classes that a hint allows."""
     return [getattr(option, "kind", None) for option in _allowed(node)]
+
+
+def _is_scalar(node: Node) -> bool:
+    return all(option.name in ("null", "bool", "int", "float", "str") for option in _allowed(node))
 
 
 def _has_parts(node: Node) -> bool:

@@ -11,16 +11,18 @@ import copy
 import enum
 import functools
 import logging
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
+from snakepit._tools.hints import Misfit
 from snakepit._tools.results.dicts import differ, refuses_doubt
 from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of
 
-if TYPE_CHECKING:
-    from snakepit._tools.hints import Misfit
-
 _LISTS: Final = (list, tuple)
+_UNPAIRED: Final = (
+    "an overridden model_dump changes a map whose keys a serializer for JSON changes too, so "
+    'the serializers for JSON can\'t run on that map; dump it with mode="json"'
+)
 
 
 def merged(own: Any, plain: Any, declared: Any) -> Any:
@@ -76,12 +78,15 @@ def _log_unfiltered(kind: Any) -> None:
     )
 
 
-@functools.cache
 def _report_unpaired() -> None:
-    logging.getLogger("snakepit").error(
-        "an overridden model_dump changes a map whose keys a serializer for JSON changes too, so "
-        'that map is sent without the serializers for JSON; dump it with mode="json"'
-    )
+    if refuses_doubt.get():
+        raise Misfit(_UNPAIRED)
+    _log_unpaired()
+
+
+@functools.cache
+def _log_unpaired() -> None:
+    logging.getLogger("snakepit").error(_UNPAIRED)
 
 
 def _text_of(key: Any) -> str:

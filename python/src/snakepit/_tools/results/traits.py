@@ -50,6 +50,11 @@ def _has_secret(kind: Any, name: str) -> bool:
     return any(hasattr(part, "get_secret_value") for part in _parts_of(kind, name))
 
 
+def _is_parsed(kind: Any, name: str) -> bool:
+    mark = sys.modules["pydantic"].Json
+    return any(part is mark or type(part) is mark for part in _parts_of(kind, name))
+
+
 def has_initializer(kind: Any) -> bool:
     """Reports whether the author has given a class of pydantic an __init__ or a hook after it."""
     if not is_pydantics(kind):
@@ -106,6 +111,8 @@ class Traits:
         self.for_json = {name for name in self.serialized if _is_for_json(kind, name)}
         """The fields with a serializer that a plain model_dump doesn't run."""
         self.secret = {name for name in self.fields if _has_secret(kind, name)}
+        self.parsed = {name for name in self.fields if _is_parsed(kind, name)}
+        """The fields with the hint Json[…], which each validation parses once more."""
         self.nested = {name for name in self.fields if _holds_classes(kind, name)}
         """The fields in which there are further classes of pydantic."""
         decorators = getattr(kind, "__pydantic_decorators__", None)
@@ -138,16 +145,19 @@ def traits_of(kind: Any) -> Traits:
     return Traits(kind)
 
 
-@functools.lru_cache(maxsize=MAX_CLASSES)
 def is_changed_by_dumping(hint: Any) -> bool:
     """Reports whether the dump of a hint's value can have other keys or values than its row."""
-    marks = (
-        "function",
-        "serialization",
-        "serialization_alias",
-        "serialization_exclude",
-        "computed_fields",
-    )
+    return is_changed_by_serializing(hint) or _has_mark(hint, ("function",))
+
+
+def is_changed_by_serializing(hint: Any) -> bool:
+    """Reports whether the dump of a hint's value can differ from the value's own fields."""
+    marks = ("serialization", "serialization_alias", "serialization_exclude", "computed_fields")
+    return _has_mark(hint, marks)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _has_mark(hint: Any, marks: tuple[str, ...]) -> bool:
     return any(part.get(mark) for part in inside(core_schema_of(hint)) for mark in marks)
 
 
