@@ -49,3 +49,21 @@ def test_a_renamed_parameter_without_a_hint_is_reported(caplog) -> None:
 
     Harness(Renamed).close()
     assert "the base's hint is for 'dry'" in caplog.text
+
+
+def test_a_parameter_that_is_taken_up_again_has_its_first_hint() -> None:
+    class First(Adapter):
+        @tool
+        def count(self, tags: frozenset[str] = frozenset()) -> int:
+            return -len(tags)
+
+    class Second(First):
+        def count(self):
+            return 0
+
+    class Third(Second):
+        def count(self, tags=frozenset()):
+            return len(tags)
+
+    with Harness(Third) as tools:
+        assert tools.call("count", tags=["a", "a"]) == 1

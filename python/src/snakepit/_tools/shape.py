@@ -15,7 +15,7 @@ import typing_extensions
 from snakepit._api import layers
 from snakepit._api.origin import local_names
 from snakepit._api.tool import DefinitionError
-from snakepit._tools import memoizers
+from snakepit._tools import guards, memoizers
 from snakepit._tools.hints import MISSING, declared, fields, names
 from snakepit._tools.signature import LEFT_OUT
 from snakepit._tools.wrappercode import KeywordUse, runs_a_loop
@@ -56,6 +56,8 @@ class Shape:
     memoizer: memoizers.Memoizer | None = None
     reads_places: str = ""
     """The name of a wrapper that goes through ``*args`` and only passes ``**kwargs`` on."""
+    hints_of_bases: dict[str, Any] = field(default_factory=dict[str, Any])
+    """Those of all overridden methods, since a subclass may take up a parameter again."""
 
     def reshaped(self, hints: Mapping[str, Any], without: Container[str]) -> Shape:
         """Gives a shape with other hints and fewer parameters."""
@@ -87,7 +89,8 @@ class Shape:
         """Completes the shape of a method by that of the method which it overrides."""
         passes_on = _named(self.parameters) != self.parameters
         own = self._passing_on(base) if passes_on else self
-        inherited = {name: hint for name, hint in base.hints.items() if name in own.parameters}
+        of_bases = base.hints_of_bases | base.hints
+        inherited = {name: hint for name, hint in of_bases.items() if name in own.parameters}
         renamed = base.hints.keys() - own.parameters.keys()
         for name, former in zip(own.parameters, base.parameters, strict=False):
             if former in renamed and name not in (*base.parameters, *own.hints):
@@ -102,7 +105,9 @@ class Shape:
         written = {n: hint for n, hint in own.hints.items() if n in (*own.parameters, "return")}
         if passes_on and written.get("return") in (Any, object):
             del written["return"]  # it would turn off the base's filter
-        return replace(own, hints=inherited | written, doc=own.doc or base.doc)
+        return replace(
+            own, hints=inherited | written, doc=own.doc or base.doc, hints_of_bases=of_bases
+        )
 
     def _passing_on(self, base: Shape) -> Shape:
         """Takes ``*args`` and ``**kwargs`` to stand for the parameters of the base's method."""
@@ -165,7 +170,7 @@ def shape_of(
         validates=validates,
         names=local_names(chain[-1]),
         memoizer=memoizers.find(chain),
-        reads_places=memoizers.reader_of_places(chain, bound),
+        reads_places=guards.reader_of_places(chain, bound),
     )
 
 

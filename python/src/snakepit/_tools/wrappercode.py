@@ -156,6 +156,12 @@ def _start_of(step: dis.Instruction) -> tuple[int, int]:
     return place.lineno or 0, place.col_offset or 0
 
 
+def uses_variable(function: Any, name: str) -> bool:
+    """Reports whether a function, or one inside it, reads one of the function's variables."""
+    is_shared = name in function.__code__.co_cellvars
+    return is_shared or any(_loads(step, name) for step in dis.get_instructions(function))
+
+
 def _loads(step: dis.Instruction, name: str) -> bool:
     loaded = step.argval if type(step.argval) is tuple else (step.argval,)
     return ("LOAD_FAST" in step.opname or step.opname == "LOAD_DEREF") and name in loaded
