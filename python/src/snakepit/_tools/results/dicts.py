@@ -10,7 +10,6 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import dataclasses
-import datetime as dt
 import functools
 import logging
 import math
@@ -21,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
-from snakepit._tools.results import fieldcode, partialdump, sources
+from snakepit._tools.results import dumpforms, fieldcode, partialdump, sources
 from snakepit._tools.results.traits import MAX_CLASSES, Traits, traits_of
 
 if TYPE_CHECKING:
@@ -88,6 +87,15 @@ def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
     return sent
 
 
+def is_invalid_dump(value: Mapping[Any, Any], kind: Any) -> bool:
+    """Reports whether a dict is a dump with a value that only a serializer makes."""
+    traits = traits_of(kind)
+    if not traits.serialized or not _is_dump(value, kind, traits):
+        return False
+    named = {traits.sent[key]: item for key, item in value.items()}
+    return bool(fieldcode.instance_of(named, kind)[1] & traits.serialized)
+
+
 def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
     """Reports whether a dict has something that only serializing the class gives."""
     if not value or not value.keys() <= traits.sent.keys() or traits.has_own_form:
@@ -110,7 +118,7 @@ def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
 def _is_serializers_work(error: dict[str, Any], traits: Traits) -> bool:
     key = error["loc"][0] if error["loc"] else None
     is_given = error["type"] != "missing" and error["input"] is not None
-    is_parsed = error["type"] in ("json_type", "json_invalid")  # the dump of a Json[…] field
+    is_parsed = error["type"] in ("json_type", "json_invalid")  # of a Json[…] field
     return is_parsed or (is_given and traits.sent.get(key) in traits.serialized)
 
 
@@ -132,12 +140,14 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     named |= {name: item for name, item in once.items() if name not in doubtful}
     if traits.computes_from_sent and not once and not invalid:
         _check_computed(named, made, traits)
-    named |= _converted(named, made, traits)
+    valid = (named.keys() & traits.fields.keys()) - invalid
+    plain = {name: named[name] for name in valid - traits.serialized - doubtful - once.keys()}
+    done = dumpforms.finished(plain, made, way.dump_as)
+    done |= {name: named[name] for name in valid & traits.serialized}
     sent = {}
     for name, item in named.items():
-        is_done = name in traits.serialized and name not in invalid
         key = _key_of(name, value, kind, traits, way)
-        sent[key] = item if is_done else _as_it_is(item, name, traits, way)
+        sent[key] = done[name] if name in done else _as_it_is(item, name, traits, way)
     added = set() if invalid or doubtful else partialdump.to_add(named.keys(), kind)
     if added:
         with contextlib.suppress(Misfit):  # the author's code may need what the dump lacks
@@ -145,25 +155,6 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
             sent |= {key: item for key, item in whole.items() if traits.sent.get(key) in added}
     partialdump.report_missing(sent.keys(), kind, refuses=refuses_doubt.get())
     return sent
-
-
-def _converted(dump: Mapping[str, Any], made: Any, traits: Traits) -> dict[str, Any]:
-    """Gives the scalars that validation has made, as True of a database's 1.
-
-    A text stays unless it becomes a number or a text, since it may be from a dump in JSON mode.
-    """
-    found = {}
-    names = (dump.keys() & traits.fields.keys()) - traits.serialized
-    names = {name for name in names if getattr(made, name, None) is not dump[name]}
-    names = {name for name in names if sources.has_no_fields(dump[name])} - traits.parsed
-    for name, item in fieldcode.outputs_of(made, names).items():
-        given = dump[name]
-        if name in traits.validated and differ(item, given):
-            continue
-        is_plain = type(item) in (bool, int, float, str)
-        if is_plain or (type(item) in (Decimal, dt.date) and type(given) is not str):
-            found[name] = item
-    return found
 
 
 def _is_text(name: str, traits: Traits) -> bool:
@@ -215,7 +206,18 @@ def _key_of(name: str, dump: Mapping[Any, Any], kind: Any, traits: Traits, way: 
 def _changed_by_code(value: Mapping[Any, Any], made: Any, touched: set[str]) -> dict[str, Any]:
     """Gives the new values of the fields that the author's code changes."""
     once = fieldcode.outputs_of(made, touched)
-    return {name: item for name, item in once.items() if differ(item, value[name])}
+    return {name: item for name, item in once.items() if _is_changed(item, value[name])}
+
+
+def _is_changed(output: Any, given: Any) -> bool:
+    """A Decimal or a bool equals the number that is made of it, but has another JSON."""
+    if differ(output, given):
+        return True
+    if type(output) is type(given) is dict:
+        return any(_is_changed(item, given.get(key)) for key, item in output.items())
+    if type(output) in (list, tuple) and type(given) in (list, tuple):
+        return any(map(_is_changed, output, given))
+    return type(given) in (Decimal, bool) and type(output) is not type(given)
 
 
 def differ(one: Any, other: Any) -> bool:

@@ -13,7 +13,7 @@ from snakepit._tools.hints.coreschema import has_own_dump, inside, is_root_model
 from snakepit._tools.hints.models import core_schema_of
 from snakepit._tools.results import dicts, held, owndump, sources
 from snakepit._tools.results.serializer import serializer_of
-from snakepit._tools.results.traits import MAX_CLASSES
+from snakepit._tools.results.traits import MAX_CLASSES, traits_of
 
 _has_own_dump: Final = functools.lru_cache(maxsize=MAX_CLASSES)(has_own_dump)
 
@@ -24,6 +24,7 @@ class Dumper:
     def __init__(self, hint: Any, *, aliases: bool) -> None:
         self._hint = hint
         self._aliases = aliases
+        self._way = dicts.Way(self._dump_as, aliases=aliases)
         self._has_own_dump = has_own_dump(hint)
         self._is_class = _has_instances(hint)
         self._is_secret = self._is_class and hasattr(hint, "get_secret_value")
@@ -43,6 +44,8 @@ class Dumper:
             raise _misfit_of(e) from e
 
     def _dump(self, value: Any) -> Any:
+        if self._has_own_dump and type(value) is dict:
+            return self._dict_by_own_dump(value)
         if self._has_own_dump and not sources.has_no_fields(value):
             is_own = isinstance(value, self._hint)
             value = value if is_own else sources.as_model(value, [self._hint])
@@ -58,9 +61,26 @@ class Dumper:
             return whole  # HTTP and MCP deliver it as a file
         return dumped
 
-    def _by_own_dump(self, value: Any) -> Any:
-        """Calls the author's model_dump, and drops the fields that only a subclass has."""
-        dumped = self._in_declared_form(as_python(value, aliases=self._aliases), value)
+    def _dict_by_own_dump(self, given: dict[Any, Any]) -> Any:
+        """Runs the override on a dict too, since it may mask; but no serializer a second time."""
+        traits = traits_of(self._hint)
+        has_code = bool(traits.serialized or traits.validated)
+        may_be_dump = has_code and given.keys() <= traits.aliases.keys()
+        try:
+            made = sources.as_model(given, [self._hint])
+            return self._by_own_dump(made, given if may_be_dump else None)
+        except Exception:  # the author's serializers raise anything for their own output
+            if dicts.refuses_doubt.get() or not dicts.is_invalid_dump(given, self._hint):
+                raise
+        owndump.log_skipped(self._hint)
+        return held.with_held(functools.partial(self._to_json, given))
+
+    def _by_own_dump(self, value: Any, given: dict[Any, Any] | None = None) -> Any:
+        """Calls the author's model_dump, and drops the fields that only a subclass has.
+
+        given is the dict that the instance was made of, if that may be a dump.
+        """
+        dumped = self._in_declared_form(as_python(value, aliases=self._aliases), value, given)
         if not isinstance(dumped, dict):
             return dumped
         undeclared = _keys_of(type(value)) - _keys_of(self._hint)
@@ -68,21 +88,23 @@ class Dumper:
             undeclared |= set(value.model_extra or ())
         return {key: item for key, item in dumped.items() if key not in undeclared}
 
-    def _in_declared_form(self, dumped: Any, value: Any) -> Any:
+    def _in_declared_form(self, dumped: Any, value: Any, given: dict[Any, Any] | None) -> Any:
+        if given is not None and dicts.refuses_doubt.get():
+            dicts.fitted(given, [self._hint], self._way)  # for its refusal
         with contextlib.suppress(Exception):  # the override may leave out the field that raises
-            return self._merged(dumped, value)
+            return self._merged(dumped, value, given)
         try:
             return self._merged(dumped, owndump.with_sent_fields(value, dumped))
         except Exception as e:  # noqa: BLE001  the author's serializers raise anything
             owndump.report_unfiltered(self._hint, _misfit_of(e))
         return dumped
 
-    def _merged(self, dumped: Any, value: Any) -> Any:
+    def _merged(self, dumped: Any, value: Any, given: dict[Any, Any] | None = None) -> Any:
         """Tries names and aliases, since the override may have asked for either."""
         plain_dump = type(value).__pydantic_serializer__.to_python
         for aliases in (False, True) if self._has_aliases else (False,):
             to_json = _dumper_of(self._hint, aliases=aliases)._to_json  # noqa: SLF001
-            declared = held.with_held(functools.partial(to_json, value))
+            declared = held.with_held(functools.partial(to_json, given or value))
             plain = plain_dump(value, warnings=False, **{"by_alias": True} if aliases else {})
             dumped = owndump.merged(dumped, plain, declared)
         return dumped
@@ -93,14 +115,17 @@ class Dumper:
         return any("serialization_alias" in part or "alias" in part for part in parts)
 
     def _dump_as(self, hint: Any, value: Any) -> Any:
-        return _dumper_of(hint, aliases=self._aliases).dump(value)
+        try:
+            dumper = _dumper_of(hint, aliases=self._aliases)
+        except TypeError:  # Annotated may have a dict, which has no hash
+            dumper = Dumper(hint, aliases=self._aliases)
+        return dumper.dump(value)
 
     @functools.cached_property
     def _to_json(self) -> Any:
         schema = with_result_names(core_schema_of(self._hint), aliases=self._aliases)
         dump_model = functools.partial(by_own_class, aliases=self._aliases)
-        way = dicts.Way(self._dump_as, aliases=self._aliases)
-        return serializer_of(schema, dump_model, way)
+        return serializer_of(schema, dump_model, self._way)
 
 
 def by_own_class(model: Any, *, aliases: bool) -> Any:

@@ -97,10 +97,11 @@ def outputs_of(made: Any, names: Collection[str]) -> dict[str, Any]:
     """
     kind: Any = type(made)
     for_json = traits_of(kind).for_json.intersection(names)
-    return _in_mode("python", made, set(names) - for_json) | _in_mode("json", made, for_json)
+    return in_mode("python", made, set(names) - for_json) | in_mode("json", made, for_json)
 
 
-def _in_mode(mode: str, made: Any, names: set[str]) -> dict[str, Any]:
+def in_mode(mode: str, made: Any, names: set[str]) -> dict[str, Any]:
+    """Is outputs_of for one of pydantic's modes."""
     if not names:
         return {}
     dump = type(made).__pydantic_serializer__.to_python
@@ -109,4 +110,4 @@ def _in_mode(mode: str, made: Any, names: set[str]) -> dict[str, Any]:
         return {name: dumped[name] for name in names if name in dumped}
     if len(names) == 1:
         return {}
-    return {n: item for name in names for n, item in _in_mode(mode, made, {name}).items()}
+    return {n: item for name in names for n, item in in_mode(mode, made, {name}).items()}

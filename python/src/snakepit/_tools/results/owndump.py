@@ -78,6 +78,16 @@ def _log_unfiltered(kind: Any) -> None:
     )
 
 
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def log_skipped(kind: Any) -> None:
+    """Logs that a dict is sent without going through its class's override."""
+    logging.getLogger("snakepit").error(
+        "a dict in the place of %s has a serializer's output, so it's taken for a dump and the "
+        "class's own model_dump doesn't run on it; return an instance",
+        kind.__name__,
+    )
+
+
 def _report_unpaired() -> None:
     if refuses_doubt.get():
         raise Misfit(_UNPAIRED)

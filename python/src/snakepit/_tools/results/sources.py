@@ -22,7 +22,7 @@ from snakepit._tools.hints.declarations import is_field
 from snakepit._tools.hints.models import misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
-from snakepit._tools.results import aliasreads, iterators, masks, nat, tags
+from snakepit._tools.results import aliasreads, iterators, masks, modelinput, nat, tags
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
@@ -188,30 +188,13 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
     # A dataclass reads no attributes, and a model's attributes have what the model hides.
     if entries is None and (not hasattr(kind, "model_fields") or is_pydantics(type(value))):
         data = source.given
-    made = validator(_for_own_init(data, kind))
+    made = validator(modelinput.prepared(data, kind))
     is_model = hasattr(kind, "model_fields")
     aliasreads.correct(made, data)
     _drain_iterables(made, source, kind)
     if not (made.model_fields_set if is_model else source.given or traits_of(kind).has_code):
         source.refuse_without(_fields(kind), kind)  # it would be all defaults
     return made, source.undeclared
-
-
-def _for_own_init(data: Any, kind: Any) -> Any:
-    """Gives each field its alias, since a model's own __init__ validates without by_name."""
-    if type(data) is not dict or not getattr(kind, "__pydantic_custom_init__", False):
-        return data
-    aliases = _aliases_for_init(kind)
-    return {key if aliases.get(key, key) in data else aliases[key]: v for key, v in data.items()}
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _aliases_for_init(kind: Any) -> dict[str, str]:
-    if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
-        return {}
-    taken = inspect.signature(kind.__init__).parameters
-    fields = {name: f for name, f in traits_of(kind).fields.items() if name not in taken}
-    return {n: f.validation_alias for n, f in fields.items() if type(f.validation_alias) is str}
 
 
 def _drain_iterables(made: Any, source: Source, kind: Any) -> None:

@@ -7,7 +7,7 @@ import sys
 from typing import TYPE_CHECKING, Any, Final, NewType, get_args, get_origin, get_type_hints
 
 from snakepit._tools.hints import unaliased
-from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics
+from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics, is_root_model
 from snakepit._tools.hints.models import config_of, core_schema_of
 
 if TYPE_CHECKING:
@@ -53,6 +53,11 @@ def _has_secret(kind: Any, name: str) -> bool:
 def _is_parsed(kind: Any, name: str) -> bool:
     mark = sys.modules["pydantic"].Json
     return any(part is mark or type(part) is mark for part in _parts_of(kind, name))
+
+
+def has_part(kind: Any, name: str, *classes: type) -> bool:
+    """Reports whether a field's hint names one of these classes, outside of inner records."""
+    return any(part is one for part in _parts_of(kind, name) for one in classes)
 
 
 def has_initializer(kind: Any) -> bool:
@@ -110,6 +115,10 @@ class Traits:
         self.serialized = {name for name in self.fields if serializers_of(kind, name)}
         self.for_json = {name for name in self.serialized if _is_for_json(kind, name)}
         """The fields with a serializer that a plain model_dump doesn't run."""
+        for name, serialization in _serializations_in_schema(kind):
+            self.serialized.add(name)
+            if serialization.get("when_used", "").startswith("json"):
+                self.for_json.add(name)
         self.secret = {name for name in self.fields if _has_secret(kind, name)}
         self.parsed = {name for name in self.fields if _is_parsed(kind, name)}
         """The fields with the hint Json[…], which each validation parses once more."""
@@ -184,6 +193,8 @@ def _has_code(schema: Core) -> bool:
         return True
     if schema["type"] in ("model", "dataclass") and has_initializer(schema["cls"]):
         return True
+    if schema.get("config", {}).get("ser_json_bytes", "utf8") != "utf8":
+        return True
     fields = schema["fields"].values() if schema["type"] == "model-fields" else ()
     if fields and all(field["schema"]["type"] == "default" for field in fields):
         return True  # it would make a record of defaults of any dict
@@ -194,9 +205,34 @@ def _has_code(schema: Core) -> bool:
 def validator_of(kind: Any, name: str) -> Any:
     """Gives a SchemaValidator for one field of a class."""
     whole = core_schema_of(kind)
-    own = next(part for part in inside(whole) if part.get("cls") is kind)
-    listed = next(p for p in inside(own) if p["type"] in ("model-fields", "dataclass-args"))
-    fields = listed["fields"]
-    field = fields[name] if isinstance(fields, dict) else {f["name"]: f for f in fields}[name]
-    schema = whole | {"schema": field["schema"]} if "definitions" in whole else field["schema"]
-    return sys.modules["pydantic_core"].SchemaValidator(schema, own.get("config"))
+    field = _schemas_of_fields(kind)[name]
+    schema = whole | {"schema": field} if "definitions" in whole else field
+    return sys.modules["pydantic_core"].SchemaValidator(schema, _own_schema(kind).get("config"))
+
+
+def _own_schema(kind: Any) -> Core:
+    parts = inside(core_schema_of(kind))
+    return next((part for part in parts if part.get("cls") is kind), {"type": "any"})
+
+
+def _schemas_of_fields(kind: Any) -> dict[str, Core]:
+    for part in () if is_root_model(kind) else inside(_own_schema(kind)):
+        if part["type"] == "model-fields":
+            return {name: field["schema"] for name, field in part["fields"].items()}
+        if part["type"] == "dataclass-args":
+            return {field["name"]: field["schema"] for field in part["fields"]}
+    return {}
+
+
+def _serializations_in_schema(kind: Any) -> Iterator[tuple[str, Core]]:
+    """Gives the author's serializers by field, also those of json_encoders and of custom types."""
+    left = [pair for pair in _schemas_of_fields(kind).items() if pair[0] in fields_of(kind)]
+    while left:
+        name, schema = left.pop()
+        if schema["type"] in ("model", "dataclass", "typed-dict"):
+            continue
+        left += [(name, child) for child in children(schema)]
+        function = schema.get("serialization", {}).get("function")
+        module = getattr(getattr(function, "func", function), "__module__", "")
+        if function is not None and not str(module).startswith("pydantic"):
+            yield name, schema["serialization"]

@@ -1,0 +1,139 @@
+"""A model's row and its dumps give the JSON of its instance, for each kind of field and model."""
+
+import datetime as dt
+import re
+import uuid
+from decimal import Decimal
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Annotated, Any
+
+import pytest
+from pydantic import (
+    Base64Bytes,
+    BaseModel,
+    Field,
+    HttpUrl,
+    Json,
+    PlainSerializer,
+    SecretStr,
+    computed_field,
+    create_model,
+    model_validator,
+)
+from pydantic_core import core_schema
+
+from snakepit import errors, tool
+from snakepit.testing import Harness
+from test_union_rows import sent
+
+Money = Annotated[Decimal, PlainSerializer(float, when_used="json")]
+Day = Annotated[dt.date, PlainSerializer(lambda d: f"{d:%d.%m.%Y}")]
+
+
+class Inner(BaseModel):
+    n: int
+
+
+class Computed(BaseModel):
+    @computed_field
+    def one(self) -> int:
+        return 1
+
+
+class Validated(BaseModel):
+    @model_validator(mode="after")
+    def passes(self):
+        return self
+
+
+class Excluding(BaseModel):
+    hidden: str = Field(exclude=True)
+
+
+class Serializing(BaseModel):
+    day: Day = dt.date(2020, 1, 2)
+
+
+class Overriding(BaseModel):
+    def model_dump(self, **options):
+        return super().model_dump(**options)
+
+
+class Cents:
+    def __get_pydantic_core_schema__(self, *_):
+        as_euros = core_schema.plain_serializer_function_ser_schema(lambda cents: cents / 100)
+        return core_schema.float_schema(serialization=as_euros)
+
+
+FIELDS = [
+    (Any, {"a": 1}),
+    (bool, 1),
+    (uuid.UUID, "0" * 32),
+    (dt.datetime, "2020-01-01 10:00:00"),
+    (dt.timedelta, 60),
+    (complex, 1j),
+    (Path, "a//b"),
+    (re.Pattern, "a"),
+    (list[HttpUrl], ["http://A.example"]),
+    (set[int], [1, 1]),
+    (dict[str, float], {"a": Decimal("1.5")}),
+    (list[Annotated[int, {"unit": "m"}]], [1]),
+    (SecretStr, "secret"),
+    (Base64Bytes, b"YWJjZA=="),
+    (Json[Inner], '{"n": 1, "password": "secret"}'),
+    (list[Inner], [{"n": 1, "password": "secret"}]),
+    (list[Money], ["1.5"]),
+    (Annotated[bool, PlainSerializer(int, when_used="json")], True),
+    (Day, "2020-01-02"),
+]
+
+
+def assert_all_forms_alike(base, hint, raw):
+    kind = create_model("Out", __base__=base, value=(hint, ...))
+    row = {"value": raw, "hidden": "secret"}
+    model = kind(**row)
+    forms = {
+        "instance": model,
+        "row": row,
+        "object": SimpleNamespace(**row),
+        "dump": model.model_dump(),
+        "json": model.model_dump(mode="json"),
+        "changed": model.model_dump() | {"value": raw},
+    }
+
+    @tool
+    def give(form: str) -> kind:
+        return forms[form]
+
+    with Harness(give, declared=True) as tools:
+        got = {form: repr(sorted(tools.call("give", form=form).items())) for form in forms}
+    assert got == dict.fromkeys(forms, got["instance"])
+
+
+@pytest.mark.parametrize(
+    "base", [BaseModel, Computed, Validated, Excluding, Serializing, Overriding]
+)
+@pytest.mark.parametrize(("hint", "raw"), FIELDS)
+def test_each_form_gives_the_json_of_the_instance(base, hint, raw) -> None:
+    assert_all_forms_alike(base, hint, raw)
+
+
+@pytest.mark.filterwarnings("ignore:.*json_encoders")
+@pytest.mark.parametrize("base", [BaseModel, Computed])
+def test_the_config_for_json_counts_once(base) -> None:
+    class Out(
+        base, json_encoders={dt.date: lambda d: f"{d:%d.%m.%Y}"}, ser_json_bytes="base64"
+    ): ...
+
+    assert_all_forms_alike(Out, dt.date, "2020-01-02")
+    assert_all_forms_alike(Out, bytes, b"ab")
+
+
+@pytest.mark.parametrize("base", [BaseModel, Overriding])
+def test_the_serializer_of_a_custom_type_does_not_run_twice(base, caplog) -> None:
+    kind = create_model("Out", __base__=base, price=(Annotated[float, Cents()], ...))
+    assert sent(kind, kind(price=1250).model_dump()) == {"price": 12.5}
+    assert "'price' is sent as it is" in caplog.text
+    with pytest.raises(errors.InvalidResultError, match="price"):
+        sent(kind, {"price": 12.5}, check_results=True)
