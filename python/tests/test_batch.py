@@ -324,3 +324,15 @@ def test_series_that_was_sorted_is_reported(caplog: pytest.LogCaptureFixture) ->
             calls = [tools.start("sorting", n=n) for n in numbers]
             assert [call.result() for call in calls] == [1, 2]
             assert caplog.text.count("labels are out of order") == reports
+
+
+@pytest.mark.parametrize("session", ["", "ann"])
+def test_reading_what_a_caller_has_sent_and_a_batch_lacks_is_reported(session, caplog):
+    @tool(batch=2, wait=0)
+    def tenant(n: list[int], ctx: Context) -> list[str]:
+        return [ctx.session or ctx.metadata.get("tenant", "public")] * len(n)
+
+    with Harness(tenant, session=session) as tools:
+        assert tools.call("tenant", n=1) == "public"
+    assert ("reads ctx.session" in caplog.text) == bool(session)
+    assert "ctx.metadata" not in caplog.text

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from snakepit import _values, errors
 from snakepit._api.context import Context, running
 from snakepit._calls import batchresult, interrupt
+from snakepit._calls.batchcontext import BatchContext
 from snakepit._calls.batchport import BatchPort
 from snakepit._calls.call import Encoded
 
@@ -71,7 +72,7 @@ class Batch:
                 self._stop(call, call.reason)
         if not rows:
             return
-        context = Context(self._port, tool=self.tool.name)
+        context = BatchContext(self._port, self.tool.name, [call.request for call in rows])
         running.set(context)
         work = functools.partial(self._items, rows, context, loop)
         items, failure = interrupt.run(self._token, work)

@@ -1,0 +1,52 @@
+"""The Context of a batch's run, which has neither the sessions nor the metadata of its calls."""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING, Any, Final
+
+from typing_extensions import override
+
+from snakepit._api.context import Context, Port
+from snakepit._telemetry import spans
+
+if TYPE_CHECKING:
+    from snakepit._calls.request import Request
+
+_reported: Final[set[tuple[str, str]]] = set()  # tools and attributes
+
+
+class BatchContext(Context):
+    """Logs a read of something that a caller has sent, and the run doesn't get.
+
+    The read doesn't raise, since a released helper for log lines may make it.
+    """
+
+    def __init__(self, port: Port, tool: str, requests: list[Request]) -> None:
+        """Takes the requests of the run's calls."""
+        self._requests = requests
+        super().__init__(port, tool=tool)
+
+    @override
+    def __getattribute__(self, name: str) -> Any:
+        if name in ("session", "metadata") and any(_has(r, name) for r in self._requests):
+            _report(self.tool, name)
+        return super().__getattribute__(name)
+
+
+def _has(request: Request, name: str) -> bool:
+    if name == "session":
+        return bool(request.session)
+    return any(key not in spans.METADATA_KEYS for key in request.metadata)
+
+
+def _report(tool: str, name: str) -> None:
+    if (tool, name) in _reported:
+        return
+    _reported.add((tool, name))  # first, since a filter of the log may read the attribute again
+    logging.getLogger("snakepit").error(
+        "tool %r reads ctx.%s, which is empty although a caller has sent it: a batch serves "
+        "several callers; take the value as an argument, or use a tool without batch",
+        tool,
+        name,
+    )
