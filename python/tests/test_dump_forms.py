@@ -8,6 +8,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Annotated, Any
 
+import numpy as np
 import pytest
 from pydantic import (
     Base64Bytes,
@@ -137,3 +138,35 @@ def test_the_serializer_of_a_custom_type_does_not_run_twice(base, caplog) -> Non
     assert "'price' is sent as it is" in caplog.text
     with pytest.raises(errors.InvalidResultError, match="price"):
         sent(kind, {"price": 12.5}, check_results=True)
+
+
+@pytest.mark.parametrize("base", [BaseModel, Computed])
+@pytest.mark.parametrize("row", [dict, SimpleNamespace])
+@pytest.mark.parametrize("name", ["valid", None])
+def test_a_big_integer_of_numpy_is_not_rounded(base, row, name) -> None:
+    big = 2**60 + 1
+    hints = {"id": int, "ids": list[int], "hits": list[Inner], "name": str}
+    kind = create_model("Out", __base__=base, **{n: (hint, ...) for n, hint in hints.items()})
+    value = row(
+        id=np.int64(big), ids=np.array([-big]), hits=[row(n=np.uint64(big))], name=name, one=1
+    )
+    got = sent(kind, value)
+    assert (got["id"], list(got["ids"]), got["hits"]) == (big, [-big], [{"n": big}])
+
+
+def test_a_value_for_which_a_mask_raises_is_reported(caplog) -> None:
+    class Person(BaseModel):
+        born: Annotated[dt.date, PlainSerializer(lambda day: str(day.year))]
+
+    sent(Person, {"born": "1990-05-06 10:00:00"})
+    assert "'born' is sent as it is" in caplog.text
+
+
+def test_a_record_in_the_place_of_a_text_is_reported(caplog) -> None:
+    class Post(BaseModel):
+        owner: str
+
+    assert sent(Post, {"owner": Inner(n=1)}) == {"owner": {"n": 1}}
+    assert "Inner in the place of `Post.owner`" in caplog.text
+    assert sent(list[str], [Inner(n=1)]) == [{"n": 1}]
+    assert "Inner in the place of `array`" in caplog.text

@@ -18,6 +18,7 @@ from snakepit._tools.hints.coreschema import Core, has_own_dump, inside, is_root
 from snakepit._tools.hints.decoders import Decoders
 from snakepit._tools.hints.dumpschema import dump_schema
 from snakepit._tools.hints.inapplicable import validator_of
+from snakepit._tools.hints.intarrays import IntLists
 from snakepit._tools.hints.node import (
     Convert,
     Definitions,
@@ -172,7 +173,7 @@ class Validated(Node):
     def convert(self, value: Any, tried: Tried) -> Any:
         if self.holds(value):
             return value
-        value = self._for_pydantic(value, tried)
+        value = self._int_lists.exact(self._for_pydantic(value, tried))
         failure = sys.modules["pydantic"].ValidationError
         untouched = _with_own_containers(value) if self._may_spoil_retry else value
         options: Mapping[str, Any] = self._options
@@ -188,6 +189,10 @@ class Validated(Node):
             return self._validator.validate_python(zoned, **options)
         except failure as e:
             raise misfit_of(e, value) from None
+
+    @functools.cached_property
+    def _int_lists(self) -> IntLists:
+        return IntLists(self)
 
     @functools.cached_property
     def _clashes(self) -> Clashes | None:

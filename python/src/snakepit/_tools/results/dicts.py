@@ -131,7 +131,10 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     doubtful = {name for name in twice if differ(twice[name], once[name])}
     unvalidated = invalid & (traits.with_validators - traits.serialized)
     # A mask for a text raises for a number, and few serializers make a number of a text.
+    raised = (invalid & traits.serialized) - fieldcode.outputs_of(made, invalid).keys()
     unmasked = {n for n in invalid & traits.serialized if _is_text(n, traits) and n not in once}
+    if traits.only_sent.isdisjoint(value) and not traits.unsent:
+        unmasked |= raised  # only that value speaks for a dump, and a row may have a wrong one
     # A computed field may mask the raw value that a row has under the same key.
     raw = {f.validation_alias for f in traits.fields.values() if type(f.validation_alias) is str}
     unvalidated |= raw & traits.computed.keys() & value.keys()
@@ -163,7 +166,7 @@ def _is_text(name: str, traits: Traits) -> bool:
 
 def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
     """Reports each computed field that doesn't follow from the other keys of a dump."""
-    if not traits.fields.keys() <= dump.keys():
+    if not traits.required <= dump.keys():
         return
     now = fieldcode.outputs_of(made, traits.computed.keys() & dump.keys())
     plain = (n for n, item in now.items() if type(item) is type(dump[n]) and _is_plain(item))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING, Any
 
-from snakepit._tools.results import sources
+from snakepit._tools.results import bigints, sources
 from snakepit._tools.results.traits import (
     fields_of,
     is_changed_by_dumping,
@@ -26,7 +26,7 @@ def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
     invalid = set()
     for name, item in given.items():
         try:
-            given[name] = validator_of(kind, name).validate_python(item)
+            given[name] = bigints.validated(validator_of(kind, name).validate_python, item)
         except Exception:  # noqa: BLE001  the author's validator may need the other fields
             invalid.add(name)
     return sources.constructed(given, kind), invalid

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import reachable
+from snakepit._tools.results import unfiltered
 from snakepit._tools.results.containers import (
     is_column,
     is_one_record,
@@ -42,11 +43,14 @@ class Forms:
         """The nodes, by id, that are a list or a map, or have one at some depth."""
         self.holding = self.with_lists | {id(n) for n in nodes if _has_number_or_gap(n)}
         """The same for those, a number or an optional value."""
+        self._for_scalars = {id(n) for n in nodes if unfiltered.is_for_scalars(n.hint)}
         maps = (n for n in nodes if isinstance(n, Map))
         self._plain_maps = {id(n) for n in maps if self.holding.isdisjoint(map(id, n.parts()))}
 
     def as_hinted(self, node: Node, value: Any, depth: int = 8) -> Any:
         """Gives the value, or a copy of it with such lists and numbers."""
+        if id(node) in self._for_scalars:
+            unfiltered.report_record(node.name, value)
         if id(node) not in self.holding or not depth:  # a value may contain itself
             return value
         if type(value) is Decimal:

@@ -122,8 +122,8 @@ class Result:
         plan = self._plans.get(aliases)
         if plan is None:
             plan = self._plans[aliases] = Plan(self._node, aliases=aliases)
-        if not plan.declaring and not plan.forms.holding:
-            return value
+        if not plan.declaring:
+            return plan.forms.as_hinted(self._node, value)
         return Shaping(plan, strict=strict).shape(self._node, value)
 
 

@@ -22,7 +22,16 @@ from snakepit._tools.hints.declarations import is_field
 from snakepit._tools.hints.models import misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
-from snakepit._tools.results import aliasreads, iterators, masks, modelinput, nat, tags
+from snakepit._tools.results import (
+    aliasreads,
+    bigints,
+    iterators,
+    masks,
+    modelinput,
+    nat,
+    tags,
+    unfiltered,
+)
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
@@ -215,7 +224,7 @@ def _validator(kind: Any) -> Any:
     validate = _adapter_of(kind).validate_python
     options = {"from_attributes", "by_name"} & inspect.signature(validate).parameters.keys()
     with_options = functools.partial(validate, **dict.fromkeys(options, True))
-    return functools.partial(nat.validated, with_options)
+    return functools.partial(bigints.validated, functools.partial(nat.validated, with_options))
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
@@ -255,6 +264,9 @@ def _unchecked(value: Any, kind: Any) -> Any:
             raise misfit_of(e, value) from None
     if traits.validated and getattr(kind, "__pydantic_custom_init__", True):
         _report_skipped_init(kind)
+    for name in (source.given.keys() & traits.aliases.keys()) - traits.serialized:
+        if unfiltered.is_for_scalars(traits.fields[name].annotation):
+            unfiltered.report_record(f"{kind.__name__}.{name}", source.given[name])
     return constructed({n: _converted(v, kind, n) for n, v in source.given.items()}, kind)
 
 
@@ -269,7 +281,7 @@ def _converted(item: Any, kind: Any, name: str) -> Any:
     if has_no_fields(item) or is_gap(item):
         for reading in (item, None) if is_gap(item) else (item,):
             with contextlib.suppress(Exception):  # it's the invalid one
-                made = validator_of(kind, name).validate_python(reading)
+                made = validator_of(kind, name).validate_python(bigints.exact(reading))
                 if not (is_gap(item) and isinstance(made, str)):  # by coerce_numbers_to_str
                     return made
     return item
