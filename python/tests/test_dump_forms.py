@@ -170,3 +170,53 @@ def test_a_record_in_the_place_of_a_text_is_reported(caplog) -> None:
     assert "Inner in the place of `Post.owner`" in caplog.text
     assert sent(list[str], [Inner(n=1)]) == [{"n": 1}]
     assert "Inner in the place of `array`" in caplog.text
+
+
+def test_a_wrong_value_beside_a_serializer_skips_no_mask() -> None:
+    class Masking(Serializing):
+        password: str
+
+        @model_validator(mode="after")
+        def mask(self):
+            self.password = "*" * 3
+            return self
+
+    class Omitting(Serializing):
+        password: str
+
+        def model_dump(self, **options):
+            return super().model_dump(**options, exclude={"password"})
+
+    row = {"day": "", "password": "secret"}
+    assert sent(Masking, row) == {"day": "", "password": "***"}
+    assert sent(Omitting, row) == {"day": ""}
+
+
+def test_undeclared_fields_are_not_searched_for_integers() -> None:
+    class Proxy:
+        __slots__ = ()
+
+        def __getattr__(self, name):
+            raise RuntimeError(name)
+
+    assert sent(Inner, {"raw": Proxy(), "n": np.int64(2**60 + 1)}) == {"n": 2**60 + 1}
+
+
+@pytest.mark.parametrize(
+    ("dump", "is_stale"), [({"count": 2}, False), ({"count": 0, "one": 9}, True)]
+)
+def test_a_computed_field_is_checked_only_against_given_fields(dump, is_stale, caplog) -> None:
+    class Out(Computed):
+        tags: list[str] = []
+
+        @computed_field
+        def count(self) -> int:
+            return len(self.tags)
+
+    sent(Out, {"one": 1} | dump)
+    assert ("computes another value" in caplog.text) == is_stale
+
+
+def test_an_array_of_objects_gets_the_forms_of_its_hint() -> None:
+    assert sent(list[list[int | None]], np.array([[1, np.nan]], dtype=object)) == [[1, None]]
+    assert repr(sent(list[float], np.array([Decimal("1.5")]))) == "[1.5]"

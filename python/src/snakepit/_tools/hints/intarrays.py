@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import itertools
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.containers import FixedTuple, Sequence
 from snakepit._tools.hints.node import reachable
+from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
@@ -28,7 +30,9 @@ class IntLists:
     def exact(self, value: Any) -> Any:
         """Gives an argument in which the arrays at those places have Python's integers."""
         np = imported("numpy") if self._leading else None
-        return value if np is None else self._exact([self._root], value, np.ndarray)
+        if np is None or not _has_array(value, np.ndarray):
+            return value
+        return self._exact([self._root], value, np.ndarray)
 
     def _exact(self, nodes: list[Node | None], value: Any, array: type) -> Any:
         kind = type(value)
@@ -55,6 +59,18 @@ def unrounded(value: Any) -> Any:
         return int(value) if abs(int(value)) > _EXACT else value
     has_big = ((value >= _EXACT) | (value <= -_EXACT)).any()
     return value.astype(object) if has_big else value
+
+
+def _has_array(value: Any, array: type) -> bool:
+    """Scans an argument level by level."""
+    level = [value]
+    for _ in range(MAX_DEPTH):
+        kinds = set(map(type, level))
+        if array in kinds or kinds.isdisjoint((dict, list)):
+            return array in kinds
+        holders = {id(v): v for v in level if type(v) in (dict, list)}.values()
+        level = [*itertools.chain(*(v.values() if type(v) is dict else v for v in holders))]
+    return False
 
 
 def _is_int_list(node: Node) -> bool:

@@ -4,91 +4,93 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import dataclasses
-from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Final
+import functools
+from typing import Any, Final, get_args, get_origin
 
 from snakepit._tools.hints.intarrays import unrounded
-from snakepit._tools.results.held import FORMS
+from snakepit._tools.results.iterators import SCALARS, options_of
+from snakepit._tools.results.rowkeys import hints_by_key
+from snakepit._tools.results.traits import MAX_CLASSES
 from snakepit._values.libraries import imported
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-_MAX_DEPTH: Final = 64  # each level takes several of Python's frames
-_SCALARS: Final = frozenset({type(None), bool, int, float, str, *FORMS})
+_LISTS: Final = (list, tuple, set, frozenset)
 
 
-def validated(validate: Callable[[Any], Any], row: Any) -> Any:
-    """Validates a row with exact integers, unless its class asks for numpy's own."""
-    changed = exact(row)
-    if changed is not row:
-        with contextlib.suppress(Exception):  # the author's validators raise anything
-            return validate(changed)
-    return validate(row)
+def exact(row: Any, hint: Any) -> Any:
+    """Gives the row itself, or a copy with Python's integers where the hint declares them."""
+    if imported("numpy") is not None:
+        with contextlib.suppress(Exception):  # the row contains itself, or can't be copied
+            return _place_of(hint).exact(row)
+    return row
 
 
-def exact(row: Any) -> Any:
-    """Gives the row itself, or a copy that has Python's int for each such integer."""
-    np = imported("numpy")
-    return row if np is None else _Walk(np).exact(row, 0)
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _place_of(*hints: Any) -> _Place:
+    return _Place([option for hint in hints for option in options_of(hint)])
 
 
-class _Walk:
-    def __init__(self, np: Any) -> None:
-        self._np = np
-        self._done: dict[int, Any] = {}  # by id; a row may contain itself
+class _Place:
+    """The hints that one part of a row may have."""
 
-    def exact(self, value: Any, depth: int) -> Any:
-        if type(value) in _SCALARS or depth > _MAX_DEPTH:
-            return value
-        if isinstance(value, self._np.generic | self._np.ndarray):
-            return unrounded(value)
-        if id(value) not in self._done:
-            self._done[id(value)] = value
-            self._done[id(value)] = self._container(value, depth + 1)
-        return self._done[id(value)]
+    def __init__(self, options: list[Any]) -> None:
+        self._records = list(filter(None, map(hints_by_key, options)))
+        self._keys = {key for record in self._records for key in record}
+        self._inner = [part for option in options for part in get_args(option)]
+        modules = [getattr(get_origin(o) or o, "__module__", "") for o in options]
+        self._takes_ints = (int in options or bool(self._inner)) and "numpy" not in modules
 
-    def _container(self, value: Any, depth: int) -> Any:
+    def exact(self, value: Any) -> Any:
         kind = type(value)
+        if kind.__module__ == "numpy":
+            return unrounded(value) if self._takes_ints else value
         if isinstance(value, dict):
-            keys = self._changed(dict.keys(value), depth)
-            items = self._changed(dict.values(value), depth)
-            if keys is None and items is None:
-                return value
-            return dict(zip(keys or dict.keys(value), items or dict.values(value), strict=True))
-        is_named = isinstance(value, tuple) and hasattr(kind, "_make")
-        if is_named or kind in (list, tuple, set, frozenset):
-            items = self._changed(value, depth)
-            return value if items is None else getattr(kind, "_make", kind)(items)
-        return self._object(value, depth)
+            return self._entries(value)
+        if kind in _LISTS:
+            items = self._items(value)
+            return value if items is value else kind(items)
+        return value if kind in SCALARS else self._object(value)
 
-    def _object(self, value: Any, depth: int) -> Any:
-        held = _attributes(value)
-        items = self._changed(held.values(), depth)
-        if items is None or isinstance(value, type):
+    def _items(self, items: Any) -> Any:
+        if not self._inner or SCALARS.issuperset(map(type, items)):
+            return items
+        made = list(map(_place_of(*self._inner).exact, items))
+        return items if all(a is b for a, b in zip(made, items, strict=True)) else made
+
+    def _entries(self, value: dict[Any, Any]) -> Any:
+        changed = self._changed(value)
+        value = {**value, **changed} if changed else value
+        keys = self._items(value)
+        return value if keys is value else dict(zip(keys, value.values(), strict=True))
+
+    def _object(self, value: Any) -> Any:
+        """Reads only stored attributes, since a property may ask a database."""
+        kind = type(value)
+        slots = (*getattr(kind, "__slots__", ()), *(value._fields if _is_named(value) else ()))
+        stored = {name: getattr(value, name, None) for name in self._keys.intersection(slots)}
+        changed = self._changed(stored | getattr(value, "__dict__", {})) if self._keys else {}
+        if not changed:
             return value
+        if _is_named(value):
+            return value._replace(**changed)
         made = copy.copy(value)
-        for name, item in zip(held, items, strict=True):
-            if name in getattr(made, "__dict__", ()):
-                vars(made)[name] = item
-            else:
+        for name, item in changed.items():
+            if name in stored:
                 object.__setattr__(made, name, item)
+            else:
+                vars(made)[name] = item  # an ORM would note an assignment
         return made
 
-    def _changed(self, items: Any, depth: int) -> list[Any] | None:
-        """Gives the exact items; None if they are all exact already."""
-        if _SCALARS.issuperset(map(type, items)):
-            return None
-        made = [self.exact(item, depth) for item in items]
-        return None if all(a is b for a, b in zip(made, items, strict=True)) else made
+    def _changed(self, entries: dict[Any, Any]) -> dict[Any, Any]:
+        changed = {}
+        for key, item in dict.items(entries):
+            if type(item) in SCALARS or not (self._inner or key in self._keys):
+                continue
+            hints = [record[key] for record in self._records if key in record]
+            made = _place_of(*hints, *self._inner).exact(item)
+            if made is not item:
+                changed[key] = made
+        return changed
 
 
-def _attributes(value: Any) -> dict[str, Any]:
-    """Gives all attributes only of a plain record: those of an ORM's row lead to further rows."""
-    held: dict[str, Any] = getattr(value, "__dict__", {})
-    if dataclasses.is_dataclass(type(value)):
-        return held or {f.name: getattr(value, f.name, None) for f in dataclasses.fields(value)}
-    if type(value) is SimpleNamespace:
-        return held
-    return {name: item for name, item in held.items() if type(item).__module__ == "numpy"}
+def _is_named(value: Any) -> bool:
+    return isinstance(value, tuple) and hasattr(type(value), "_replace")

@@ -87,13 +87,20 @@ def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
     return sent
 
 
-def is_invalid_dump(value: Mapping[Any, Any], kind: Any) -> bool:
-    """Reports whether a dict is a dump with a value that only a serializer makes."""
+def valid_part(value: Mapping[Any, Any], kind: Any) -> Any:
+    """Makes an instance of a dump, without the values that only a serializer makes.
+
+    It gives None for a dict that is no dump, or has no such value.
+    """
     traits = traits_of(kind)
     if not traits.serialized or not _is_dump(value, kind, traits):
-        return False
+        return None
     named = {traits.sent[key]: item for key, item in value.items()}
-    return bool(fieldcode.instance_of(named, kind)[1] & traits.serialized)
+    made, invalid = fieldcode.instance_of(named, kind)
+    serialized = invalid & traits.serialized
+    for name in serialized:
+        _report(kind, name)  # an overridden model_dump doesn't get it
+    return fieldcode.without(made, serialized) if serialized else None
 
 
 def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
@@ -118,8 +125,7 @@ def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
 def _is_serializers_work(error: dict[str, Any], traits: Traits) -> bool:
     key = error["loc"][0] if error["loc"] else None
     is_given = error["type"] != "missing" and error["input"] is not None
-    is_parsed = error["type"] in ("json_type", "json_invalid")  # of a Json[…] field
-    return is_parsed or (is_given and traits.sent.get(key) in traits.serialized)
+    return is_given and traits.sent.get(key) in traits.serialized
 
 
 def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> dict[Any, Any]:
@@ -129,16 +135,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     once = _changed_by_code(named, made, fieldcode.touched(named, made))
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
     doubtful = {name for name in twice if differ(twice[name], once[name])}
-    unvalidated = invalid & (traits.with_validators - traits.serialized)
-    # A mask for a text raises for a number, and few serializers make a number of a text.
-    raised = (invalid & traits.serialized) - fieldcode.outputs_of(made, invalid).keys()
-    unmasked = {n for n in invalid & traits.serialized if _is_text(n, traits) and n not in once}
-    if traits.only_sent.isdisjoint(value) and not traits.unsent:
-        unmasked |= raised  # only that value speaks for a dump, and a row may have a wrong one
-    # A computed field may mask the raw value that a row has under the same key.
-    raw = {f.validation_alias for f in traits.fields.values() if type(f.validation_alias) is str}
-    unvalidated |= raw & traits.computed.keys() & value.keys()
-    for name in doubtful | unvalidated | {n for n in unmasked if sources.has_no_fields(named[n])}:
+    for name in doubtful | _skipped_by_code(value, made, invalid, changed=once.keys()):
         _report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
     if traits.computes_from_sent and not once and not invalid:
@@ -160,6 +157,24 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     return sent
 
 
+def _skipped_by_code(
+    dump: Mapping[Any, Any], made: Any, invalid: set[str], changed: Collection[str]
+) -> set[str]:
+    """Names the fields on which a mask of the author may have failed to run."""
+    kind: Any = type(made)
+    traits = traits_of(kind)
+    skipped = invalid & (traits.with_validators - traits.serialized)
+    # A computed field may mask the raw value that a row has under the same key.
+    raw = {f.validation_alias for f in traits.fields.values() if type(f.validation_alias) is str}
+    skipped |= raw & traits.computed.keys() & dump.keys()
+    odd = {n for n in invalid & traits.serialized if sources.has_no_fields(getattr(made, n, None))}
+    if traits.only_sent.isdisjoint(dump) and not traits.unsent:
+        # Only these values speak for a dump, and a row may have wrong ones.
+        skipped |= (odd - fieldcode.outputs_of(made, odd).keys()) | (odd & traits.with_validators)
+    # A mask for a text raises for a number, and few serializers make a number of a text.
+    return skipped | {name for name in odd if _is_text(name, traits) and name not in changed}
+
+
 def _is_text(name: str, traits: Traits) -> bool:
     return traits.fields[name].annotation in (str, str | None)
 
@@ -168,6 +183,7 @@ def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
     """Reports each computed field that doesn't follow from the other keys of a dump."""
     if not traits.required <= dump.keys():
         return
+    made = fieldcode.without(made, traits.fields.keys() - dump.keys())  # they have only defaults
     now = fieldcode.outputs_of(made, traits.computed.keys() & dump.keys())
     plain = (n for n, item in now.items() if type(item) is type(dump[n]) and _is_plain(item))
     odd = {name for name in plain if differ(now[name], dump[name])}

@@ -70,10 +70,20 @@ class Dumper:
             made = sources.as_model(given, [self._hint])
             return self._by_own_dump(made, given if may_be_dump else None)
         except Exception:  # the author's serializers raise anything for their own output
-            if dicts.refuses_doubt.get() or not dicts.is_invalid_dump(given, self._hint):
+            part = dicts.valid_part(given, self._hint)
+            if part is None:
                 raise
-        owndump.log_skipped(self._hint)
-        return held.with_held(functools.partial(self._to_json, given))
+        return self._part_by_own_dump(part, given)
+
+    def _part_by_own_dump(self, part: Any, given: dict[Any, Any]) -> Any:
+        """Runs the override on the valid part of a dump, and adds the dump's other fields."""
+        options = {"by_alias": True} if self._aliases else {}
+        plain = type(part).__pydantic_serializer__.to_python(part, warnings=False, **options)
+        declared = held.with_held(functools.partial(self._to_json, given))
+        names = traits_of(self._hint).sent
+        lacking = [key for key in declared if key not in plain and names[key] not in vars(part)]
+        rest = {key: declared.pop(key) for key in lacking}
+        return owndump.merged(part.model_dump(warnings=False, **options), plain, declared) | rest
 
     def _by_own_dump(self, value: Any, given: dict[Any, Any] | None = None) -> Any:
         """Calls the author's model_dump, and drops the fields that only a subclass has.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.results import bigints, sources
@@ -26,10 +27,22 @@ def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
     invalid = set()
     for name, item in given.items():
         try:
-            given[name] = bigints.validated(validator_of(kind, name).validate_python, item)
+            exact = bigints.exact(item, traits_of(kind).fields[name].annotation)
+            given[name] = validator_of(kind, name).validate_python(exact)
         except Exception:  # noqa: BLE001  the author's validator may need the other fields
             invalid.add(name)
-    return sources.constructed(given, kind), invalid
+    made = sources.constructed(given, kind)
+    if invalid:
+        _validate_whole(made)
+    return made, invalid
+
+
+def without(made: Any, names: Collection[str]) -> Any:
+    """Copies an instance without some fields, so that code which reads one of them raises."""
+    made = copy.copy(made)
+    for name in names:
+        getattr(made, "__dict__", {}).pop(name, None)
+    return made
 
 
 def touched(values: Mapping[str, Any], made: Any) -> set[str]:
@@ -88,6 +101,15 @@ def _is_same(one: Any, other: Any) -> bool:
         return one.keys() == other.keys() and all(_is_same(v, other[k]) for k, v in one.items())
     names = fields_of(type(one))
     return bool(one == other) and all(_is_same(getattr(one, n), getattr(other, n)) for n in names)
+
+
+def _validate_whole(made: Any) -> None:
+    """Runs a class's validators of the mode "after", as far as they can: they may mask fields."""
+    decorators = getattr(type(made), "__pydantic_decorators__", None)
+    for validator in getattr(decorators, "model_validators", {}).values():
+        if validator.info.mode == "after":
+            with contextlib.suppress(Exception):  # it may read an invalid field
+                validator.func(made)
 
 
 def outputs_of(made: Any, names: Collection[str]) -> dict[str, Any]:

@@ -119,13 +119,19 @@ def _listed(node: Sequence | FixedTuple, value: Any) -> Any:
     if type(value).__name__ == "ndarray" and value.size > MAX_LISTED and value.dtype.kind in "biuf":
         return value.tolist()  # its JSON would be a map
     has_objects = type(value).__name__ == "ndarray" and value.dtype.kind == "O"
-    if (has_objects or is_column(value)) and any(map(takes_gap, node.parts())):
+    if (has_objects or is_column(value)) and any(map(takes_gap, _inner_parts(node))):
         return value.tolist()  # its gaps would go as NaN
+    if has_objects and Decimal in map(type, value.flat):
+        return value.tolist()  # they would go as texts
     if not (isinstance(value, tuple) or is_row(value) or is_series(value) or is_query(value)):
         return rows_of(value) if isinstance(node.part_at(0), Map) else value
     items = value.to_list() if is_series(value) else tuple(value)
     wants_rows = isinstance(node, Sequence) and wants_parts(node.item)
     return value if wants_rows and is_one_record(value, items) else items
+
+
+def _inner_parts(node: Node) -> list[Node]:
+    return [inner for part in node.parts() for inner in reachable(part)]
 
 
 def _options_for(node: Node, value: Any) -> list[Node]:

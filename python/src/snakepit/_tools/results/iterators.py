@@ -15,7 +15,7 @@ from snakepit._tools.results.rowkeys import hints_by_key
 from snakepit._tools.results.traits import MAX_CLASSES
 
 _LISTS: Final = (list, tuple, set, frozenset, collections.deque)
-_SCALARS: Final = frozenset({type(None), bool, int, float, str, *FORMS})
+SCALARS: Final = frozenset({type(None), bool, int, float, str, *FORMS})
 _MAX_DEPTH: Final = 255  # pydantic validates no deeper
 
 
@@ -35,14 +35,14 @@ def _is_plain_data(row: Any) -> bool:
         if id(value) not in seen:
             seen.add(id(value))
             items = value.values() if type(value) is dict else value
-            if not _SCALARS.issuperset(map(type, items)):
-                left += [item for item in items if type(item) not in _SCALARS]
+            if not SCALARS.issuperset(map(type, items)):
+                left += [item for item in items if type(item) not in SCALARS]
     return True
 
 
 def _drained(value: Any, hint: Any, seen: dict[tuple[int, int], Any], depth: int) -> Any:
     """Changes a value in place, and gives it. For an iterator or a tuple it gives a new value."""
-    for option in _options_of(hint):
+    for option in options_of(hint):
         if (get_origin(option) or option) in _LISTS and isinstance(value, Iterator):
             value = list(value)
         if (id(value), id(option)) in seen or depth > _MAX_DEPTH:
@@ -85,11 +85,11 @@ def _may_have_list(hint: Any) -> bool:
     return is_list or bool(hints_by_key(hint)) or any(map(_may_have_list, get_args(hint)))
 
 
-def _options_of(hint: Any, roots: tuple[Any, ...] = ()) -> list[Any]:
+def options_of(hint: Any, roots: tuple[Any, ...] = ()) -> list[Any]:
     """Opens unions and root models; roots are those that are open already."""
     hint = bare(hint)
     if is_root_model(hint) and hint not in roots:
-        return _options_of(hints_by_key(hint)["root"], (*roots, hint))
+        return options_of(hints_by_key(hint)["root"], (*roots, hint))
     if get_origin(hint) in (Union, UnionType):
-        return [option for part in get_args(hint) for option in _options_of(part, roots)]
+        return [option for part in get_args(hint) for option in options_of(part, roots)]
     return [hint]

@@ -29,6 +29,8 @@ def prepared(data: Any, kind: Any) -> Any:
     if type(data) is not dict:
         return data
     for name, restore in _restorers(kind).items():
+        if restore is not _as_json_text and not data.keys() <= traits_of(kind).sent.keys():
+            continue  # a row's text stands for its UTF-8
         with contextlib.suppress(KeyError, TypeError, ValueError):  # no dump has that value
             data = data | {name: restore(data[name])}
     return _for_own_init(data, kind)

@@ -7,7 +7,6 @@ replaced by the declared form of that part.
 
 from __future__ import annotations
 
-import copy
 import enum
 import functools
 import logging
@@ -15,6 +14,7 @@ from typing import Any, Final
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.results.dicts import differ, refuses_doubt
+from snakepit._tools.results.fieldcode import without
 from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of
 
@@ -50,11 +50,9 @@ def merged(own: Any, plain: Any, declared: Any) -> Any:
 
 def with_sent_fields(model: Any, own: Any) -> Any:
     """Copies a model without the fields that its override has left out."""
-    made = copy.copy(model)
-    for name, field in fields_of(type(model)).items():
-        if name not in own and field.serialization_alias not in own:
-            vars(made).pop(name, None)
-    return made
+    fields = fields_of(type(model)).items()
+    unsent = [name for name, f in fields if name not in own and f.serialization_alias not in own]
+    return without(model, unsent)
 
 
 def report_unfiltered(kind: Any, cause: Misfit) -> None:
@@ -74,16 +72,6 @@ def _log_unfiltered(kind: Any) -> None:
         "a serializer or a computed field of %s raises, so what its own model_dump gives is sent "
         "without the serializers for JSON, and with the fields of subclasses inside it; "
         "model_dump_json() shows the exception",
-        kind.__name__,
-    )
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def log_skipped(kind: Any) -> None:
-    """Logs that a dict is sent without going through its class's override."""
-    logging.getLogger("snakepit").error(
-        "a dict in the place of %s has a serializer's output, so it's taken for a dump and the "
-        "class's own model_dump doesn't run on it; return an instance",
         kind.__name__,
     )
 

@@ -224,7 +224,7 @@ def _validator(kind: Any) -> Any:
     validate = _adapter_of(kind).validate_python
     options = {"from_attributes", "by_name"} & inspect.signature(validate).parameters.keys()
     with_options = functools.partial(validate, **dict.fromkeys(options, True))
-    return functools.partial(bigints.validated, functools.partial(nat.validated, with_options))
+    return lambda row: nat.validated(with_options, bigints.exact(row, kind))
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
@@ -281,7 +281,7 @@ def _converted(item: Any, kind: Any, name: str) -> Any:
     if has_no_fields(item) or is_gap(item):
         for reading in (item, None) if is_gap(item) else (item,):
             with contextlib.suppress(Exception):  # it's the invalid one
-                made = validator_of(kind, name).validate_python(bigints.exact(reading))
+                made = validator_of(kind, name).validate_python(bigints.exact(reading, int))
                 if not (is_gap(item) and isinstance(made, str)):  # by coerce_numbers_to_str
                     return made
     return item

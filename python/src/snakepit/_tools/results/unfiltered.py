@@ -14,7 +14,7 @@ from typing_extensions import is_typeddict
 
 from snakepit._tools.hints import fields
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
-from snakepit._tools.results.traits import MAX_CLASSES, VALIDATORS
+from snakepit._tools.results.traits import MAX_CLASSES, VALIDATORS, traits_of
 
 _SCALARS: Final = (None, type(None), bool, int, float, str)
 _JSON_RECORD: Final = re.compile(r'\[?\s*\{\s*"')
@@ -89,7 +89,8 @@ def report_record(place: str, value: object) -> None:
 
 
 def _is_model(kind: Any) -> bool:
-    return hasattr(kind, "model_fields") and not is_root_model(kind)
+    has_fields = is_pydantics(kind) and hasattr(kind, "model_fields") and not is_root_model(kind)
+    return has_fields and not traits_of(kind).has_own_form
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
