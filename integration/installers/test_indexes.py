@@ -43,9 +43,10 @@ class Guarded(SimpleHTTPRequestHandler):
             self.path = self.path.removeprefix("/open")
             super().do_GET()
         elif self.headers["Authorization"] == f"Basic {token}":
+            self.path = self.path.removeprefix("/hiding")
             super().do_GET()
         else:
-            self.send_error(401)
+            self.send_error(404 if self.path.startswith("/hiding") else 401)
 
     def log_message(self, *_):
         pass
@@ -622,3 +623,26 @@ def test_a_source_counts_for_a_line_of_the_requirements(with_uv):
     with_uv.write({"r.txt": "alpha  # ours"})
     built = with_uv.ask(project=".", requirements="r.txt")
     assert (with_uv.word(built, "alpha"), built.get("warning")) == ("private", None)
+
+
+@pytest.mark.parametrize("user", ["", "me:wrong@"])
+def test_an_index_that_hides_from_wrong_credentials_gets_a_warning(either, host, user):
+    either.publish("alpha", "0.6")
+    either.publish("alpha", "1.0", index="private")
+    lines = f"--extra-index-url http://{{}}{host}/hiding/private\nalpha"
+    either.write({"r.txt": lines.format(user)})
+    assert "answers 404 for each package" in either.ask(requirements="r.txt")["warning"]
+    either.write({"r.txt": lines.format(f"me:{PASSWORD}@")})
+    built = either.ask(requirements="r.txt", setup=True, upgrade=True)
+    assert (own(built), built.get("warning")) == (["alpha==1.0"], None)
+
+
+@pytest.mark.parametrize("password", ["wrong", PASSWORD])
+def test_a_hiding_index_is_asked_with_the_credentials_of_uvs_variables(with_uv, host, password):
+    with_uv.publish("alpha", "0.6")
+    with_uv.publish("alpha", "1.0", index="private")
+    index = f'[[tool.uv.index]]\nname = "my-own"\nurl = "http://{host}/hiding/private"'
+    with_uv.write({"pyproject.toml": project("mine", "alpha", more=index)})
+    with_uv.env |= {"UV_INDEX_MY_OWN_USERNAME": "me", "UV_INDEX_MY_OWN_PASSWORD": password}
+    warning = with_uv.ask(project=".").get("warning", "")
+    assert ("answers 404" in warning) == (password == "wrong")

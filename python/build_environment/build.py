@@ -11,12 +11,19 @@ from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 
-from . import handover, indexes, private, programs, prune, store
+from . import handover, hidden, indexes, private, programs, prune, store
 from .files import files_in, follow_umask, is_landmark, programs_in
 from .fill import TOOLS, Filler
 from .formats import name_of, table_if_any, uv_options_near
 from .ingredients import ingredients_of, reachable_from
-from .installers import Installer, fetched_uv, index_lines, indexes_of_script, overridden_index
+from .installers import (
+    Installer,
+    fetched_uv,
+    index_lines,
+    indexes_of_script,
+    options_in,
+    overridden_index,
+)
 from .keep import keeping
 from .local import Locals, Origin, archives_in, content_of, leftovers_in, origin_of
 from .lock import Pins, moved
@@ -123,6 +130,7 @@ class Build:
         script_indexes = [index for d in needs.documents for index in indexes_of_script(d)]
         self.own_index = overridden_index(lines, [*layers, {"index": script_indexes}])
         self.uv_has_default = any(map(indexes.has_default, layers))
+        self.uv_options = [*layers, {"index": script_indexes}]
         self.installer = Installer(
             folder,
             programs.machines_uv(),
@@ -203,8 +211,7 @@ class Build:
         for lock in self.locks:
             self.warnings += lock.check(taken)
         self.warnings += self.installer.warnings
-        names = sorted(map(name_of, installed))
-        self.warnings += private.warnings_of_credentials(self.pips_extra_indexes(), names)
+        self.warn_of_indexes(sorted(map(name_of, installed)))
         ignored = ", ".join(handover.ignored_by_uv(has_synced=self.has_synced))
         if ignored and self.installer.uv:
             self.warnings.append(f"uv has ignored {ignored} of pip's configuration")
@@ -215,6 +222,18 @@ class Build:
                     f"{leftovers[0]} has no source any more, and setuptools installs it all the "
                     f"same: delete {project / 'build'}, and run `snakepit setup --upgrade`"
                 )
+
+    def warn_of_indexes(self, installed: list[str]) -> None:
+        """Warns of each extra index that the installer has passed over quietly."""
+        of_pip = self.pips_extra_indexes()
+        self.warnings += private.warnings_of_credentials(of_pip, installed)
+        layers = [options_in(self.installer.lines), *(self.uv_options if self.installer.uv else ())]
+        every = [*layers, indexes.pip_options()]
+        if any(is_on(table.get(name)) for table in every for name in ("no-index", "offline")):
+            return
+        # An index of the whole machine often has nothing for a project.
+        urls = hidden.extra_indexes_in(layers) + list(filter(hidden.has_credentials, of_pip))
+        self.warnings += hidden.warnings_of(urls, installed)
 
     def pips_extra_indexes(self) -> list[str]:
         """Gives the extra indexes of pip's configuration that the installer has asked."""

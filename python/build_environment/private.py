@@ -100,9 +100,9 @@ def has_unknown_credentials(url: str) -> bool:
 
 
 def failure_of_page(url: str, name: str) -> int | None:
-    """Gives the status with which an index refuses a package's page."""
+    """Gives the status with which an index refuses a package's page, or without a name its list."""
     try:
-        remote.fetch(f"{url}/{name}/", follows=False)
+        remote.fetch(f"{url}/{name}/" if name else f"{url}/", follows=False)
     except urllib.error.HTTPError as e:
         e.close()
         return e.code

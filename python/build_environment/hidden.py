@@ -1,0 +1,67 @@
+"""Warns of a private index that answers 404 for everything, as some do to wrong credentials.
+
+Installers then take each package from another index. Credentials aren't in the key, so correcting
+them would bring no new build.
+"""
+
+import contextlib
+import os
+import re
+from http import HTTPStatus
+from urllib.parse import quote
+
+from . import indexes, private, remote
+from .formats import Table
+from .passwords import anonymous
+from .public import is_public
+
+
+def extra_indexes_in(layers: list[Table]) -> list[str]:
+    """Gives the extra indexes in tables of uv's options, with the credentials of its variables."""
+    if "UV_KEYRING_PROVIDER" in os.environ or any("keyring-provider" in t for t in layers):
+        return []
+    urls = [url for layer in layers for url in indexes.words_of(layer.get("extra-index-url"))]
+    for told in (layer.get("index") for layer in layers):
+        if isinstance(told, list):
+            urls += [_with_credentials(i.get("name", ""), i["url"]) for i in told if _is_extra(i)]
+        else:
+            named = (re.fullmatch(r"(?:([\w-]+)=)?(.*)", word) for word in indexes.words_of(told))
+            urls += [_with_credentials(found[1] or "", found[2]) for found in named if found]
+    return [os.path.expandvars(url).rstrip("/") for url in urls]
+
+
+def _is_extra(index: object) -> bool:
+    if not isinstance(index, dict) or "url" not in index:
+        return False
+    return not (index.get("explicit") or index.get("default") or index.get("format") == "flat")
+
+
+def _with_credentials(name: str, url: str) -> str:
+    prefix = "UV_INDEX_" + re.sub(r"\W", "_", name).upper()
+    pair = [quote(os.environ.get(f"{prefix}_{p}", ""), safe="") for p in ("USERNAME", "PASSWORD")]
+    return anonymous(url).replace("://", f"://{':'.join(pair)}@", 1) if any(pair) else url
+
+
+def has_credentials(url: str) -> bool:
+    """Tells whether a URL or netrc has credentials for an index."""
+    with contextlib.suppress(ValueError):  # the installer reports a malformed URL
+        return remote.credentials_for(url) is not None
+    return False
+
+
+def warnings_of(urls: list[str], installed: list[str]) -> list[str]:
+    """Warns of each index that has neither a list of its packages nor one of the installed."""
+    return [
+        f"the index {anonymous(url)} answers 404 for each package, so all come from the others. If "
+        "it needs other credentials, give them, and run `snakepit setup --upgrade`"
+        for url in dict.fromkeys(urls)
+        if _can_be_asked(url)
+        if all(private.failure_of_page(url, n) == HTTPStatus.NOT_FOUND for n in ("", *installed))
+    ]
+
+
+def _can_be_asked(url: str) -> bool:
+    with contextlib.suppress(ValueError):
+        is_known = has_credentials(url) or not private.has_unknown_credentials(url)
+        return is_known and "?" not in url and not is_public(url)
+    return False
