@@ -16,7 +16,7 @@ from msgspec.msgpack import Ext
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.frames import Frame
-from snakepit._values import DecodeError, Marker, codes, decode, encode
+from snakepit._values import DecodeError, Marker, codes, decode, encode, frames
 
 GOLDEN = pathlib.Path(__file__).parents[2] / "proto/values/testdata/tables.txt"
 BIG = 9007199254740993
@@ -166,3 +166,12 @@ def test_column_of_polars_that_would_lose_a_value_is_refused(cells):
 @pytest.mark.parametrize("cells", [[1, None, 2.5], [{"a": 1}, None], [[1], []], [None]], ids=str)
 def test_column_of_polars_keeps_its_gaps(cells):
     assert Frame(pl.Series).convert(cells, {}).to_list() == cells
+
+
+def test_the_order_of_categories_is_kept_or_reported_as_lost(caplog) -> None:
+    levels = ["low", "mid", "high"]
+    frame = pl.DataFrame({"a": pl.Series(["high", None], dtype=pl.Enum(levels))})
+    assert equal(frame, decode(encode(frame, tables=True)))
+    frames._report_categories.cache_clear()
+    decode(encode(pd.Series(pd.Categorical(["high"], levels, ordered=True)), tables=True))
+    assert "the order of the categories" in caplog.text

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import ast
+import contextlib
 import datetime as dt
+import functools
 import importlib
+import logging
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from msgspec.msgpack import Ext
@@ -188,10 +192,21 @@ def _pandas_column(pd: Any, column: list[Any]) -> Any:
     if dtype.startswith("datetime64[") and ", " in dtype and getattr(elements, "dtype", None):
         zone = dtype[:-1].split(", ", 1)[1]
         return pd.Series(elements).dt.tz_localize("UTC").dt.tz_convert(zone)
+    if dtype == "category":
+        _report_categories()
     try:
         return pd.Series(elements, dtype=dtype)
     except (TypeError, ValueError):  # a type of another version, or of a package that isn't here
         return pd.Series(elements)
+
+
+@functools.cache
+def _report_categories() -> None:
+    logging.getLogger("snakepit").error(
+        "a table has a column of pandas' type category, and carries only its values: the order of "
+        "the categories and the unused ones are lost; set them with astype(CategoricalDtype(…)), "
+        "or send an Arrow table"
+    )
 
 
 def _to_polars(pl: Any, _: list[Any], columns: list[Any]) -> Any:
@@ -203,9 +218,15 @@ def _polars_column(pl: Any, column: list[Any]) -> Any:
     if isinstance(elements, Ext):
         msg = f"the column {name!r:.64} is a numpy array, and numpy isn't installed here"
         raise ValueError(msg)  # noqa: TRY004  it's data, not a type of ours
+    if dtype.startswith(_ENUM):
+        with contextlib.suppress(Exception):  # Go may have added a value, which stays a text
+            categories = ast.literal_eval(dtype.removeprefix(_ENUM).removesuffix(")"))
+            return pl.Series(name, elements, dtype=pl.Enum(categories))
     known = getattr(pl, dtype, None) if dtype in _POLARS_TYPES else None
     return pl.Series(name, elements, dtype=known)
 
+
+_ENUM: Final = "Enum(categories="
 
 # The types that have no parameters. polars finds the others from the elements.
 _POLARS_TYPES: Final = frozenset({*POLARS_NUMBERS, "Boolean", "String", "Binary", "Date", "Time"})
