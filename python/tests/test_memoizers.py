@@ -211,3 +211,39 @@ def test_cached_method_whose_key_reads_only_args_tells_calls_apart() -> None:
 
     with Harness(Tools) as tools:
         assert [tools.call("f", user=user) for user in "aba"] == list("aba")
+
+
+def refuse(user):
+    raise PermissionError(user)
+
+
+def by_variable(f):
+    def wrapper(*args, **kwargs):
+        user = args[0] if args else None
+        if user == "bob":
+            raise PermissionError
+        return f(*args, **kwargs)
+
+    return functools.wraps(f)(wrapper)
+
+
+def by_helper(f):
+    def wrapper(*args, **kwargs):
+        if args:
+            refuse(args[0])
+        return f(*args, **kwargs)
+
+    return functools.wraps(f)(wrapper)
+
+
+def by_map(f):
+    def wrapper(*args, **kwargs):
+        return f(*map(str.upper, args), **kwargs)
+
+    return functools.wraps(f)(wrapper)
+
+
+@pytest.mark.parametrize("guard", [by_variable, by_helper, by_map])
+def test_a_guard_that_reads_args_indirectly_is_reported(guard, caplog) -> None:
+    with Harness(tool(name="f")(guard(lambda user: user))):
+        assert guard.__name__ in caplog.text
