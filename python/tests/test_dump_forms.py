@@ -11,6 +11,7 @@ from typing import Annotated, Any
 import numpy as np
 import pytest
 from pydantic import (
+    AliasPath,
     Base64Bytes,
     BaseModel,
     Field,
@@ -220,3 +221,50 @@ def test_a_computed_field_is_checked_only_against_given_fields(dump, is_stale, c
 def test_an_array_of_objects_gets_the_forms_of_its_hint() -> None:
     assert sent(list[list[int | None]], np.array([[1, np.nan]], dtype=object)) == [[1, None]]
     assert repr(sent(list[float], np.array([Decimal("1.5")]))) == "[1.5]"
+
+
+STATES = {"A": "Active"}
+
+
+@pytest.mark.parametrize(
+    ("hint", "serializer", "value"),
+    [
+        (bool, lambda v: "enabled" if v else "disabled", False),
+        (str, lambda v: "set" if v else "unset", ""),
+        (dt.date | None, lambda v: v is not None, None),
+        (str, lambda v: STATES.get(v, "unknown"), "A"),
+    ],
+)
+def test_a_label_in_a_dump_stays(hint, serializer, value) -> None:
+    kind = create_model("Out", value=(Annotated[hint, PlainSerializer(serializer)], ...))
+    assert sent(kind, kind(value=value).model_dump()) == {"value": serializer(value)}
+
+
+class Stored(BaseModel):
+    email: str = "private"
+    public_email: str = "public"
+    inner: Inner = Inner(n=1)
+    token: str = Field("secret", exclude=True)
+
+
+def test_another_model_is_read_by_aliases() -> None:
+    class Out(BaseModel):
+        email: str = Field(validation_alias="public_email")
+        n: int = Field(0, validation_alias=AliasPath("inner", "n"))
+        key: str | None = Field(None, validation_alias="token")
+
+    assert sent(Out, Stored()) == {"email": "public", "n": 1, "key": None}
+
+
+@pytest.mark.parametrize("read", [getattr, lambda row, key: row[key]])
+def test_a_validator_sees_all_of_another_model(read) -> None:
+    class Out(BaseModel):
+        email: str
+        token: str | None = None
+
+        @model_validator(mode="before")
+        @classmethod
+        def hide(cls, row):
+            return dict(row) | {"email": read(row, "public_email")}
+
+    assert sent(Out, Stored()) == {"email": "public", "token": None}

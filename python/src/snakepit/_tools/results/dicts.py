@@ -8,28 +8,20 @@ value is sent as it is, and the log says so; with check_results the call fails.
 from __future__ import annotations
 
 import contextlib
-import contextvars
 import dataclasses
-import functools
-import logging
 import math
 import sys
 from collections.abc import Mapping
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
-from snakepit._tools.results import dumpforms, fieldcode, partialdump, sources
-from snakepit._tools.results.traits import MAX_CLASSES, Traits, traits_of
+from snakepit._tools.results import doubts, dumpforms, fieldcode, labels, partialdump, sources
+from snakepit._tools.results.traits import Traits, traits_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
-
-_logger: Final = logging.getLogger("snakepit")
-
-refuses_doubt: Final = contextvars.ContextVar("refuses_doubt", default=False)
-"""check_results is on. A variable, since pydantic's serializers pass nothing on to fitted."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -82,7 +74,7 @@ def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
     sent = way.dump_as(chosen, made)
     for key in [key for key in sent if traits.sent.get(key) in doubtful]:
         name = traits.sent[key]
-        _report(chosen, name)
+        doubts.report(chosen, name)
         sent[key] = _as_it_is(value[name], name, traits, way)
     return sent
 
@@ -99,7 +91,7 @@ def valid_part(value: Mapping[Any, Any], kind: Any) -> Any:
     made, invalid = fieldcode.instance_of(named, kind)
     serialized = invalid & traits.serialized
     for name in serialized:
-        _report(kind, name)  # an overridden model_dump doesn't get it
+        doubts.report(kind, name)  # an overridden model_dump doesn't get it
     return fieldcode.without(made, serialized) if serialized else None
 
 
@@ -135,8 +127,12 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     once = _changed_by_code(named, made, fieldcode.touched(named, made))
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
     doubtful = {name for name in twice if differ(twice[name], once[name])}
+    doubtful |= _with_labels(named, once, kind)
+    for name in (once.keys() & invalid) - doubtful:
+        if type(once[name]) is type(named[name]):
+            doubts.log_repeated(kind, name)
     for name in doubtful | _skipped_by_code(value, made, invalid, changed=once.keys()):
-        _report(kind, name)
+        doubts.report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
     if traits.computes_from_sent and not once and not invalid:
         _check_computed(named, made, traits)
@@ -153,7 +149,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
         with contextlib.suppress(Misfit):  # the author's code may need what the dump lacks
             whole = way.dump_as(kind, made)
             sent |= {key: item for key, item in whole.items() if traits.sent.get(key) in added}
-    partialdump.report_missing(sent.keys(), kind, refuses=refuses_doubt.get())
+    partialdump.report_missing(sent.keys(), kind, refuses=doubts.refuses_doubt.get())
     return sent
 
 
@@ -191,7 +187,7 @@ def _check_computed(dump: Mapping[str, Any], made: Any, traits: Traits) -> None:
     again = fieldcode.outputs_of(fieldcode.instance_of(dump, kind)[0], odd) if odd else {}
     for name in again:
         if not differ(again[name], now[name]):  # else it's an id or a time
-            _log_stale(kind, name)
+            doubts.log_stale(kind, name)
 
 
 def _is_plain(item: Any) -> bool:
@@ -201,16 +197,6 @@ def _is_plain(item: Any) -> bool:
     return type(item) in (int, str, bool) or (type(item) is float and math.isfinite(item))
 
 
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _log_stale(kind: Any, name: str) -> None:
-    _logger.error(
-        "a result has a dict in the place of %s, and its %r is sent although the class computes "
-        "another value from the other keys; return an instance",
-        kind.__name__,
-        name,
-    )
-
-
 def _key_of(name: str, dump: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> str:
     """Gives the key that the schema has. A dump keeps its aliases, since its callers read them."""
     alias = traits.aliases[name] or name
@@ -218,7 +204,7 @@ def _key_of(name: str, dump: Mapping[Any, Any], kind: Any, traits: Traits, way: 
         return alias
     if alias == name or alias not in dump or name in dump:
         return name
-    _report_aliases(kind)
+    doubts.log_aliases(kind)
     return alias
 
 
@@ -256,6 +242,7 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
             del once[name]
     if not once:
         return set()
+    labelled = _with_labels(value, once, type(made))
     try:
         again = sources.validated({**value, **once}, type(made))[0]
     except Exception:  # noqa: BLE001  the author's validators raise anything
@@ -263,7 +250,12 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
         again = fieldcode.instance_of({**value, **once}, type(made))[0]
         once = {n: item for n, item in once.items() if type(item) is type(value[n]) is float}
     twice = fieldcode.outputs_of(again, once)
-    return {name for name in twice if differ(twice[name], once[name])}
+    return labelled | {name for name in twice if differ(twice[name], once[name])}
+
+
+def _with_labels(value: Mapping[Any, Any], changed: Collection[str], kind: Any) -> set[str]:
+    names = traits_of(kind).serialized.intersection(changed)
+    return {name for name in names if labels.is_label(value[name], kind, name)}
 
 
 def _leave_parts_open(
@@ -304,34 +296,3 @@ def _as_it_is(item: Any, name: str, traits: Traits, way: Way) -> Any:
         with contextlib.suppress(Misfit):  # the serializer has made another shape of them
             return way.dump_as(traits.fields[name].annotation, item)
     return item
-
-
-def _report(kind: Any, name: str) -> None:
-    if refuses_doubt.get():
-        msg = (
-            f"a dict stands for {kind.__name__}, and nothing shows whether the validator or "
-            f"serializer of `{name}` has run on it; return an instance"
-        )
-        raise Misfit(msg)
-    _log_doubt(kind, name)
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _log_doubt(kind: Any, name: str) -> None:
-    _logger.error(
-        "a result has a dict in the place of %s, and its field %r is sent as it is: the dict may "
-        "come from model_dump, and the field's validator or serializer would change it again, or "
-        "raises for it; return an instance of %s",
-        kind.__name__,
-        name,
-        kind.__name__,
-    )
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _report_aliases(kind: Any) -> None:
-    _logger.error(
-        "a result has a dict with the aliases of %s, and is sent so, while the tool's schema has "
-        "the fields' names; set the knob result_aliases",
-        kind.__name__,
-    )

@@ -11,7 +11,7 @@ from snakepit import errors
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import has_own_dump, inside, is_root_model, with_result_names
 from snakepit._tools.hints.models import core_schema_of
-from snakepit._tools.results import dicts, held, owndump, sources
+from snakepit._tools.results import dicts, doubts, held, owndump, sources
 from snakepit._tools.results.serializer import serializer_of
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of
 
@@ -99,7 +99,7 @@ class Dumper:
         return {key: item for key, item in dumped.items() if key not in undeclared}
 
     def _in_declared_form(self, dumped: Any, value: Any, given: dict[Any, Any] | None) -> Any:
-        if given is not None and dicts.refuses_doubt.get():
+        if given is not None and doubts.refuses_doubt.get():
             dicts.fitted(given, [self._hint], self._way)  # for its refusal
         with contextlib.suppress(Exception):  # the override may leave out the field that raises
             return self._merged(dumped, value, given)

@@ -10,7 +10,7 @@ import logging
 from typing import Any, Final
 
 from snakepit._tools.hints import Misfit
-from snakepit._tools.results.dicts import refuses_doubt
+from snakepit._tools.results.doubts import refuses_doubt
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of
 
 _logger: Final = logging.getLogger("snakepit")

@@ -46,8 +46,13 @@ def masked_instance(value: Any, declared: Any) -> Any:
         if serializers_of(declared, name):
             msg = f"{kind.__name__} and {declared.__name__} serialize `{name}` in different ways"
             raise Misfit(msg)
+    return with_only(value, shown, special)
+
+
+def with_only(value: Any, shown: dict[str, Any], names: Collection[str]) -> Any:
+    """Copies an instance. Of the named fields, the copy has only the shown values."""
     made = copy.copy(value)
-    for name in special:
+    for name in vars(made).keys() & names:
         if name in shown:
             vars(made)[name] = shown[name]
         else:

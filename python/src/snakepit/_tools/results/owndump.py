@@ -13,7 +13,8 @@ import logging
 from typing import Any, Final
 
 from snakepit._tools.hints import Misfit
-from snakepit._tools.results.dicts import differ, refuses_doubt
+from snakepit._tools.results.dicts import differ
+from snakepit._tools.results.doubts import refuses_doubt
 from snakepit._tools.results.fieldcode import without
 from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 
 from snakepit import errors
 from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
-from snakepit._tools.results import dicts, dumper
+from snakepit._tools.results import doubts, dumper
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
@@ -112,11 +112,11 @@ class Result:
             raise Misfit("it contains itself, or is nested too deep") from None
 
     def _shaped_without_doubt(self, value: Any, *, aliases: bool, strict: bool) -> Any:
-        before = dicts.refuses_doubt.set(True)
+        before = doubts.refuses_doubt.set(True)
         try:
             return self._shaped(value, aliases=aliases, strict=strict)
         finally:
-            dicts.refuses_doubt.reset(before)
+            doubts.refuses_doubt.reset(before)
 
     def _shaped(self, value: Any, *, aliases: bool, strict: bool) -> Any:
         plan = self._plans.get(aliases)
