@@ -58,3 +58,19 @@ def test_an_old_copy_on_the_loop_is_reported(caplog) -> None:
         assert tools.call("plain") == tools.call("unloaded") == "ann"
         tools.close_session()
     assert "the copy of an earlier call" in caplog.text
+
+
+def test_a_session_that_a_hook_keeps_sees_later_writes() -> None:
+    class Keeping(Names):
+        def on_session_open(self, session):
+            self.session = session
+            session.state.setdefault("name", "nobody")
+
+        @tool(cache=8)
+        def kept(self):
+            return self.session.state["name"]
+
+    with Harness(Keeping, session="s") as tools:
+        assert tools.call("kept") == "nobody"
+        tools.call("rename", to="ann")
+        assert tools.call("kept") == "ann"

@@ -1,4 +1,4 @@
-"""A session's state that a resource may keep beyond the call that has opened it."""
+"""A session's state that a resource or a hook may keep beyond its own call."""
 
 from __future__ import annotations
 
@@ -20,8 +20,17 @@ class LastingState(State):
     A State has one call's copy, and writes through that call. A kept one would miss later writes.
     """
 
-    def __init__(self, first: State, of_running_call: Callable[[], State | None]) -> None:
-        """Uses first where no call of the session runs, as in a thread that a call has started."""
+    def __init__(
+        self, first: State, of_running_call: Callable[[], State | None], earlier: State
+    ) -> None:
+        """Makes it.
+
+        Args:
+            first: the state where no call of the session runs, as in a thread that a call starts.
+            of_running_call: gives the state of the session's running call.
+            earlier: the state of the call that has made the Session.
+        """
+        self._earlier = earlier
         self._first = first
         self._of_running_call = of_running_call
 
@@ -70,18 +79,19 @@ class LastingState(State):
         return self._first if state is None else state
 
     def _readable(self) -> State:
-        """Gives the first call's copy where a read can't fetch, since released tools read that."""
+        """Gives an earlier call's copy where a read can't fetch, since released tools read that."""
         state = self._current()
         cannot_fetch = state._cache is None and state._port.in_loop()  # noqa: SLF001
-        if cannot_fetch and self._first._cache is not None:  # noqa: SLF001
-            _report_old_copy()
-            return self._first
+        for old in (self._first, self._earlier) if cannot_fetch else ():
+            if old._cache is not None:  # noqa: SLF001
+                _report_old_copy()
+                return old
         return state
 
 
 @functools.cache
 def _report_old_copy() -> None:
     logging.getLogger("snakepit").error(
-        "async code reads a session's state that a resource has kept, and gets the copy of an "
+        "async code reads a session's state that the adapter has kept, and gets the copy of an "
         "earlier call; use `await state.aget(…)`, or `await state.aload()` first"
     )

@@ -20,6 +20,7 @@ from snakepit import errors
 from snakepit._api.context import Context
 from snakepit._api.tool import RESERVED, DefinitionError, definition_of
 from snakepit._tools import reading
+from snakepit._tools.lastingsession import LastingSession
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -168,7 +169,7 @@ def _session_of(ctx: Context, given: dict[str, Any]) -> Session:
         raise errors.InvalidArgumentsError(text)
     if "state" in given:
         ctx.session.state.seed(given["state"])
-    return ctx.session
+    return LastingSession.of(ctx.session, shares_state=True)
 
 
 def _result(hook: Hook, value: Any) -> bytes | None:

@@ -18,22 +18,19 @@ from collections.abc import (
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, Literal, get_args, get_origin, overload
 
-from typing_extensions import override
-
 from snakepit import errors
 from snakepit._api.context import current, running
 from snakepit._api.tool import DefinitionError, F
-from snakepit._sessions.lastingstate import LastingState
 from snakepit._sessions.session import Session
 from snakepit._tools import variables
 from snakepit._tools.hints import unaliased
+from snakepit._tools.lastingsession import LastingSession
 from snakepit._tools.shape import shape_of
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
-    from snakepit._sessions.state import State
 
 _MARK: Final = "__snakepit_resource__"
 # A resource can use resources of its own scope, and of the scopes before it in this list.
@@ -126,28 +123,6 @@ class _Scope:
 
 
 _preloaded: Final = _Scope()
-
-
-class _LastingSession(Session):
-    """A session that a resource may keep: its state is that of the call that is running."""
-
-    __slots__ = ()
-
-    @classmethod
-    def of_call(cls) -> Session:
-        first = at_home()
-        return cls(current()._port, first.id, epoch=first.epoch)  # noqa: SLF001  the SDK's own
-
-    @override
-    def __getattribute__(self, name: str) -> Any:
-        state = self._state_of_call() if name == "state" else None
-        if state is not None:
-            return LastingState(state, self._state_of_call)
-        return super().__getattribute__(name)
-
-    def _state_of_call(self) -> State | None:
-        now = current().session if running.get() is not None else None
-        return now.state if now is not None and now == self else None
 
 
 class Resources:
@@ -278,7 +253,7 @@ class Resources:
         return call_async if is_async else call
 
     def _get_all(self, needs: Mapping[str, _Provider | None]) -> dict[str, Any]:
-        return {n: self._get(p) if p else _LastingSession.of_call() for n, p in needs.items()}
+        return {n: self._get(p) if p else LastingSession.of(at_home()) for n, p in needs.items()}
 
     def _get(self, p: _Provider) -> Any:
         scope = self._scope_of(p)
