@@ -55,7 +55,7 @@ def warnings_of(urls: list[str], installed: list[str]) -> list[str]:
         f"the index {anonymous(url)} answers 404 for each package, so all come from the others. If "
         "it needs other credentials, give them, and run `snakepit setup --upgrade`"
         for url in dict.fromkeys(urls)
-        if _can_be_asked(url)
+        if installed and _can_be_asked(url)
         if all(private.failure_of_page(url, n) == HTTPStatus.NOT_FOUND for n in ("", *installed))
     ]
 

@@ -6,7 +6,7 @@ import uuid
 from decimal import Decimal
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Annotated, Any
+from typing import Annotated, Any, NewType
 
 import numpy as np
 import pytest
@@ -21,6 +21,7 @@ from pydantic import (
     SecretStr,
     computed_field,
     create_model,
+    field_serializer,
     model_validator,
 )
 from pydantic_core import core_schema
@@ -84,6 +85,8 @@ FIELDS = [
     (SecretStr, "secret"),
     (Base64Bytes, b"YWJjZA=="),
     (Json[Inner], '{"n": 1, "password": "secret"}'),
+    (Json[list[int]] | None, "[1]"),
+    (list[Json[list[dt.date]]], ['["2020-01-02"]']),
     (list[Inner], [{"n": 1, "password": "secret"}]),
     (list[Money], ["1.5"]),
     (Annotated[bool, PlainSerializer(int, when_used="json")], True),
@@ -146,7 +149,7 @@ def test_the_serializer_of_a_custom_type_does_not_run_twice(base, caplog) -> Non
 @pytest.mark.parametrize("name", ["valid", None])
 def test_a_big_integer_of_numpy_is_not_rounded(base, row, name) -> None:
     big = 2**60 + 1
-    hints = {"id": int, "ids": list[int], "hits": list[Inner], "name": str}
+    hints = {"id": NewType("Id", int), "ids": list[int], "hits": list[Inner], "name": str}
     kind = create_model("Out", __base__=base, **{n: (hint, ...) for n, hint in hints.items()})
     value = row(
         id=np.int64(big), ids=np.array([-big]), hits=[row(n=np.uint64(big))], name=name, one=1
@@ -268,3 +271,47 @@ def test_a_validator_sees_all_of_another_model(read) -> None:
             return dict(row) | {"email": read(row, "public_email")}
 
     assert sent(Out, Stored()) == {"email": "public", "token": None}
+
+
+@pytest.mark.parametrize("written_for", [dict, Stored])
+@pytest.mark.parametrize("extra", ["ignore", "allow", "forbid"])
+def test_a_validator_masks_another_model_and_gets_nothing_hidden(written_for, extra) -> None:
+    class Out(BaseModel, extra=extra):
+        email: str
+
+        @model_validator(mode="before")
+        @classmethod
+        def hide(cls, row):
+            assert "secret" not in str(dict(row))
+            return dict(row) | {"email": "***"} if isinstance(row, written_for) else row
+
+    assert sent(Out, Stored()) == {"email": "***"}
+
+
+def test_a_label_does_not_defeat_a_mask_that_another_field_turns_on() -> None:
+    class Out(BaseModel):
+        state: str
+        private: bool = False
+
+        @field_serializer("state")
+        def hide(self, state):
+            return "***" if self.private else STATES.get(state, state)
+
+    assert sent(Out, {"state": "Active", "private": True})["state"] == "***"
+
+
+def test_code_of_the_whole_model_does_not_change_its_dump() -> None:
+    class Deriving(Serializing):
+        holiday: bool = False
+
+        @model_validator(mode="after")
+        def derive(self):
+            self.holiday = self.day == dt.date(2020, 1, 2)
+            return self
+
+    class Scaling(Inner):
+        def model_dump(self):
+            return {"n": self.n * 100}
+
+    for model in Deriving(), Scaling(n=1):
+        assert sent(type(model), model.model_dump()) == model.model_dump()

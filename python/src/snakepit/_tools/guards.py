@@ -10,7 +10,7 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from snakepit._api import layers
-from snakepit._tools.wrappersource import arguments_of, only_passes_on, tree_of
+from snakepit._tools.wrappersource import arguments_of, is_output, only_passes_on, tree_of
 
 if TYPE_CHECKING:
     from types import CodeType
@@ -29,7 +29,7 @@ def _checks_places(code: CodeType, bound: int) -> bool:
     args, nodes = arguments_of(code).varargs, list(ast.walk(tree_of(code)))
     first = 0 if code.co_argcount else bound  # the wrapper may get the instance beside its args
     places = {f"{args}[{i}]" for i in range(first, first + 3)}
-    steps = (n.value for n in nodes if isinstance(n, ast.Expr))
+    steps = (n.value for n in nodes if isinstance(n, ast.Expr) and not is_output(n.value))
     calls = (step.value if isinstance(step, ast.Await) else step for step in steps)
     if any(ast.unparse(a) in places for c in calls if isinstance(c, ast.Call) for a in c.args):
         return True

@@ -54,5 +54,9 @@ def tree_of(code: CodeType) -> ast.AST:
 
 def _only_logs(node: ast.expr) -> bool:
     """Recognizes a call that writes values out, unless it needs a key, as in ``kwargs["user"]``."""
-    is_output = isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in _OUTPUT
-    return is_output and not any(isinstance(part, ast.Subscript) for part in ast.walk(node))
+    return is_output(node) and not any(isinstance(part, ast.Subscript) for part in ast.walk(node))
+
+
+def is_output(node: ast.expr) -> bool:
+    """Recognizes a call of print, or of a logger's method."""
+    return isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in _OUTPUT

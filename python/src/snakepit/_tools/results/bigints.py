@@ -5,15 +5,28 @@ from __future__ import annotations
 import contextlib
 import copy
 import functools
-from typing import Any, Final, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from snakepit._tools.hints.intarrays import unrounded
+from snakepit._tools.hints.models import paths_of
 from snakepit._tools.results.iterators import SCALARS, options_of
 from snakepit._tools.results.rowkeys import hints_by_key
-from snakepit._tools.results.traits import MAX_CLASSES
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, validates_whole_input
 from snakepit._values.libraries import imported
 
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
 _LISTS: Final = (list, tuple, set, frozenset)
+
+
+def validated(validate: Callable[[Any], Any], hint: Any, row: Any) -> Any:
+    """Validates a row with exact integers, unless a validator needs numpy's own."""
+    changed = exact(row, hint)
+    if changed is not row:
+        with contextlib.suppress(AttributeError):  # as of v.item()
+            return validate(changed)
+    return validate(row)
 
 
 def exact(row: Any, hint: Any) -> Any:
@@ -24,9 +37,25 @@ def exact(row: Any, hint: Any) -> Any:
     return row
 
 
-@functools.lru_cache(maxsize=MAX_CLASSES)
 def _place_of(*hints: Any) -> _Place:
+    try:
+        return _known_place(*hints)
+    except TypeError:  # Annotated may have a dict, which has no hash
+        return _known_place(_Unknown)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _known_place(*hints: Any) -> _Place:
     return _Place([option for hint in hints for option in options_of(hint)])
+
+
+class _Unknown:
+    """The hint of a part that may have integers in any dict or list inside it."""
+
+
+def _reads_anywhere(hint: Any) -> bool:
+    has_paths = any(len(path) > 1 for f in fields_of(hint).values() for path in paths_of(f))
+    return hint is _Unknown or has_paths or validates_whole_input(hint) or hasattr(hint, "_make")
 
 
 class _Place:
@@ -37,7 +66,9 @@ class _Place:
         self._keys = {key for record in self._records for key in record}
         self._inner = [part for option in options for part in get_args(option)]
         modules = [getattr(get_origin(o) or o, "__module__", "") for o in options]
-        self._takes_ints = (int in options or bool(self._inner)) and "numpy" not in modules
+        self._takes_ints = "numpy" not in modules and Any not in options
+        if any(map(_reads_anywhere, options)):
+            self._inner.append(_Unknown)
 
     def exact(self, value: Any) -> Any:
         kind = type(value)

@@ -127,7 +127,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     once = _changed_by_code(named, made, fieldcode.touched(named, made))
     twice = fieldcode.outputs_of(fieldcode.instance_of(named | once, kind)[0], once) if once else {}
     doubtful = {name for name in twice if differ(twice[name], once[name])}
-    doubtful |= _with_labels(named, once, kind)
+    doubtful |= _with_labels(named, once, made)
     for name in (once.keys() & invalid) - doubtful:
         if type(once[name]) is type(named[name]):
             doubts.log_repeated(kind, name)
@@ -242,7 +242,7 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
             del once[name]
     if not once:
         return set()
-    labelled = _with_labels(value, once, type(made))
+    labelled = _with_labels(value, once, made)
     try:
         again = sources.validated({**value, **once}, type(made))[0]
     except Exception:  # noqa: BLE001  the author's validators raise anything
@@ -253,9 +253,10 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
     return labelled | {name for name in twice if differ(twice[name], once[name])}
 
 
-def _with_labels(value: Mapping[Any, Any], changed: Collection[str], kind: Any) -> set[str]:
+def _with_labels(value: Mapping[Any, Any], changed: Collection[str], made: Any) -> set[str]:
+    kind: Any = type(made)
     names = traits_of(kind).serialized.intersection(changed)
-    return {name for name in names if labels.is_label(value[name], kind, name)}
+    return {name for name in names if labels.is_label(value[name], made, name)}
 
 
 def _leave_parts_open(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import inspect
 import sys
 from typing import Any, Final
 
@@ -45,7 +46,7 @@ class Dumper:
 
     def _dump(self, value: Any) -> Any:
         if self._has_own_dump and type(value) is dict:
-            return self._dict_by_own_dump(value)
+            return self._changed_once(value, self._dict_by_own_dump(value))
         if self._has_own_dump and not sources.has_no_fields(value):
             is_own = isinstance(value, self._hint)
             value = value if is_own else sources.as_model(value, [self._hint])
@@ -60,6 +61,19 @@ class Dumper:
         if isinstance(whole, bytes) and dumped == held.form_of(whole, bytes):
             return whole  # HTTP and MCP deliver it as a file
         return dumped
+
+    def _changed_once(self, given: dict[Any, Any], once: Any) -> Any:
+        """Keeps the numbers of a possible dump, if each run of the override changes them."""
+        if type(once) is not dict or once.keys() != given.keys():
+            return once
+        changed = {k: once[k] for k, v in given.items() if type(v) in (int, float) and once[k] != v}
+        twice = once
+        with contextlib.suppress(Exception):  # then the dict was no dump
+            twice = self._dict_by_own_dump(given | changed) if changed else once
+        for key in [key for key in changed if dicts.differ(twice.get(key), once[key])]:
+            doubts.report(self._hint, key)
+            once[key] = given[key]
+        return once
 
     def _dict_by_own_dump(self, given: dict[Any, Any]) -> Any:
         """Runs the override on a dict too, since it may mask; but no serializer a second time."""
@@ -83,7 +97,9 @@ class Dumper:
         names = traits_of(self._hint).sent
         lacking = [key for key in declared if key not in plain and names[key] not in vars(part)]
         rest = {key: declared.pop(key) for key in lacking}
-        return owndump.merged(part.model_dump(warnings=False, **options), plain, declared) | rest
+        if inspect.signature(part.model_dump).parameters:
+            options["warnings"] = False
+        return owndump.merged(part.model_dump(**options), plain, declared) | rest
 
     def _by_own_dump(self, value: Any, given: dict[Any, Any] | None = None) -> Any:
         """Calls the author's model_dump, and drops the fields that only a subclass has.

@@ -33,7 +33,7 @@ def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
             invalid.add(name)
     made = sources.constructed(given, kind)
     if invalid:
-        _validate_whole(made)
+        _validate_whole(made, invalid)
     return made, invalid
 
 
@@ -103,13 +103,16 @@ def _is_same(one: Any, other: Any) -> bool:
     return bool(one == other) and all(_is_same(getattr(one, n), getattr(other, n)) for n in names)
 
 
-def _validate_whole(made: Any) -> None:
+def _validate_whole(made: Any, invalid: set[str]) -> None:
     """Runs a class's validators of the mode "after", as far as they can: they may mask fields."""
     decorators = getattr(type(made), "__pydantic_decorators__", None)
     for validator in getattr(decorators, "model_validators", {}).values():
         if validator.info.mode == "after":
-            with contextlib.suppress(Exception):  # it may read an invalid field
-                validator.func(made)
+            with contextlib.suppress(Exception):  # a value can't be copied
+                part = copy.deepcopy(without(made, invalid))
+                with contextlib.suppress(Exception):  # it reads an invalid field
+                    validator.func(part)
+                vars(made).update(vars(part))
 
 
 def outputs_of(made: Any, names: Collection[str]) -> dict[str, Any]:

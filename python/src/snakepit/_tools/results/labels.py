@@ -6,33 +6,40 @@ A second run makes one label of another, and a third changes nothing. That looks
 from __future__ import annotations
 
 import contextlib
+import copy
 import functools
 import inspect
 import itertools
 from typing import Any, Final
 
 from snakepit._tools.results import fieldcode, sources
-from snakepit._tools.results.traits import MAX_CLASSES, serializers_of
+from snakepit._tools.results.traits import MAX_CLASSES, has_part, serializers_of
 
 _MAX_KEYS: Final = 1024
 
 
-def is_label(item: Any, kind: Any, name: str) -> bool:
-    """Reports whether a field's serializer is known to give this value for another one."""
-    return type(item) in (str, bool) and item in _labels_of(kind, name)
+def is_label(item: Any, made: Any, name: str) -> bool:
+    """Reports whether an instance's serializer is known to give this value for another one."""
+    kind: Any = type(made)
+    if type(item) not in (str, bool) or item not in _labels_of(kind, name):
+        return False
+    other = copy.copy(made)  # its other fields may turn a mask on
+    object.__setattr__(other, name, _labels_of(kind, name)[item])
+    return fieldcode.outputs_of(other, [name]) == {name: item}
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
-def _labels_of(kind: Any, name: str) -> frozenset[str | bool]:
-    """Tries the serializer on None, on the booleans, and on the keys of the dicts that it names."""
+def _labels_of(kind: Any, name: str) -> dict[str | bool, Any]:
+    """Gives a value for each label. It tries empty values, and the keys of the code's dicts."""
+    empty = (value for value in (None, False, True, 0, "") if has_part(kind, name, type(value)))
     keys = (key for function in serializers_of(kind, name) for key in _keys_in(function))
-    labels = set()
-    for value in (None, False, True, *itertools.islice(keys, _MAX_KEYS)):
+    labels = {}
+    for value in (*empty, *itertools.islice(keys, _MAX_KEYS)):
         with contextlib.suppress(Exception):  # the author's code raises anything for these
             label = fieldcode.outputs_of(sources.constructed({name: value}, kind), [name])[name]
             if type(label) in (str, bool) and label != value:
-                labels.add(label)
-    return frozenset(labels)
+                labels[label] = value
+    return labels
 
 
 def _keys_in(function: Any) -> list[Any]:

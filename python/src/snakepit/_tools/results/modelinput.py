@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import datetime as dt
 import functools
 import inspect
 import json
 import sys
-from typing import TYPE_CHECKING, Any, Final
+from decimal import Decimal
+from types import UnionType
+from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
+from uuid import UUID
 
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.models import config_of
+from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of
 
 if TYPE_CHECKING:
@@ -29,7 +34,7 @@ def prepared(data: Any, kind: Any) -> Any:
     if type(data) is not dict:
         return data
     for name, restore in _restorers(kind).items():
-        if restore is not _as_json_text and not data.keys() <= traits_of(kind).sent.keys():
+        if name not in traits_of(kind).parsed and not _may_be_dump(data, kind):
             continue  # a row's text stands for its UTF-8
         with contextlib.suppress(KeyError, TypeError, ValueError):  # no dump has that value
             data = data | {name: restore(data[name])}
@@ -40,20 +45,46 @@ def prepared(data: Any, kind: Any) -> Any:
 def _restorers(kind: Any) -> dict[str, Callable[[Any], Any]]:
     if not is_pydantics(kind):
         return {}
-    traits, mark = traits_of(kind), sys.modules["pydantic"].Json
+    traits = traits_of(kind)
     decode = _DECODERS.get(config_of(kind).get("ser_json_bytes"))
     found: dict[str, Callable[[Any], Any]] = {}
     for name, field in traits.fields.items():
         has_code = name in traits.with_validators | traits.serialized or field.metadata
-        if field.annotation is mark or mark in map(type, field.metadata):
-            found[name] = _as_json_text
+        if name in traits.parsed:
+            found[name] = functools.partial(_with_json_texts, field.rebuild_annotation())
         elif decode is not None and field.annotation in (bytes, bytes | None) and not has_code:
             found[name] = functools.partial(_as_bytes, decode)
     return found
 
 
-def _as_json_text(item: Any) -> Any:
-    return item if isinstance(item, str | None) else json.dumps(item)
+def _may_be_dump(data: dict[Any, Any], kind: Any) -> bool:
+    is_own = data.keys() <= traits_of(kind).sent.keys()
+    ready = (k for k in kind.__subclasses__() if getattr(k, "__pydantic_complete__", False))
+    return is_own or any(_may_be_dump(data, subclass) for subclass in ready)
+
+
+def _with_json_texts(hint: Any, item: Any) -> Any:
+    """Writes the JSON text for each Json[…] of a hint, where a dump or a driver has parsed it."""
+    mark, origin = sys.modules["pydantic"].Json, get_origin(hint)
+    parts = [part for part in get_args(hint) if part is not type(None)]
+    if hint is mark or mark in map(type, parts):
+        is_parsed_text = parts[:1] == [str] and isinstance(item, str) and not item.startswith('"')
+        if isinstance(item, str | bytes | bytearray | None) and not is_parsed_text:
+            return item
+        return json.dumps(item, default=_as_text)
+    if origin is Annotated or (origin in (Union, UnionType) and len(parts) == 1):
+        return _with_json_texts(parts[0], item)
+    if origin is type(item) is list:
+        return [_with_json_texts(parts[0], part) for part in item]
+    if origin is type(item) is dict:
+        return {key: _with_json_texts(parts[-1], part) for key, part in item.items()}
+    return item
+
+
+def _as_text(item: Any) -> Any:
+    if not isinstance(item, dt.date | dt.time | Decimal | UUID):
+        raise TypeError(type(item))
+    return FORMS[type(item)](item)
 
 
 def _as_bytes(decode: Callable[[str], bytes], item: Any) -> Any:

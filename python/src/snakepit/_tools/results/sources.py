@@ -19,11 +19,12 @@ from snakepit._tools.hints import fields as hint_fields
 from snakepit._tools.hints.containers import listed
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.hints.declarations import is_field
-from snakepit._tools.hints.models import misfit_of, paths_of
+from snakepit._tools.hints.models import misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
 from snakepit._tools.results import (
     aliasreads,
+    attributes,
     bigints,
     iterators,
     masks,
@@ -32,7 +33,7 @@ from snakepit._tools.results import (
     tags,
     unfiltered,
 )
-from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of, validator_of
+from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
 
@@ -41,7 +42,6 @@ if TYPE_CHECKING:
 
 _WITHOUT_FIELDS: Final = (*EXACT, enum.Enum, PurePath)
 _GAPS: Final = ("NAType", "NaTType")
-_ABSENT: Final = object()
 
 
 def has_no_fields(value: object) -> bool:
@@ -93,13 +93,7 @@ def source_of(value: Any, names: Collection[str]) -> Source:
     is_named = hasattr(type(value), "_fields")
     if has_no_fields(value) or (not is_named and listed(value) is not None):
         raise got("object", value)
-    return Source(masks.masked_fields(value, _attributes(value, names)), 1, type(value))
-
-
-def _attributes(value: Any, names: Iterable[str]) -> dict[str, Any]:
-    found = {name: getattr(value, name, _ABSENT) for name in names}
-    # A field may have the name of a method, such as copy or count.
-    return {n: v for n, v in found.items() if v is not _ABSENT and not inspect.isroutine(v)}
+    return Source(masks.masked_fields(value, attributes.read(value, names)), 1, type(value))
 
 
 def _beside_to_dict(value: Any, names: Iterable[str]) -> dict[str, Any]:
@@ -107,7 +101,7 @@ def _beside_to_dict(value: Any, names: Iterable[str]) -> dict[str, Any]:
 
     The attributes of a container, such as the name of a pandas Series, aren't fields.
     """
-    return {} if hasattr(type(value), "__getitem__") else _attributes(value, names)
+    return {} if hasattr(type(value), "__getitem__") else attributes.read(value, names)
 
 
 def _entries(value: Any) -> Mapping[Any, Any] | None:
@@ -196,7 +190,7 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
     data = source.given | dict(entries) if entries is not None else value
     # A dataclass reads no attributes, and a model's attributes have what the model hides.
     if entries is None and (not hasattr(kind, "model_fields") or is_pydantics(type(value))):
-        made, data = _of_attributes(value, source, kind)
+        made, data = attributes.validated(value, source.given, kind, validator)
     else:
         made = validator(modelinput.prepared(data, kind))
     is_model = hasattr(kind, "model_fields")
@@ -205,39 +199,6 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
     if not (made.model_fields_set if is_model else source.given or traits_of(kind).has_code):
         source.refuse_without(_fields(kind), kind)  # it would be all defaults
     return made, source.undeclared
-
-
-def _of_attributes(value: Any, source: Source, kind: Any) -> tuple[Any, dict[str, Any]]:
-    """Validates an object without what it hides. It gives the instance, and what was read."""
-    data, read = dict(source.given), set(_fields(kind))
-    for name, field in fields_of(kind).items() if _has_aliases(kind) else ():
-        found = _attributes(value, {path[0] for path in paths_of(field)} - {name})
-        shown = masks.masked_fields(value, found)
-        if found and not shown:
-            data.pop(name, None)  # another value mustn't stand in for a hidden one
-        data |= shown
-        read |= found.keys()
-    if hasattr(kind, "model_fields") and _reads_whole_input(kind):
-        with contextlib.suppress(TypeError, AttributeError):  # the validator takes only a dict
-            return _validator(kind)(masks.with_only(value, data, read)), data
-        if kind.model_config.get("extra") in (None, "ignore"):
-            data |= _attributes(value, fields_of(type(value)).keys() - read)
-    return _validator(kind)(modelinput.prepared(data, kind)), data
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _has_aliases(kind: Any) -> bool:
-    return any(map(paths_of, fields_of(kind).values()))
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _reads_whole_input(kind: Any) -> bool:
-    """Reports whether a model needs the object: an AliasPath reads no attributes inside a dict."""
-    if any(len(path) > 1 for field in fields_of(kind).values() for path in paths_of(field)):
-        return True
-    decorators = kind.__pydantic_decorators__
-    validators = (decorators.model_validators | decorators.root_validators).values()
-    return any(validator.info.mode != "after" for validator in validators)
 
 
 def _drain_iterables(made: Any, source: Source, kind: Any) -> None:
@@ -258,7 +219,9 @@ def _validator(kind: Any) -> Any:
     validate = _adapter_of(kind).validate_python
     options = {"from_attributes", "by_name"} & inspect.signature(validate).parameters.keys()
     with_options = functools.partial(validate, **dict.fromkeys(options, True))
-    return lambda row: nat.validated(with_options, bigints.exact(row, kind))
+    return functools.partial(
+        bigints.validated, functools.partial(nat.validated, with_options), kind
+    )
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)

@@ -60,6 +60,15 @@ def has_part(kind: Any, name: str, *classes: type) -> bool:
     return any(part is one for part in _parts_of(kind, name) for one in classes)
 
 
+def validates_whole_input(kind: Any) -> bool:
+    """Reports whether a class has a validator that gets its input before the fields are read."""
+    decorators = getattr(kind, "__pydantic_decorators__", None)
+    if decorators is None:
+        return False
+    validators = (decorators.model_validators | decorators.root_validators).values()
+    return any(validator.info.mode != "after" for validator in validators)
+
+
 def has_initializer(kind: Any) -> bool:
     """Reports whether the author has given a class of pydantic an __init__ or a hook after it."""
     if not is_pydantics(kind):
