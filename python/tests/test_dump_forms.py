@@ -315,3 +315,10 @@ def test_code_of_the_whole_model_does_not_change_its_dump() -> None:
 
     for model in Deriving(), Scaling(n=1):
         assert sent(type(model), model.model_dump()) == model.model_dump()
+
+
+def test_a_list_of_times_has_not_been_through_its_serializer_for_json(caplog) -> None:
+    short = Annotated[dt.datetime, PlainSerializer(lambda t: f"{t:%d.%m}", when_used="json")]
+    kind = create_model("Out", times=(list[short], ...))
+    row = {"times": [dt.datetime(2020, 1, 2, tzinfo=dt.UTC)]}
+    assert (sent(kind, row), caplog.text) == ({"times": ["02.01"]}, "")

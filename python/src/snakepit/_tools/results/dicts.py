@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.results import doubts, dumpforms, fieldcode, labels, partialdump, sources
+from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import Traits, traits_of
 
 if TYPE_CHECKING:
@@ -238,7 +239,7 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
     once = _changed_by_code(value, made, touched) if value.keys() <= traits.sent.keys() else {}
     # A value of another type than its JSON hasn't been through a serializer for JSON.
     for name in (traits.for_json - traits.with_validators) & once.keys():
-        if type(once[name]) is not type(value[name]):
+        if _has_other_type(once[name], value[name]):
             del once[name]
     if not once:
         return set()
@@ -251,6 +252,13 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
         once = {n: item for n, item in once.items() if type(item) is type(value[n]) is float}
     twice = fieldcode.outputs_of(again, once)
     return labelled | {name for name in twice if differ(twice[name], once[name])}
+
+
+def _has_other_type(output: Any, given: Any) -> bool:
+    if type(output) is not type(given):
+        return True
+    items = given.values() if type(given) is dict else given if type(given) is list else ()
+    return any(type(item) in FORMS for item in items)  # JSON has none of these
 
 
 def _with_labels(value: Mapping[Any, Any], changed: Collection[str], made: Any) -> set[str]:
