@@ -233,6 +233,8 @@ STATES = {"A": "Active"}
     ("hint", "serializer", "value"),
     [
         (bool, lambda v: "enabled" if v else "disabled", False),
+        (float, lambda v: "yes" if v else "no", 0),
+        (SecretStr, lambda v: "yes" if v else "no", ""),
         (str, lambda v: "set" if v else "unset", ""),
         (dt.date | None, lambda v: v is not None, None),
         (str, lambda v: STATES.get(v, "unknown"), "A"),
@@ -283,7 +285,7 @@ def test_a_validator_masks_another_model_and_gets_nothing_hidden(written_for, ex
         @classmethod
         def hide(cls, row):
             assert "secret" not in str(dict(row))
-            return dict(row) | {"email": "***"} if isinstance(row, written_for) else row
+            return {"email": "***"} if isinstance(row, written_for) else row
 
     assert sent(Out, Stored()) == {"email": "***"}
 
@@ -322,3 +324,29 @@ def test_a_list_of_times_has_not_been_through_its_serializer_for_json(caplog) ->
     kind = create_model("Out", times=(list[short], ...))
     row = {"times": [dt.datetime(2020, 1, 2, tzinfo=dt.UTC)]}
     assert (sent(kind, row), caplog.text) == ({"times": ["02.01"]}, "")
+
+
+@pytest.mark.parametrize("extra", ["ignore", "forbid"])
+def test_a_mask_may_depend_on_a_hidden_field_of_another_model(extra) -> None:
+    class Out(BaseModel, extra=extra):
+        email: str
+
+        @model_validator(mode="wrap")
+        @classmethod
+        def hide(cls, row, handler):
+            return handler({"email": "***"} if isinstance(row, Stored) and row.token else row)
+
+    assert sent(Out, Stored()) == {"email": "***"}
+
+
+@pytest.mark.parametrize("account", [None, Stored()])
+def test_a_path_gives_neither_a_hidden_field_nor_its_namesake(account) -> None:
+    class User(BaseModel):
+        account: Stored | None
+        token: str = Field("private")
+
+    class Out(BaseModel):
+        account: Stored | None
+        token: str | None = Field(None, validation_alias=AliasPath("account", "token"))
+
+    assert sent(Out, User(account=account))["token"] is None

@@ -35,7 +35,7 @@ def correct(made: Any, row: Any, *, is_direct: bool = True) -> None:
             correct(item, given, is_direct=is_direct)
     elif kind is dict:
         for key, item in made.items():
-            correct(item, _at(row, [key]), is_direct=is_direct)
+            correct(item, at(row, [key]), is_direct=is_direct)
     elif hasattr(kind, "model_fields") and _has_such_fields(kind):
         for name in fields_of(kind):
             _correct_field(made, name, row, is_direct=is_direct)
@@ -46,8 +46,8 @@ def _correct_field(made: Any, name: str, row: Any, *, is_direct: bool) -> None:
     field, traits = fields_of(kind)[name], traits_of(kind)
     if name not in traits.nested and name not in _read_by_alias(kind):
         return
-    by_alias = next((v for p in paths_of(field) if (v := _at(row, p)) is not _ABSENT), _ABSENT)
-    given = _at(row, [name]) if by_alias is _ABSENT else by_alias
+    by_alias = next((v for p in paths_of(field) if (v := at(row, p)) is not _ABSENT), _ABSENT)
+    given = at(row, [name]) if by_alias is _ABSENT else by_alias
     is_by_name = by_alias is _ABSENT and given is not _ABSENT and given is not field.default
     is_rows = is_direct or getattr(made, name, None) is given
     if not is_by_name or name not in _read_by_alias(kind):
@@ -67,7 +67,8 @@ def _is_plain_object(row: Any) -> bool:
     return not has_fields and not any(hasattr(type(row), mark) for mark in marks)
 
 
-def _at(row: Any, path: list[Any]) -> Any:
+def at(row: Any, path: list[Any]) -> Any:
+    """Reads the part of a row at a path of keys, places and attributes."""
     for key in path:
         if isinstance(row, Mapping):
             row = row.get(key, _ABSENT)

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-import copy
 import functools
 import inspect
+import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.models import paths_of
-from snakepit._tools.results import masks, modelinput
+from snakepit._tools.results import aliasreads, masks, modelinput
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, validates_whole_input
 
 if TYPE_CHECKING:
@@ -39,17 +39,19 @@ def validated(
         validate: the validator of kind.
     """
     by_name, by_alias = dict(given), {}
+    has_inner_mask = False  # pydantic would follow the path in the object, past that mask
     source: Any = type(value)
     for name, paths in _paths(kind, source).items():
         found = ((path, _at(value, path)) for path in paths)
         path, item = next((pair for pair in found if pair[1] is not _ABSENT), ([], _ABSENT))
-        if item is not _ABSENT:
+        has_inner_mask |= len(path) > 1 and item is not aliasreads.at(value, path)
+        if item is not _ABSENT or read(value, {p[0] for p in paths} - {name}):
             by_name.pop(name, None)
         if item is not _ABSENT and item is not _HIDDEN:
             # Inside a dict, an AliasPath reads no attributes.
             by_alias[path[0] if len(path) == 1 else name] = item
     data = modelinput.prepared(by_name | by_alias, kind)
-    if hasattr(kind, "model_fields") and validates_whole_input(kind):
+    if hasattr(kind, "model_fields") and validates_whole_input(kind) and not has_inner_mask:
         return _with_other_fields(value, data, kind, validate), by_name
     return validate(data), by_name
 
@@ -84,25 +86,42 @@ def _at(value: Any, path: list[Any]) -> Any:
 def _with_other_fields(
     value: Any, data: dict[str, Any], kind: Any, validate: Callable[[Any], Any]
 ) -> Any:
-    """Serves a validator of the whole input, which may be written for a dict or for the object."""
+    """Serves a validator of the whole input. It gets the object, as in pydantic.
+
+    If it can't read the object, or does nothing with it, it's written for dicts and gets one.
+    """
     raw = read(value, fields_of(type(value)))
+    unread = {name: item for name, item in raw.items() if not _is_read(name, kind)}
     shown = masks.masked_fields(value, raw)
-    if kind.model_config.get("extra") not in (None, "ignore"):
-        shown = {name: item for name, item in shown.items() if name in data}
-    else:  # a hidden flag, such as is_private, may decide what the validator masks
-        shown |= {n: v for n, v in raw.items() if type(v) is bool and not _is_read(n, kind)}
-    others = {name: item for name, item in shown.items() if name not in fields_of(kind)}
-    as_object = masks.with_only(value, shown, raw.keys())
+    as_dict = dict(data)
+    if kind.model_config.get("extra") in (None, "ignore"):
+        # A hidden flag, such as is_private, may decide what the validator masks.
+        shown |= {name: item for name, item in unread.items() if type(item) is bool}
+        as_dict |= {name: shown[name] for name in shown.keys() & unread.keys()}
     try:
-        made = validate(others | data)
-    except (TypeError, AttributeError, ValueError):
-        with contextlib.suppress(TypeError, AttributeError):
-            return validate(as_object)
-        raise
-    with contextlib.suppress(Exception):  # the author's validators raise anything
-        if _passes_unchanged(others | data, kind) and not _passes_unchanged(as_object, kind):
-            return validate(as_object)
+        made = _of_object(value, unread | shown if _uses_getattr(kind) else shown, unread, validate)
+    except (TypeError, AttributeError):
+        return validate(as_dict)
+    except sys.modules["pydantic"].ValidationError as e:
+        if any(error["type"] in ("value_error", "extra_forbidden") for error in e.errors()):
+            raise  # the validator has read the object, and may skip its work on a dict
+        return validate(as_dict)
+    if not _uses_getattr(kind) and not _is_changed(made, data):
+        with contextlib.suppress(Exception):  # the author's validators raise anything
+            other = validate(as_dict)
+            return other if _is_changed(other, data) else made
     return made
+
+
+def _of_object(
+    value: Any, shown: dict[str, Any], unread: dict[str, Any], validate: Callable[[Any], Any]
+) -> Any:
+    """Gives the validator the hidden fields only if it reads one, as for has_password."""
+    names = fields_of(type(value)).keys()
+    try:
+        return validate(masks.with_only(value, shown, names))
+    except AttributeError:
+        return validate(masks.with_only(value, unread | shown, names))
 
 
 def _is_read(key: str, kind: Any) -> bool:
@@ -110,7 +129,20 @@ def _is_read(key: str, kind: Any) -> bool:
     return key in fields or any([key] in paths_of(field) for field in fields.values())
 
 
-def _passes_unchanged(given: Any, kind: Any) -> bool:
-    """Reports whether the validators of the mode "before" do nothing with an input."""
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _uses_getattr(kind: Any) -> bool:
+    """Such a validator would take its default for a hidden field, and for each key of a dict."""
     validators = kind.__pydantic_decorators__.model_validators.values()
-    return all(v.func(copy.copy(given)) == given for v in validators if v.info.mode == "before")
+    codes = (getattr(validator.func, "__code__", None) for validator in validators)
+    return any("getattr" in code.co_names for code in codes if code)
+
+
+def _is_changed(made: Any, data: dict[str, Any]) -> bool:
+    """Reports whether validation has added or removed a field, or done more than convert one."""
+    if len(made.model_fields_set) != len(data):
+        return True
+    pairs = ((getattr(made, name), data[name]) for name in made.model_fields_set & data.keys())
+    return any(
+        (type(item) is type(given) or item is None) and repr(item) != repr(given)
+        for item, given in pairs
+    )

@@ -35,7 +35,7 @@ def report(kind: Any, name: str) -> None:
 def _log_doubt(kind: Any, name: str) -> None:
     _logger.error(
         "a result has a dict in the place of %s, and its field %r is sent as it is: the dict may "
-        "come from model_dump, and the field's validator or serializer would change it again, or "
+        "come from model_dump, and the class's own code would change it again, or "
         "raises for it; return an instance of %s",
         kind.__name__,
         name,

@@ -66,7 +66,8 @@ class Dumper:
         """Keeps the numbers of a possible dump, if each run of the override changes them."""
         if type(once) is not dict or once.keys() != given.keys():
             return once
-        changed = {k: once[k] for k, v in given.items() if type(v) in (int, float) and once[k] != v}
+        numbers = (k for k, v in given.items() if type(once[k]) is type(v) in (int, float))
+        changed = {key: once[key] for key in numbers if once[key] != given[key]}
         twice = once
         with contextlib.suppress(Exception):  # then the dict was no dump
             twice = self._dict_by_own_dump(given | changed) if changed else once

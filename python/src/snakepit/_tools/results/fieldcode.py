@@ -109,10 +109,26 @@ def _validate_whole(made: Any, invalid: set[str]) -> None:
     for validator in getattr(decorators, "model_validators", {}).values():
         if validator.info.mode == "after":
             with contextlib.suppress(Exception):  # a value can't be copied
-                part = copy.deepcopy(without(made, invalid))
-                with contextlib.suppress(Exception):  # it reads an invalid field
-                    validator.func(part)
-                vars(made).update(vars(part))
+                _run_on_copy(validator.func, made, invalid)
+
+
+def _run_on_copy(validator: Any, made: Any, invalid: set[str]) -> None:
+    """Takes only masks from a run that reads invalid fields, since what it derives may be wrong."""
+    part = copy.deepcopy(without(made, invalid))
+    try:
+        validator(part)
+    except Exception:  # noqa: BLE001  the author's validators raise anything
+        whole = copy.deepcopy(made)
+        with contextlib.suppress(Exception):
+            validator(whole)
+        vars(part).update({n: v for n, v in vars(whole).items() if _looks_masked(v)})
+    vars(made).update(vars(part))
+    if getattr(part, "__pydantic_private__", None):
+        made.__pydantic_private__.update(part.__pydantic_private__)
+
+
+def _looks_masked(item: Any) -> bool:
+    return item is None or type(item) is str
 
 
 def outputs_of(made: Any, names: Collection[str]) -> dict[str, Any]:

@@ -10,6 +10,8 @@ import copy
 import functools
 import inspect
 import itertools
+import sys
+from decimal import Decimal
 from typing import Any, Final
 
 from snakepit._tools.results import fieldcode, sources
@@ -31,7 +33,8 @@ def is_label(item: Any, made: Any, name: str) -> bool:
 @functools.lru_cache(maxsize=MAX_CLASSES)
 def _labels_of(kind: Any, name: str) -> dict[str | bool, Any]:
     """Gives a value for each label. It tries empty values, and the keys of the code's dicts."""
-    empty = (value for value in (None, False, True, 0, "") if has_part(kind, name, type(value)))
+    every = (None, False, True, 0, 0.0, Decimal(0), "", sys.modules["pydantic"].SecretStr(""))
+    empty = (value for value in every if has_part(kind, name, type(value), Any))
     keys = (key for function in serializers_of(kind, name) for key in _keys_in(function))
     labels = {}
     for value in (*empty, *itertools.islice(keys, _MAX_KEYS)):

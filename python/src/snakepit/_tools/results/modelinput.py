@@ -68,7 +68,7 @@ def _with_json_texts(hint: Any, item: Any) -> Any:
     mark, origin = sys.modules["pydantic"].Json, get_origin(hint)
     parts = [part for part in get_args(hint) if part is not type(None)]
     if hint is mark or mark in map(type, parts):
-        is_parsed_text = parts[:1] == [str] and isinstance(item, str) and not item.startswith('"')
+        is_parsed_text = parts[:1] == [str] and isinstance(item, str) and item.lstrip()[:1] != '"'
         if isinstance(item, str | bytes | bytearray | None) and not is_parsed_text:
             return item
         return json.dumps(item, default=_as_text)

@@ -55,7 +55,7 @@ def _is_parsed(kind: Any, name: str) -> bool:
     return any(part is mark or type(part) is mark for part in _parts_of(kind, name))
 
 
-def has_part(kind: Any, name: str, *classes: type) -> bool:
+def has_part(kind: Any, name: str, *classes: Any) -> bool:
     """Reports whether a field's hint names one of these classes, outside of inner records."""
     return any(part is one for part in _parts_of(kind, name) for one in classes)
 
