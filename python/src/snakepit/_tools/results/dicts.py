@@ -157,7 +157,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
 def _skipped_by_code(
     dump: Mapping[Any, Any], made: Any, invalid: set[str], changed: Collection[str]
 ) -> set[str]:
-    """Names the fields on which a mask of the author may have failed to run."""
+    """Names the fields on which a mask of the author may not have run."""
     kind: Any = type(made)
     traits = traits_of(kind)
     skipped = invalid & (traits.with_validators - traits.serialized)
