@@ -626,15 +626,20 @@ def test_a_source_counts_for_a_line_of_the_requirements(with_uv):
 
 
 @pytest.mark.parametrize("user", ["", "me:wrong@"])
-def test_an_index_that_hides_from_wrong_credentials_gets_a_warning(either, host, user):
+@pytest.mark.parametrize("setup", [False, True])
+def test_an_index_that_hides_from_wrong_credentials_counts_with_right_ones(either, host, user, setup):
     either.publish("alpha", "0.6")
     either.publish("alpha", "1.0", index="private")
     lines = f"--extra-index-url http://{{}}{host}/hiding/private\nalpha"
     either.write({"r.txt": lines.format(user)})
-    assert "answers 404 for each package" in either.ask(requirements="r.txt")["warning"]
+    for is_new in True, False:
+        built = either.ask(requirements="r.txt", setup=setup)
+        assert "answers 404 for each package" in built["warning"]
+        assert built["built"] == is_new
     either.write({"r.txt": lines.format(f"me:{PASSWORD}@")})
-    built = either.ask(requirements="r.txt", setup=True, upgrade=True)
-    assert (own(built), built.get("warning")) == (["alpha==1.0"], None)
+    for is_new in True, False:
+        built = either.ask(requirements="r.txt", setup=setup and is_new)
+        assert (own(built), built.get("warning"), built["built"]) == (["alpha==1.0"], None, is_new)
 
 
 @pytest.mark.parametrize("password", ["wrong", PASSWORD])

@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from . import store
-from .formats import digest
+from .formats import digest, name_of
 from .indexes import private_ones, remote_lists
 from .key import Key
 from .lock import Pins, moved, pins_of, update_lock
@@ -45,6 +45,9 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
     folder = None if r.upgrade else find(r, key, pins)
     built, keys = False, [key]
     note = store.note_at(key.note(pins))
+    if folder and (names := misplaced(r, needs, folder)):
+        folder = None
+        pins = Pins([pin for pin in pins.lines if name_of(pin) not in names], current=False)
     if folder is None:
         if not r.source:
             return {"missing": True}
@@ -107,6 +110,22 @@ def find(r: Request, key: Key, pins: Pins) -> Path | None:
     return shared.resolve() if store.is_intact(shared, thorough=r.setup) else None
 
 
+def misplaced(r: Request, needs: Needs, folder: Path) -> set[str]:
+    """Names the packages that other credentials now find elsewhere. A host keeps a lock's."""
+    record = store.record_of(folder)
+    if not (record and record.passed_over) or (Path(r.lock).exists() and not r.setup):
+        return set()
+    from .hidden import revealed  # noqa: PLC0415 - few environments need it
+
+    return revealed(needs, record)
+
+
+def passed_over(folder: Path) -> set[str]:
+    """Gives Record.passed_over of an environment."""
+    record = store.record_of(folder)
+    return set(record.passed_over if record else ())
+
+
 def check_indexes(r: Request, needs: Needs, note: store.Note | None) -> None:
     """Raises InstallError if a host lacks an index that `setup` had, and has no other instead."""
     if note and lacks_indexes(r, needs, note) and set(digests_of_private(needs)) < {*note.private}:
@@ -149,6 +168,7 @@ def settle(r: Request, keys: list[Key], pins: Pins, folder: Path) -> Path:
         rivals = [links[-1]] if record and is_same and record.packages == record.pins else []
     with store.exclusively(Path(r.cache)):
         intact = [link for link in links if store.is_intact(link, thorough=True)]
+        intact = [link for link in intact if passed_over(link) <= passed_over(folder)]
         winner = next((link.resolve() for link in rivals if link in intact), folder)
         for link in links if winner == folder else links[: len(keys)]:
             if link not in intact:

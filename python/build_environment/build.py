@@ -14,7 +14,7 @@ from pathlib import Path
 from . import handover, hidden, indexes, private, programs, prune, store
 from .files import files_in, follow_umask, is_landmark, programs_in
 from .fill import TOOLS, Filler
-from .formats import name_of, table_if_any, uv_options_near
+from .formats import digest, name_of, table_if_any, uv_options_near
 from .ingredients import ingredients_of, reachable_from
 from .installers import (
     Installer,
@@ -128,9 +128,9 @@ class Build:
         has_hashes = any(files for lock in self.locks for files in lock.files.values())
         limits = dict.fromkeys(["UV_NO_VERIFY_HASHES"] if has_private else [])
         script_indexes = [index for d in needs.documents for index in indexes_of_script(d)]
-        self.own_index = overridden_index(lines, [*layers, {"index": script_indexes}])
         self.uv_has_default = any(map(indexes.has_default, layers))
         self.uv_options = [*layers, {"index": script_indexes}]
+        self.own_index = overridden_index(lines, self.uv_options)
         self.installer = Installer(
             folder,
             programs.machines_uv(),
@@ -144,6 +144,7 @@ class Build:
             report=scratch / "report.json" if has_hashes or has_private else None,
         )
         self.warnings: list[str] = []
+        self.passed_over: set[str] = set()
         self.outages: dict[str, str] = {}
         """Why each skipped index has failed, by its URL without credentials."""
         self.why_pip = ""
@@ -226,14 +227,25 @@ class Build:
     def warn_of_indexes(self, installed: list[str]) -> None:
         """Warns of each extra index that the installer has passed over quietly."""
         of_pip = self.pips_extra_indexes()
-        self.warnings += private.warnings_of_credentials(of_pip, installed)
+        for url in of_pip:
+            if private.refuses_credentials(url, installed):
+                self.pass_over(url, "has refused its credentials or got none")
         layers = [options_in(self.installer.lines), *(self.uv_options if self.installer.uv else ())]
         every = [*layers, indexes.pip_options()]
         if any(is_on(table.get(name)) for table in every for name in ("no-index", "offline")):
             return
         # An index of the whole machine often has nothing for a project.
         urls = hidden.extra_indexes_in(layers) + list(filter(hidden.has_credentials, of_pip))
-        self.warnings += hidden.warnings_of(urls, installed)
+        for url in hidden.hiding(urls, installed):
+            self.pass_over(url, "answers 404 for each package")
+
+    def pass_over(self, url: str, reason: str) -> None:
+        """Notes an index that has given no package, perhaps for wrong credentials."""
+        self.passed_over.add(digest(anonymous(url)))
+        self.warnings.append(
+            f"the index {anonymous(url)} {reason}, so all packages come from the others. If it "
+            "needs other credentials, give them, and run `snakepit setup --upgrade`"
+        )
 
     def pips_extra_indexes(self) -> list[str]:
         """Gives the extra indexes of pip's configuration that the installer has asked."""
@@ -403,6 +415,7 @@ class Build:
             landmarks=[str(path.relative_to(folder)) for path in landmarks],
             warnings=list(dict.fromkeys(self.warnings)),
             series=series,
+            passed_over=sorted(self.passed_over),
             origins=[(str(o.path), o.editable, content_of(o)) for o in self.origins().values()],
             ingredients=[
                 ingredient

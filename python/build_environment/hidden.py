@@ -1,19 +1,29 @@
 """Warns of a private index that answers 404 for everything, as some do to wrong credentials.
 
-Installers then take each package from another index. Credentials aren't in the key, so correcting
-them would bring no new build.
+Installers then take each package from another index. Credentials aren't in the key, so such an
+index is asked again before its environment is reused.
 """
 
 import contextlib
+import functools
+import itertools
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 from http import HTTPStatus
+from http.client import HTTPException
+from urllib.error import HTTPError
 from urllib.parse import quote
 
 from . import indexes, private, remote
-from .formats import Table
+from .formats import Table, digest, name_of
+from .installers import index_lines, indexes_of_script, options_in
 from .passwords import anonymous
 from .public import is_public
+from .store import Record
+from .wanted import Needs
+
+_REQUESTS_AT_ONCE = 8
 
 
 def extra_indexes_in(layers: list[Table]) -> list[str]:
@@ -49,15 +59,38 @@ def has_credentials(url: str) -> bool:
     return False
 
 
-def warnings_of(urls: list[str], installed: list[str]) -> list[str]:
-    """Warns of each index that has neither a list of its packages nor one of the installed."""
+def hiding(urls: list[str], installed: list[str]) -> list[str]:
+    """Gives each index that has neither a list of its packages nor one of the installed."""
     return [
-        f"the index {anonymous(url)} answers 404 for each package, so all come from the others. If "
-        "it needs other credentials, give them, and run `snakepit setup --upgrade`"
+        url
         for url in dict.fromkeys(urls)
         if installed and _can_be_asked(url)
         if all(private.failure_of_page(url, n) == HTTPStatus.NOT_FOUND for n in ("", *installed))
     ]
+
+
+def revealed(needs: Needs, record: Record) -> set[str]:
+    """Names the installed packages that an index shows now, and didn't show to their build."""
+    layers = [options_in(index_lines(needs.lines)), indexes.pip_options()]
+    layers += indexes.uv_layers_of(needs)
+    layers += [{"index": indexes_of_script(d)} for d in needs.documents]
+    urls = {u for u in extra_indexes_in(layers) if digest(anonymous(u)) in record.passed_over}
+    names = list(map(name_of, record.pins))
+    found: set[str] = set()
+    for url in filter(has_credentials, urls):
+        pool = ThreadPoolExecutor(_REQUESTS_AT_ONCE)
+        with contextlib.suppress(OSError, ValueError, HTTPException):  # the warning stays
+            found.update(itertools.compress(names, pool.map(functools.partial(_shows, url), names)))
+        pool.shutdown(cancel_futures=True)
+    return found
+
+
+def _shows(url: str, name: str) -> bool:
+    try:
+        return b"href" in remote.fetch(f"{url}/{name}/", follows=False)
+    except HTTPError as e:
+        e.close()
+        return False
 
 
 def _can_be_asked(url: str) -> bool:

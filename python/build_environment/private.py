@@ -66,16 +66,6 @@ def check_sources(local: Locals, installed: list[str], lines: list[str], why: st
             refuse(f"{file} takes {name} from {index}, which only uv asks, and {why}")
 
 
-def warnings_of_credentials(urls: list[str], installed: list[str]) -> list[str]:
-    """Warns of each index that refuses its password. pip and uv pass over it quietly."""
-    return [
-        f"the index {anonymous(url)} has refused its credentials or got none, so all packages come "
-        "from the others. Renew them, and run `snakepit setup --upgrade`"
-        for url in urls
-        if refuses_credentials(url, installed)
-    ]
-
-
 def refuses_credentials(url: str, installed: list[str]) -> bool:
     """Tells whether an index gives no page. Some answer 403 for each package that they lack."""
     with contextlib.suppress(ValueError):  # the installer reports a malformed URL

@@ -41,6 +41,8 @@ class Record:
     """Each `Origin` that only a build backend has named, followed by its `content_of`."""
     ingredients: list[tuple[str, str, str]] = field(default_factory=list)
     """Each further file or folder that a local package was made from, with its `state_of`."""
+    passed_over: list[str] = field(default_factory=list)
+    """The digests of the extra indexes that gave no package, perhaps for wrong credentials."""
 
 
 @dataclass
