@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
 _BEFORE_A_JUMP: Final = ("PRECALL", "CALL", "COPY", "TO_BOOL")
+_BOUND_ARGUMENTS: Final = ("LOAD_ATTR", "arguments")
 _HAVE_RUN: Final = frozenset({"asyncio", "anyio", "trio", "uvloop", "Runner"})
 _RUN_A_LOOP: Final = frozenset({"run_until_complete", "async_to_sync", "AsyncToSync"})
 _ASK_FOR_THE_LOOP: Final = frozenset(
@@ -39,7 +40,8 @@ class KeywordUse:
 
         The forms are ``kwargs.setdefault(…)``, ``"x" in kwargs`` unless it goes on to read x,
         ``kwargs["x"] = …`` after a get with a fallback or a test, ``f(x=…, **kwargs)``, and
-        a map of defaults into which it merges ``**kwargs``, passed on.
+        a map of defaults into which it merges ``**kwargs``, passed on. It may also fill the
+        arguments that ``Signature.bind_partial`` gives.
         """
         tested = self._keys(self._tests())
         by_name = self._keys(self._calls_of("setdefault")) | self._given_beside()
@@ -48,6 +50,7 @@ class KeywordUse:
         by_name |= self._popped_if_given() & self._none_by_default
         keyed = self._calls_of("setdefault") + (self._tests() if self._written() else [])
         fills_any = self._merges() or not all(self._keys([place]) for place in keyed)
+        by_name |= self._filled_when_bound()
         return by_name | (self._all - self._looked_at() if fills_any else set())
 
     def needed(self) -> set[str]:
@@ -56,6 +59,17 @@ class KeywordUse:
         if any(map(_subscripts, following)):
             return set(self._all)
         return (self._looked_at() - self.filled()) | self._read_after_merge()
+
+    def _filled_when_bound(self) -> set[str]:
+        """Gives the keys that it puts into ``bound.arguments`` if they are absent."""
+        steps = self._steps
+        uses = [i for i, s in enumerate(steps[:-2]) if (s.opname, s.argval) == _BOUND_ARGUMENTS]
+        places = [i + 2 for i in uses if steps[i + 1].argval == "setdefault"]
+        if any(steps[i + 2].opname == "STORE_SUBSCR" for i in uses):
+            places += [i - 2 for i in uses if steps[i + 1].opname == "CONTAINS_OP"]
+        if any(_subscripts(steps[i + 2]) or steps[i + 1].argval == "get" for i in uses):
+            return set()  # it may count on a default
+        return {key for place in places for key in self._keys([place]) or self._all}
 
     def _popped_if_given(self) -> set[str]:
         """Gives the keys that it pops only with a fallback, or after a test."""
