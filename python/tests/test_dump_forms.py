@@ -6,7 +6,7 @@ import uuid
 from decimal import Decimal
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Annotated, Any, NewType
+from typing import Annotated, Any, Literal, NewType
 
 import numpy as np
 import pytest
@@ -278,16 +278,20 @@ def test_a_validator_sees_all_of_another_model(read) -> None:
 @pytest.mark.parametrize("written_for", [dict, Stored])
 @pytest.mark.parametrize("extra", ["ignore", "allow", "forbid"])
 def test_a_validator_masks_another_model_and_gets_nothing_hidden(written_for, extra) -> None:
+    seen = []
+
     class Out(BaseModel, extra=extra):
         email: str
 
         @model_validator(mode="before")
         @classmethod
         def hide(cls, row):
-            assert "secret" not in str(dict(row))
+            seen.append(dict(row))
             return {"email": "***"} if isinstance(row, written_for) else row
 
     assert sent(Out, Stored()) == {"email": "***"}
+    assert seen
+    assert "secret" not in str(seen)
 
 
 def test_a_label_does_not_defeat_a_mask_that_another_field_turns_on() -> None:
@@ -350,3 +354,66 @@ def test_a_path_gives_neither_a_hidden_field_nor_its_namesake(account) -> None:
         token: str | None = Field(None, validation_alias=AliasPath("account", "token"))
 
     assert sent(Out, User(account=account))["token"] is None
+
+
+@pytest.mark.parametrize(
+    ("base", "hint", "value"),
+    [
+        (BaseModel, Day, "2020-01-02"),
+        (Validated, Day, "2020-01-02"),
+        (BaseModel, Annotated[int, PlainSerializer(lambda cents: cents / 100)], 1250),
+        (Computed, Annotated[float, PlainSerializer(lambda cents: cents / 100)], 1250),
+    ],
+)
+def test_a_dump_with_a_further_key_is_serialized_once(base, hint, value) -> None:
+    kind = create_model("Out", __base__=base, value=(hint, ...))
+    dump = kind(value=value).model_dump()
+    assert sent(kind, dump | {"debug": 1}) == dump
+
+
+def test_an_override_may_read_a_serialized_field_of_its_dump(caplog) -> None:
+    class Out(Serializing):
+        def model_dump(self):
+            dump = super().model_dump()
+            return dump | {"day": dump["day"].strip()}
+
+    assert sent(Out, Out().model_dump()) == {"day": "02.01.2020"}
+    assert "without another run" in caplog.text
+
+
+@pytest.mark.parametrize("hint", [Json, Json[Any], Json[str]])
+def test_a_text_that_json_has_parsed_stays(hint) -> None:
+    kind = create_model("Out", __base__=Validated, value=(hint, ...))
+    assert sent(kind, kind(value='"hi"').model_dump()) == {"value": "hi"}
+
+
+@pytest.mark.parametrize("hint", [bytes, dict, dict[str, int], list[int], Literal[0, 1]])
+def test_the_label_of_an_empty_value_stays(hint) -> None:
+    labelled = Annotated[hint, PlainSerializer(lambda v: "yes" if v else "no")]
+    assert sent(create_model("Out", value=(labelled, ...)), {"value": "no"}) == {"value": "no"}
+
+
+def test_a_text_that_is_derived_from_a_serialized_field_is_no_mask(caplog) -> None:
+    class Out(Serializing, Computed):
+        title: str = ""
+        email: str = "***"
+
+        @model_validator(mode="after")
+        def derive(self):
+            self.title = f"due {self.day}"
+            self.email = "***"
+            return self
+
+    assert sent(Out, Out().model_dump() | {"email": "a@b"}) == Out().model_dump()
+    assert "'title' is sent as it is" in caplog.text
+
+
+def test_a_big_integer_behind_a_proxy_is_exact() -> None:
+    class Proxy:
+        def __getattr__(self, name):
+            return getattr(SimpleNamespace(n=np.int64(2**60 + 1), parts=[self]), name)
+
+    class Out(Inner):
+        parts: list[Inner]
+
+    assert sent(Out, Proxy()) == {"n": 2**60 + 1, "parts": [{"n": 2**60 + 1}]}

@@ -5,10 +5,12 @@ from __future__ import annotations
 import contextlib
 import copy
 import functools
+import sys
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from snakepit._tools.hints.intarrays import unrounded
 from snakepit._tools.hints.models import paths_of
+from snakepit._tools.results import aliasreads
 from snakepit._tools.results.iterators import SCALARS, options_of
 from snakepit._tools.results.rowkeys import hints_by_key
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, validates_whole_input
@@ -18,6 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 _LISTS: Final = (list, tuple, set, frozenset)
+_EXACT: Final = 2**53
+_RESTORED_LEVELS: Final = 4  # an instance may contain itself
 
 
 def validated(validate: Callable[[Any], Any], hint: Any, row: Any) -> Any:
@@ -27,6 +31,20 @@ def validated(validate: Callable[[Any], Any], hint: Any, row: Any) -> Any:
         with contextlib.suppress(AttributeError):  # as of v.item()
             return validate(changed)
     return validate(row)
+
+
+def restore(made: Any, row: Any, path: tuple[Any, ...] = ()) -> None:
+    """Corrects the integers that pydantic has read from properties and proxies."""
+    parts: Any = made if type(made) is list else getattr(made, "__dict__", {})
+    for key, item in enumerate(parts) if type(made) is list else parts.items():
+        if type(item) is int and abs(item) >= _EXACT:
+            given = aliasreads.at(row, [*path, key])
+            if isinstance(given, sys.modules["numpy"].integer) and float(given) == item:
+                parts[key] = int(given)
+        elif type(item) in SCALARS or len(path) >= _RESTORED_LEVELS:
+            continue
+        elif type(item) is list or fields_of(type(item)):
+            restore(item, row, (*path, key))
 
 
 def exact(row: Any, hint: Any) -> Any:

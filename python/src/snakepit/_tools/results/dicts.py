@@ -17,9 +17,10 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
+from snakepit._tools.hints.models import config_of, paths_of
 from snakepit._tools.results import doubts, dumpforms, fieldcode, labels, partialdump, sources
 from snakepit._tools.results.held import FORMS
-from snakepit._tools.results.traits import Traits, traits_of
+from snakepit._tools.results.traits import Traits, traits_of, validates_whole_input
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -60,7 +61,7 @@ def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
             break  # a later option may lack this one's masks
     made = sources.first_valid(value, kinds)
     if made is None:
-        return sources.unchecked(value, kinds)
+        return _of_invalid(value, kinds, way)
     chosen: Any = type(made)
     traits = traits_of(chosen)
     if not traits.has_code or traits.has_own_form or is_root_model(chosen):
@@ -80,12 +81,35 @@ def fitted(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
     return sent
 
 
+def _of_invalid(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> Any:
+    for kind in kinds:
+        dump = _dump_inside(value, kind)
+        if dump is not None:
+            return _of_dump(dump, kind, traits_of(kind), way)
+    return sources.unchecked(value, kinds)
+
+
+def _dump_inside(value: Mapping[Any, Any], kind: Any) -> dict[Any, Any] | None:
+    """Drops the keys that a tool has added to a dump. Gives None for any other dict."""
+    traits = traits_of(kind)
+    if not traits.serialized or traits.has_own_form or config_of(kind).get("extra") == "allow":
+        return None
+    dump = {key: item for key, item in value.items() if key in traits.sent}
+    # A mask may depend on a key that isn't sent.
+    read = {path[0] for field in traits.fields.values() for path in paths_of(field)}
+    if (value.keys() - dump.keys()) & {*read, *traits.fields} or validates_whole_input(kind):
+        return None
+    names = _serializers_work(dump, kind, traits) if dump else set()
+    return dump if names and not any(_is_text(name, traits) for name in names) else None
+
+
 def valid_part(value: Mapping[Any, Any], kind: Any) -> Any:
     """Makes an instance of a dump, without the values that only a serializer makes.
 
     It gives None for a dict that is no dump, or has no such value.
     """
     traits = traits_of(kind)
+    value = _dump_inside(value, kind) or value
     if not traits.serialized or not _is_dump(value, kind, traits):
         return None
     named = {traits.sent[key]: item for key, item in value.items()}
@@ -106,13 +130,17 @@ def _is_dump(value: Mapping[Any, Any], kind: Any, traits: Traits) -> bool:
         return True
     if traits.unsent:
         return traits.required <= {traits.sent[key] for key in value}
-    if not traits.serialized:
-        return False
+    return bool(traits.serialized and _serializers_work(value, kind, traits))
+
+
+def _serializers_work(value: Mapping[Any, Any], kind: Any, traits: Traits) -> set[str]:
+    """Names the invalid fields of a dict, if a serializer can have made each of them."""
     try:
         sources.validated(value, kind)
     except sys.modules["pydantic"].ValidationError as e:
-        return all(_is_serializers_work(error, traits) for error in e.errors())
-    return False
+        if all(_is_serializers_work(error, traits) for error in e.errors()):
+            return {traits.sent[error["loc"][0]] for error in e.errors()}
+    return set()
 
 
 def _is_serializers_work(error: dict[str, Any], traits: Traits) -> bool:
@@ -150,7 +178,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
         with contextlib.suppress(Misfit):  # the author's code may need what the dump lacks
             whole = way.dump_as(kind, made)
             sent |= {key: item for key, item in whole.items() if traits.sent.get(key) in added}
-    partialdump.report_missing(sent.keys(), kind, refuses=doubts.refuses_doubt.get())
+    partialdump.report_missing(sent.keys(), kind)
     return sent
 
 
@@ -236,7 +264,12 @@ def differ(one: Any, other: Any) -> bool:
 
 def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[str]) -> set[str]:
     """Names the fields that each run of the author's code changes, if the dict may be a dump."""
-    once = _changed_by_code(value, made, touched) if value.keys() <= traits.sent.keys() else {}
+    if not value.keys() <= traits.sent.keys():
+        # Only its computed fields tell a dump with a further key from a row.
+        if not traits.computed or not traits.computed.keys() <= value.keys():
+            return set()
+        touched = {name for name in touched if type(value[name]) in (int, float)}
+    once = _changed_by_code(value, made, touched)
     # A value of another type than its JSON hasn't been through a serializer for JSON.
     for name in (traits.for_json - traits.with_validators) & once.keys():
         if _has_other_type(once[name], value[name]):

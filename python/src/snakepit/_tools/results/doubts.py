@@ -73,3 +73,13 @@ def log_aliases(kind: Any) -> None:
         "the fields' names; set the knob result_aliases",
         kind.__name__,
     )
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def log_without_override(kind: Any) -> None:
+    """Logs that an overridden model_dump can't run on a dump."""
+    _logger.error(
+        "a result has a dict in the place of %s that seems to be its dump, and is sent without "
+        "another run of the class's own model_dump; return an instance",
+        kind.__name__,
+    )

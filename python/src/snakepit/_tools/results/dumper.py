@@ -100,7 +100,12 @@ class Dumper:
         rest = {key: declared.pop(key) for key in lacking}
         if inspect.signature(part.model_dump).parameters:
             options["warnings"] = False
-        return owndump.merged(part.model_dump(**options), plain, declared) | rest
+        try:
+            own = part.model_dump(**options)
+        except (KeyError, AttributeError):  # it reads a field that the part lacks
+            doubts.log_without_override(self._hint)
+            return declared | rest
+        return owndump.merged(own, plain, declared) | rest
 
     def _by_own_dump(self, value: Any, given: dict[Any, Any] | None = None) -> Any:
         """Calls the author's model_dump, and drops the fields that only a subclass has.

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import copy
-from typing import TYPE_CHECKING, Any
+import re
+from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.results import bigints, sources
+from snakepit._tools.results import bigints, doubts, sources
 from snakepit._tools.results.traits import (
     fields_of,
     is_changed_by_dumping,
@@ -17,6 +18,8 @@ from snakepit._tools.results.traits import (
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
+
+_MASK: Final = re.compile(r"^\W*+(redacted|hidden|masked|deleted|)\W*+$|[*•x#]{3}", re.IGNORECASE)
 
 
 def instance_of(values: Mapping[str, Any], kind: Any) -> tuple[Any, set[str]]:
@@ -108,12 +111,19 @@ def _validate_whole(made: Any, invalid: set[str]) -> None:
     decorators = getattr(type(made), "__pydantic_decorators__", None)
     for validator in getattr(decorators, "model_validators", {}).values():
         if validator.info.mode == "after":
+            unsure = []
             with contextlib.suppress(Exception):  # a value can't be copied
-                _run_on_copy(validator.func, made, invalid)
+                unsure = _run_on_copy(validator.func, made, invalid)
+            for name in unsure:
+                doubts.report(type(made), name)
 
 
-def _run_on_copy(validator: Any, made: Any, invalid: set[str]) -> None:
-    """Takes only masks from a run that reads invalid fields, since what it derives may be wrong."""
+def _run_on_copy(validator: Any, made: Any, invalid: set[str]) -> list[str]:
+    """Takes only masks from a run that reads invalid fields, since what it derives may be wrong.
+
+    It names the other texts that such a run changes.
+    """
+    unsure = []
     part = copy.deepcopy(without(made, invalid))
     try:
         validator(part)
@@ -122,13 +132,16 @@ def _run_on_copy(validator: Any, made: Any, invalid: set[str]) -> None:
         with contextlib.suppress(Exception):
             validator(whole)
         vars(part).update({n: v for n, v in vars(whole).items() if _looks_masked(v)})
+        kept = vars(made) | vars(part)
+        unsure = [n for n, v in vars(whole).items() if type(v) is str and v != kept.get(n)]
     vars(made).update(vars(part))
     if getattr(part, "__pydantic_private__", None):
         made.__pydantic_private__.update(part.__pydantic_private__)
+    return unsure
 
 
 def _looks_masked(item: Any) -> bool:
-    return item is None or type(item) is str
+    return item is None or (type(item) is str and _MASK.search(item) is not None)
 
 
 def outputs_of(made: Any, names: Collection[str]) -> dict[str, Any]:

@@ -12,12 +12,13 @@ import inspect
 import itertools
 import sys
 from decimal import Decimal
-from typing import Any, Final
+from typing import Any, Final, Literal, get_args, get_origin
 
 from snakepit._tools.results import fieldcode, sources
-from snakepit._tools.results.traits import MAX_CLASSES, has_part, serializers_of
+from snakepit._tools.results.traits import MAX_CLASSES, parts_of, serializers_of
 
 _MAX_KEYS: Final = 1024
+_EMPTY: Final = (None, False, True, 0, 0.0, Decimal(0), "", b"", ())
 
 
 def is_label(item: Any, made: Any, name: str) -> bool:
@@ -33,16 +34,23 @@ def is_label(item: Any, made: Any, name: str) -> bool:
 @functools.lru_cache(maxsize=MAX_CLASSES)
 def _labels_of(kind: Any, name: str) -> dict[str | bool, Any]:
     """Gives a value for each label. It tries empty values, and the keys of the code's dicts."""
-    every = (None, False, True, 0, 0.0, Decimal(0), "", sys.modules["pydantic"].SecretStr(""))
-    empty = (value for value in every if has_part(kind, name, type(value), Any))
     keys = (key for function in serializers_of(kind, name) for key in _keys_in(function))
     labels = {}
-    for value in (*empty, *itertools.islice(keys, _MAX_KEYS)):
+    for value in (*_samples_of(kind, name), *itertools.islice(keys, _MAX_KEYS)):
         with contextlib.suppress(Exception):  # the author's code raises anything for these
             label = fieldcode.outputs_of(sources.constructed({name: value}, kind), [name])[name]
             if type(label) in (str, bool) and label != value:
                 labels[label] = value
     return labels
+
+
+def _samples_of(kind: Any, name: str) -> list[Any]:
+    """Gives the empty values that a field's hint allows, and the values of a Literal."""
+    parts = list(parts_of(kind, name))
+    classes = [get_origin(part) or part for part in parts]
+    every: tuple[Any, ...] = (*_EMPTY, [], {}, set(), sys.modules["pydantic"].SecretStr(""))
+    empty = [value for value in every if type(value) in classes or Any in classes]
+    return empty + [v for part in parts if get_origin(part) is Literal for v in get_args(part)]
 
 
 def _keys_in(function: Any) -> list[Any]:

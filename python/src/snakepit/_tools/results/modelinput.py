@@ -68,7 +68,7 @@ def _with_json_texts(hint: Any, item: Any) -> Any:
     mark, origin = sys.modules["pydantic"].Json, get_origin(hint)
     parts = [part for part in get_args(hint) if part is not type(None)]
     if hint is mark or mark in map(type, parts):
-        is_parsed_text = parts[:1] == [str] and isinstance(item, str) and item.lstrip()[:1] != '"'
+        is_parsed_text = isinstance(item, str) and _is_parsed_text(item, parts)
         if isinstance(item, str | bytes | bytearray | None) and not is_parsed_text:
             return item
         return json.dumps(item, default=_as_text)
@@ -79,6 +79,19 @@ def _with_json_texts(hint: Any, item: Any) -> Any:
     if origin is type(item) is dict:
         return {key: _with_json_texts(parts[-1], part) for key, part in item.items()}
     return item
+
+
+def _is_parsed_text(text: str, parts: list[Any]) -> bool:
+    """Reports whether a text can only be the value of a Json[…] with these arguments."""
+    if parts[:1] == [str]:
+        return not text.lstrip().startswith('"')
+    if parts[:1] not in ([], [Any]) or text.lstrip().startswith(("{", "[", '"')):
+        return False
+    try:
+        json.loads(text)
+    except ValueError:
+        return True
+    return False
 
 
 def _as_text(item: Any) -> Any:

@@ -12,6 +12,7 @@ from types import UnionType
 from typing import TYPE_CHECKING, Annotated, Any, Union, get_args, get_origin
 
 from snakepit._tools.hints import Misfit, unaliased
+from snakepit._tools.results.doubts import refuses_doubt
 from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
 
 if TYPE_CHECKING:
@@ -72,16 +73,16 @@ def _allows_none(hint: Any) -> bool:
     return hint is Any or hint is type(None) or any(map(_allows_none, parts))
 
 
-def report_missing(keys: AbstractSet[str], kind: Any, *, refuses: bool) -> None:
+def report_missing(keys: AbstractSet[str], kind: Any) -> None:
     """Logs a computed field that the schema requires and a dump lacks.
 
     Raises:
-        Misfit: there is such a field, and refuses is true.
+        Misfit: there is such a field, and check_results is on.
     """
     traits = traits_of(kind)
     for name in _always_computed(kind) - {traits.sent[key] for key in keys}:
         text = f"a dict stands for {kind.__name__}, and lacks its computed field `{name}`"
-        if refuses:
+        if refuses_doubt.get():
             msg = f"{text}; return an instance"
             raise Misfit(msg)
         _log(text)

@@ -36,6 +36,7 @@ from snakepit._tools.results import (
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of, validator_of
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
+from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -195,6 +196,8 @@ def validated(value: Any, kind: Any) -> tuple[Any, int]:
         made = validator(modelinput.prepared(data, kind))
     is_model = hasattr(kind, "model_fields")
     aliasreads.correct(made, data)
+    if data is value and imported("numpy") is not None:
+        bigints.restore(made, value)
     _drain_iterables(made, source, kind)
     if not (made.model_fields_set if is_model else source.given or traits_of(kind).has_code):
         source.refuse_without(_fields(kind), kind)  # it would be all defaults

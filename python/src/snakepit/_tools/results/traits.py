@@ -31,7 +31,7 @@ def serializers_of(kind: Any, name: str) -> list[Any]:
     decorators = kind.__pydantic_decorators__
     found = _for_field(decorators.field_serializers, name)
     found += [d.func for d in decorators.model_serializers.values()]
-    found += [part.func for part in _parts_of(kind, name) if type(part).__name__ in _SERIALIZERS]
+    found += [part.func for part in parts_of(kind, name) if type(part).__name__ in _SERIALIZERS]
     return [getattr(function, "__func__", function) for function in found]  # of a classmethod
 
 
@@ -43,21 +43,21 @@ def _is_validated(kind: Any, name: str) -> bool:
         return True
     if _has_secret(kind, name):  # validation is what makes a secret of a text
         return True
-    return any(type(part).__name__ in VALIDATORS for part in _parts_of(kind, name))
+    return any(type(part).__name__ in VALIDATORS for part in parts_of(kind, name))
 
 
 def _has_secret(kind: Any, name: str) -> bool:
-    return any(hasattr(part, "get_secret_value") for part in _parts_of(kind, name))
+    return any(hasattr(part, "get_secret_value") for part in parts_of(kind, name))
 
 
 def _is_parsed(kind: Any, name: str) -> bool:
     mark = sys.modules["pydantic"].Json
-    return any(part is mark or type(part) is mark for part in _parts_of(kind, name))
+    return any(part is mark or type(part) is mark for part in parts_of(kind, name))
 
 
 def has_part(kind: Any, name: str, *classes: Any) -> bool:
     """Reports whether a field's hint names one of these classes, outside of inner records."""
-    return any(part is one for part in _parts_of(kind, name) for one in classes)
+    return any(part is one for part in parts_of(kind, name) for one in classes)
 
 
 def validates_whole_input(kind: Any) -> bool:
@@ -83,19 +83,19 @@ def has_initializer(kind: Any) -> bool:
 def _is_for_json(kind: Any, name: str) -> bool:
     decorated = kind.__pydantic_decorators__.field_serializers.values()
     infos = [d.info for d in decorated if {name, "*"} & set(d.info.fields)]
-    infos += [part for part in _parts_of(kind, name) if type(part).__name__ in _SERIALIZERS]
+    infos += [part for part in parts_of(kind, name) if type(part).__name__ in _SERIALIZERS]
     return any(info.when_used.startswith("json") for info in infos)
 
 
 def _holds_classes(kind: Any, name: str) -> bool:
-    return any(isinstance(part, type) and is_pydantics(part) for part in _parts_of(kind, name))
+    return any(isinstance(part, type) and is_pydantics(part) for part in parts_of(kind, name))
 
 
 def _for_field(decorators: dict[str, Any], name: str) -> list[Any]:
     return [d.func for d in decorators.values() if {name, "*"} & set(d.info.fields)]
 
 
-def _parts_of(kind: Any, name: str) -> Iterator[Any]:
+def parts_of(kind: Any, name: str) -> Iterator[Any]:
     """Gives everything inside a field's hint, such as the parts of each Annotated."""
     field = fields_of(kind)[name]
     left = [field.annotation, *field.metadata]
