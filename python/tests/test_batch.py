@@ -6,6 +6,7 @@ import json
 import threading
 from collections import UserDict, deque
 from collections.abc import Iterator
+from types import SimpleNamespace
 from typing import Annotated, Any, NamedTuple
 
 import numpy as np
@@ -16,6 +17,7 @@ import pytest
 
 from snakepit import Adapter, Context, DefinitionError, errors, tool
 from snakepit._adapter import collect
+from snakepit._calls.batchcontext import BatchContext
 from snakepit.testing import Harness
 
 
@@ -336,3 +338,9 @@ def test_reading_what_a_caller_has_sent_and_a_batch_lacks_is_reported(session, c
         assert tools.call("tenant", n=1) == "public"
     assert ("reads ctx.session" in caplog.text) == bool(session)
     assert "ctx.metadata" not in caplog.text
+
+
+def test_reading_the_metadata_that_a_caller_has_sent_is_reported(caplog):
+    requests = [SimpleNamespace(metadata={}), SimpleNamespace(metadata={"locale": "de"})]
+    assert BatchContext(None, "greet", requests).metadata == {}
+    assert "'greet' reads ctx.metadata" in caplog.text
