@@ -639,7 +639,19 @@ def test_an_index_that_hides_from_wrong_credentials_counts_with_right_ones(eithe
     either.write({"r.txt": lines.format(f"me:{PASSWORD}@")})
     for is_new in True, False:
         built = either.ask(requirements="r.txt", setup=setup and is_new)
-        assert (own(built), built.get("warning"), built["built"]) == (["alpha==1.0"], None, is_new)
+        assert (own(built), built["built"]) == (["alpha==1.0"], is_new)
+        assert ("warning" in built) == (setup and is_new)
+
+
+def test_corrected_credentials_keep_a_pin_that_their_index_has(either, host):
+    either.publish("alpha", "1.0")
+    for version in "1.0", "2.0":
+        either.publish("alpha", version, index="private")
+    for password in "wrong", PASSWORD:
+        index = f"http://me:{password}@{host}/hiding/private"
+        either.write({"r.txt": f"--extra-index-url {index}\nalpha"})
+        built = either.ask(requirements="r.txt", setup=True)
+        assert (own(built), built["built"]) == (["alpha==1.0"], True)
 
 
 @pytest.mark.parametrize("password", ["wrong", PASSWORD])

@@ -45,9 +45,11 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
     folder = None if r.upgrade else find(r, key, pins)
     built, keys = False, [key]
     note = store.note_at(key.note(pins))
-    if folder and (names := misplaced(r, needs, folder)):
+    if folder and (has_version := misplaced(r, needs, folder)):
         folder = None
-        pins = Pins([pin for pin in pins.lines if name_of(pin) not in names], current=False)
+        lost = [pin for pin in pins.lines if has_version.get(name_of(pin)) is False]
+        warnings += [f"{pin} is resolved again: its private index lacks it" for pin in lost]
+        pins = Pins([pin for pin in pins.lines if pin not in lost], current=False)
     if folder is None:
         if not r.source:
             return {"missing": True}
@@ -110,11 +112,11 @@ def find(r: Request, key: Key, pins: Pins) -> Path | None:
     return shared.resolve() if store.is_intact(shared, thorough=r.setup) else None
 
 
-def misplaced(r: Request, needs: Needs, folder: Path) -> set[str]:
-    """Names the packages that other credentials now find elsewhere. A host keeps a lock's."""
+def misplaced(r: Request, needs: Needs, folder: Path) -> dict[str, bool]:
+    """Gives `hidden.revealed`, but nothing for a host with a lock, which asks no index."""
     record = store.record_of(folder)
     if not (record and record.passed_over) or (Path(r.lock).exists() and not r.setup):
-        return set()
+        return {}
     from .hidden import revealed  # noqa: PLC0415 - few environments need it
 
     return revealed(needs, record)

@@ -228,7 +228,7 @@ class Build:
         """Warns of each extra index that the installer has passed over quietly."""
         of_pip = self.pips_extra_indexes()
         for url in of_pip:
-            if private.refuses_credentials(url, installed):
+            if private.refuses_credentials(url, installed) and not hidden.pages_of(url, installed):
                 self.pass_over(url, "has refused its credentials or got none")
         layers = [options_in(self.installer.lines), *(self.uv_options if self.installer.uv else ())]
         every = [*layers, indexes.pip_options()]

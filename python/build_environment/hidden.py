@@ -6,7 +6,6 @@ index is asked again before its environment is reused.
 
 import contextlib
 import functools
-import itertools
 import os
 import re
 from concurrent.futures import ThreadPoolExecutor
@@ -69,28 +68,45 @@ def hiding(urls: list[str], installed: list[str]) -> list[str]:
     ]
 
 
-def revealed(needs: Needs, record: Record) -> set[str]:
-    """Names the installed packages that an index shows now, and didn't show to their build."""
+def revealed(needs: Needs, record: Record) -> dict[str, bool]:
+    """Names the installed packages that an index shows now, and didn't show to their build.
+
+    The value tells whether the index has the installed version.
+    """
     layers = [options_in(index_lines(needs.lines)), indexes.pip_options()]
     layers += indexes.uv_layers_of(needs)
     layers += [{"index": indexes_of_script(d)} for d in needs.documents]
     urls = {u for u in extra_indexes_in(layers) if digest(anonymous(u)) in record.passed_over}
-    names = list(map(name_of, record.pins))
-    found: set[str] = set()
-    for url in filter(has_credentials, urls):
-        pool = ThreadPoolExecutor(_REQUESTS_AT_ONCE)
-        with contextlib.suppress(OSError, ValueError, HTTPException):  # the warning stays
-            found.update(itertools.compress(names, pool.map(functools.partial(_shows, url), names)))
-        pool.shutdown(cancel_futures=True)
+    found: dict[str, bool] = {}
+    for url in urls:
+        pages = pages_of(url, list(map(name_of, record.pins)))
+        for pin in record.pins:
+            name, version = name_of(pin), re.escape(pin.partition("==")[2])
+            if name in pages and not found.get(name):
+                found[name] = bool(re.search(rf"-{version}(-|\.tar|\.zip)", pages[name]))
     return found
 
 
-def _shows(url: str, name: str) -> bool:
+def pages_of(url: str, names: list[str]) -> dict[str, str]:
+    """Gives the pages that an index shows to its credentials, by package."""
+    if not has_credentials(url):
+        return {}
+    pool = ThreadPoolExecutor(_REQUESTS_AT_ONCE)
     try:
-        return b"href" in remote.fetch(f"{url}/{name}/", follows=False)
+        pages = zip(names, pool.map(functools.partial(_page_of, url), names), strict=True)
+        return {name: page for name, page in pages if "href" in page}
+    except (OSError, ValueError, HTTPException):  # the index is down, and its warning stays
+        return {}
+    finally:
+        pool.shutdown(cancel_futures=True)
+
+
+def _page_of(url: str, name: str) -> str:
+    try:
+        return remote.fetch(f"{url}/{name}/", follows=False).decode(errors="replace")
     except HTTPError as e:
         e.close()
-        return False
+        return ""
 
 
 def _can_be_asked(url: str) -> bool:
