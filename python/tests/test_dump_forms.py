@@ -417,3 +417,47 @@ def test_a_big_integer_behind_a_proxy_is_exact() -> None:
         parts: list[Inner]
 
     assert sent(Out, Proxy()) == {"n": 2**60 + 1, "parts": [{"n": 2**60 + 1}]}
+
+
+class Account(BaseModel):
+    n: int = 1
+    owner: Inner = Inner(n=7)
+    visibility: str = Field("private", exclude=True)
+    cents: Annotated[int, PlainSerializer(lambda cents: cents / 100)] = 1500
+
+    @property
+    def is_private(self):
+        return self.visibility == "private"
+
+
+def test_a_validator_gets_the_fields_that_it_names_as_they_are() -> None:
+    class Out(BaseModel):
+        dollars: float
+        hidden: bool
+
+        @model_validator(mode="before")
+        @classmethod
+        def derive(cls, row):
+            return {"dollars": row.cents / 100, "hidden": hasattr(row, "visibility")}
+
+    assert sent(Out, Account()) == {"dollars": 15.0, "hidden": True}
+
+
+def test_a_property_reads_a_hidden_field_beside_a_validator() -> None:
+    class Out(Inner):
+        is_private: bool = False
+
+        @model_validator(mode="before")
+        @classmethod
+        def passes(cls, row):
+            return row
+
+    assert sent(Out, Account()) == {"n": 1, "is_private": True}
+
+
+def test_a_path_does_not_take_the_alias_of_another_field() -> None:
+    class Out(BaseModel):
+        own: int = Field(validation_alias="n")
+        n: int = Field(validation_alias=AliasPath("owner", "n"))
+
+    assert sent(Out, Account()) == {"own": 1, "n": 7}

@@ -51,7 +51,8 @@ def validated(
             # Inside a dict, an AliasPath reads no attributes.
             by_alias[path[0] if len(path) == 1 else name] = item
     data = modelinput.prepared(by_name | by_alias, kind)
-    if hasattr(kind, "model_fields") and validates_whole_input(kind) and not has_inner_mask:
+    needs_object = validates_whole_input(kind) or _has_ambiguous_path(kind)
+    if hasattr(kind, "model_fields") and needs_object and not has_inner_mask:
         return _with_other_fields(value, data, kind, validate), by_name
     return validate(data), by_name
 
@@ -67,6 +68,15 @@ def _paths(kind: Any, source: Any) -> dict[str, list[list[Any]]]:
         for name, paths in every.items()
         if any(path != [name] and (path[0] in known or not is_closed) for path in paths)
     }
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _has_ambiguous_path(kind: Any) -> bool:
+    """Reports whether a dict can't hold the value of an AliasPath under its field's name."""
+    every = {name: paths_of(field) for name, field in fields_of(kind).items()}
+    keys = {path[0] for paths in every.values() for path in paths if len(path) == 1}
+    deep = (name for name, paths in every.items() if any(len(path) > 1 for path in paths))
+    return any(name in keys or len(every[name]) > 1 for name in deep)
 
 
 def _at(value: Any, path: list[Any]) -> Any:
@@ -93,20 +103,26 @@ def _with_other_fields(
     raw = read(value, fields_of(type(value)))
     unread = {name: item for name, item in raw.items() if not _is_read(name, kind)}
     shown = masks.masked_fields(value, raw)
+    shown |= {name: unread[name] for name in unread.keys() & _words_in_validators(kind)}
     as_dict = dict(data)
     if kind.model_config.get("extra") in (None, "ignore"):
         # A hidden flag, such as is_private, may decide what the validator masks.
         shown |= {name: item for name, item in unread.items() if type(item) is bool}
         as_dict |= {name: shown[name] for name in shown.keys() & unread.keys()}
+    # A property may read a hidden field, and pydantic takes its AttributeError for absence.
+    properties = {key for key in data.keys() - raw.keys() if hasattr(type(value), key)}
+    is_complete = read(masks.with_only(value, shown, raw), properties).keys() == properties
+    if _uses_getattr(kind) or not is_complete:
+        shown = unread | shown
     try:
-        made = _of_object(value, unread | shown if _uses_getattr(kind) else shown, unread, validate)
+        made = _of_object(value, shown, unread, validate)
     except (TypeError, AttributeError):
         return validate(as_dict)
     except sys.modules["pydantic"].ValidationError as e:
         if any(error["type"] in ("value_error", "extra_forbidden") for error in e.errors()):
             raise  # the validator has read the object, and may skip its work on a dict
         return validate(as_dict)
-    if not _uses_getattr(kind) and not _is_changed(made, data):
+    if validates_whole_input(kind) and not _uses_getattr(kind) and not _is_changed(made, data):
         with contextlib.suppress(Exception):  # the author's validators raise anything
             other = validate(as_dict)
             return other if _is_changed(other, data) else made
@@ -124,17 +140,24 @@ def _of_object(
         return validate(masks.with_only(value, unread | shown, names))
 
 
+@functools.lru_cache(maxsize=MAX_CLASSES)
 def _is_read(key: str, kind: Any) -> bool:
     fields = fields_of(kind)
     return key in fields or any([key] in paths_of(field) for field in fields.values())
 
 
-@functools.lru_cache(maxsize=MAX_CLASSES)
 def _uses_getattr(kind: Any) -> bool:
     """Such a validator would take its default for a hidden field, and for each key of a dict."""
+    return "getattr" in _words_in_validators(kind)
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _words_in_validators(kind: Any) -> set[str]:
+    """Gives the names and constant texts in a model's validators, as of the fields they read."""
     validators = kind.__pydantic_decorators__.model_validators.values()
     codes = (getattr(validator.func, "__code__", None) for validator in validators)
-    return any("getattr" in code.co_names for code in codes if code)
+    words = (word for code in codes if code for word in (*code.co_names, *code.co_consts))
+    return {word for word in words if type(word) is str}
 
 
 def _is_changed(made: Any, data: dict[str, Any]) -> bool:

@@ -85,7 +85,10 @@ def _of_invalid(value: Mapping[Any, Any], kinds: Collection[Any], way: Way) -> A
     for kind in kinds:
         dump = _dump_inside(value, kind)
         if dump is not None:
-            return _of_dump(dump, kind, traits_of(kind), way)
+            traits = traits_of(kind)
+            if len(dump) < len(traits.aliases):  # a row with a wrong value would get defaults
+                doubts.report(kind, min(_serializers_work(dump, kind, traits)))
+            return _of_dump(dump, kind, traits, way)
     return sources.unchecked(value, kinds)
 
 

@@ -121,7 +121,7 @@ def _validate_whole(made: Any, invalid: set[str]) -> None:
 def _run_on_copy(validator: Any, made: Any, invalid: set[str]) -> list[str]:
     """Takes only masks from a run that reads invalid fields, since what it derives may be wrong.
 
-    It names the other texts that such a run changes.
+    It names the other fields that such a run changes.
     """
     unsure = []
     part = copy.deepcopy(without(made, invalid))
@@ -133,7 +133,7 @@ def _run_on_copy(validator: Any, made: Any, invalid: set[str]) -> list[str]:
             validator(whole)
         vars(part).update({n: v for n, v in vars(whole).items() if _looks_masked(v)})
         kept = vars(made) | vars(part)
-        unsure = [n for n, v in vars(whole).items() if type(v) is str and v != kept.get(n)]
+        unsure = [n for n, v in vars(whole).items() if repr(v) != repr(kept.get(n))]
     vars(made).update(vars(part))
     if getattr(part, "__pydantic_private__", None):
         made.__pydantic_private__.update(part.__pydantic_private__)

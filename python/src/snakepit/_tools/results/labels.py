@@ -15,7 +15,7 @@ from decimal import Decimal
 from typing import Any, Final, Literal, get_args, get_origin
 
 from snakepit._tools.results import fieldcode, sources
-from snakepit._tools.results.traits import MAX_CLASSES, parts_of, serializers_of
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, parts_of, serializers_of
 
 _MAX_KEYS: Final = 1024
 _EMPTY: Final = (None, False, True, 0, 0.0, Decimal(0), "", b"", ())
@@ -50,6 +50,8 @@ def _samples_of(kind: Any, name: str) -> list[Any]:
     classes = [get_origin(part) or part for part in parts]
     every: tuple[Any, ...] = (*_EMPTY, [], {}, set(), sys.modules["pydantic"].SecretStr(""))
     empty = [value for value in every if type(value) in classes or Any in classes]
+    field = fields_of(kind)[name]
+    empty += [None] if field.default is None else []
     return empty + [v for part in parts if get_origin(part) is Literal for v in get_args(part)]
 
 
