@@ -627,7 +627,9 @@ def test_a_source_counts_for_a_line_of_the_requirements(with_uv):
 
 @pytest.mark.parametrize("user", ["", "me:wrong@"])
 @pytest.mark.parametrize("setup", [False, True])
-def test_an_index_that_hides_from_wrong_credentials_counts_with_right_ones(either, host, user, setup):
+def test_an_index_that_hides_from_wrong_credentials_counts_with_right_ones(
+    either, host, user, setup
+):
     either.publish("alpha", "0.6")
     either.publish("alpha", "1.0", index="private")
     lines = f"--extra-index-url http://{{}}{host}/hiding/private\nalpha"

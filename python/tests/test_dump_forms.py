@@ -461,3 +461,33 @@ def test_a_path_does_not_take_the_alias_of_another_field() -> None:
         n: int = Field(validation_alias=AliasPath("owner", "n"))
 
     assert sent(Out, Account()) == {"own": 1, "n": 7}
+
+
+def test_a_base_dump_with_an_id_gets_the_defaults_and_an_own_dump_none() -> None:
+    class In(Inner, Computed):
+        pass
+
+    class Out(In):
+        id: int
+        status: str = "new"
+
+    dump, whole = In(n=1).model_dump(), Out(n=1, id=2)
+    assert sent(Out, {**dump, "id": 2}) == sent(Out, {"id": 2, **dump}) == whole.model_dump()
+    assert "status" not in sent(Out, whole.model_dump(exclude={"status"}))
+
+
+def test_a_stale_computed_field_is_reported_beside_an_excluded_one(caplog) -> None:
+    class Out(Inner, Computed):
+        note: str = Field("", exclude=True)
+
+    assert sent(Out, {"n": 1, "one": 2}) == {"n": 1, "one": 2}
+    assert "computes another value" in caplog.text
+
+
+@pytest.mark.parametrize("text", ["b", "B"])
+def test_an_instance_that_revalidation_would_change_is_reported(text, caplog) -> None:
+    class Out(BaseModel, revalidate_instances="always", str_to_lower=True):
+        text: str
+
+    assert sent(list[Out], [Out.model_construct(text=text)]) == [{"text": text}]
+    assert ("revalidate_instances" in caplog.text) == (text == "B")

@@ -166,7 +166,11 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     for name in doubtful | _skipped_by_code(value, made, invalid, changed=once.keys()):
         doubts.report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
-    if traits.computes_from_sent and not once and not invalid:
+    # Code that reads an excluded field raises there, and so reports nothing.
+    only_excludes = not (
+        traits.serialized or traits.nested or getattr(kind, "__private_attributes__", None)
+    )
+    if (traits.computes_from_sent or only_excludes) and not once and not invalid:
         _check_computed(named, made, traits)
     valid = (named.keys() & traits.fields.keys()) - invalid
     plain = {name: named[name] for name in valid - traits.serialized - doubtful - once.keys()}

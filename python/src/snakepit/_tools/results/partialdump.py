@@ -33,11 +33,14 @@ def is_impossible(value: Mapping[str, Any], kind: Any) -> bool:
 
 
 def to_add(given: AbstractSet[str], kind: Any) -> set[str]:
-    """Names the missing fields, if a base's whole dump is given, and a computed field lacks."""
+    """Names the missing fields, if a base's whole dump is given. The keys' order counts."""
     traits = traits_of(kind)
     missing = traits.aliases.keys() - given
     computed = traits.computed.keys() & given
-    if _always_computed(kind) <= given or not traits.required <= given:
+    # The class's own dump has its computed fields, and the order of the class.
+    in_order = [name for name in traits.aliases if name in given]
+    is_own = _always_computed(kind) <= given and list(given) == in_order
+    if is_own or not traits.required <= given:
         return set()
     if not any(computed <= names <= given for names in _dumps_of_bases(kind)):
         return set()

@@ -20,7 +20,15 @@ from snakepit._tools.hints.coreschema import (
     children,
     with_children,
 )
-from snakepit._tools.results import containers, dicts, expired, held, schemakinds, sources
+from snakepit._tools.results import (
+    containers,
+    dicts,
+    expired,
+    held,
+    revalidation,
+    schemakinds,
+    sources,
+)
 from snakepit._tools.results.options import Box, Option, Options
 from snakepit._tools.results.schemakinds import (
     CLASSES,
@@ -104,9 +112,10 @@ class _Rewriter:
         fit = functools.partial(
             schemakinds.fitted, kinds, others, tuple(filter(None, self._rivals)), self._stand_in
         )
-        if any(map(expired.may_expire, kinds)):
-            return _through(lambda value: fit(expired.reloaded(value)), self._as_given(schema))
-        return _through(fit, self._as_given(schema))
+        made = _through(fit, self._as_given(schema))
+        if asking := list(filter(revalidation.is_asked_for, kinds)):
+            made = _through(functools.partial(revalidation.checked, kinds=asking), made)
+        return _through(expired.reloaded, made) if any(map(expired.may_expire, kinds)) else made
 
     def _stand_in(self, value: Any, kinds: list[Any]) -> Any:
         """Gives an instance for a value of another class, or else the finished JSON."""
