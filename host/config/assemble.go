@@ -24,6 +24,7 @@ func (r *reader) newDraft(pool string) *draft {
 		d.origins[e.knob.Name] = e.origin
 	}
 	d.applyProfile()
+	d.applyPoolProfile()
 	return d
 }
 

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -48,11 +49,24 @@ func (c *Config) index(pool string) int {
 func changes(pool string, old, now []Value) []Change {
 	var found []Change
 	for i := range min(len(old), len(now)) {
-		if old[i].raw != now[i].raw {
-			found = append(found, Change{pool, now[i].Knob.Name, old[i].YAML, now[i].YAML, now[i].Knob.Effect})
+		k := now[i].Knob
+		switch {
+		case old[i].raw != now[i].raw:
+			found = append(found, Change{pool, k.Name, old[i].YAML, now[i].YAML, k.Effect})
+		case k.Name == "blas_threads" && old[i].orDefault() != now[i].orDefault():
+			// A limit that is set reaches more libraries than the same limit by default.
+			found = append(found, Change{pool, k.Name, old[i].orDefault(), now[i].orDefault(), k.Effect})
 		}
 	}
 	return found
+}
+
+// orDefault returns the value's YAML, or "default" if nothing has set the knob.
+func (v Value) orDefault() string {
+	if v.From == (Origin{}) {
+		return string(FromDefault)
+	}
+	return v.YAML
 }
 
 // WithWorkersOf returns a copy of c in which a pool's knobs with the effect ByWorkers have their values from
@@ -69,6 +83,11 @@ func (c *Config) WithWorkersOf(other *Config, pool string) *Config {
 			k.put(&mixed.Pools[i].Settings, k.get(&other.Pools[j].Settings))
 		}
 	}
+	// For blas_threads the workers depend on the origin too.
+	origins := map[string]Origin{}
+	maps.Copy(origins, c.Pools[i].origins)
+	origins["blas_threads"] = other.Pools[j].Origin("blas_threads")
+	mixed.Pools[i].origins = origins
 	return &mixed
 }
 

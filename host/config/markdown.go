@@ -25,6 +25,7 @@ func Markdown(examples []Example) string {
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s | %s |\n", k.Name, k.Scope, k.Kind, k.defaultCell(), k.Range(), k.Effect, k.Text)
 	}
 	b.WriteString(profileTable())
+	b.WriteString(modelTable())
 	b.WriteString("\n## Examples\n")
 	for _, e := range examples {
 		title, text, _ := strings.Cut(e.Text, "\n")
@@ -131,6 +132,22 @@ func intro() string {
 		"| at once | Immediately. |\n" +
 		"| new workers | When the host has replaced the pool's workers. It replaces them one after the other, and no call fails. |\n" +
 		"| restart | After a restart or `snakepit upgrade`. Until then the old value stays, and `reload` tells you so. |\n"
+}
+
+func modelTable() string {
+	var b strings.Builder
+	b.WriteString("\n## The profile for models\n\n`pool_profile: model` gives these knobs of a pool their values, unless you set them yourself, for that pool or for all pools.\n" +
+		"`snakepit config show` marks them with `from pool_profile`.\n\n| knob | standard | model | why |\n|---|---|---|---|\n")
+	for _, k := range Knobs() {
+		for _, p := range modelPresets() {
+			if p.knob == k.Name {
+				fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", k.Name, k.Default, k.format(p.value), p.why)
+			}
+		}
+	}
+	b.WriteString("\nThe profile suits one worker for each CPU. With fewer workers, set `blas_threads` to each worker's share of the CPUs.\n" +
+		"It changes neither `start` nor the deadlines of calls. For calls that run or wait long, add `timeout_profile: ml_inference`.\n")
+	return b.String()
 }
 
 func profileTable() string {

@@ -81,6 +81,7 @@ type Settings struct {
 	Env                   map[string]string
 	InheritEnv            []string          // patterns of names
 	AdapterArgs           map[string]string // each value is text or JSON
+	PoolProfile           string
 	WorkerProfile         string
 	Slots                 int // zero: as the adapter says
 	Lane                  string

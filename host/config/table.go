@@ -87,6 +87,11 @@ func workerKnobs() []Knob {
 			check: checkArguments, slot: over(func(s *Settings) *map[string]string { return &s.AdapterArgs }),
 		},
 		{
+			Name: "pool_profile", Kind: Choice, Default: "standard", Choices: []string{"standard", modelProfile}, Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text: "A named set of values for a pool. With model, `cancel_grace`, `start_timeout`, `blas_threads` and a few more suit workers that load slowly and spend long in native code. A knob that you set yourself overrides the profile.",
+			slot: in(func(s *Settings) *string { return &s.PoolProfile }),
+		},
+		{
 			Name: "worker_profile", Aliases: []Alias{{"default_worker_profile", Own}}, Kind: Choice, Default: "auto", Choices: []string{"auto", "process", "thread"}, Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "How a worker runs its calls. With process, it runs one call at a time. With thread, it runs `slots` calls at once on threads, 10 by default. With auto, it runs as many at once as the adapter's class says.",
 			slot: in(func(s *Settings) *string { return &s.WorkerProfile }),
@@ -99,7 +104,7 @@ func workerKnobs() []Knob {
 		{
 			Name: "blas_threads", Aliases: []Alias{{"python_thread_limits_openblas", Own}, {"python_thread_limits_omp", Own}, {"python_thread_limits_mkl", Own}, {"python_thread_limits_numexpr", Own}},
 			Kind: Int, Default: "1", Min: "1", Max: "1024", Words: []Word{{"unlimited", -1}}, Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "How many threads BLAS and OpenMP libraries may start in a worker. With unlimited, they start one thread for each CPU, in every worker.",
+			Text: "How many threads BLAS and OpenMP libraries may start in a worker. With unlimited, they start one thread for each CPU, in every worker. If you or `pool_profile` set it, it also limits onnxruntime and tokenizers.",
 			slot: in(func(s *Settings) *int { return &s.BLASThreads }),
 		},
 		{

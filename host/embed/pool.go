@@ -23,7 +23,7 @@ func poolConfig(p config.Pool, folder string, besideAdapter bool) (host.PoolConf
 	if err != nil {
 		return host.PoolConfig{}, err
 	}
-	return withWorkers(p, cmd, workerSettings(p.Settings)), nil
+	return withWorkers(p, cmd, workerSettings(p)), nil
 }
 
 // withWorkers is poolConfig for workers whose command and settings are known.
@@ -56,7 +56,8 @@ func affinity(k config.Settings) host.Affinity {
 	return host.Affinity(k.Affinity)
 }
 
-func workerSettings(k config.Settings) host.WorkerSettings {
+func workerSettings(p config.Pool) host.WorkerSettings {
+	k := p.Settings
 	carrier := k.Lane
 	if carrier == "auto" {
 		carrier = ""
@@ -66,12 +67,20 @@ func workerSettings(k config.Settings) host.WorkerSettings {
 		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs),
-		Slots:       k.Slots, Fork: k.Start == "fork", Threads: k.BLASThreads, GPUs: k.GPUsPerWorker,
+		Slots:       k.Slots, Fork: k.Start == "fork", Threads: threads(p), GPUs: k.GPUsPerWorker,
 		Limits: host.Limits{
 			Memory: unbounded(k.LimitMemory, config.Unlimited, 0), OpenFiles: unbounded(k.LimitOpenFiles, config.Unlimited, 0),
 			Processes: unbounded(k.LimitProcesses, config.Unlimited, 0), CPU: k.LimitCPU,
 		},
 	}
+}
+
+// threads is zero, the engine's default, unless the user or the pool's profile has set blas_threads.
+func threads(p config.Pool) int {
+	if p.Origin("blas_threads") == (config.Origin{}) {
+		return 0
+	}
+	return p.Settings.BLASThreads
 }
 
 func scale(k config.Settings) host.Scale {

@@ -178,3 +178,15 @@ func TestWorkersThatCouldNotBeReplacedStayThoseOfTheirPool(t *testing.T) {
 		t.Errorf("%d failures, pools %+v; want the old command and the new size", len(failed), kept)
 	}
 }
+
+func TestThreadsAreZeroUnlessSomebodyHasSetThem(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]int{
+		"pool_profile=standard": 0, "timeout_profile=ml_inference": 0, "blas_threads=1": 1,
+		"pool_profile=model start=fork": 1, "blas_threads=4 pool_profile=model": 4,
+	} {
+		if got := mustLoadSettings(t, strings.Fields(set)...).pools[0].Settings.Threads; got != want {
+			t.Errorf("%s: %d threads, want %d", set, got, want)
+		}
+	}
+}
