@@ -417,17 +417,7 @@ def test_cuda_in_use_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(
         sys.modules, "torch", cast("types.ModuleType", types.SimpleNamespace(cuda=cuda))
     )
-    monkeypatch.setattr(forkcheck, "_thread_names", lambda: iter(()))
     assert "CUDA" in forkcheck.unfit()
-
-
-def test_numpy_draws_other_numbers_after_a_fork() -> None:
-    numpy = pytest.importorskip("numpy")
-    numpy.random.seed(1)
-    expected = numpy.random.random()
-    numpy.random.seed(1)
-    forkserver.reseed()
-    assert numpy.random.random() != expected
 
 
 def test_a_token_of_another_length_is_refused() -> None:

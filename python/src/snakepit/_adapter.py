@@ -1,4 +1,4 @@
-"""The steps of an adapter's life in a worker: read_ahead, collect, setup and close.
+"""The steps of an adapter's life in a worker: preload, read_ahead, collect, setup and close.
 
 When a start takes too long, a host reads the worker's stack and looks for ``collect`` and ``setup``
 in a file of this name. Released hosts do so too, so the file and these functions keep their names.
@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from snakepit._api.adapter import Adapter
 from snakepit._tools import adapterargs, collection, hooks, marked, variables
+from snakepit._tools.resources import Resources
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -50,11 +51,29 @@ def collect(source: object, arguments: Mapping[str, object] | None = None) -> To
     """
     elixir_class = collection.elixir_adapter(source)
     if elixir_class is None:
-        return collection.toolbox_of(source, arguments or {})
+        toolbox = collection.toolbox_of(source, _for_class(source, arguments) if arguments else {})
+        toolbox.resources.take(arguments or {})
+        return toolbox
     adapterargs.refuse(arguments or {}, elixir_class.__qualname__)
     from snakepit._tools.elixir import serving  # noqa: PLC0415  other workers start without it
 
     return serving.toolbox_of(elixir_class)
+
+
+def _for_class(source: object, arguments: Mapping[str, object]) -> dict[str, object]:
+    """Leaves out the arguments that only @preload functions take."""
+    taken = Resources(source).take(arguments)
+    for kind in collection.own_adapters(source) if isinstance(source, ModuleType) else [source]:
+        if isinstance(kind, type):
+            taken = {name for name in taken if not adapterargs.takes(kind, name)}
+    return {name: value for name, value in arguments.items() if name not in taken}
+
+
+def preload(found: object, arguments: Mapping[str, object]) -> None:
+    """Runs the @preload functions in a forkserver."""
+    resources = Resources(found)
+    resources.take(arguments)
+    resources.preload()
 
 
 def setup(toolbox: Toolbox, loop: ToolLoop) -> None:

@@ -5,105 +5,104 @@ from __future__ import annotations
 import contextlib
 import gc
 import os
-import socket
+import signal
 import sys
 import time
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._fork import threads
 from snakepit._fork.environment import TOKEN, shown_token
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
-# How often and at which interval to look for threads, in seconds. /proc lists a joined thread for a
-# moment longer.
-_ATTEMPTS, _PAUSE = 20, 0.005
+# How often and at which interval to look for threads, in seconds. A library's pool needs a moment
+# to end, and a native thread shows its library only once it waits.
+_ATTEMPTS, _PAUSE = 20, 0.025
+_MOST_NAMED: Final = 4
+
+IN_EACH_WORKER: Final = "do that in setup or in a @resource, which run in each worker"
+# By a part of a thread's name or of its library's path. The first that fits counts.
+_CURES: Final = {
+    "jemalloc": "add background_thread:false to JE_ARROW_MALLOC_CONF and _RJEM_MALLOC_CONF",
+    "polars": "polars can't be forked after its first query: run that in a @resource",
+    "onnxruntime": "a forked session of onnxruntime has one thread: set blas_threads and its "
+    "intra_op_num_threads to 1, and leave ORT_DISABLE_TELEMETRY unset",
+    "tokenizers": "leave TOKENIZERS_PARALLELISM unset",
+    "libgomp": "OpenMP can't be forked once it has run with several threads: set blas_threads to 1",
+    "omp.so": "OpenMP can't be forked once it has run with several threads: set blas_threads to 1",
+    "hf_xet": "leave HF_HUB_DISABLE_XET unset, or reload now that the model is downloaded",
+}
 
 
-def unfit() -> str:
-    """Says why a process that is forked from this one might fail; empty if none of it applies."""
-    for reason in _reasons():
-        return reason
+def unfit(obstacles: Sequence[str] = ()) -> str:
+    """Says why a forked process might fail, and what to do; empty if none of it applies.
+
+    Args:
+        obstacles: those that `Files` has found.
+    """
+    for cause, cure in _causes(obstacles):
+        return f"the import of the adapter {cause}; {cure}"
     return ""
 
 
-def _reasons() -> Iterator[str]:
-    threads = _threads()
-    if threads:
-        yield f"the import of the adapter started threads ({', '.join(threads)})"
-    if device := _device():
-        yield f"the import of the adapter opened the GPU ({device})"
-    torch: Any = sys.modules.get("torch")
-    cuda: Any = getattr(torch, "cuda", None)
+def _causes(obstacles: Sequence[str]) -> Iterator[tuple[str, str]]:
+    cuda: Any = getattr(sys.modules.get("torch"), "cuda", None)
     if cuda is not None and cuda.is_initialized():
-        yield "the import of the adapter initialised CUDA in torch"
+        yield "initialised CUDA in torch", "move the model to its GPU in setup or in a @resource"
+    if running := _lasting_threads():
+        names = list(dict.fromkeys(thread.label() for thread in running))[:_MOST_NAMED]
+        cures = dict.fromkeys(map(_cure_of, running))
+        yield f"started threads ({', '.join(names)})", "; ".join(cures)
     if kind := _grpc_object():
-        yield f"the import of the adapter made a gRPC object ({kind})"
-    if connection := _connection():
-        yield f"the import of the adapter opened a connection or an event loop ({connection})"
+        yield f"made a gRPC object ({kind})", IN_EACH_WORKER
+    if child := _piped_child():
+        yield f"opened a pipe to the program {child}", IN_EACH_WORKER
+    if obstacles:
+        yield " and ".join(obstacles[:_MOST_NAMED]), IN_EACH_WORKER
+    if signal.getitimer(signal.ITIMER_REAL)[0]:
+        yield "set an alarm", IN_EACH_WORKER
     if shown_token()[1] != os.environb.get(TOKEN[:-1], b""):
-        yield "the import of the adapter wrote over the process's environment, as setproctitle does"
+        yield "wrote over the process's environment, as setproctitle does", "set SPT_NOENV=1"
 
 
-def _threads() -> list[str]:
-    """Names the other threads, without those that are just ending."""
-    names: list[str] = []
+def _cure_of(thread: threads.Thread) -> str:
+    text = thread.name + thread.file.rpartition("-packages/")[2]
+    return next((cure for part, cure in _CURES.items() if part in text), IN_EACH_WORKER)
+
+
+def _lasting_threads() -> list[threads.Thread]:
+    """Lists the threads that a forked process would miss, without those that are just ending."""
     for _ in range(_ATTEMPTS):
-        names = list(_thread_names())
-        if not names:
+        found = [thread for thread in threads.others() if not thread.is_restarted()]
+        if not found:
             break
         time.sleep(_PAUSE)
-    return names
+    return found
 
 
-def _thread_names() -> Iterator[str]:
-    own = str(os.getpid())
-    for task in Path("/proc/self/task").iterdir():
-        if task.name != own:
-            with contextlib.suppress(OSError):  # it has ended
-                yield (task / "comm").read_text().strip()
-
-
-def _device() -> str:
-    """Names an open GPU device. A context on it doesn't survive a fork."""
-    for fd in Path("/proc/self/fd").iterdir():
-        with contextlib.suppress(OSError):  # the descriptor of this iteration
-            name = str(fd.readlink())
-            if name.startswith(("/dev/nvidia", "/dev/kfd", "/dev/dri/render")):
-                return name
-    return ""
-
-
-def _connection() -> str:
-    """Names an open connection or event loop.
-
-    Forked workers would share it and read each other's answers.
-    """
-    for fd in Path("/proc/self/fd").iterdir():
-        with contextlib.suppress(OSError):  # the descriptor of this iteration, or not connected
-            name = str(fd.readlink())
-            if name == "anon_inode:[eventpoll]":
-                return name
-            if name.startswith("socket:"):
-                with socket.socket(fileno=os.dup(int(fd.name))) as copy:
-                    if copy.type == socket.SOCK_STREAM and copy.getpeername() is not None:
-                        return f"descriptor {fd.name}, {name}"
+def _piped_child() -> str:
+    """Names a program whose answers all workers would read."""
+    for child in _instances(("subprocess", "Popen")):
+        if child.stdout is not None and not child.stdout.closed and child.poll() is None:
+            with contextlib.suppress(OSError):
+                return Path(f"/proc/{child.pid}/comm").read_text().strip()
     return ""
 
 
 def _grpc_object() -> str:
     """Names the class of a channel or a server of gRPC that exists; empty if there is none."""
-    kinds = {
-        getattr(sys.modules.get(module), name, None)
-        for module, name in (
-            ("grpc._channel", "Channel"),
-            ("grpc._server", "_Server"),
-            ("grpc.aio._channel", "Channel"),
-            ("grpc.aio._server", "Server"),
-        )
-    }
-    for thing in gc.get_objects():
-        if type(thing) in kinds:
-            return f"{type(thing).__module__}.{type(thing).__qualname__}"
+    for thing in _instances(
+        ("grpc._channel", "Channel"),
+        ("grpc._server", "_Server"),
+        ("grpc.aio._channel", "Channel"),
+        ("grpc.aio._server", "Server"),
+    ):
+        return f"{type(thing).__module__}.{type(thing).__qualname__}"
     return ""
+
+
+def _instances(*classes: tuple[str, str]) -> Iterator[Any]:
+    kinds = {id(getattr(sys.modules.get(module), name, None)) for module, name in classes}
+    return (thing for thing in gc.get_objects() if id(type(thing)) in kinds)

@@ -32,16 +32,16 @@ import socket
 import stat
 import sys
 import traceback
-from typing import TYPE_CHECKING, Any, Final, NoReturn
+import warnings
+from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit import _adapter, _target, _worker
+from snakepit._fork import threads
 from snakepit._fork.clone import Cloner
-from snakepit._fork.environment import Changes, changes_since, repeat_changes, replace_environment
-from snakepit._fork.forkcheck import unfit
-from snakepit._process import activation, stackdump
-from snakepit._process.exitfunctions import ImportedFunctions
+from snakepit._fork.imported import Import
+from snakepit._process import stackdump
 from snakepit._telemetry import log
-from snakepit._tools import adapterargs, resources
+from snakepit._tools import adapterargs
 from snakepit.plugin import _stdout
 from snakepit.plugin._shutdown import ignore_interrupts
 
@@ -85,32 +85,33 @@ def serve(target: str) -> NoReturn:
     stackdump.print_during_start()
     ignore_interrupts()
     log.install(_target.package(target))
-    functions = ImportedFunctions()
-    adapterargs.take()  # each worker gets its own; programs that the import starts get none
-    before = dict(os.environb)
-    found = _find(target)
-    changes = changes_since(before)
+    arguments = adapterargs.take()  # programs that the import starts mustn't get them
+    imported = Import()
+    found = _find(target, arguments)
     _warm_up(found)
-    if reason := unfit():
-        _stdout.announce(_UNFIT + " ".join(reason.split())[:1000])
+    try:
+        reason = imported.finish(has_failed=isinstance(found, _Failure))
+    except Exception as e:  # noqa: BLE001  it reads the objects of any library
+        reason = f"what the import of the adapter has left can't be examined: {e!r}"
+    if reason:
+        line = " ".join(reason.split())[:1000]
+        _stdout.announce(_UNFIT + line.encode(errors="replace").decode())
         raise SystemExit(0)
     for stream in (sys.stdout, sys.stderr):
         with contextlib.suppress(Exception):
             stream.flush()
     collects = gc.isenabled()
     # Workers share the current objects' memory until they write to it; the collector would write.
-    gc.collect()
     gc.disable()
     gc.freeze()
     _stdout.announce(_FAILED if isinstance(found, _Failure) else _READY)
-    Forkserver(requests, target, found, functions, collects=collects, changes=changes).run()
+    Forkserver(requests, target, found, imported, collects=collects).run()
 
 
 def _warm_up(found: object) -> None:
     """Does slow first steps of each worker once, before the fork."""
     with contextlib.suppress(Exception):  # the worker will report it
         _adapter.read_ahead(found)
-        reseed()
         asyncio.new_event_loop().close()
 
 
@@ -121,10 +122,10 @@ class _Failure:
         self.exception = exception
 
 
-def _find(target: str) -> object:
+def _find(target: str, arguments: dict[str, str]) -> object:
     try:
         found = _target.find(target)
-        resources.Resources(found).preload()
+        _adapter.preload(found, arguments)
     except BaseException as e:  # noqa: BLE001  an adapter may call sys.exit
         return _Failure(e)
     return found
@@ -151,10 +152,9 @@ class Forkserver:
         requests: socket.socket,
         target: str,
         found: object,
-        functions: ImportedFunctions,
+        imported: Import,
         *,
         collects: bool,
-        changes: Changes,
     ) -> None:
         """Prepares to serve; the current parent is the shim.
 
@@ -162,20 +162,19 @@ class Forkserver:
             requests: where requests come from.
             target: the adapter's name, as for serve.
             found: the imported target, or a _Failure.
-            functions: what the import has registered with atexit.
+            imported: what the import has done to this process.
             collects: whether the garbage collector was on after the import; workers do the same.
-            changes: what the import has done to the environment.
         """
-        self._changes = changes
         self._collects = collects
         self._requests = requests
         self._target = target
         self._found = found
-        self._functions = functions
+        self._imported = imported
         self._shim = os.getppid()
         self._cloner: Cloner | None = None
         with contextlib.suppress(OSError):
-            self._cloner = Cloner()
+            if not threads.others():  # Arrow's threads need the handlers that only os.fork runs
+                self._cloner = Cloner()
 
     def run(self) -> NoReturn:
         """Serves requests until the socket ends."""
@@ -221,7 +220,8 @@ class Forkserver:
     def _fork_twice(self, fds: list[int]) -> str:
         """Forks a child whose parent ends, so the shim adopts it; gives the problem, if any."""
         try:
-            between = os.fork()
+            with warnings.catch_warnings(action="ignore"):  # of Arrow's idle threads
+                between = os.fork()
             if between == 0:
                 self._fork_again(fds)
             _, status = os.waitpid(between, 0)
@@ -261,12 +261,7 @@ class Forkserver:
             shim.setblocking(True)
             shim.sendall(hello)
             folder, environment = read_start_request(shim)
-        os.chdir(folder)
-        replace_environment(environment)
-        activation.activate()
-        repeat_changes(self._changes)
-        reseed()
-        self._functions.forget()
+        self._imported.enter(folder, environment)
         if self._collects:
             gc.enable()
         _worker.serve(self._target, self._load)
@@ -287,7 +282,8 @@ def tie_to_shim(shim: int, between: int) -> None:
     Raises:
         SystemExit: the shim is gone.
     """
-    with contextlib.suppress(OSError, ValueError):  # it has ended already, or there is none
+    # It has ended already, or there is none. conda's Python lacks pidfd_open.
+    with contextlib.suppress(OSError, ValueError, AttributeError):
         ending = os.pidfd_open(between)
         poll = select.poll()
         poll.register(ending, select.POLLIN)
@@ -327,10 +323,3 @@ def _receive(gate: socket.socket) -> bytes:
     if not part:
         raise EOFError("the shim has given this worker up")
     return part
-
-
-def reseed() -> None:
-    """Seeds numpy's global generator again; Python reseeds ``random`` after a fork by itself."""
-    numpy: Any = sys.modules.get("numpy.random")
-    if numpy is not None:
-        numpy.seed()

@@ -1,4 +1,4 @@
-"""The arguments of an adapter's constructor: the host's knob adapter_args."""
+"""The arguments of an adapter's constructor and its @preload functions: the knob adapter_args."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from snakepit._tools.check import Checker
+    from snakepit._tools.signature import Signature
 
 VARIABLE: Final = "SNAKEPIT_WORKER_ARGS"
 """The environment variable in which a host passes them, as a JSON object of texts."""
@@ -47,15 +48,28 @@ def make(kind: type, given: Mapping[str, object]) -> Any:
     constructor: Any = inspect.getattr_static(kind, "__init__")
     if constructor is object.__init__:
         refuse(given, name)
-    signature = read(name, MethodType(constructor, object()), kind)
+    positional, named = bound(name, read(name, MethodType(constructor, object()), kind), given)
+    return kind(*positional, **named)
+
+
+def bound(name: str, signature: Signature, given: Mapping[str, object]) -> tuple[Any, Any]:
+    """Converts texts by a signature's hints, and gives the positional and the named arguments.
+
+    Raises:
+        DefinitionError: as for make.
+    """
     chosen = {key: _chosen(value, signature.checker_of(key), key) for key, value in given.items()}
     try:
-        positional, named = signature.bind(chosen)
+        return signature.bind(chosen)
     except errors.InvalidArgumentsError as e:
         hint = f"; {e.hint}" if e.hint else ""
         msg = f"adapter_args don't fit {name}: {e.message.replace(' at $.', ' at adapter_args.')}"
         raise DefinitionError(msg + hint) from None
-    return kind(*positional, **named)
+
+
+def takes(kind: type, name: str) -> bool:
+    """Reports whether a class's constructor has a parameter of this name."""
+    return name in inspect.signature(inspect.getattr_static(kind, "__init__")).parameters
 
 
 def _make_without(kind: type) -> Any:
@@ -84,7 +98,7 @@ def refuse(given: Mapping[str, object], name: str) -> None:
     if given:
         names = ", ".join(map(repr, given))
         msg = f"adapter_args has {names}, but {name} takes none: a class has them in its __init__"
-        raise DefinitionError(msg)
+        raise DefinitionError(msg + ", and a @preload function as parameters")
 
 
 def _required(kind: type) -> list[str]:

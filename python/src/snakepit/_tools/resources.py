@@ -15,21 +15,24 @@ from collections.abc import (
     Generator,
     Iterator,
 )
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Literal, get_args, get_origin, overload
 
 from snakepit import errors
 from snakepit._api.context import current, running
 from snakepit._api.tool import DefinitionError, F
 from snakepit._sessions.session import Session
-from snakepit._tools import variables
+from snakepit._tools import adapterargs, variables
 from snakepit._tools.hints import unaliased
 from snakepit._tools.lastingsession import LastingSession
+from snakepit._tools.reading import signature_of
 from snakepit._tools.shape import shape_of
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
+
+    from snakepit._tools.signature import Signature
 
 
 _MARK: Final = "__snakepit_resource__"
@@ -71,7 +74,10 @@ def resource(
 
 
 def preload(function: F, /) -> F:
-    """Makes a resource that is loaded before workers are forked, so that they share its memory."""
+    """Makes a resource that is loaded before workers are forked, so that they share its memory.
+
+    Each parameter that isn't another resource comes from the knob adapter_args.
+    """
     if _yields(function) or inspect.iscoroutinefunction(function):
         msg = f"@preload takes a plain def: use @resource for {function.__name__}"
         raise DefinitionError(msg)
@@ -107,6 +113,8 @@ class _Provider:
     needs: dict[str, _Provider | None]
     """By parameter; None stands for the session."""
     yields: bool
+    arguments: Signature | None = None
+    """The parameters that adapter_args fill."""
 
     def has_session(self) -> bool:
         """Tells whether it gets the session, itself or through another resource."""
@@ -122,7 +130,7 @@ class _Scope:
     lock: threading.RLock = field(default_factory=threading.RLock)
 
 
-_preloaded: Final = _Scope()
+_preloaded: Final[dict[str, _Scope]] = {}  # by adapter_args, of which a test may try several
 
 
 class Resources:
@@ -132,6 +140,8 @@ class Resources:
         """Finds the resources that the module of an adapter has defined or imported."""
         self._providers: list[_Provider] = []
         self._worker = _Scope()
+        self._arguments: dict[str, object] = {}
+        self._preloaded = _preloaded.setdefault(repr(self._arguments), _Scope())
         self._sessions: dict[str, _Scope] = {}
         self._run: Callable[[Awaitable[Any], contextvars.Context], Any]
         module = sys.modules.get(getattr(source, "__module__", ""), source)
@@ -140,21 +150,28 @@ class Resources:
 
     def _add_all(self, functions: list[Any]) -> None:
         left = list(dict.fromkeys(functions))
+        results = [shape_of(f.__name__, f, None).hints.get("return") for f in left]
+        kinds = [
+            Session,
+            *results,
+            *(k for r in results if get_origin(r) in _STEPS for k in get_args(r)),
+        ]
         while left:
-            before, left = left, []
-            for function in before:
-                is_added = self._add(function)
-                if not is_added:
-                    left.append(function)
-            if left == before:
+            lacking = {function: self._add(function, kinds) for function in left}
+            if all(lacking.values()):
                 msg = (
                     f"resource {left[0].__name__}: a parameter's type is of no other resource in "
-                    "the adapter's module that lives as long, or they need each other"
+                    "the adapter's module that lives as long, or they need each other: "
+                    f"{', '.join(lacking[left[0]])}. Only @preload takes adapter_args"
                 )
                 raise DefinitionError(msg)
+            left = [function for function in left if lacking[function]]
 
-    def _add(self, function: Callable[..., Any]) -> bool:
-        """Adds a resource, unless it needs one that isn't known yet."""
+    def _add(self, function: Callable[..., Any], kinds: list[Any]) -> list[str]:
+        """Adds a resource, or names the parameters whose resources aren't known yet.
+
+        kinds are the types of all resources.
+        """
         name, scope = function.__name__, getattr(function, _MARK)
         shape = shape_of(name, function, None)
         for _, why in shape.unresolved:
@@ -172,15 +189,29 @@ class Resources:
             if _SCOPES.index(p.scope) <= _SCOPES.index(scope)
         }
         needs |= {n: None for n, hint in hints.items() if hint is Session and scope == "session"}
-        if needs.keys() != inspect.signature(function).parameters.keys():
-            return False
+        others = {n: p for n, p in inspect.signature(function).parameters.items() if n not in needs}
+        awaited = [
+            n for n in others if n in hints and (hints[n] in kinds or unaliased(hints[n]) in kinds)
+        ]
+        if awaited or (others and scope != "preload"):
+            return awaited or list(others)
+        arguments = None
+        if others:
+            arguments = signature_of(name, replace(shape, parameters=others, left_out=frozenset()))
         if kind in (None, type(None)):
             kind = object()  # the resource only runs, and no hint matches this kind
         elif kind is Any or kind.__module__ == "builtins" or self.needed({name: kind}):
             msg = f"resource {name}: {kind} isn't its type alone; give it a class or a NewType"
             raise DefinitionError(msg)
-        self._providers.append(_Provider(function, scope, kind, needs, yields))
-        return True
+        self._providers.append(_Provider(function, scope, kind, needs, yields, arguments))
+        return []
+
+    def take(self, arguments: Mapping[str, object]) -> set[str]:
+        """Keeps the adapter_args that @preload functions have as parameters, and names them."""
+        names = {name for p in self._providers if p.arguments for name in p.arguments.checkers}
+        self._arguments = {name: arguments[name] for name in sorted(names & arguments.keys())}
+        self._preloaded = _preloaded.setdefault(repr(self._arguments), _Scope())
+        return set(self._arguments)
 
     def __bool__(self) -> bool:
         return bool(self._providers)
@@ -273,13 +304,16 @@ class Resources:
 
     def _scope_of(self, p: _Provider) -> _Scope:
         if p.scope != "session":
-            return _preloaded if p.scope == "preload" else self._worker
+            return self._preloaded if p.scope == "preload" else self._worker
         session = at_home().id
         return self._sessions.get(session) or self._sessions.setdefault(session, _Scope())
 
     def _enter(self, p: _Provider, scope: _Scope) -> Any:
         # A resource keeps its context variables to its end, where it may reset one that it has set.
         given = self._get_all(p.needs)
+        if p.arguments is not None:
+            texts = {n: text for n, text in self._arguments.items() if n in p.arguments.checkers}
+            given |= adapterargs.bound(p.function.__name__, p.arguments, texts)[1]
         new_variables = variables.snapshot()
         own = new_variables()
         own.run(variables.assign, self._variables_of(p.needs))

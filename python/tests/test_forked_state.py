@@ -1,0 +1,161 @@
+"""A forked worker has the generators, files and folder that an executed one would have."""
+
+import ast
+import random
+
+import numpy as np
+import pytest
+
+from test_forkserver import COOKIE, OTHER, Server, Worker, adapter, subreaper  # noqa: F401
+
+PRINTING = """
+from snakepit import tool
+
+class Printing:
+    def __init__(self):
+        import os
+        os.write(2, f"seen {{{expression}!r}}\\n".encode())
+
+    @tool
+    def hello(self) -> None: ...
+"""
+
+
+def seen_by_two(tmp_path, source, expression):
+    """Gives the value of an expression in two forked workers, and the forkserver's log."""
+    source += f"\nlook = lambda: {expression}" + PRINTING.format(expression="look()")
+    server = Server(adapter(tmp_path, source))
+    try:
+        assert [server.line(), server.line()][1] == "snakepit-forkserver|1|ready"
+        values = []
+        for _ in range(2):
+            worker = Worker(server, errors=True)
+            worker.order(tmp_path, COOKIE, f"SNAKEPIT_WORKER_TOKEN={OTHER}")
+            line = next(line for line in iter(worker.line, None) if line.startswith("seen "))
+            values.append(ast.literal_eval(line.removeprefix("seen ")))
+            worker.end()
+        server.door.close()
+        return *values, server.process.stderr.read()
+    finally:
+        server.end()
+
+
+def reason_of(tmp_path, source):
+    server = Server(adapter(tmp_path, source + PRINTING.format(expression="0")))
+    said = [server.line(), server.line()][1]
+    server.process.kill()
+    server.end()
+    return said.partition("|unfit|")[2]
+
+
+IMPORTS = "import copy, os, pickle, random, secrets, time\nimport numpy as np\n"
+UNSEEDED = [
+    "random",
+    "random.Random()",
+    "copy.deepcopy(random.Random())",
+    "random.Random(time.time())",
+    "random.Random(os.urandom(8))",
+    "np.random",
+    "np.random.RandomState()",
+    "np.random.RandomState(int(time.time()))",
+    "np.random.default_rng()",
+    "np.random.default_rng().spawn(2)[1]",
+    "np.random.default_rng([os.getpid(), time.time_ns()])",
+    "np.random.default_rng(secrets.randbits(64))",
+    "np.random.default_rng(random.randint(2**20, 2**32))",
+    "np.random.Generator(np.random.Philox())",
+    "np.random.Generator(np.random.SFC64())",
+]
+SEEDED = [
+    "random.Random(7)",
+    "random.Random('text')",
+    "pickle.loads(pickle.dumps(random.Random(7)))",
+    "np.random.RandomState(7)",
+    "pickle.loads(pickle.dumps(np.random.RandomState(7)))",
+    "np.random.default_rng(2**127 + 7)",
+    "np.random.Generator(np.random.PCG64(7).jumped())",
+    "np.random.Generator(np.random.Philox(key=7))",
+]
+
+
+def test_generators_differ_unless_their_seeds_are_constant(tmp_path):
+    source = f"{IMPORTS}made = {{text: eval(text) for text in {UNSEEDED + SEEDED}}}"
+    first, second, log = seen_by_two(tmp_path, source, "{t: g.random() for t, g in made.items()}")
+    assert [text for text in first if first[text] == second[text]] == SEEDED
+    assert (first["random.Random(7)"], log) == (random.Random(7).random(), "")  # noqa: S311
+
+
+def test_global_seeds_hold(tmp_path):
+    source = f"{IMPORTS}random.seed(42)\nnp.random.seed(seed=42)"
+    first, second, _ = seen_by_two(tmp_path, source, "[random.random(), np.random.random()]")
+    assert first == second == [random.Random(42).random(), np.random.RandomState(42).random()]  # noqa: S311
+
+
+def test_a_seed_that_was_taken_back_does_not_hold(tmp_path):
+    source = f"""{IMPORTS}
+states = random.getstate(), np.random.get_state()
+random.seed(1), np.random.seed(1)
+random.setstate(states[0]), np.random.set_state(states[1])
+parent = np.random.default_rng()"""
+    draws = "[random.random(), np.random.random(), parent.spawn(1)[0].random()]"
+    first, second, _ = seen_by_two(tmp_path, source, draws)
+    assert len({*first, *second}) == 6
+
+
+def test_each_worker_reads_on_from_where_the_import_stopped(tmp_path):
+    (tmp_path / "data").mkdir()
+    (tmp_path / "data/words").write_text("abc")
+    source = f"""import os
+os.chdir({str(tmp_path / "data")!r})
+words, log = open("words", "rb", buffering=0), open("log", "ab", buffering=0)
+words.read(1)
+os.remove("words")"""
+    first, second, log = seen_by_two(
+        tmp_path, source, "[words.read(), log.write(b'x'), os.listdir()]"
+    )
+    assert first == second == [b"bc", 1, ["log"]]
+    assert ((tmp_path / "data/log").read_text(), log) == ("xx", "")
+
+
+@pytest.mark.parametrize(
+    ("source", "cause"),
+    [
+        ("import tempfile; f = tempfile.TemporaryFile()", "meant for one process"),
+        ("import tempfile; d = tempfile.mkdtemp()", "made the temporary"),
+        ("import sqlite3; c = sqlite3.connect(__file__ + '.db')", ".db for reading and writing"),
+        ("import subprocess as s; p = s.Popen('cat', stdin=-1, stdout=-1)", "the program cat"),
+        ("import threading as t; t.Thread(target=t.Event().wait, name='poll').start()", "(poll of"),
+        ("import polars as pl; pl.select(pl.int_range(9).sum())", "after its first query"),
+    ],
+)
+def test_what_cannot_be_separated_is_named_with_its_cure(tmp_path, source, cause):
+    reason = reason_of(tmp_path, source)
+    assert cause in reason
+    assert "@resource" in reason
+
+
+def test_what_an_author_may_share_on_purpose_is_logged(tmp_path):
+    source = "import multiprocessing\nlock = multiprocessing.Lock()"
+    first, second, log = seen_by_two(tmp_path, source, "lock.acquire(False)")
+    assert (first, second) == (True, False)
+    assert "all forked workers share that" in log
+
+
+def test_polars_is_forked_with_the_threads_of_its_import(tmp_path):
+    source = "import polars as pl"
+    query = "pl.select(pl.lit(2).map_elements(lambda n: n + 1, pl.Int64)).item()"
+    assert seen_by_two(tmp_path, source, query) == (3, 3, "")
+
+
+@pytest.mark.arrow
+def test_arrow_is_forked_after_it_has_read_a_file(tmp_path):
+    source = "import pandas as pd\nfile = __file__ + '.parquet'\n"
+    source += "pd.DataFrame({'n': [1, 2]}).to_parquet(file)\npd.read_parquet(file)"
+    assert seen_by_two(tmp_path, source, "pd.read_parquet(file).n.tolist()") == ([1, 2], [1, 2], "")
+
+
+def test_the_variables_for_libraries_stay_in_the_forkserver(tmp_path):
+    source = "import os\nos.environ.setdefault('TOKENIZERS_PARALLELISM', 'false')\n"
+    source += "del os.pidfd_open  # as in conda's Python"
+    echo = "os.popen('echo $ORT_INTRA_OP_NUM_THREADS$_RJEM_MALLOC_CONF$TOKENIZERS_PARALLELISM')"
+    assert seen_by_two(tmp_path, source, f"{echo}.read()")[0] == "false\n"
