@@ -81,10 +81,12 @@ func threadLimits(env []string, threads int) []string {
 	if threads < 0 {
 		return nil
 	}
+	keys := []string{"OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "MKL_NUM_THREADS", "NUMEXPR_NUM_THREADS", "VECLIB_MAXIMUM_THREADS"}
+	if threads > 0 { // by default, onnxruntime and tokenizers keep all CPUs
+		keys = append(keys, "ORT_INTRA_OP_NUM_THREADS", "RAYON_NUM_THREADS")
+	}
 	var out []string
-	for _, key := range []string{
-		"OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "MKL_NUM_THREADS", "NUMEXPR_NUM_THREADS", "VECLIB_MAXIMUM_THREADS",
-	} {
+	for _, key := range keys {
 		if !slices.ContainsFunc(env, func(kv string) bool { return strings.HasPrefix(kv, key+"=") }) {
 			out = append(out, key+"="+strconv.Itoa(max(threads, 1)))
 		}

@@ -312,10 +312,14 @@ func TestWorkersAreExecutedWithOneWarningWhereForkingIsUnsafe(t *testing.T) {
 			h := forkingHost(t, c.source+forking)
 			l, lines := h.comeBack(t)
 			for _, id := range []driver.WorkerID{"default-1", "default-2"} {
-				mustCall(t, launchAs(t, l, h, id), "remember", "false")
+				w := launchAs(t, l, h, id)
+				mustCall(t, w, "remember", "false")
+				if why := w.Description().NotForked; !strings.Contains(why, c.why) {
+					t.Errorf("NotForked is %q, want %q in it", why, c.why)
+				}
 			}
-			if log := lines.String(); strings.Count(log, "[WARN]") != 1 || !strings.Contains(log, c.why) {
-				t.Errorf("the log is\n%s, want one warning about %q", log, c.why)
+			if log := lines.String(); strings.Count(log, "[ERROR]") != 1 || !strings.Contains(log, c.why) {
+				t.Errorf("the log is\n%s, want one error about %q", log, c.why)
 			}
 			if kept := Kept(h.Instance); len(kept) != 2 {
 				t.Errorf("%+v, want two workers and no forkserver", kept)

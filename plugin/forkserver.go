@@ -46,12 +46,12 @@ const maxReason = 1000
 //   - "ready": workers are forked from it.
 //   - "failed", the import raised: a worker is forked all the same, and its Describe fails with
 //     the exception, as an executed worker's would. The next start imports anew.
-//   - "unfit", for threads, an open GPU, CUDA in use, gRPC objects, connections or an
-//     overwritten environment: one warning, and the pool's workers are executed until the
+//   - "unfit", for threads, an open GPU, CUDA in use, gRPC objects, connections, shared files or an
+//     overwritten environment: one error in the log, and the pool's workers are executed until the
 //     command changes or the pool is reloaded.
 //   - It ends before it says "importing": this command is no forkserver, and counts as unfit.
 //   - It ends during the import: start_failed, with its exit and last lines.
-//   - It dies later, or doesn't fork within 5 s: that worker is executed, with a warning, and
+//   - It dies later, or doesn't fork within 5 s: that worker is executed, with an error in the log, and
 //     another forkserver started. The workers forked before go on.
 //   - A worker forked from it doesn't start: it's discarded, since the adapter may have changed.
 //
@@ -97,7 +97,7 @@ func (f *forkserver) forkFailed(err error) {
 	if isClosed(f.discarded) {
 		return
 	}
-	f.logger().Warn("a worker is executed, since it couldn't be forked; another forkserver is started", "err", err)
+	f.logger().Error("a worker is executed, since it couldn't be forked; another forkserver is started", "err", err)
 	f.discard()
 	f.owner.current(f.spec)
 }
@@ -171,7 +171,7 @@ func (f *forkserver) takeLine(line string) bool {
 
 var (
 	errReplaced      = errors.New("another forkserver takes its place")
-	errNotForkserver = errors.New("it isn't a forkserver")
+	errNotForkserver = errors.New("its command isn't a forkserver, as only Python's SDK is; set start to exec")
 )
 
 // await waits until the adapter is imported. A command that ends before it says "importing"
@@ -217,7 +217,7 @@ func (f *forkserver) explain(ctx context.Context, err error) error {
 func (f *forkserver) report() {
 	switch {
 	case f.unfit != "" && f.err == nil:
-		f.logger().Warn("workers can't be forked; they are executed, as with start: exec", "why", f.unfit)
+		f.reportFallback()
 	case f.err == nil:
 		f.logger().Debug("a forkserver has imported the adapter", "pid", f.proc.identity().PID)
 	}
@@ -260,31 +260,31 @@ type forkservers struct {
 	closed bool // no forkserver is started any more
 }
 
-// find returns the forkserver for a worker once it has imported the adapter. It returns nil if the
-// worker is to be executed, and an error if the worker can't start.
-func (fs *forkservers) find(ctx context.Context, spec driver.Spec) (*forkserver, error) {
+// find returns the forkserver for a worker once it has imported the adapter. Otherwise it returns
+// why the worker is to be executed, or an error if the worker can't start.
+func (fs *forkservers) find(ctx context.Context, spec driver.Spec) (found *forkserver, unfit string, err error) {
 	if !fs.supported() {
-		return nil, nil //nolint:nilnil // nil means that the worker is executed
+		return nil, "only Linux forks workers; set start to exec", nil
 	}
 	for {
 		f := fs.current(spec)
 		if f == nil {
-			return nil, errStopped()
+			return nil, "", errStopped()
 		}
 		select {
 		case <-f.decided:
 		case <-ctx.Done():
-			return nil, f.lateError(ctx)
+			return nil, "", f.lateError(ctx)
 		}
 		switch {
 		case errors.Is(f.err, errReplaced):
 			continue
 		case f.err != nil:
-			return nil, copyError(f.err)
+			return nil, "", copyError(f.err)
 		case f.unfit != "":
-			return nil, nil //nolint:nilnil // as above
+			return nil, f.unfit, nil
 		}
-		return f, nil
+		return f, "", nil
 	}
 }
 
@@ -322,7 +322,7 @@ func (fs *forkservers) supported() bool {
 	_, ok := fs.l.spawner.(interface{ forks() })
 	if !ok {
 		fs.warnUnsupported.Do(func() {
-			fs.l.cfg.Logger.Warn("workers can't be forked on this system; they are executed, as with start: exec")
+			fs.l.cfg.Logger.Error("workers can't be forked on this system; they are executed, as with start: exec")
 		})
 	}
 	return ok

@@ -25,3 +25,11 @@ func TestAWorkerOfAnEarlierVersionIsKept(t *testing.T) {
 		}
 	}
 }
+
+func TestAWorkerWithTheDefaultOfThreadsIsKeptInBothDirections(t *testing.T) {
+	t.Parallel()
+	released := digestOf(driver.Spec{Settings: driver.WorkerSettings{Threads: 1}})
+	if !startedBy(driver.Spec{}, released) || fingerprint(driver.Spec{}) != released {
+		t.Error("an upgrade or a rollback would replace it")
+	}
+}

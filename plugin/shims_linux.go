@@ -123,6 +123,7 @@ func spawn(c *shim.Client, p *process) (*shim.Child, error) {
 			return ch, err
 		}
 		p.forkserver.forkFailed(err)
+		p.noteFallback(err.Error() + "; `snakepit reload` tries again")
 		order.From = ""
 	}
 	return c.Spawn(order, shimSink{p})

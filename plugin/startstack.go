@@ -88,6 +88,8 @@ func stepOf(stack []errdefs.Frame) string {
 			return "it was in the adapter's setup"
 		case "snakepit/_adapter.py collect":
 			return "it was making an instance of the adapter's class"
+		case "snakepit/_adapter.py preload":
+			return "it was in the adapter's @preload"
 		case "snakepit/_target.py find":
 			return "it was importing the adapter"
 		}

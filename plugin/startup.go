@@ -48,12 +48,16 @@ type startup struct {
 
 // findForkserver finds the forkserver that the worker is to be forked from. It leaves
 // process.forkserver nil if the worker is to be executed.
-func (s *startup) findForkserver(ctx context.Context) (err error) {
+func (s *startup) findForkserver(ctx context.Context) error {
 	if !s.spec.Settings.Fork {
 		s.l.forkservers.discardOf(s.spec)
 		return nil
 	}
-	s.proc.forkserver, err = s.l.forkservers.find(ctx, s.spec)
+	found, unfit, err := s.l.forkservers.find(ctx, s.spec)
+	s.proc.forkserver = found
+	if unfit != "" {
+		s.proc.noteFallback(unfit)
+	}
 	return err
 }
 
@@ -180,6 +184,9 @@ func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description
 	desc.Process = s.proc.identity()
 	desc.Executable = s.spec.Command.Path
 	desc.StartedAt = time.Now()
+	if s.spec.Settings.Fork {
+		desc.NotForked = s.proc.fallback()
+	}
 	return desc, nil
 }
 

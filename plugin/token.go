@@ -40,7 +40,7 @@ func randomHex(bytes int) string {
 // startedBy reports whether spec would start a process with the recorded fingerprint, or an earlier
 // version would have started such a process for spec.
 func startedBy(spec driver.Spec, recorded string) bool {
-	if recorded == fingerprint(spec) {
+	if recorded == fingerprint(spec) || recorded == digestOf(spec) {
 		return true
 	}
 	former := spec.Command.Former
@@ -48,13 +48,21 @@ func startedBy(spec driver.Spec, recorded string) bool {
 		return false
 	}
 	spec.Command = *former
-	return recorded == fingerprint(spec)
+	return recorded == fingerprint(spec) || recorded == digestOf(spec)
 }
 
 // fingerprint is equal for two specs that start the same worker: by the same command, and with
 // the same values of the knobs that a process keeps until its end. The host's environment isn't
 // compared: it differs with each login and each start of a service.
 func fingerprint(spec driver.Spec) string {
+	if spec.Settings.Threads == 0 { // a released host has 1 for the default of blas_threads
+		spec.Settings.Threads = 1
+	}
+	return digestOf(spec)
+}
+
+// digestOf is also the fingerprint that a released launcher has recorded for spec.
+func digestOf(spec driver.Spec) string {
 	c := spec.Command
 	of := []any{c.Path, c.Args, c.Env, c.Dir}
 	// Defaults are left out, so that a fingerprint equals that of a host from before these

@@ -53,7 +53,7 @@ func toolOf(t *snakepitv1.Tool) (driver.Tool, error) {
 	if !names.Valid(t.GetName()) {
 		return driver.Tool{}, fmt.Errorf("tool name %q isn't 1 to 64 bytes of [A-Za-z0-9][A-Za-z0-9_.-]*", clean(t.GetName(), maxWord))
 	}
-	for _, schema := range []string{t.GetInputSchema(), t.GetOutputSchema()} {
+	for _, schema := range []string{t.GetInputSchema(), t.GetOutputSchema(), t.GetTypes()} {
 		if schema != "" && (len(schema) > maxSchema || !json.Valid([]byte(schema))) {
 			return driver.Tool{}, fmt.Errorf("tool %s: its schema isn't JSON of at most %d bytes", t.GetName(), maxSchema)
 		}
@@ -65,6 +65,7 @@ func toolOf(t *snakepitv1.Tool) (driver.Tool, error) {
 		Description:  strings.ToValidUTF8(description, ""),
 		InputSchema:  t.GetInputSchema(),
 		OutputSchema: t.GetOutputSchema(),
+		Types:        t.GetTypes(),
 		Stream:       t.GetStream(),
 		InputStream:  clean(t.GetInputStream(), maxWord),
 		Idempotent:   t.GetIdempotent(),

@@ -211,6 +211,8 @@ type Description struct {
 	StartedAt    time.Time // for display only
 	// BatchSlots is how many of Slots only let calls gather for a batch; less than Slots.
 	BatchSlots int
+	// NotForked says why the worker was executed although its pool asks for forking, and what to do.
+	NotForked string
 }
 
 // Process is one process as the kernel knows it. Only both fields together identify it,
@@ -226,6 +228,7 @@ type Tool struct {
 	Description  string
 	InputSchema  string // JSON Schema, an object with a property for each argument
 	OutputSchema string // JSON Schema of the result or of each chunk; empty: unknown
+	Types        string // for generated clients, as proto/TYPES.md says; empty: unknown
 	Stream       bool   // it yields chunks
 	InputStream  string // the parameter that takes the caller's chunks; empty: the tool takes none
 	Idempotent   bool   // the tool may run again after it may have run already

@@ -9,12 +9,17 @@ import (
 )
 
 // Warnings lists what an operator should see to, one sentence each: a data disk that is full or
-// almost full, or refuses to write, backups that fail, and the build of an environment that a
-// reload or an upgrade waits for. It reads no file.
+// almost full, or refuses to write, backups that fail, pools that can't fork, and the build of an
+// environment that a reload or an upgrade waits for. It reads no file.
 func (h *Host) Warnings() []string {
 	all := h.diskWarnings()
 	if err := h.backups.Err(); err != nil {
 		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
+	}
+	for _, p := range h.Status().Pools {
+		if p.NotForked != "" {
+			all = append(all, fmt.Sprintf("pool %s has workers that aren't forked: %s", p.Name, p.NotForked))
+		}
 	}
 	return append(all, h.builds.notices()...)
 }

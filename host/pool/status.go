@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/breaker"
@@ -40,6 +41,7 @@ type Status struct {
 	Breaker        breaker.Status
 	LastStartError string  // why the newest worker couldn't start; empty when it could
 	Events         []Event // the latest 64, the oldest first
+	NotForked      string  // as in driver.Description, of one of its workers
 }
 
 // WorkerStatus is the state of a worker.
@@ -60,6 +62,7 @@ type WorkerStatus struct {
 	Devices                  []string      // that no other worker has
 	Runtime, SDK, Executable string        // as in driver.Description
 	StartedAt                time.Time
+	NotForked                string // as in driver.Description
 }
 
 // Status is the present state of the pool.
@@ -105,6 +108,7 @@ func (m *Member) addTo(s *Status) {
 		s.Spare++
 	case WorkerReady:
 		s.Slots += m.slots
+		s.NotForked = cmp.Or(s.NotForked, m.worker.Description().NotForked)
 	case WorkerDraining, WorkerStopping:
 		s.Draining++
 	case WorkerDead:
@@ -145,6 +149,7 @@ func (m *Member) status(worker driver.Worker) WorkerStatus {
 	if worker != nil {
 		d := worker.Description()
 		s.Runtime, s.SDK, s.Executable = d.Runtime, d.SDK, d.Executable
+		s.NotForked = d.NotForked
 	}
 	if d, ok := worker.(driver.DeviceHolder); ok {
 		s.Devices = d.Devices()

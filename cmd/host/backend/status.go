@@ -122,6 +122,7 @@ type WorkerStatus struct {
 	Runtime      string    `json:"runtime,omitempty" doc:"its language and version"`
 	SDK          string    `json:"sdk,omitempty" doc:"version of its SDK"`
 	Executable   string    `json:"executable,omitempty" doc:"the interpreter or program that it was started with"`
+	NotForked    string    `json:"not_forked,omitempty" doc:"why it was executed although its pool has start: fork, and what to do"`
 	StartedAt    time.Time `json:"started_at" doc:"when it started"`
 	Age          float64   `json:"age" doc:"seconds since then"`
 }
@@ -186,6 +187,7 @@ func workerOf(w host.WorkerStatus) WorkerStatus {
 		ID: string(w.ID), Pool: w.Pool, Node: w.Node, PID: w.Process.PID, State: string(w.State), Slots: w.Slots, Busy: w.Busy,
 		Calls: w.Calls, Errors: w.Errors, LastError: string(w.LastError), RunTime: Seconds(w.RunTime), SessionCount: w.Sessions,
 		RSSBytes: w.RSS, Devices: output.Filled(w.Devices), Runtime: w.Runtime, SDK: w.SDK, Executable: w.Executable, StartedAt: w.StartedAt,
+		NotForked: w.NotForked,
 	}
 }
 

@@ -2,7 +2,9 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -83,5 +85,25 @@ func printWorkers(w io.Writer, list []backend.WorkerStatus, now time.Time) error
 			strconv.FormatUint(x.Errors, 10), x.LastError, strconv.Itoa(x.SessionCount), output.Bytes(x.RSSBytes), output.Age(x.StartedAt, now), runtimeText(x),
 		})
 	}
-	return output.Table(w, rows)
+	if err := output.Table(w, rows); err != nil {
+		return err
+	}
+	return printFallbacks(w, list)
+}
+
+// printFallbacks names the workers that were to be forked and aren't, by reason.
+func printFallbacks(w io.Writer, list []backend.WorkerStatus) error {
+	ids := map[string][]string{}
+	for _, x := range list {
+		if x.NotForked != "" {
+			ids[x.NotForked] = append(ids[x.NotForked], x.ID)
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(ids)) {
+		line := fmt.Sprintf("not forked (%s): %s", strings.Join(ids[reason], ", "), reason)
+		if _, err := fmt.Fprintf(w, "\n%s\n", output.Clean(line)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

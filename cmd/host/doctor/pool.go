@@ -46,6 +46,8 @@ func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
 	} else {
 		d.okf("adapter", "%s", found)
 	}
+	d.forking(p.Settings, worker)
+	d.profile(p.Settings, took)
 	d.schemas(worker.Tools)
 	d.hints(worker.Tools)
 }

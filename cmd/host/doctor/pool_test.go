@@ -88,3 +88,9 @@ func TestEnvironmentWithoutALockIsAWarningAndOneWithAnErrorFails(t *testing.T) {
 	run(t, withPython(t, map[string]string{"found": `{"dir": "env"}`}), nil).want(t, "environment", doctor.Warning, "isn't locked")
 	run(t, withPython(t, map[string]string{"found": `{"error": "a wrong lock"}`}), nil).want(t, "environment", doctor.Failed, "a wrong lock")
 }
+
+func TestWorkerThatIsNotForkedIsAWarning(t *testing.T) {
+	t.Parallel()
+	run(t, examine(t, "typed", "start=fork"), nil).want(t, "fork", doctor.Warning, "executed instead")
+	run(t, examine(t, "typed"), nil).wantNone(t, "fork")
+}

@@ -2390,7 +2390,9 @@ type WorkerStatus struct {
 	// The version of its SDK.
 	Sdk string `protobuf:"bytes,17,opt,name=sdk,proto3" json:"sdk,omitempty"`
 	// The program that it was started with.
-	Executable    string `protobuf:"bytes,18,opt,name=executable,proto3" json:"executable,omitempty"`
+	Executable string `protobuf:"bytes,18,opt,name=executable,proto3" json:"executable,omitempty"`
+	// Why it was executed although its pool has start: fork, and what to do; empty otherwise.
+	NotForked     string `protobuf:"bytes,19,opt,name=not_forked,json=notForked,proto3" json:"not_forked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2547,6 +2549,13 @@ func (x *WorkerStatus) GetSdk() string {
 func (x *WorkerStatus) GetExecutable() string {
 	if x != nil {
 		return x.Executable
+	}
+	return ""
+}
+
+func (x *WorkerStatus) GetNotForked() string {
+	if x != nil {
+		return x.NotForked
 	}
 	return ""
 }
@@ -4285,7 +4294,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x12ListWorkersRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"J\n" +
 	"\x13ListWorkersResponse\x123\n" +
-	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\xe8\x03\n" +
+	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\x87\x04\n" +
 	"\fWorkerStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -4309,7 +4318,9 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x03sdk\x18\x11 \x01(\tR\x03sdk\x12\x1e\n" +
 	"\n" +
 	"executable\x18\x12 \x01(\tR\n" +
-	"executable\")\n" +
+	"executable\x12\x1d\n" +
+	"\n" +
+	"not_forked\x18\x13 \x01(\tR\tnotForked\")\n" +
 	"\x13ListSessionsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"N\n" +
 	"\x14ListSessionsResponse\x126\n" +
