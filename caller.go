@@ -25,6 +25,8 @@ import (
 	"context"
 	"iter"
 	"time"
+
+	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // Caller calls tools. It's safe for concurrent use.
@@ -59,6 +61,8 @@ type Tool struct {
 	// Timeout is how long one run may take, whatever its caller allows; zero: the tool has no
 	// limit of its own.
 	Timeout time.Duration `json:"-"`
+	// Types has the types that a Go caller sends and gets, as proto/TYPES.md says; empty: unknown.
+	Types string `json:"-"`
 }
 
 // HostTool is a Go function that tools can call.
@@ -80,7 +84,8 @@ type HostTool struct {
 
 // Chunk is one chunk of a stream.
 type Chunk struct {
-	raw []byte
+	raw   []byte
+	rules values.Rules
 }
 
 // Progress is the progress of a call.
@@ -110,6 +115,7 @@ type CallOptions struct {
 	Input        iter.Seq2[any, error] // the caller's chunks; nil: none
 	Loan         *Loan                 // takes a result that is read in place; nil: the result is copied
 	OnProgress   func(Progress)
-	CallID       string // an idempotency key; empty: none
-	Declared     bool   // the result is what the tool's output schema says
+	CallID       string       // an idempotency key; empty: none
+	Declared     bool         // the result is what the tool's output schema says
+	Rules        values.Rules // for [DecodeResultBy] and [Chunk.WithRules]
 }

@@ -9,8 +9,11 @@ import (
 // NewChunk makes a chunk of an encoded value. It's for implementations of [Caller].
 func NewChunk(raw []byte) Chunk { return Chunk{raw: raw} }
 
+// WithRules gives a chunk that decodes by the rules of [CallOptions]. It's for implementations of [Caller].
+func (c Chunk) WithRules(rules values.Rules) Chunk { return Chunk{raw: c.raw, rules: rules} }
+
 // Decode decodes the chunk into out, a pointer.
-func (c Chunk) Decode(out any) error { return DecodeResult(c.raw, out) }
+func (c Chunk) Decode(out any) error { return DecodeResultBy(c.rules, c.raw, out) }
 
 // JSON is the chunk as JSON; proto/VALUES.md says how each type looks there.
 func (c Chunk) JSON() (json.RawMessage, error) { return values.ToJSON(c.raw) }

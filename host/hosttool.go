@@ -107,7 +107,7 @@ func (t *HostTool) validate() error {
 		return driver.ReservedToolName(t.Name)
 	case t.Func == nil:
 		return errdefs.New(errdefs.InvalidArguments, "host tool %s has no function", t.Name)
-	case len(t.Description) > maxDescription || len(t.InputSchema)+len(t.OutputSchema) > maxSchema:
+	case len(t.Description) > maxDescription || len(t.InputSchema)+len(t.OutputSchema)+len(t.Types) > maxSchema:
 		return errdefs.New(errdefs.InvalidArguments, "host tool %s: description or schema too long", t.Name)
 	}
 	return nil

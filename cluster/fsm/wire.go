@@ -141,7 +141,7 @@ func OutcomeFromWire(w *snakepitv1.RegistryOutcome) Outcome {
 // offeredToWire has the same fields of a tool as the host's own API.
 func offeredToWire(t driver.OfferedTool) *snakepitv1.OfferedTool {
 	return &snakepitv1.OfferedTool{Pool: t.Pool, Exposed: t.Exposed, Override: t.Override, Tool: &snakepitv1.Tool{
-		Name: t.Name, Description: t.Description, InputSchema: t.InputSchema, OutputSchema: t.OutputSchema,
+		Name: t.Name, Description: t.Description, InputSchema: t.InputSchema, OutputSchema: t.OutputSchema, Types: t.Types,
 		Stream: t.Stream, InputStream: t.InputStream, Idempotent: t.Idempotent, Cancel: t.Cancel,
 		TimeoutUs: uint64(max(t.Timeout, 0) / time.Microsecond),
 	}}
@@ -150,7 +150,7 @@ func offeredToWire(t driver.OfferedTool) *snakepitv1.OfferedTool {
 func offeredFromWire(w *snakepitv1.OfferedTool) driver.OfferedTool {
 	t := w.GetTool()
 	return driver.OfferedTool{Pool: w.GetPool(), Exposed: w.GetExposed(), Override: w.GetOverride(), Tool: driver.Tool{
-		Name: t.GetName(), Description: t.GetDescription(), InputSchema: t.GetInputSchema(), OutputSchema: t.GetOutputSchema(),
+		Name: t.GetName(), Description: t.GetDescription(), InputSchema: t.GetInputSchema(), OutputSchema: t.GetOutputSchema(), Types: t.GetTypes(),
 		Stream: t.GetStream(), InputStream: t.GetInputStream(), Idempotent: t.GetIdempotent(), Cancel: t.GetCancel(),
 		Timeout: fromMicros(t.GetTimeoutUs()),
 	}}

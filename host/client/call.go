@@ -26,7 +26,9 @@ func (c *Client) Call(ctx context.Context, tool string, in, out any, opts ...sna
 	if err != nil {
 		return err
 	}
-	return snakepit.DecodeOwnedResult(result, out)
+	rules := snakepit.Apply(opts).Rules
+	rules.Owned = true
+	return snakepit.DecodeResultBy(rules, result, out)
 }
 
 // Payload is arguments in their encoded form.
@@ -89,8 +91,9 @@ func (c *Client) Stream(ctx context.Context, tool string, in any, opts ...snakep
 			yield(snakepit.Chunk{}, err)
 			return
 		}
+		rules := snakepit.Apply(opts).Rules
 		for raw, err := range c.StreamRaw(ctx, tool, Payload{Data: args}, opts...) {
-			if !yield(snakepit.NewChunk(raw), err) {
+			if !yield(snakepit.NewChunk(raw).WithRules(rules), err) {
 				return
 			}
 		}

@@ -11,7 +11,7 @@ func toolOf(o *snakepitv1.OfferedTool) snakepit.Tool {
 	t := o.GetTool()
 	return snakepit.Tool{
 		Name: t.GetName(), Pool: o.GetPool(), Description: t.GetDescription(),
-		InputSchema: t.GetInputSchema(), OutputSchema: t.GetOutputSchema(),
+		InputSchema: t.GetInputSchema(), OutputSchema: t.GetOutputSchema(), Types: t.GetTypes(),
 		Stream: t.GetStream(), InputStream: t.GetInputStream(), Idempotent: t.GetIdempotent(),
 		Timeout: time.Duration(min(t.GetTimeoutUs(), 1<<53)) * time.Microsecond, //nolint:gosec // bounded
 	}

@@ -51,7 +51,7 @@ func (h *Caller) Call(ctx context.Context, tool string, in, out any, opts ...sna
 	if err != nil {
 		return c.withInputError(err)
 	}
-	return decode(m, out, o.Loan)
+	return decode(m, out, o.Loan, o.Rules)
 }
 
 // Stream implements the method of snakepit.Caller.
@@ -69,7 +69,7 @@ func (h *Caller) Stream(ctx context.Context, tool string, in any, opts ...snakep
 			return
 		}
 		defer c.close()
-		c.each(ctx, yield)
+		c.each(ctx, o.Rules, yield)
 	}
 }
 
@@ -81,7 +81,7 @@ func (h *Caller) Tools(context.Context) ([]snakepit.Tool, error) {
 	var tools []snakepit.Tool
 	for _, t := range h.Engine.Tools("") {
 		tools = append(tools, snakepit.Tool{
-			Name: t.Name, Pool: t.Pool, Description: t.Description, InputSchema: t.InputSchema, OutputSchema: t.OutputSchema,
+			Name: t.Name, Pool: t.Pool, Description: t.Description, InputSchema: t.InputSchema, OutputSchema: t.OutputSchema, Types: t.Types,
 			Stream: t.Stream, InputStream: t.InputStream, Idempotent: t.Idempotent, Timeout: t.Timeout,
 		})
 	}
@@ -176,7 +176,7 @@ var errLoopLeft = errors.New("the caller has left its loop")
 
 // each yields the chunks. The result of a tool that returns instead of yielding is the
 // only chunk.
-func (c *call) each(ctx context.Context, yield func(snakepit.Chunk, error) bool) {
+func (c *call) each(ctx context.Context, rules values.Rules, yield func(snakepit.Chunk, error) bool) {
 	err := callread.Each(ctx, c.Call, func(m host.Message) error {
 		if m.Progress != nil {
 			c.report(*m.Progress)
@@ -185,7 +185,7 @@ func (c *call) each(ctx context.Context, yield func(snakepit.Chunk, error) bool)
 		if m.Last && len(m.Payload) == 0 {
 			return nil
 		}
-		if !yield(snakepit.NewChunk(m.Payload), nil) {
+		if !yield(snakepit.NewChunk(m.Payload).WithRules(rules), nil) {
 			return errLoopLeft
 		}
 		return nil

@@ -40,7 +40,7 @@ func responseOf(m driver.Message, codec codec) (*snakepitv1.HostStreamResponse, 
 
 func toolOf(t *snakepitv1.Tool) driver.Tool {
 	return driver.Tool{
-		Name: t.GetName(), Description: t.GetDescription(), InputSchema: t.GetInputSchema(), OutputSchema: t.GetOutputSchema(),
+		Name: t.GetName(), Description: t.GetDescription(), InputSchema: t.GetInputSchema(), OutputSchema: t.GetOutputSchema(), Types: t.GetTypes(),
 		Stream: t.GetStream(), InputStream: t.GetInputStream(), Idempotent: t.GetIdempotent(), Cancel: t.GetCancel(),
 		Timeout: fromMicros(t.GetTimeoutUs()),
 	}
@@ -48,7 +48,7 @@ func toolOf(t *snakepitv1.Tool) driver.Tool {
 
 func protoTool(t driver.Tool) *snakepitv1.Tool {
 	return &snakepitv1.Tool{
-		Name: t.Name, Description: t.Description, InputSchema: t.InputSchema, OutputSchema: t.OutputSchema,
+		Name: t.Name, Description: t.Description, InputSchema: t.InputSchema, OutputSchema: t.OutputSchema, Types: t.Types,
 		Stream: t.Stream, InputStream: t.InputStream, Idempotent: t.Idempotent, Cancel: t.Cancel, TimeoutUs: uint64(max(t.Timeout, 0) / time.Microsecond),
 	}
 }

@@ -11,36 +11,24 @@ import (
 // Decode decodes data, exactly one value, into out, a pointer. proto/VALUES.md
 // says what fits where; what doesn't is an error with the path. On an error, out
 // may be partly filled in.
-func Decode(data []byte, out any) error { return decodeInto(newReader(data, 0), out, lenientFields) }
+func Decode(data []byte, out any) error { return Rules{}.Decode(data, out) }
 
 // DecodeOwned is Decode for data that the caller gives away. Bytes that make up most of data aren't
 // copied.
-func DecodeOwned(data []byte, out any) error {
-	r := newReader(data, 0)
-	r.owned = true
-	return decodeInto(r, out, lenientFields)
-}
+func DecodeOwned(data []byte, out any) error { return Rules{Owned: true}.Decode(data, out) }
 
 // DecodeStrict is Decode for arguments: a field that a struct doesn't have is an
 // error, and so is a missing field, unless it's a pointer, an interface, or marked omitempty
 // or omitzero.
-func DecodeStrict(data []byte, out any) error {
-	return decodeInto(newReader(data, 0), out, strictFields)
-}
+func DecodeStrict(data []byte, out any) error { return Rules{Strict: true}.Decode(data, out) }
 
-// The values for the parameter strict of decodeInto.
-const (
-	strictFields  = true
-	lenientFields = false
-)
-
-func decodeInto(r *reader, out any, strict bool) error {
+func decodeInto(r *reader, out any, rules Rules) error {
 	defer msgpack.PutDecoder(r.in)
 	v := reflect.ValueOf(out)
 	if v.Kind() != reflect.Pointer || v.IsNil() {
 		return &Error{Path: "$", Message: fmt.Sprintf("can't decode into %T: it's no pointer", out)}
 	}
-	d := decoder{r, strict}
+	d := decoder{r, rules}
 	if err := d.value(v.Elem()); err != nil {
 		return final(err)
 	}
@@ -50,7 +38,7 @@ func decodeInto(r *reader, out any, strict bool) error {
 // A decoder reads values into Go variables.
 type decoder struct {
 	*reader
-	strict bool
+	rules Rules
 }
 
 func (d decoder) parser() parser { return parser{d.reader, false} }
@@ -61,9 +49,10 @@ func (d decoder) value(v reflect.Value) error {
 		return err
 	}
 	if k == kindNil {
-		setNil(v)
-		_, err := d.number(k)
-		return err
+		if _, err := d.number(k); err != nil {
+			return err
+		}
+		return d.none(v)
 	}
 	if v.Kind() == reflect.Pointer {
 		return d.pointer(v)
@@ -83,7 +72,7 @@ func (d decoder) value(v reflect.Value) error {
 	}
 	switch k {
 	case kindArray:
-		if isSequence(v) {
+		if isSequence(v) || isTuple(v) {
 			return d.sequence(v)
 		}
 	case kindMap:
@@ -171,6 +160,9 @@ func (d decoder) sequence(v reflect.Value) error {
 		return err
 	}
 	defer d.leave()
+	if v.Kind() == reflect.Struct {
+		return d.items(v, n)
+	}
 	if d.numbers(v, n) {
 		return nil
 	}
@@ -208,18 +200,14 @@ func (d decoder) extension(v reflect.Value) error {
 	}
 	switch code {
 	case codeTuple, codeSet, codeFrozenSet:
-		if isSequence(v) {
+		if isSequence(v) || isTuple(v) {
 			return d.nested(data, v)
 		}
 	case codeTable:
 		return d.table(data, v)
 	case codeNDArray, codeMemoryView, codePyArray:
 		if v.Kind() == reflect.Slice || v.Kind() == reflect.Array {
-			a, err := arrayView(code, data)
-			if err != nil {
-				return err
-			}
-			return assign(a, v)
+			return d.array(code, data, v)
 		}
 	case codeMap:
 		isUsersStruct := v.Kind() == reflect.Struct && !isOurs(v.Type())
@@ -239,8 +227,19 @@ func (d decoder) extension(v reflect.Value) error {
 	return assign(got, v)
 }
 
+func (d decoder) array(code int8, data []byte, v reflect.Value) error {
+	a, err := arrayView(code, data)
+	if err == nil && d.rules.Complete {
+		err = checkRank(a, v.Type())
+	}
+	if err != nil {
+		return err
+	}
+	return assign(a, v)
+}
+
 func (d decoder) nested(data []byte, v reflect.Value) error {
-	in := decoder{newReader(data, d.depth), d.strict}
+	in := decoder{newReader(data, d.depth), d.rules}
 	if k, err := in.kind(); err != nil || k != kindArray {
 		return faultf("an extension holds no array")
 	}

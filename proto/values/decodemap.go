@@ -4,6 +4,10 @@ import "reflect"
 
 // structure reads a map into a struct.
 func (d decoder) structure(v reflect.Value) error {
+	form := formOf(v.Type())
+	if form.union {
+		return d.option(v)
+	}
 	n, err := d.mapLen()
 	if err != nil {
 		return err
@@ -12,36 +16,40 @@ func (d decoder) structure(v reflect.Value) error {
 		return err
 	}
 	defer d.leave()
-	return d.fields(v, n, func(int) error { return nil })
+	return d.fields(v, form, n, func(int) error { return nil })
 }
 
 // fields reads n entries into a struct, and calls before ahead of each entry.
-func (d decoder) fields(v reflect.Value, n int, before func(int) error) error {
-	fields := formOf(v.Type()).fields
+func (d decoder) fields(v reflect.Value, form *typeForm, n int, before func(int) error) error {
+	fields := form.fields
 	seen := make([]bool, len(fields))
 	for i := range n {
 		if err := before(i); err != nil {
 			return err
 		}
-		if err := d.field(v, fields, seen); err != nil {
+		if err := d.field(v, form, seen); err != nil {
 			return err
 		}
 	}
 	return d.missing(v.Type(), fields, seen)
 }
 
-func (d decoder) field(v reflect.Value, fields []field, seen []bool) error {
+func (d decoder) field(v reflect.Value, form *typeForm, seen []bool) error {
+	fields := form.fields
 	key, err := d.parser().any()
 	if err != nil {
 		return err
 	}
 	name, ok := key.(string)
+	if ok && form.rest != nil && exactField(fields, name) < 0 {
+		return d.restEntry(v.FieldByIndex(form.rest), name)
+	}
 	i := -1
 	if ok {
-		i = findField(fields, name)
+		i = d.find(fields, name)
 	}
 	if i < 0 {
-		if d.strict {
+		if d.rules.Strict {
 			return within(faultf("there's no such field"), keyText(key))
 		}
 		return d.skip()
@@ -53,9 +61,22 @@ func (d decoder) field(v reflect.Value, fields []field, seen []bool) error {
 	return within(d.value(fieldAt(v, fields[i].index)), name)
 }
 
+// find is findField. By the rule Complete, a name from a tag must have the same case, since Python's x
+// and X are two fields.
+func (d decoder) find(fields []field, name string) int {
+	i := findField(fields, name)
+	if i >= 0 && d.rules.Complete && fields[i].tagged && fields[i].name != name {
+		return -1
+	}
+	return i
+}
+
 func (d decoder) missing(t reflect.Type, fields []field, seen []bool) error {
+	if !d.rules.Strict && !d.rules.Complete {
+		return nil
+	}
 	for i, f := range fields {
-		if d.strict && !seen[i] && f.required(t) {
+		if !seen[i] && f.required(t) {
 			return within(faultf("it's missing"), f.name)
 		}
 	}
@@ -120,7 +141,7 @@ func (d decoder) entry(m reflect.Value) error {
 
 // pairs reads a codeMap into a Go map or a struct.
 func (d decoder) pairs(data []byte, v reflect.Value) error {
-	in := decoder{newReader(data, d.depth), d.strict}
+	in := decoder{newReader(data, d.depth), d.rules}
 	n, err := in.arrayLen()
 	if err != nil {
 		return err
@@ -129,7 +150,7 @@ func (d decoder) pairs(data []byte, v reflect.Value) error {
 		return err
 	}
 	if v.Kind() == reflect.Struct {
-		err = in.fields(v, n, in.pair)
+		err = in.fields(v, formOf(v.Type()), n, in.pair)
 	} else {
 		v.Set(reflect.MakeMap(v.Type()))
 		for i := 0; i < n && err == nil; i++ {

@@ -44,13 +44,13 @@ func (e *encoder) structure(v reflect.Value) error {
 		return err
 	}
 	defer e.leave()
-	var m Map
-	for _, f := range formOf(v.Type()).fields {
-		fv, err := v.FieldByIndexErr(f.index)
-		if err != nil || (f.omitEmpty && isEmpty(fv)) || (f.omitZero && fv.IsZero()) {
-			continue // an error means that it's a field of an embedded nil pointer
-		}
-		m = append(m, Entry{f.name, f.travelling(fv)})
+	form := formOf(v.Type())
+	m, err := entriesOf(v, form, make(Map, 0, 8))
+	if err != nil {
+		return err
+	}
+	if form.tuple || form.union {
+		return e.laidOut(v.Type(), m)
 	}
 	if err := e.out.EncodeMapLen(len(m)); err != nil {
 		return err
@@ -65,6 +65,24 @@ func (e *encoder) structure(v reflect.Value) error {
 		}
 	}
 	return nil
+}
+
+// entriesOf appends the fields of a struct that travel to m.
+func entriesOf(v reflect.Value, form *typeForm, m Map) (Map, error) {
+	for _, f := range form.fields {
+		fv, err := v.FieldByIndexErr(f.index)
+		if err != nil || (f.omitEmpty && isEmpty(fv)) || (f.omitZero && fv.IsZero()) {
+			continue // an error means that it's a field of an embedded nil pointer
+		}
+		if f.constant != "" && fv.IsZero() {
+			fv = reflect.ValueOf(f.constant)
+		}
+		m = append(m, Entry{f.name, f.travelling(fv)})
+	}
+	if form.rest != nil {
+		return withRest(m, v, form)
+	}
+	return m, nil
 }
 
 func isEmpty(v reflect.Value) bool {

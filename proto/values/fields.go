@@ -32,11 +32,17 @@ type field struct {
 	index     []int
 	omitEmpty bool
 	omitZero  bool
-	quoted    bool // a number or bool that travels as text
+	quoted    bool   // a number or bool that travels as text
+	tagged    bool   // a tag gives the name
+	needed    bool   // it's required, even as a pointer or an interface
+	constant  string // what travels for the zero value; empty: that value itself
 }
 
 // required reports whether the field is an argument that must be given.
 func (f field) required(t reflect.Type) bool {
+	if f.needed {
+		return true
+	}
 	kind := t.FieldByIndex(f.index).Type.Kind()
 	return !f.omitEmpty && !f.omitZero && kind != reflect.Pointer && kind != reflect.Interface
 }
@@ -72,12 +78,22 @@ func collect(t reflect.Type, parent []int, add func(field)) {
 		if !sf.IsExported() || isLock(sf.Type) {
 			continue
 		}
-		if name == "" {
-			name = sf.Name
-		}
-		has := func(option string) bool { return slices.Contains(options, option) }
-		add(field{name, index, has("omitempty"), has("omitzero"), has("string") && isQuotable(sf.Type)})
+		add(newField(sf, index, name, options))
 	}
+}
+
+func newField(sf reflect.StructField, index []int, name string, options []string) field {
+	marks := marksOf(sf)
+	has := func(option string) bool { return slices.Contains(options, option) || marks.Has(option) }
+	f := field{
+		name: name, index: index, tagged: name != "" || marks.Has("key"),
+		omitEmpty: has("omitempty"), omitZero: has("omitzero"), quoted: has("string") && isQuotable(sf.Type),
+		needed: marks.Has("required"), constant: marks.Get("const"),
+	}
+	if !f.tagged {
+		f.name = sf.Name
+	}
+	return f
 }
 
 // embedded is the struct whose fields count as the outer struct's. A pointer is
@@ -100,6 +116,9 @@ func embedded(sf reflect.StructField) (reflect.Type, bool) {
 }
 
 func tagOf(sf reflect.StructField) (name string, options []string, skip bool) {
+	if marks := marksOf(sf); marks.Has("key") {
+		return marks.Get("key"), nil, false
+	}
 	tag, ok := sf.Tag.Lookup("json")
 	if !ok {
 		tag = sf.Tag.Get("msgpack")
@@ -111,9 +130,13 @@ func tagOf(sf reflect.StructField) (name string, options []string, skip bool) {
 	return parts[0], parts[1:], false
 }
 
+func exactField(fields []field, name string) int {
+	return slices.IndexFunc(fields, func(f field) bool { return f.name == name })
+}
+
 // findField looks for a name: exactly, else without regard to case.
 func findField(fields []field, name string) int {
-	if i := slices.IndexFunc(fields, func(f field) bool { return f.name == name }); i >= 0 {
+	if i := exactField(fields, name); i >= 0 {
 		return i
 	}
 	return slices.IndexFunc(fields, func(f field) bool { return strings.EqualFold(f.name, name) })

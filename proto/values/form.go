@@ -26,6 +26,7 @@ const (
 
 // typeForm is what reflection tells about a type.
 type typeForm struct {
+	layout      // of a struct
 	write, read form
 	leaf        bool        // it's one of the types that this package writes
 	fields      []field     // of a struct
@@ -43,7 +44,7 @@ func formOf(t reflect.Type) *typeForm {
 	}
 	f := &typeForm{write: formWritten(t), read: formRead(t), leaf: isLeaf(t)}
 	if t.Kind() == reflect.Struct {
-		f.fields = fieldsOf(t)
+		f.fields, f.layout = fieldsOf(t), structLayout(t)
 	}
 	// Goroutines that meet a type at once must share one form, or each would warn of it.
 	first, _ := forms.LoadOrStore(t, f)

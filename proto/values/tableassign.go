@@ -39,6 +39,8 @@ func (d decoder) assignTable(t Table, v reflect.Value) error {
 func (d decoder) assignAny(value any, v reflect.Value) error {
 	switch value.(type) {
 	case Map, map[string]any, []any, Tuple, Set, FrozenSet:
+	case nil:
+		return d.none(v)
 	default:
 		return assign(value, v)
 	}
@@ -46,7 +48,7 @@ func (d decoder) assignAny(value any, v reflect.Value) error {
 	if err != nil {
 		return err
 	}
-	return decoder{newReader(data, d.depth), d.strict}.value(v)
+	return decoder{newReader(data, d.depth), d.rules}.value(v)
 }
 
 // assignColumn sets a slice to the cells of a column. A missing cell becomes the zero value, as in a
@@ -65,15 +67,21 @@ func (d decoder) assignRows(t Table, v reflect.Value) error {
 	if element.Kind() != reflect.Struct || isOurs(element) || readsItself(element) {
 		return d.assignAny(t.records(isSequence(reflect.New(element).Elem())), v)
 	}
+	if form := formOf(element); form.tuple || form.union || form.rest != nil {
+		return d.assignAny(t.records(form.tuple), v)
+	}
 	fields := fieldsOf(element)
+	if err := d.missingColumn(t, element, fields); err != nil && t.Len() > 0 {
+		return err
+	}
 	cells := make([]func(int) any, len(fields))
 	for _, c := range t.Columns {
 		name, _ := c.Name.(string)
-		i := findField(fields, name)
+		i := d.find(fields, name)
 		switch {
 		case i >= 0:
 			cells[i] = c.at()
-		case d.strict:
+		case d.rules.Strict:
 			return within(faultf("there's no such field"), keyText(c.Name))
 		}
 	}
@@ -89,6 +97,21 @@ func (d decoder) assignRows(t Table, v reflect.Value) error {
 		}
 		return nil
 	})
+}
+
+// missingColumn refuses a table without a column for a required field, by the rule Complete.
+func (d decoder) missingColumn(t Table, of reflect.Type, fields []field) error {
+	if !d.rules.Complete {
+		return nil
+	}
+	seen := make([]bool, len(fields))
+	for _, c := range t.Columns {
+		name, _ := c.Name.(string)
+		if i := d.find(fields, name); i >= 0 {
+			seen[i] = true
+		}
+	}
+	return d.missing(of, fields, seen)
 }
 
 // target returns the value that a chain of pointers leads to, and allocates where a pointer is nil.
@@ -122,11 +145,14 @@ func (t Table) records(lists bool) []any {
 // assignColumns sets a struct's fields to whole columns.
 func (d decoder) assignColumns(t Table, v reflect.Value) error {
 	fields := fieldsOf(v.Type())
+	if err := d.missingColumn(t, v.Type(), fields); err != nil {
+		return err
+	}
 	for _, c := range t.Columns {
 		name, _ := c.Name.(string)
-		i := findField(fields, name)
+		i := d.find(fields, name)
 		if i < 0 {
-			if d.strict {
+			if d.rules.Strict {
 				return within(faultf("there's no such field"), keyText(c.Name))
 			}
 			continue

@@ -28,12 +28,12 @@ type generated struct {
 func (p *program) genCommand() *cobra.Command {
 	cmd := p.command(&cobra.Command{
 		Use:     "gen",
-		Short:   "Write a new adapter with its tests",
-		Long:    "Write the files of a new project. snakepit gen adapter writes an adapter with its tests.",
-		Example: "  snakepit gen adapter words",
+		Short:   "Write a new adapter, or a typed Go client",
+		Long:    "snakepit gen adapter writes an adapter with its tests, and snakepit gen go a typed Go client.",
+		Example: "  snakepit gen adapter words\n  snakepit gen go tools.py --out tools.gen.go",
 		Args:    cobra.NoArgs,
 	}, func(context.Context, []string) error {
-		return output.Usagef("say what to write: snakepit gen adapter NAME")
+		return output.Usagef("say what to write: snakepit gen adapter NAME, or snakepit gen go FILE.py")
 	})
 	cmd.AddCommand(p.command(&cobra.Command{
 		Use:               "adapter NAME",
@@ -52,6 +52,7 @@ func (p *program) genCommand() *cobra.Command {
 		}
 		return printLines(p.stdout, strings.Join(files, "\n")+"\n\nNext, in that folder:\n  snakepit setup\n  .venv/bin/pytest\n  snakepit dev\n")
 	}))
+	cmd.AddCommand(p.genGoCommand())
 	return cmd
 }
 

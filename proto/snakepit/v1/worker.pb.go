@@ -219,7 +219,10 @@ type Tool struct {
 	Cancel string `protobuf:"bytes,8,opt,name=cancel,proto3" json:"cancel,omitempty"`
 	// How long a run may take from its start on a worker, in microseconds; 0 for as long as its
 	// caller allows. The worker ends it with the reason deadline, else the host does soon after.
-	TimeoutUs     uint64 `protobuf:"varint,9,opt,name=timeout_us,json=timeoutUs,proto3" json:"timeout_us,omitempty"`
+	TimeoutUs uint64 `protobuf:"varint,9,opt,name=timeout_us,json=timeoutUs,proto3" json:"timeout_us,omitempty"`
+	// The types of its arguments and result in msgpack, as JSON in the form of proto/TYPES.md; empty
+	// when only the schemas are known.
+	Types         string `protobuf:"bytes,10,opt,name=types,proto3" json:"types,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -315,6 +318,13 @@ func (x *Tool) GetTimeoutUs() uint64 {
 		return x.TimeoutUs
 	}
 	return 0
+}
+
+func (x *Tool) GetTypes() string {
+	if x != nil {
+		return x.Types
+	}
+	return ""
 }
 
 // AttachRequest binds a worker to a host.
@@ -1169,7 +1179,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\vbatch_slots\x18\t \x01(\rR\n" +
 	"batchSlots\x12)\n" +
 	"\x10declares_results\x18\n" +
-	" \x01(\bR\x0fdeclaresResults\"\x96\x02\n" +
+	" \x01(\bR\x0fdeclaresResults\"\xac\x02\n" +
 	"\x04Tool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12!\n" +
@@ -1182,7 +1192,9 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"idempotent\x12\x16\n" +
 	"\x06cancel\x18\b \x01(\tR\x06cancel\x12\x1d\n" +
 	"\n" +
-	"timeout_us\x18\t \x01(\x04R\ttimeoutUs\"\x96\x01\n" +
+	"timeout_us\x18\t \x01(\x04R\ttimeoutUs\x12\x14\n" +
+	"\x05types\x18\n" +
+	" \x01(\tR\x05types\"\x96\x01\n" +
 	"\rAttachRequest\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x16\n" +

@@ -41,7 +41,7 @@ class DescribeResponse(_message.Message):
     def __init__(self, adapter: _Optional[str] = ..., tools: _Optional[_Iterable[_Union[Tool, _Mapping]]] = ..., sdk_version: _Optional[str] = ..., runtime_version: _Optional[str] = ..., runtime: _Optional[str] = ..., slots: _Optional[int] = ..., capabilities: _Optional[_Iterable[str]] = ..., pid: _Optional[int] = ..., batch_slots: _Optional[int] = ..., declares_results: _Optional[bool] = ...) -> None: ...
 
 class Tool(_message.Message):
-    __slots__ = ("name", "description", "input_schema", "output_schema", "stream", "input_stream", "idempotent", "cancel", "timeout_us")
+    __slots__ = ("name", "description", "input_schema", "output_schema", "stream", "input_stream", "idempotent", "cancel", "timeout_us", "types")
     NAME_FIELD_NUMBER: _ClassVar[int]
     DESCRIPTION_FIELD_NUMBER: _ClassVar[int]
     INPUT_SCHEMA_FIELD_NUMBER: _ClassVar[int]
@@ -51,6 +51,7 @@ class Tool(_message.Message):
     IDEMPOTENT_FIELD_NUMBER: _ClassVar[int]
     CANCEL_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_US_FIELD_NUMBER: _ClassVar[int]
+    TYPES_FIELD_NUMBER: _ClassVar[int]
     name: str
     description: str
     input_schema: str
@@ -60,7 +61,8 @@ class Tool(_message.Message):
     idempotent: bool
     cancel: str
     timeout_us: int
-    def __init__(self, name: _Optional[str] = ..., description: _Optional[str] = ..., input_schema: _Optional[str] = ..., output_schema: _Optional[str] = ..., stream: _Optional[bool] = ..., input_stream: _Optional[str] = ..., idempotent: _Optional[bool] = ..., cancel: _Optional[str] = ..., timeout_us: _Optional[int] = ...) -> None: ...
+    types: str
+    def __init__(self, name: _Optional[str] = ..., description: _Optional[str] = ..., input_schema: _Optional[str] = ..., output_schema: _Optional[str] = ..., stream: _Optional[bool] = ..., input_stream: _Optional[str] = ..., idempotent: _Optional[bool] = ..., cancel: _Optional[str] = ..., timeout_us: _Optional[int] = ..., types: _Optional[str] = ...) -> None: ...
 
 class AttachRequest(_message.Message):
     __slots__ = ("host", "incarnation", "worker", "settings")

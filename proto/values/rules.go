@@ -1,0 +1,76 @@
+package values
+
+import (
+	"reflect"
+	"strings"
+)
+
+// Rules say how closely a value must fit its variable. The zero value decodes as [Decode] does.
+type Rules struct {
+	Owned  bool // the caller gives the data away, as to [DecodeOwned]
+	Strict bool // an unknown or a missing field is an error, as for [DecodeStrict]
+	// Complete refuses what would leave a variable zero without a value: a missing field, and nil for
+	// a variable that is neither a pointer nor an interface. An array must have the variable's rank.
+	Complete bool
+}
+
+// Decode is [Decode] by these rules.
+func (r Rules) Decode(data []byte, out any) error {
+	in := newReader(data, 0)
+	in.owned = r.Owned
+	return decodeInto(in, out, r)
+}
+
+// none sets a variable to nil.
+func (d decoder) none(v reflect.Value) error {
+	setNil(v)
+	switch {
+	case !d.rules.Complete, v.Kind() == reflect.Interface, readsItself(v.Type()), v.Type().PkgPath() == "database/sql":
+	case v.Kind() != reflect.Pointer:
+		return faultf("expected %s, got None; if the value may be None, its hint needs `| None` and Go a pointer", nameOf(v.Type()))
+	case v.Type().Elem().Kind() == reflect.Pointer: // the outer pointer says that the value is there
+		v.Set(reflect.New(v.Type().Elem()))
+	}
+	return nil
+}
+
+// checkRank refuses an array that has other dimensions than a variable of type t, also an empty array.
+func checkRank(a Array, t reflect.Type) error {
+	d, err := a.check()
+	if err != nil {
+		return err
+	}
+	rank, element := 0, t
+	for (element.Kind() == reflect.Slice || element.Kind() == reflect.Array) && rank <= MaxDepth && !readsItself(element) {
+		rank, element = rank+1, element.Elem()
+	}
+	if d.kind == 'S' && element.Kind() == reflect.Uint8 {
+		rank-- // each element is a []byte
+	}
+	element = pointedTo(element)
+	mayTakeRows := element.Kind() == reflect.Interface || element.Kind() == reflect.Slice || element == reflect.TypeFor[Array]() || readsItself(element)
+	if rank == len(a.Shape) || mayTakeRows {
+		return nil
+	}
+	shape := "()"
+	if len(a.Shape) > 0 {
+		shape = "int" + strings.Repeat(", int", min(len(a.Shape), MaxDepth)-1)
+	}
+	return faultf("%s doesn't fit into %s; write the shape in the hint, as in np.ndarray[tuple[%s], np.dtype[np.%s]], and run `snakepit gen go` again",
+		describe(a), t, shape, numpyName(element))
+}
+
+// numpyName is numpy's class for elements of a Go type.
+func numpyName(t reflect.Type) string {
+	switch t.String() {
+	case "string":
+		return "str_"
+	case "bool", "int":
+		return t.String() + "_"
+	case "time.Time":
+		return "datetime64"
+	case "time.Duration":
+		return "timedelta64"
+	}
+	return t.Kind().String()
+}
