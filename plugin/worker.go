@@ -103,6 +103,7 @@ func (s *startup) worker(ctx context.Context, desc driver.Description, conn *con
 		Logger: s.logger,
 
 		ArenaSize: int(s.spec.Settings.SharedMemory), LoanThreshold: int(s.spec.Settings.SharedMemoryThreshold), RevokeAfter: revokeAfter,
+		MarkAfter: markAfter(desc),
 	})
 	if err != nil {
 		return nil, err

@@ -27,7 +27,8 @@ type Call struct {
 	inPlace     bool             // Request.InPlace
 	giveBack    func()           // returns the loan of a result in place; nil once Recv has handed it on
 	borrowed    bool             // the result came as a loan
-	revocable   bool             // its number was added to the claims
+	revocable   bool             // the worker must claim or mark it before it begins
+	impatient   bool             // it's revoked after Config.RevokeAfter
 	size        int              // of the arguments
 	began       time.Time        // Request.Began
 }
@@ -61,7 +62,7 @@ func (l *Lane) Open(ctx context.Context, req Request) (*Call, error) {
 		l.freeLoan(c)
 		return nil, err
 	}
-	if c.revocable {
+	if c.impatient {
 		signal(l.claims.added)
 	}
 	l.flush()
@@ -90,8 +91,9 @@ func (l *Lane) admit(c *Call) error {
 	}
 	c.id = l.nextID
 	l.nextID += 2
-	if c.req.Revocable && l.claims != nil && len(l.calls) > 0 && !c.req.Input && len(c.req.Payload) <= l.peer.MaxFrame {
-		c.revocable = true
+	c.revocable = l.mayRecall(c.req)
+	if c.revocable && l.claims != nil {
+		c.impatient = c.req.Revocable
 		l.claims.add(c.id)
 	}
 	c.ready = l.channel()
@@ -110,7 +112,7 @@ func (c *Call) ID() uint64 { return c.id }
 //
 // When the lane ends, Recv returns the chunks that have arrived, and then worker_crashed on
 // the host's side and cancelled on the worker's. MayHaveRun says whether all of the call had
-// been handed to the carrier.
+// been handed to the carrier, unless claims or marks prove that the call hasn't begun.
 func (c *Call) Recv(ctx context.Context) (Message, error) {
 	for {
 		m, wait, err := c.next()

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"os"
+	"strings"
 	"sync"
 	"time"
 )
@@ -21,8 +22,7 @@ const (
 // call, and the host reads the numbers to revoke their calls. The kernel gives each number to only one
 // of the two readers, even when the worker hangs or is dead.
 type claims struct {
-	added    chan struct{} // capacity 1: a revocable call was opened
-	revoking sync.Mutex    // held from taking numbers until their calls have ended; before Lane.mu
+	added chan struct{} // capacity 1: a revocable call was opened
 
 	mu        sync.Mutex // guards what follows; held across reads and writes, which don't block
 	pipe      pipe
@@ -89,40 +89,71 @@ func (l *Lane) watchClaims() {
 		l.mu.Lock()
 		before := l.nextID
 		l.mu.Unlock()
-		if l.pause(l.cfg.RevokeAfter) && l.hasRevocableBefore(before) {
-			l.revoke()
+		if l.pause(l.cfg.RevokeAfter) && l.isRevocationDue(before) {
+			l.Recall()
 		}
 	}
 }
 
-func (l *Lane) hasRevocableBefore(id uint64) bool {
+// isRevocationDue reports whether an impatient call below a number is open. The pipe gives all its
+// numbers at once, so no revocation is due while it may hold the number of another call.
+func (l *Lane) isRevocationDue(before uint64) (due bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, c := range l.calls {
-		if c.revocable && c.id < id {
-			return true
+		if c.revocable && !c.impatient {
+			return false
 		}
+		due = due || c.impatient && c.id < before
 	}
-	return false
+	return due
 }
 
-// revoke ends the calls that the worker hasn't claimed.
-func (l *Lane) revoke() {
-	if l.claims == nil {
-		return
+// mayRecall reports whether a new call may have to wait in the worker, and could be sent to another
+// worker then. The lane's mutex is held.
+func (l *Lane) mayRecall(req *Request) bool {
+	if len(l.calls) == 0 || req.Input || req.Resume || isReserved(req.Tool) {
+		return false
 	}
-	l.claims.revoking.Lock()
-	defer l.claims.revoking.Unlock()
-	for _, id := range l.claims.takeAll() {
+	if l.marks != nil {
+		return len(l.calls) >= l.cfg.MarkAfter
+	}
+	return l.claims != nil && len(req.Payload) <= l.peer.MaxFrame // a longer call may be overtaken
+}
+
+// isReserved recognizes hooks and inspections, which are meant for this very worker.
+func isReserved(tool string) bool { return strings.HasPrefix(tool, "snakepit.") }
+
+// Recall ends the calls that wait in the worker with ErrRevoked, whatever their Request.Revocable.
+// With Config.MarkAfter that also holds for all later calls that have to wait.
+func (l *Lane) Recall() {
+	l.revoking.Lock()
+	defer l.revoking.Unlock()
+	var ids []uint64
+	if l.claims != nil {
+		ids = l.claims.takeAll()
+	} else if l.marks != nil {
+		ids = l.takeUnmarked()
+	}
+	for _, id := range ids {
 		var e effects
 		l.mu.Lock()
 		if c := l.calls[id]; c != nil && c.revocable {
-			c.err = ErrRevoked
+			c.err = l.whyRevoked(c)
 			e = effects{ready: c.ready, done: l.finish(c)}
 		}
 		l.mu.Unlock()
 		e.fire()
 	}
+}
+
+// whyRevoked is the error of a call that will never begin. The lane's mutex is held.
+func (l *Lane) whyRevoked(c *Call) error {
+	if l.ended && !c.impatient {
+		const hasNotRun = false
+		return l.endOfCall(l.err, hasNotRun, c.at)
+	}
+	return ErrRevoked
 }
 
 // awaitSignal waits for a signal on ch. It reports false if the lane ends first.

@@ -34,6 +34,10 @@ type Config struct {
 	// RevokeAfter is for how long a revocable call may wait in the worker before it's revoked,
 	// at least. It's twice as long at most. Zero: no call is revocable.
 	RevokeAfter time.Duration
+	// MarkAfter is for a worker that begins its calls in any order, and replaces RevokeAfter. A call
+	// that finds so many calls open can be recalled until the worker begins it. Zero: the worker
+	// begins its calls in order.
+	MarkAfter int
 }
 
 // Lane is one channel of frames. It's safe for concurrent use.
@@ -51,6 +55,8 @@ type Lane struct {
 	done          chan struct{}
 	closedChan    chan struct{} // closed from the start
 	serving       sync.WaitGroup
+
+	revoking sync.Mutex // held from taking numbers until their calls have ended; before mu
 
 	timers sync.Pool     // stopped ones
 	pings  atomic.Uint64 // the last nonce
@@ -189,7 +195,7 @@ func (l *Lane) fail(cause error) {
 	}
 	l.ended, l.err = true, carrierError(cause)
 	l.mu.Unlock()
-	l.revoke()
+	l.Recall()
 	l.mu.Lock()
 	l.lost = l.openCalls()
 	all := l.endAll()

@@ -302,7 +302,7 @@ func (l *Lane) onEnd(f *snakepitv1.Frame, payload []byte) (arrival, error) {
 	}
 	switch end := f.GetEnd(); {
 	case end.GetRevoked() && c.revocable:
-		c.result, c.err = nil, ErrRevoked
+		c.result, c.err = nil, l.whyRevoked(c)
 	case end.GetError() != nil:
 		c.result, c.err = nil, errdefs.FromProto(end.GetError()).At(c.at)
 	case !c.borrowed:

@@ -11,6 +11,7 @@ import (
 const (
 	featureArena  = "arena"
 	featureClaims = "claims"
+	featureMarks  = "marks" // named beside claims, whose descriptor is then the file of marks
 )
 
 // A filePasser is a carrier that can give descriptors to the other side.
@@ -22,7 +23,8 @@ type filePasser interface {
 // sharing is what a host has in common with its worker beside the carrier.
 type sharing struct {
 	loans  *loans  // nil: every message takes the carrier
-	claims *claims // nil: no call is revocable
+	claims *claims // nil: no call is revoked for waiting long
+	marks  *marks  // nil on a lane with claims
 }
 
 // offer writes the host's hello, with the features that cfg asks for and the system has.
@@ -46,7 +48,14 @@ func (s *sharing) offer(carrier Carrier, cfg Config, hello *snakepitv1.Hello) er
 		hello.LoanThreshold = uint64(max(cfg.LoanThreshold, 0))
 		add(featureArena, more, err)
 	}
-	if cfg.RevokeAfter > 0 {
+	if cfg.MarkAfter > 0 {
+		marks, more, err := newMarks()
+		s.marks = marks
+		add(featureMarks, more, err)
+		if err == nil { // a worker that doesn't know marks counts the descriptors by this name
+			hello.Features = append(hello.Features, featureClaims)
+		}
+	} else if cfg.RevokeAfter > 0 {
 		claims, more, err := newClaims()
 		s.claims = claims
 		add(featureClaims, more, err)
@@ -67,6 +76,10 @@ func (s *sharing) keep(features []string) {
 	if s.claims != nil && !slices.Contains(features, featureClaims) {
 		s.claims.close()
 		s.claims = nil
+	}
+	if s.marks != nil && !slices.Contains(features, featureMarks) {
+		s.marks.close()
+		s.marks = nil
 	}
 }
 

@@ -30,6 +30,39 @@ func (c *instantLocal) WriteWithFiles(frame *snakepitv1.Frame, files []*os.File)
 	return err
 }
 
+// newMarks also returns a descriptor for the worker.
+func newMarks() (*marks, []*os.File, error) {
+	fd, err := unix.MemfdCreate("snakepit-marks", unix.MFD_CLOEXEC|unix.MFD_ALLOW_SEALING)
+	if err != nil {
+		return nil, nil, os.NewSyscallError("memfd_create", err)
+	}
+	ours := os.NewFile(uintptr(fd), "marks")
+	if _, err := ours.Write(make([]byte, markCells*claimBytes)); err != nil {
+		return nil, nil, errors.Join(err, ours.Close())
+	}
+	if err := addSeals(ours, unix.F_SEAL_SHRINK|unix.F_SEAL_GROW); err != nil {
+		return nil, nil, errors.Join(err, ours.Close())
+	}
+	theirs, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return nil, nil, errors.Join(os.NewSyscallError("fcntl", err), ours.Close())
+	}
+	return &marks{ours}, []*os.File{os.NewFile(uintptr(theirs), "marks")}, nil
+}
+
+// seal makes each later write of the worker fail.
+func (m *marks) seal() error { return addSeals(m.file, unix.F_SEAL_WRITE) }
+
+func addSeals(file *os.File, seals int) error {
+	raw, err := file.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var refusal error
+	err = raw.Control(func(fd uintptr) { _, refusal = unix.FcntlInt(fd, unix.F_ADD_SEALS, seals) })
+	return errors.Join(err, os.NewSyscallError("fcntl", refusal))
+}
+
 // pipe is a descriptor that both reads and writes a pipe, and never blocks.
 type pipe int
 

@@ -14,3 +14,6 @@ func newPipe() (pipe, *os.File, error) { return 0, nil, errors.ErrUnsupported }
 func (pipe) write([]byte)              {}
 func (pipe) read([]byte) []byte        { return nil }
 func (pipe) close()                    {}
+
+func newMarks() (*marks, []*os.File, error) { return nil, nil, errors.ErrUnsupported }
+func (*marks) seal() error                  { return errors.ErrUnsupported }

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from snakepit._lane.arena import Arenas
 from snakepit._lane.claims import Claims
+from snakepit._lane.marks import Marks
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
 MAX_DESCRIPTORS: Final = 3
 _ARENA: Final = "arena"
 _CLAIMS: Final = "claims"
+_MARKS: Final = "marks"
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,11 +26,12 @@ class Sharing:
     """The features of a lane that need descriptors. A feature that the lane lacks is None."""
 
     arenas: Arenas | None = None
-    claims: Claims | None = None
+    claims: Claims | Marks | None = None
 
     def features(self) -> list[str]:
         """Names the features that the lane has, for the worker's hello."""
-        return [name for name, has in ((_ARENA, self.arenas), (_CLAIMS, self.claims)) if has]
+        claims = _MARKS if isinstance(self.claims, Marks) else _CLAIMS
+        return [name for name, has in ((_ARENA, self.arenas), (claims, self.claims)) if has]
 
 
 NOTHING: Final = Sharing()
@@ -40,9 +43,12 @@ def sharing_of(hello: lane_pb2.Hello, fds: Sequence[int], slots: int) -> Sharing
     expected = (2 if has_arena else 0) + (1 if has_claims else 0)
     if len(fds) != expected:  # the kernel drops descriptors above the process's limit
         return NOTHING
-    arenas = claims = None
+    arenas = None
+    claims: Claims | Marks | None = None
     with contextlib.suppress(OSError, ValueError):  # the socket does everything, more slowly
-        if has_claims and slots == 1:  # several slots begin their calls in no order
+        if has_claims and _MARKS in hello.features:
+            claims = Marks(fds[-1])
+        elif has_claims and slots == 1:  # several slots begin their calls in no order
             claims = Claims(fds[-1])
         if has_arena:
             arenas = Arenas(fds[0], fds[1], hello.loan_threshold)
