@@ -324,7 +324,7 @@ func (a *attempt) free() {
 	if a.onRelease != nil {
 		a.onRelease()
 	}
-	a.turn.Pass()
+	a.turn.PassAfter(a.run)
 	a.call.host.leaveResumable(a.resumable)
 	a.call.host.gate.leave()
 }

@@ -192,7 +192,7 @@ func (h *Host) try(ctx context.Context, c *Call) (*attempt, error) {
 	if c.req.Session == "" && c.req.OtherNodes {
 		t.LeaveAtLeaseEnd(h.sessions.LeaseOver())
 	}
-	turn, err := h.sessions.Enter(ctx, &c.req, c.target.pool, t)
+	turn, err := h.sessions.Reenter(ctx, c.lastTurn(), &c.req, c.target.pool, t)
 	if err != nil {
 		c.target.pool.TellIfFull(err)
 		return nil, err

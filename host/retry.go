@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -87,6 +88,14 @@ func (c *Call) requeue(ctx context.Context, a *attempt) error {
 	c.tries.revoked = true
 	defer func() { c.tries.revoked = false }()
 	return c.retryStart(ctx)
+}
+
+// lastTurn is the session's turn that the call's latest attempt had; nil: none.
+func (c *Call) lastTurn() *session.Turn {
+	if a := c.attempt.Load(); a != nil {
+		return a.turn
+	}
+	return nil
 }
 
 // mayRetryElsewhere reports whether err says that the call should be tried on another node.

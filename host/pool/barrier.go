@@ -95,9 +95,9 @@ func (p *Pool) countCrash(m *Member, why error) {
 }
 
 // countKill tells the breaker of a worker that is about to be killed. The kill counts as a failure
-// only if the worker hangs. Whatever the worker's exit says later isn't counted.
+// only if the worker hangs and isn't blameless. Whatever the worker's exit says later isn't counted.
 func (p *Pool) countKill(m *Member, cause error) {
-	if errdefs.ReasonOf(cause) == errdefs.WorkerHung {
+	if errdefs.ReasonOf(cause) == errdefs.WorkerHung && !m.blameless.Load() {
 		p.countCrash(m, cause)
 	}
 	m.crashCounted.Store(true)

@@ -13,14 +13,22 @@ type evictor struct {
 	grace time.Duration
 }
 
-// evict kills the worker of a call that doesn't stop. The worker drains at once; the other
-// calls on it may end within NeighbourGrace, and what is left then is killed with it.
+// evict kills the worker of a call that doesn't stop. The worker drains at once, and the calls that
+// wait in it go back to the queue. Its running calls may end within NeighbourGrace, and what is left
+// then is killed with it.
+//
+// The kill is the worker's failure only after a tool's own timeout. Otherwise any caller could close
+// the pool by giving up.
 func (p *Pool) evict(ctx context.Context, g *Grant, tool string, cause *errdefs.Error) {
 	m := g.member
 	grace := max(p.Config().NeighbourGrace, 0)
 	m.evictor.CompareAndSwap(nil, &evictor{tool, grace})
+	if g.overran {
+		m.overran.Store(true)
+	}
 	p.markUnresponsive(g)
 	idle, _ := p.startDraining(m)
+	g.recallWaiting()
 	timer := time.NewTimer(grace)
 	defer timer.Stop()
 	select {
@@ -29,6 +37,7 @@ func (p *Pool) evict(ctx context.Context, g *Grant, tool string, cause *errdefs.
 	case <-g.worker.Done():
 		return
 	}
+	m.blameless.Store(!m.overran.Load())
 	p.killGranted(ctx, g, cause)
 }
 

@@ -28,6 +28,11 @@ type Grant struct {
 	revoked     bool          // its worker has given the call back; set before Release
 	took        time.Duration // how long its run had the slot; set before Release
 
+	// TimeLeft sets these, in the goroutine that later reclaims the slot.
+	wasWaiting bool          // the call waited for a batch at the last look
+	waitedFor  time.Duration // for how long it had its slot without running
+	overran    bool          // the run is beyond its tool's own timeout
+
 	// The pool's mutex guards these.
 	unresponsive bool // its call doesn't stop
 	stall        stall
@@ -215,8 +220,8 @@ func (p *Pool) prefetchWorker() *Member {
 // has the next call at hand when a call ends. No call overtakes a nested call that waits for
 // this worker.
 //
-// If the worker dies, a prefetched call that isn't revocable fails as a call that may have run,
-// because only the worker knew which of its calls had begun.
+// If the worker dies, a prefetched call fails as a call that may have run, unless its driver can
+// prove that the call hasn't begun.
 func (p *Pool) canPrefetch(m *Member) bool {
 	return m.state == WorkerReady && !m.frozen && m.busy < m.slots+p.prefetchDepth(m) && !m.pins.Nested()
 }

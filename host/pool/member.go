@@ -69,6 +69,8 @@ type Member struct {
 	seat           int // for a spare worker, it's set when a seat takes the worker
 	launched       time.Time
 	crashCounted   atomic.Bool             // the breaker has been told of its crash
+	overran        atomic.Bool             // it's evicted for a tool's own timeout
+	blameless      atomic.Bool             // it was killed only because callers gave up
 	served         atomic.Bool             // a call on it has ended well
 	tainted        atomic.Bool             // its seat stays empty for Barrier.Taint
 	evictor        atomic.Pointer[evictor] // nil: every call on it stops

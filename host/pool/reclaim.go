@@ -49,6 +49,9 @@ func (g *Grant) EndAtOnce(ctx context.Context, run driver.Running, tool string, 
 	if !g.awaitSlot(run) || endsWithin(run, doneLag) {
 		return
 	}
+	if g.mayShareBatch() && !g.isStuck(ctx, run) {
+		return // the call has left its batch, which goes on for the others
+	}
 	cause := errdefs.New(errdefs.WorkerHung, "tool %s was cancelled, and can only be killed", tool)
 	g.member.pool.evict(ctx, g, tool, locate(cause))
 }
@@ -70,7 +73,8 @@ func (g *Grant) awaitSlot(run driver.Running) bool {
 
 // isStuck returns when a cancelled run has ended, or has had the time and the turns to end
 // and still goes on. The time begins anew while the worker's process is stopped, since it
-// can't react; the shim or the heartbeat ends such a worker.
+// can't react; the shim or the heartbeat ends such a worker. It also begins anew while C code
+// holds the interpreter for a batch that another caller waits for.
 func (g *Grant) isStuck(ctx context.Context, run driver.Running) bool {
 	grace := g.member.pool.Config().CancelGrace
 	for {
@@ -78,11 +82,11 @@ func (g *Grant) isStuck(ctx context.Context, run driver.Running) bool {
 		if endsWithin(run, grace/2) {
 			return false
 		}
-		paused := g.awaitTurns(ctx, run, grace/2)
+		excused := g.awaitTurns(ctx, run, grace/2)
 		if endsWithin(run, time.Until(end)) {
 			return false
 		}
-		if !paused {
+		if !excused {
 			return true
 		}
 	}
@@ -90,13 +94,14 @@ func (g *Grant) isStuck(ctx context.Context, run driver.Running) bool {
 
 // awaitTurns returns when the run has ended, when its worker has answered cancelProbes
 // probes, or when it has given no sign of life for patience and answerPerCall, which means that
-// C code holds the interpreter. It reports whether the worker's process is stopped.
-func (g *Grant) awaitTurns(ctx context.Context, run driver.Running, patience time.Duration) (paused bool) {
+// C code holds the interpreter. It reports whether the worker has an excuse, as isStuck lists them.
+func (g *Grant) awaitTurns(ctx context.Context, run driver.Running, patience time.Duration) (excused bool) {
 	prober, ok := g.worker.(driver.Prober)
 	if !ok {
 		return false
 	}
 	for range cancelProbes {
+		shared := g.mayShareBatch() // before the probe, during which the batch may end
 		p := g.member.pool.probe(ctx, g.member, prober, patience)
 		select {
 		case <-run.Done():
@@ -107,7 +112,7 @@ func (g *Grant) awaitTurns(ctx context.Context, run driver.Running, patience tim
 			return true
 		}
 		if p.err != nil && g.member.runs.Time() == p.ran {
-			return false
+			return shared
 		}
 	}
 	return false

@@ -75,9 +75,12 @@ func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) erro
 			if err := p.supervise(hostCtx, seatCtx, s, worker, rt); err != nil {
 				return err
 			}
-			if m.served.Load() {
+			switch {
+			case m.served.Load():
 				b.Served()
-			} else {
+			case m.blameless.Load():
+				continue // without a backoff
+			default:
 				b.Died(time.Since(m.launched))
 			}
 		}

@@ -124,14 +124,7 @@ func (t *Table) Enter(ctx context.Context, r *driver.Request, p *pool.Pool, tk *
 		if err != nil {
 			return nil, err
 		}
-		tk.LeaveWhen(s.gone)
-		turn := &Turn{table: t, entry: s, req: r}
-		if err = turn.prepare(ctx, p); err != nil {
-			turn.Pass()
-			return nil, err
-		}
-		tk.LeaveAtLeaseEnd(turn.leaseOver)
-		return turn, nil
+		return t.beginTurn(ctx, s, r, p, tk)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -23,6 +24,8 @@ type Turn struct {
 	local      bool            // the session never leaves its node, so the call may run without a lease
 	dueHook    string          // the hook that must run on the worker before the call; empty: none
 	leaseOver  <-chan struct{} // closed when other nodes may own the session; nil: they never do
+
+	parked atomic.Pointer[time.Timer] // passes on a turn that PassAfter has kept
 }
 
 // ErrHomeChanged says that a call which takes its session's home alone was granted another

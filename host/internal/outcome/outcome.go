@@ -7,7 +7,7 @@ import "github.com/snakepit-go/snakepit/proto/errdefs"
 // more. Then the call may be offered to another worker.
 func NeverReached(err error) bool {
 	r := errdefs.ReasonOf(err)
-	return (r == errdefs.WorkerCrashed || r == errdefs.Draining) && !errdefs.MayHaveRun(err)
+	return (r == errdefs.WorkerCrashed || r == errdefs.WorkerHung || r == errdefs.Draining) && !errdefs.MayHaveRun(err)
 }
 
 // OwnerChanged reports whether err says that the call's session has moved, or that its node is gone.

@@ -1,0 +1,53 @@
+package pool
+
+import (
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// A recaller is a worker that knows which of its calls have begun, even while it answers nothing.
+type recaller interface {
+	// Recall ends the calls that haven't begun with driver.ErrRevoked. They never run on this worker.
+	Recall()
+	// RunsWantedCall reports whether a call has begun, is still open, and isn't cancelled.
+	RunsWantedCall() bool
+}
+
+// A waitingRun can tell that its worker hasn't begun it.
+type waitingRun interface{ IsWaiting() bool }
+
+// recallWaiting sends the calls that wait in the grant's worker back to the queue.
+func (g *Grant) recallWaiting() {
+	if w, ok := g.worker.(recaller); ok {
+		w.Recall()
+	}
+}
+
+// mayShareBatch reports whether the grant's worker may be running a batch that a caller waits for.
+func (g *Grant) mayShareBatch() bool {
+	w, ok := g.worker.(recaller)
+	return ok && g.worker.Description().BatchSlots > 0 && w.RunsWantedCall()
+}
+
+// TimeLeft is how long a run may still take by its tool's own limit, after it has had its slot for ran.
+// Once no time is left, a kill for this run counts as the worker's failure. One goroutine calls it.
+//
+// A call that waits for a batch has a slot, too. Its time counts from when it's first seen running.
+func (g *Grant) TimeLeft(run driver.Running, limit, ran time.Duration) time.Duration {
+	w, ok := run.(waitingRun)
+	isWaiting := ok && w.IsWaiting()
+	if isWaiting || g.wasWaiting {
+		g.waitedFor = ran
+	}
+	g.wasWaiting = isWaiting
+	if isWaiting {
+		return limit / looksPerLimit
+	}
+	left := limit - (ran - g.waitedFor)
+	g.overran = left <= 0
+	return left
+}
+
+// looksPerLimit is how often TimeLeft is asked within a tool's limit, while a call waits for a batch.
+const looksPerLimit = 8
