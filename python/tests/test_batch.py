@@ -150,6 +150,7 @@ def test_run_is_interrupted_when_its_last_call_is_cancelled():
 
 
 def scalar(n: int) -> list[int]: ...
+def iterators(n: list[int]) -> list[Iterator[int]]: ...
 def streams(n: list[int]) -> Iterator[int]:
     yield from n
 
@@ -159,6 +160,7 @@ def streams(n: list[int]) -> Iterator[int]:
     [
         (scalar, {"batch": 2}, "'n' is a list"),
         (streams, {"batch": 2}, "chunks"),
+        (iterators, {"batch": 2}, "chunks"),
         (streams, {"batch": 513}, "up to 512"),
         (streams, {"batch": 2, "wait": "soon"}, "5ms"),
     ],
@@ -342,5 +344,6 @@ def test_reading_what_a_caller_has_sent_and_a_batch_lacks_is_reported(session, c
 
 def test_reading_the_metadata_that_a_caller_has_sent_is_reported(caplog):
     requests = [SimpleNamespace(metadata={}), SimpleNamespace(metadata={"locale": "de"})]
-    assert BatchContext(None, "greet", requests).metadata == {}
+    calls = [SimpleNamespace(request=request) for request in requests]
+    assert BatchContext(None, "greet", calls).metadata == {}
     assert "'greet' reads ctx.metadata" in caplog.text

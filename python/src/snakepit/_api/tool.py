@@ -127,8 +127,9 @@ def tool(
             ``ctx.cancelled`` and leaves the rest to it, ``kill`` ends its process.
         timeout: how many seconds a run may take from its start, whatever its caller allows. Then
             it's stopped as at its caller's deadline.
-        batch: how many concurrent calls, up to 512, one run may serve. Each parameter is then a
-            list with an item for each call, and so is the result.
+        batch: how many concurrent calls, up to 512, one run may serve. A parameter with the hint
+            ``list`` then has an item for each call, and so has the result, or each list that the
+            tool yields. Calls share a run only if their other arguments are the same.
         wait: how long a batch waits to get full: seconds, or a text like ``5ms``.
         cache: how many results each worker keeps, by their arguments and by what their runs have
             read of session and metadata.

@@ -10,15 +10,18 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit import _values, errors
 from snakepit._api.context import Context, running
-from snakepit._calls import batchresult, interrupt
+from snakepit._calls import batchoptions, batchresult, interrupt
 from snakepit._calls.batchcontext import BatchContext
 from snakepit._calls.batchport import BatchPort
+from snakepit._calls.batchstream import BatchStream
+from snakepit._calls.batchtask import BatchTask
 from snakepit._calls.call import Encoded
 
 if TYPE_CHECKING:
     import contextvars
     from collections.abc import Callable
 
+    from snakepit._calls.cachedrun import CachedRun
     from snakepit._calls.call import Call
     from snakepit._tools.toolbox import Tool
     from snakepit._tools.toolloop import ToolLoop
@@ -38,30 +41,54 @@ class Batch:
         self._lock = threading.Lock()
         self._calls: dict[Call, dict[str, Any]] = {}  # with their arguments; guarded by the lock
         self._port = BatchPort(self.calls, token)
+        self._task = BatchTask(token)
 
     def calls(self) -> list[Call]:
         """Lists the calls that haven't ended yet."""
         with self._lock:
             return list(self._calls)
 
-    def add(self, call: Call, refusal: Callable[[Call], errors.Error | None]) -> None:
-        """Takes a call, or ends one that can't begin."""
-        if call.link.closed:
-            call.stop("cancelled")
-        failure = refusal(call) if call.reason is None else errors.Cancelled(call.reason)
-        if failure is not None:
-            call.end(None, failure)
-            return
-        variables = self._variables[call] = self._new_variables()
-        try:
-            _, named = variables.run(call.prepare)
-        except BaseException as e:  # noqa: BLE001  a hint's own code may raise anything
-            call.end(None, e)
-            return
-        call.begin()
-        call.token, call.thread = self._token, self._token.thread
+    def add(self, calls: list[Call], refusal: Callable[[Call], errors.Error | None]) -> None:
+        """Takes calls, and ends those that can't begin or whose result is in the cache."""
         with self._lock:
-            self._calls[call] = named
+            self._calls.update({call: {} for call in calls})
+        for call in calls:
+            # Checking the arguments may take longer than the host waits for a cancelled call.
+            call.interrupt = functools.partial(self._drop, call)
+        for call in calls:
+            variables = self._variables[call] = self._new_variables()
+            found: dict[str, Any] | Encoded | BaseException
+            try:
+                found = _cancel_of(call) or refusal(call) or variables.run(self._prepare, call)
+            except BaseException as e:  # noqa: BLE001  a hint's own code may raise anything
+                found = e
+            if isinstance(found, dict):
+                self._calls.get(call, {}).update(found)
+            elif self._remove(call):
+                self._end(call, found)
+
+    def _prepare(self, call: Call) -> dict[str, Any] | Encoded:
+        """Gives a call's arguments, or its result from the cache."""
+        _, named = call.prepare()
+        if call.cached is not None:
+            call.cached.search()
+            found = call.cached.result()
+            if found is not None:
+                return Encoded(found)
+        if self.tool.options:
+            with self._lock:
+                shared = next(iter(self._calls.values()), None)
+            batchoptions.check_shared(self.tool, named, shared or named)
+        return named
+
+    def begin(self) -> None:
+        """Starts the tool's time for all calls. One that was stopped meanwhile ends instead."""
+        for call in self.calls():
+            if call.reason is None:
+                call.begin()
+                call.token, call.thread = self._token, self._token.thread
+            elif self._remove(call):
+                call.end(None, errors.Cancelled(call.reason))
 
     def run(self, loop: ToolLoop) -> None:
         """Runs the tool, and ends each call with its item of the result."""
@@ -72,7 +99,7 @@ class Batch:
                 self._stop(call, call.reason)
         if not rows:
             return
-        context = BatchContext(self._port, self.tool.name, [call.request for call in rows])
+        context = BatchContext(self._port, self.tool.name, list(rows))
         running.set(context)
         work = functools.partial(self._items, rows, context, loop)
         items, failure = interrupt.run(self._token, work)
@@ -82,26 +109,45 @@ class Batch:
         if failure is not None:
             items = [failure] * len(rows)
         for call, item in zip(rows, items, strict=True):
+            outcome = item if call.cached is None else self._kept(call, call.cached, item)
             if call in owed:
-                # Call.end writes the call's id into an Error, so each call gets its own copy.
-                own = copy.copy(item) if isinstance(item, errors.Error) else item
-                raised = own if isinstance(own, BaseException) else None
-                self._variables[call].run(call.end, own, raised)
+                self._end(call, outcome)
 
     def _items(self, rows: dict[Call, dict[str, Any]], ctx: Context, loop: ToolLoop) -> list[Any]:
         given = list(rows.values())
         named: dict[str, Any] = {name: [row[name] for row in given] for name in given[0]}
+        named |= {name: given[0][name] for name in self.tool.options}
         if self.tool.signature.context:
             named[self.tool.signature.context] = ctx
         result = self.tool.function(**named)
         if inspect.isawaitable(result):
-            result = loop.run(result)
-        encoders = [functools.partial(self._encoded, call) for call in rows]
-        return batchresult.items_of(result, self.tool, encoders)
+            result = self._task.run(result, loop)
+        if not self.tool.signature.stream:
+            encoders = [functools.partial(self._encoded, call) for call in rows]
+            return batchresult.items_of(result, self.tool, encoders)
+        calls = {call: self._variables[call] for call in rows}
+        stream = BatchStream(self.tool, calls, self._port, self._leave)
+        if hasattr(result, "__aiter__"):
+            return list(self._task.run(stream.run_async(result), loop))
+        return stream.run(result)
+
+    def _kept(self, call: Call, cached: CachedRun, item: Any) -> Encoded | BaseException:
+        """Encodes a call's item, and gives it to the cache."""
+        outcome = self._encoded(call, item)
+        # A tool that was asked to stop may have returned half its work.
+        if isinstance(outcome, Encoded) and self._port.reason is None:
+            cached.keep(outcome.data, call.request.session, call.host_tools)
+        return outcome
+
+    def _end(self, call: Call, item: Any) -> None:
+        # Call.end writes the call's id into an Error, so each call gets its own copy.
+        own = copy.copy(item) if isinstance(item, errors.Error) else item
+        raised = own if isinstance(own, BaseException) else None
+        self._variables[call].run(call.end, own, raised)
 
     def _encoded(self, call: Call, item: Any) -> Encoded | BaseException:
         """Encodes a call's item. An exception fails that call alone."""
-        if isinstance(item, BaseException):
+        if isinstance(item, Encoded | BaseException):
             return item
         try:
             return Encoded(_values.joined(self._variables[call].run(call.encode, item)))
@@ -109,18 +155,38 @@ class Batch:
             return e
 
     def _stop(self, call: Call, reason: str) -> None:
-        """Ends a call at once, unless it's the run's last call.
-
-        The last call stays open until the tool stops, so that the host sees a run that is stuck.
-        """
-        with self._lock:
-            last = list(self._calls) == [call]
-            leaves = not last and call in self._calls
-            if leaves:
-                del self._calls[call]
-        if leaves:
-            call.end(None, errors.Cancelled(reason))
-        elif last:
+        """Ends a call at once, or stops the tool for the run's last call."""
+        self._drop(call, reason)
+        if call in self.calls():
             self._port.stop(reason)
-            if self.tool.cancel == "interrupt":
+            # A cooperative tool may be waiting for the thread that has failed.
+            if self.tool.cancel == "interrupt" or self._port.has_failed:
                 self._token.request(reason)
+                self._task.cancel()
+
+    def _drop(self, call: Call, reason: str) -> None:
+        if self._remove_unless_last(call):
+            call.end(None, errors.Cancelled(reason))
+
+    def _leave(self, call: Call, outcome: Any) -> None:
+        """Ends a call whose stream is over. After the last one, the tool's threads see a cancel."""
+        if self._remove_unless_last(call):
+            self._end(call, outcome)
+        elif call in self.calls():
+            self._port.stop("cancelled")
+
+    def _remove(self, call: Call) -> bool:
+        """Reports whether the call was still there. The thread that removes a call ends it."""
+        with self._lock:
+            return self._calls.pop(call, None) is not None
+
+    def _remove_unless_last(self, call: Call) -> bool:
+        """The last call stays open until the tool stops, so that the host sees a stuck run."""
+        with self._lock:
+            return len(self._calls) > 1 and self._calls.pop(call, None) is not None
+
+
+def _cancel_of(call: Call) -> errors.Cancelled | None:
+    if call.link.closed:
+        call.stop("cancelled")
+    return None if call.reason is None else errors.Cancelled(call.reason)

@@ -11,6 +11,7 @@ from snakepit._api.context import Context, Port
 from snakepit._telemetry import spans
 
 if TYPE_CHECKING:
+    from snakepit._calls.call import Call
     from snakepit._calls.request import Request
 
 _reported: Final[set[tuple[str, str]]] = set()  # tools and attributes
@@ -22,14 +23,19 @@ class BatchContext(Context):
     The read doesn't raise, since a released helper for log lines may make it.
     """
 
-    def __init__(self, port: Port, tool: str, requests: list[Request]) -> None:
-        """Takes the requests of the run's calls."""
-        self._requests = requests
+    def __init__(self, port: Port, tool: str, calls: list[Call]) -> None:
+        """Takes the run's calls, in the order of its lists."""
+        self._calls = calls
         super().__init__(port, tool=tool)
+
+    @property
+    def active(self) -> list[bool]:
+        """For each call of the run, whether its caller still waits for something."""
+        return [call.reason is None and not call.ended for call in self._calls]
 
     @override
     def __getattribute__(self, name: str) -> Any:
-        if name in ("session", "metadata") and any(_has(r, name) for r in self._requests):
+        if name in ("session", "metadata") and any(_has(c.request, name) for c in self._calls):
             _report(self.tool, name)
         return super().__getattribute__(name)
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import copy
+import threading
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from snakepit import errors
 from snakepit._calls.call import in_loop
+from snakepit._calls.threads import Threads
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -34,6 +37,10 @@ class BatchPort:
         self._token = token
         self._children = Children(self)
         self._scratch = Scratch()
+        self._threads_lock = threading.Lock()
+        self._threads: Threads | None = None
+        self.has_failed = False
+        """A thread of ``ctx.thread`` has raised."""
         self.reason: str | None = None
         """Why the run is being stopped; None while it may go on."""
 
@@ -43,7 +50,9 @@ class BatchPort:
         self._children.end()
 
     def end(self) -> None:
-        """Ends the run's processes, and removes its folder."""
+        """Ends the run's threads and processes, and removes its folder."""
+        if self._threads is not None:
+            self._threads.end(stopped=self.reason is not None)
         self._children.end()
         self._scratch.remove()
 
@@ -55,6 +64,28 @@ class BatchPort:
     def children(self) -> Children:
         """Gives the processes that end with the run."""
         return self._children
+
+    def threads(self) -> Threads:
+        """Gives the threads that the run has started."""
+        with self._token, self._threads_lock:
+            if self._threads is None:
+                calls = self._calls()
+                self._threads = Threads(
+                    calls[0].tool.name if calls else "", self._token, self._fail
+                )
+                if not calls:  # the run has ended
+                    self._threads.end(stopped=False)
+            return self._threads
+
+    def _fail(self, failure: BaseException) -> bool:
+        """Fails all calls because a thread has raised; False if the run is being stopped."""
+        if self.reason is not None:
+            return False
+        self.has_failed = True
+        for call in self._calls():
+            # Call.end writes the call's id into an Error, so each call gets its own copy.
+            call.fail(copy.copy(failure) if isinstance(failure, errors.Error) else failure)
+        return True
 
     def check_running(self) -> None:
         """Raises Cancelled if the run is being stopped."""

@@ -17,7 +17,8 @@ from snakepit._values.libraries import imported
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from snakepit._tools.toolbox import Tool, TupleHolds
+    from snakepit._tools.batchhints import TupleHolds
+    from snakepit._tools.toolbox import Tool
 
 
 def items_of(result: Any, tool: Tool, encoders: Sequence[Callable[[Any], Any]]) -> list[Any]:

@@ -72,9 +72,8 @@ def arguments_digest(
         positional: what the tool gets for its positional-only parameters.
         named: what the tool gets for its named parameters.
     """
-    split = _split_json if request.codec is JSON else _split_msgpack
     try:
-        given = split(payload) if payload else {}
+        given = split_arguments(request, payload)
     except (msgspec.DecodeError, UnicodeDecodeError):  # a name isn't UTF-8
         return hashlib.sha256(b"whole" + payload).digest()
     defaults = signature.defaults
@@ -83,13 +82,19 @@ def arguments_digest(
     digest = hashlib.sha256()
     for key in keys:
         name = signature.renamed.get(key, key)
-        if key in defaults and name in named and _is_same(named[name], defaults[key]):
+        if key in defaults and name in named and is_same(named[name], defaults[key]):
             continue
         digest.update(_encode((key, len(given[key]))))
         digest.update(given[key])
     if signature.factories or signature.made_inside or signature.extra_made_inside:
         digest.update(_made_defaults(signature, given, positional, named))
     return digest.digest()
+
+
+def split_arguments(request: Request, payload: bytes | memoryview) -> dict[str, msgspec.Raw]:
+    """Gives each argument's encoding by its name, or raises what msgspec raises."""
+    split = _split_json if request.codec is JSON else _split_msgpack
+    return split(payload) if payload else {}
 
 
 def _made_defaults(
@@ -121,7 +126,8 @@ def _report_uncached(tool: str) -> None:
     )
 
 
-def _is_same(value: object, default: object) -> bool:
+def is_same(value: object, default: object) -> bool:
+    """Reports whether no tool can tell a value from a simple default."""
     if type(value) is not type(default) or value != default:
         return False
     return repr(value) == repr(default)  # 0.0 equals -0.0

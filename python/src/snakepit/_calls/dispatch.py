@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
 from snakepit._api.tool import NAME
-from snakepit._calls import inspection, interrupt
+from snakepit._calls import batchoptions, inspection, interrupt
 from snakepit._calls.batch import Batch
 from snakepit._calls.call import Call, Link, stopped
 from snakepit._calls.execution import run_tool
@@ -125,6 +125,8 @@ class Dispatcher:
             return None
         if request.tool == hooks.CLOSE.tool:
             self.toolbox.drop_cached(request.session)
+        if tool.batch:
+            request.group, request.arrived = batchoptions.group_of(request, tool), time.monotonic()
         call = self.new_call(request, tool, link)
         if request.keep:
             self.kept.add(call, begun=False)
@@ -275,7 +277,7 @@ class Dispatcher:
         with self.fast_path, self._lock:
             if self._draining:
                 return errors.make("draining", "the worker takes no new calls")
-            if len(self._running) >= self.toolbox.slots or self._batch_has_room(call.tool):
+            if len(self._running) >= self.toolbox.slots or self._batch_has_room(call):
                 if len(self._waiting) >= MAX_WAITING:
                     return errors.make("queue_full", f"{MAX_WAITING} calls are waiting already")
                 self._waiting.append(call)
@@ -284,32 +286,34 @@ class Dispatcher:
         self._start(call)
         return None
 
-    def _batch_has_room(self, tool: Tool) -> bool:
-        """Reports whether a batch that still gathers will take a further waiting call of a tool.
+    def _batch_has_room(self, call: Call) -> bool:
+        """Reports whether a batch that still gathers will take a further call.
 
         The lock is held, and a slot is free. So only the few calls that gathering batches will take
         are waiting, and counting them is quick.
         """
-        if not tool.batch:
+        group = call.request.group
+        if group is None:
             return False
-        return sum(c.tool is tool for c in self._waiting) < self._room_in_batches(tool)
+        return sum(c.request.group == group for c in self._waiting) < self._room_in_batches(call)
 
-    def _room_in_batches(self, tool: Tool) -> int:
-        """Gives how many waiting calls of a tool the gathering batches take. The lock is held."""
-        gathering = sum(c.tool is tool and c not in self._gathered for c in self._running)
-        return gathering * (tool.batch - 1)
+    def _room_in_batches(self, call: Call) -> int:
+        """Gives how many calls of a call's group the gathering batches take. The lock is held."""
+        group = call.request.group
+        gathering = sum(c.request.group == group and c not in self._gathered for c in self._running)
+        return gathering * (call.tool.batch - 1)
 
     def _take_next(self) -> Call | None:
         """Takes the first waiting call that no gathering batch will take. The lock is held."""
-        room: dict[str, int] = {}
+        room: dict[object, int] = {}
         for call in self._waiting:
-            tool = call.tool
-            if tool.batch and tool.name not in room:
-                room[tool.name] = self._room_in_batches(tool)
-            if not room.get(tool.name):
+            group = call.request.group
+            if group is not None and group not in room:
+                room[group] = self._room_in_batches(call)
+            if not room.get(group):
                 self._waiting.remove(call)
                 return call
-            room[tool.name] -= 1
+            room[group] -= 1
         return None
 
     def _start(self, call: Call) -> None:
@@ -391,9 +395,8 @@ class Dispatcher:
         with self._lock:
             self._batches[first] = batch
         try:
-            taken = self._gather(first)
-            for call in first, *taken:
-                batch.add(call, self.refusal)
+            self._fill(first, batch)
+            batch.begin()
             self.on_change()
             batch.run(self._loop)
         finally:
@@ -401,13 +404,24 @@ class Dispatcher:
                 del self._batches[first]
             self._pass_slot(first)
 
+    def _fill(self, first: Call, batch: Batch) -> None:
+        if first.tool.cache is None:
+            calls = [first, *self._gather(first)]
+        else:  # a call whose result is in the cache doesn't wait for others
+            batch.add([first], self.refusal)
+            calls = [] if first.ended else self._gather(first)
+        for call in calls:
+            call.main_thread = first.main_thread
+        batch.add(calls, self.refusal)
+
     def _gather(self, first: Call) -> list[Call]:
         """Takes the other calls of a batch once it is full or due, or first is stopped."""
-        tool = first.tool
-        end = time.monotonic() + tool.wait
+        tool, group = first.tool, first.request.group
+        # The groups of a tool wait at the same time, or their waits would add up.
+        end = (first.request.arrived if tool.options else time.monotonic()) + tool.wait
 
         def others() -> list[Call]:
-            return [c for c in self._waiting.copy() if c.tool is tool][: tool.batch - 1]
+            return [c for c in self._waiting.copy() if c.request.group == group][: tool.batch - 1]
 
         while True:
             first.wait_for(lambda: len(others()) == tool.batch - 1, max(end - time.monotonic(), 0))

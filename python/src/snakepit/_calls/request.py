@@ -47,6 +47,10 @@ class Request:
     """Why the call outlives its lane, as a lane_pb2.Keep; 0: it doesn't."""
     resume: bool = False
     """The caller asks for the kept call with this id, not for a new run."""
+    group: tuple[str, bytes] | None = None
+    """Calls of one group may share a batch; None for a tool without batches."""
+    arrived: float = 0.0
+    """When the dispatcher has set the group, on the monotonic clock."""
 
     def check(self) -> None:
         """Checks the sizes of id, session and metadata.

@@ -280,7 +280,7 @@ class _Reader:
         plain = unaliased(hint)
         is_async, yields = self._shape.is_async, self._shape.yields
         origin: object = get_origin(plain) or plain
-        if _among(origin, _STREAMS) or (yields and _among(origin, _MAYBE_STREAMS)):
+        if is_stream(hint, yields=yields):
             is_async = _among(origin, _ASYNC) if is_async is None else is_async
             chunk = next(iter(get_args(plain)), Any)
             return True, is_async, Result(self._tool, chunk, self._shape.names)
@@ -294,6 +294,13 @@ class _Dependency:
 
 def _among(origin: object, kinds: tuple[object, ...]) -> bool:
     return any(origin is kind for kind in kinds)
+
+
+def is_stream(hint: Any, *, yields: bool) -> bool:
+    """Reports whether a return hint describes chunks; yields says that the function does."""
+    plain = unaliased(hint)
+    origin: object = get_origin(plain) or plain
+    return _among(origin, _STREAMS) or (yields and _among(origin, _MAYBE_STREAMS))
 
 
 def is_context(hint: Any) -> bool:

@@ -6,8 +6,6 @@ import contextlib
 import functools
 import json
 import logging
-import operator
-from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from types import UnionType
 from typing import (
@@ -15,8 +13,6 @@ from typing import (
     Annotated,
     Any,
     Final,
-    Literal,
-    TypeAlias,
     Union,
     get_args,
     get_origin,
@@ -24,13 +20,11 @@ from typing import (
 
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._sessions import lateend
-from snakepit._tools import calling, reading
+from snakepit._tools import batchhints, calling, reading
 from snakepit._tools.cache import Cache
-from snakepit._tools.hints import bare, has_factory, has_items, unaliased
-from snakepit._tools.hints.coreschema import is_root_model
+from snakepit._tools.hints import bare, has_factory
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
 from snakepit._tools.resources import Resources
-from snakepit._tools.results import unfiltered
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
@@ -43,9 +37,6 @@ if TYPE_CHECKING:
 
 MAX_SLOTS: Final = 1024
 
-TupleHolds: TypeAlias = Literal["results", "columns", "unknown"]
-
-_SCALARS: Final = (bool, int, float, str)
 _logger: Final = logging.getLogger("snakepit")
 
 
@@ -67,8 +58,10 @@ class Tool:
     views: frozenset[str] | None = None
     """With in_place, the parameters that take bytes as a memoryview; None without it."""
     cache: Cache | None = None
-    tuple_holds: TupleHolds = "unknown"
+    tuple_holds: batchhints.TupleHolds = "unknown"
     """What the return hint says of a tuple that a batch gives."""
+    options: frozenset[str] = frozenset()
+    """The parameters that have one value for all calls of a batch."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,36 +124,48 @@ def make_tool(
     hints = shape.hints
     needs = resources.needed(hints)
     _warn_of_near_resources(d.name, {n: h for n, h in hints.items() if n not in needs}, resources)
+    options: frozenset[str] = frozenset()
     if d.batch:
-        hints = {name: _item(d, name, hint) for name, hint in hints.items() if name not in needs}
+        hints, options = batchhints.of_one_call(d.name, shape, needs)
         shape = replace(shape, left_out=frozenset())  # each call has an item in each list
     if known is None or needs or d.batch:
         s = reading.signature_of(d.name, shape.reshaped(hints, needs))
     else:
         s = known
     _warn_of_hints(s)
-    in_session = any(p.scope == "session" for p in needs.values())
-    if (d.batch or d.cache) and (s.stream or s.input or in_session):
-        msg = f"tool {d.name!r}: batch and cache don't go with chunks, or a session's resources"
-        raise DefinitionError(msg)
-    if d.batch and (d.cache or s.positional or s.extra or not s.checkers):
-        msg = f"tool {d.name!r}: a batch needs named parameters, and doesn't go with cache"
-        raise DefinitionError(msg)
+    _check_fit(d, s, options, in_session=any(p.scope == "session" for p in needs.values()))
     function = calling.adapted(function, shape, s)
     if needs:
         function = resources.inject(function, needs, is_async=s.is_async)
     if d.batch:
         s = replace(s, is_async=False)  # a thread gathers it, and waits for the event loop
+        s = replace(s, whole_batch=batchhints.of_items(shape))
     made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
     if d.batch:
-        _warn_of_list_code(d.name, shape.hints.get("return"))
-        _warn_of_batch_defaults(d.name, shape, hints)
-        made = replace(made, tuple_holds=_tuple_holds(shape.hints.get("return")))
+        batchhints.warn(d, shape, hints)
+        tuple_holds = batchhints.tuple_holds(batchhints.of_items(shape))
+        made = replace(made, tuple_holds=tuple_holds, options=options)
     if d.cache:
         made = replace(made, cache=Cache(d.cache, d.ttl), signature=_with_factories(s))
     return replace(made, views=_views(d, hints)) if d.in_place else made
+
+
+def _check_fit(d: Definition, s: Signature, options: frozenset[str], *, in_session: bool) -> None:
+    """Refuses a function that can't have batches or a cache."""
+    if (d.batch or d.cache) and (s.input or in_session):
+        msg = f"tool {d.name!r}: batch and cache don't go with chunks from the caller, or a "
+        msg += "session's resources"
+        raise DefinitionError(msg)
+    if d.cache and s.stream:
+        msg = f"tool {d.name!r}: cache doesn't go with chunks; return the whole result instead"
+        raise DefinitionError(msg)
+    if d.batch and (s.positional or s.extra or not s.checkers):
+        msg = f"tool {d.name!r}: a batch needs named parameters"
+        raise DefinitionError(msg)
+    if d.batch and len(options) == len(s.checkers):
+        raise batchhints.not_a_list(d.name, next(iter(s.checkers)))
 
 
 def _with_factories(s: Signature) -> Signature:
@@ -184,26 +189,6 @@ def _warn_of_near_resources(tool: str, hints: dict[str, Any], resources: Resourc
         _logger.error(text, tool, name)
 
 
-def _warn_of_list_code(tool: str, hint: Any) -> None:
-    """Reports a serializer for a batch's whole list, which no caller gets."""
-    hint = unaliased(hint)
-    parts = get_args(hint)[1:] if get_origin(hint) is Annotated else ()
-    if any(type(part).__name__.endswith("Serializer") for part in parts):
-        text = "tool %r: the serializer of a batch's list doesn't run; put it on the items' hint"
-        _logger.error(text, tool)
-
-
-def _warn_of_batch_defaults(tool: str, shape: Shape, item_hints: dict[str, Any]) -> None:
-    """Reports defaults that seem to be written for the whole batch: a list of False is true."""
-    for name, p in shape.parameters.items():
-        if name not in item_hints and type(p.default) in _SCALARS:
-            text = "tool %r: in a batch %r is a list, with an item for each call; give it that hint"
-            _logger.error(text, tool, name)
-        elif type(p.default) is list and bare(item_hints.get(name)) in _SCALARS:
-            text = "tool %r: the default of %r is each call's item; write a value, not a list"
-            _logger.error(text, tool, name)
-
-
 def _views(d: Definition, hints: dict[str, Any]) -> frozenset[str]:
     if d.cache or d.batch:  # both use arguments of a call that has ended
         msg = f"tool {d.name!r}: in_place doesn't go with batch or cache"
@@ -215,54 +200,6 @@ def _is_view(hint: Any) -> bool:
     if get_origin(hint) in (Annotated, Union, UnionType):
         return any(map(_is_view, get_args(hint)))
     return hint is memoryview
-
-
-def _tuple_holds(hint: Any) -> TupleHolds:
-    """Reads a batch's return hint. ``tuple[int]`` is a common slip for ``tuple[int, ...]``."""
-    hint = bare(hint)
-    if get_origin(hint) is not tuple or not get_args(hint):
-        return "unknown"
-    return "results" if get_args(hint)[1:] in ((), (...,)) else "columns"
-
-
-def _item_of(hint: Any) -> Any:
-    """Gives the hint of the items of a list, or of what else a batch may return."""
-    hint = bare(hint)
-    if is_root_model(hint):
-        return _item_of(hint.model_fields["root"].annotation)
-    if isinstance(hint, type) and issubclass(hint, list):
-        hint = next(filter(has_items, getattr(hint, "__orig_bases__", ())), hint)
-    if get_origin(hint) in (Union, UnionType):
-        options = [_item_of(option) for option in get_args(hint) if option is not type(None)]
-        if Any in options:
-            unfiltered.report_unread(hint)
-            return Any
-        return Union[tuple(options)]  # noqa: UP007
-    if has_items(hint) and _tuple_holds(hint) != "columns":
-        return get_args(hint)[0]
-    if unfiltered.is_record(hint):  # the hint of one call's result, unless it's a sequence
-        is_sequence = hasattr(hint, "__len__") and not issubclass(
-            get_origin(hint) or hint, tuple | dict
-        )
-        return Any if is_sequence else hint
-    unfiltered.report_unread(hint)
-    return Any
-
-
-def _item(d: Definition, name: str, hint: Any) -> Any:
-    if reading.is_context(hint):
-        return hint
-    if get_origin(unaliased(hint)) in (list, Sequence):
-        hint = unaliased(hint)
-    if (get_origin(hint) or hint) not in (list, Sequence) and name != "return":
-        msg = f"tool {d.name!r}: in a batch {name!r} is a list, with an item for each call"
-        msg += "; write its hint as list[…], with any Annotated or None inside the brackets"
-        raise DefinitionError(msg)
-    item = _item_of(hint)
-    results = [t for t in get_args(item) if not (isinstance(t, type) and issubclass(t, Exception))]
-    if len(results) == len(get_args(item)):
-        return item
-    return functools.reduce(operator.or_, results or [Any])  # the union without its exceptions
 
 
 def hook_tool(hook: Hook, function: Callable[..., Any], *, is_async: bool) -> Tool:
