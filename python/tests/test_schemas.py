@@ -136,7 +136,19 @@ def test_default_that_json_has_not_or_that_is_long_is_left_out() -> None:
         (dict[dt.date, int], {"propertyNames": {"format": "date"}}),
         (ipaddress.IPv4Address, {"type": "string", "format": "ipv4"}),
         (pathlib.Path, {"type": "string"}),
-        (npt.NDArray[np.float64], {"type": "array", "description": "numpy.ndarray of float64"}),
+        (
+            npt.NDArray[np.float64],
+            {"type": "array", "description": "numpy.ndarray of float64", "x-dtype": "float64"},
+        ),
+        (
+            np.ndarray[tuple[int, int], np.dtype[np.uint8]],
+            {
+                "type": "array",
+                "description": "numpy.ndarray of uint8",
+                "x-dtype": "uint8",
+                "x-rank": 2,
+            },
+        ),
         (set[int], {"type": "array", "items": {"type": "integer"}, "uniqueItems": True}),
         (str | None, {"anyOf": [{"type": "string"}, {"type": "null"}]}),
     ],

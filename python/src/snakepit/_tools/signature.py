@@ -97,6 +97,8 @@ class Signature:
     """For a cached tool, the keys of the arguments in which a factory may fill a field."""
     extra_made_inside: bool = False
     """The same holds for the arguments of ``**kwargs``."""
+    whole_batch: Any = None
+    """For a batch tool, the hint of what has an item for each call."""
 
     def bind(
         self, given: object, payload: bytes | memoryview = b""

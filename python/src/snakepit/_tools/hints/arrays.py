@@ -107,8 +107,8 @@ class NumpyScalar(Node):
         self.hint = hint
         self.kind: Any = get_origin(hint) or hint
         self.name = type_name(self.kind)
-        self._dtype = _dtype(self.kind)
-        plain = _PLAIN.get("f" if self._dtype is None else self._dtype.kind, float)
+        self.dtype = _dtype(self.kind)
+        plain = _PLAIN.get("f" if self.dtype is None else self.dtype.kind, float)
         self._base = Scalar(plain, KINDS[plain])
         self.sample = self._base.sample
 
@@ -117,13 +117,13 @@ class NumpyScalar(Node):
         if isinstance(value, self.kind):
             return value
         plain = self._base.convert(value, tried)
-        if self._dtype is None:
+        if self.dtype is None:
             return numpy().asarray(plain)[()]
-        return cast(numpy().asarray(plain), self._dtype)[()]
+        return cast(numpy().asarray(plain), self.dtype)[()]
 
     @override
     def schema(self, defs: Definitions) -> Schema:
-        if self._dtype is not None and self._dtype.kind in "Mm":
+        if self.dtype is not None and self.dtype.kind in "Mm":
             return {"description": self.name}
         return self._base.schema(defs)
 
@@ -142,10 +142,11 @@ class NumpyArray(Node):
         self.hint = hint
         self._kind = kind
         self._classes = _scalar_classes(scalar)
-        self._dtype = _dtype(self._classes[0]) if len(self._classes) == 1 else None
+        self.dtype = _dtype(self._classes[0]) if len(self._classes) == 1 else None
         self._dtypes = [dtype for c in self._classes for dtype in _dtypes(c)]
+        self.rank = rank_of(next(iter(get_args(hint)), None))
         self.casts = bool(self._classes)
-        of = "" if self._dtype is None else f" of {self._dtype.name}"
+        of = "" if self.dtype is None else f" of {self.dtype.name}"
         self.name = type_name(kind or numpy().ndarray)
         self._title = self.name + of
 
@@ -163,7 +164,10 @@ class NumpyArray(Node):
             return value
         if isinstance(value, memoryview) or type(value).__name__ == "array":
             return np.asarray(value)
-        return self._from_items(value)
+        made = self._from_items(value)
+        if self.rank and not made.size:  # an empty list can't show its further dimensions
+            return made.reshape(made.shape + (0,) * (self.rank - made.ndim))
+        return made
 
     @override
     def loses(self, value: Any, made: Any) -> bool:
@@ -228,10 +232,10 @@ class NumpyArray(Node):
         if not (listed or alone or (type(value) is dict and value.keys() == {"real", "imag"})):
             raise got(self.name, value)
         try:
-            return self._listed(value, self._dtype)
+            return self._listed(value, self.dtype)
         except Misfit:
             # Some items need a dtype to be read, as an int of more than 64 bits does.
-            for dtype in self._dtypes if self._dtype is None else ():
+            for dtype in self._dtypes if self.dtype is None else ():
                 with contextlib.suppress(Misfit):
                     return self._listed(value, dtype)
             raise
@@ -246,17 +250,22 @@ class NumpyArray(Node):
 
     @override
     def schema(self, defs: Definitions) -> Schema:
+        about: Schema = {"description": self._title}
+        if self.dtype is not None:
+            about["x-dtype"] = self.dtype.name
+        if self.rank is not None:
+            about["x-rank"] = self.rank
         if not defs.output:
-            return {"type": "array", "description": self._title}
+            return {"type": "array"} | about
         tagged = {"type": "object", "required": ["$array"], "description": "a large one"}
         schemas: list[Schema] = [{"type": "array"}, tagged]
         # An array without dimensions comes as its only item.
-        item = None if self._dtype is None else _PLAIN.get(self._dtype.kind)
+        item = None if self.dtype is None else _PLAIN.get(self.dtype.kind)
         if item in (None, dt.datetime, dt.timedelta):
             schemas.append({"type": ["number", "string", "boolean", "null"]})
         else:
             schemas.append(Scalar(item, KINDS[item]).schema(defs))
-        return {"description": self._title, "anyOf": schemas}
+        return about | {"anyOf": schemas}
 
 
 def _tagged(value: Any) -> Any:
@@ -482,6 +491,14 @@ def is_array_like(hint: Any) -> bool:
         return hint is whole
     options = [a for a in get_args(hint) if a is not type(None)]
     return len(options) == len(get_args(whole)) and all(a in get_args(whole) for a in options)
+
+
+def rank_of(shape: Any) -> int | None:
+    """Counts the dimensions of a shape such as ``tuple[int, int]``; None if it doesn't say."""
+    shape = getattr(shape, "__value__", shape)  # of a type statement
+    sizes = get_args(shape)
+    is_open = any(size is ... or str(size).startswith(("*", "typing.Unpack")) for size in sizes)
+    return len(sizes) if get_origin(shape) is tuple and not is_open else None
 
 
 def scalar_of(hint: Any) -> Any:

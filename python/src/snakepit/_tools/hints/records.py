@@ -205,7 +205,7 @@ class Record(Node):
         return {"anyOf": [schema, {"type": "array"} | items | bounds]}
 
     def _definition(self, title: str, defs: Definitions) -> Schema:
-        doc = _own_docstring(self.kind)
+        doc = own_docstring(self.kind)
         schema: Schema = {"title": title} | ({"description": doc} if doc else {})
         schema |= {"type": "object", "properties": {}}
         said = descriptions(doc)
@@ -260,7 +260,7 @@ _SHOWN: Final = (
 """Types of defaults that schemas show. Objects of other classes may hold what's private."""
 
 
-def _own_docstring(kind: Any) -> str:
+def own_docstring(kind: Any) -> str:
     """Gives a class's docstring, unless its base or dataclass wrote it."""
     doc = vars(kind).get("__doc__") or ""
     written = doc.startswith((f"{kind.__name__}(", "Alias for field number"))

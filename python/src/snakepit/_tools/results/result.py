@@ -52,7 +52,7 @@ class Result:
         """
         self._tool = tool
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
-        self._node = ResultReader(local_names).read(hint)
+        self.node = ResultReader(local_names).read(hint)
         self._written = written
         self._local_names = local_names
 
@@ -67,7 +67,7 @@ class Result:
         """Gives the JSON Schema of what a caller gets who asks for the declared result."""
         defs = Definitions(output=True, aliases=aliases)
         try:
-            schema = self._node.schema(defs)
+            schema = self.node.schema(defs)
         except Exception:  # noqa: BLE001  the libraries that hints come from have many
             return ""
         return defs.written(schema) if schema else ""
@@ -107,7 +107,7 @@ class Result:
 
     def _check(self, value: object) -> None:
         try:
-            Fitting(is_check=True).distance(self._node, value)
+            Fitting(is_check=True).distance(self.node, value)
         except RecursionError:
             raise Misfit("it contains itself, or is nested too deep") from None
 
@@ -121,10 +121,10 @@ class Result:
     def _shaped(self, value: Any, *, aliases: bool, strict: bool) -> Any:
         plan = self._plans.get(aliases)
         if plan is None:
-            plan = self._plans[aliases] = Plan(self._node, aliases=aliases)
+            plan = self._plans[aliases] = Plan(self.node, aliases=aliases)
         if not plan.declaring:
-            return plan.forms.as_hinted(self._node, value)
-        return Shaping(plan, strict=strict).shape(self._node, value)
+            return plan.forms.as_hinted(self.node, value)
+        return Shaping(plan, strict=strict).shape(self.node, value)
 
 
 def _item_hint(hint: Any) -> Any:
