@@ -28,12 +28,23 @@ func ToolSets(tools []driver.OfferedTool) ([][]byte, error) {
 	slices.SortFunc(sorted, func(a, b driver.OfferedTool) int {
 		return cmp.Or(strings.Compare(a.Pool, b.Pool), strings.Compare(a.Name, b.Name))
 	})
+	if pieces, err := setsOf(sorted); err == nil {
+		return pieces, nil
+	}
+	// Only generated clients need the types, and they can ask a node that runs the pool.
+	for i := range sorted {
+		sorted[i].Types = ""
+	}
+	return setsOf(sorted)
+}
+
+func setsOf(sorted []driver.OfferedTool) ([][]byte, error) {
 	pieces, err := divide(sorted, onePoolPerSet)
 	if err == nil && len(pieces) > maxOffered {
 		pieces, err = divide(sorted, mixedPools)
 	}
 	if err == nil && len(pieces) > maxOffered {
-		return nil, errdefs.New(errdefs.PayloadTooLarge, "%d tools are described in more than %d KiB", len(tools), maxOffered*pieceSize>>10)
+		return nil, errdefs.New(errdefs.PayloadTooLarge, "%d tools are described in more than %d KiB", len(sorted), maxOffered*pieceSize>>10)
 	}
 	return pieces, err
 }
