@@ -50,7 +50,7 @@ func identity(t *tooltypes.Type) string {
 			return
 		}
 		seen[t] = len(seen)
-		fmt.Fprintf(&text, "(%q %q %d %q", t.Kind, t.Name, t.Rank, t.Members)
+		fmt.Fprintf(&text, "(%q %q %d %t %q", t.Kind, t.Name, t.Rank, t.Ordered, t.Members)
 		for _, field := range t.Fields {
 			fmt.Fprintf(&text, "%q=%q", field.Key, field.Default)
 		}
@@ -115,7 +115,7 @@ func (f *file) structCode(t *tooltypes.Type, name, place string) string {
 		keys[field.Key] = true
 		fieldName := names.claim(exported(cmp.Or(field.Name, field.Key)))
 		goType := f.fieldType(t, field, place+fieldName)
-		fmt.Fprintf(&fields, "%s%s %s `%s`\n", comment(field.Doc+"\n"+noteOn(field, goType)), fieldName, goType, tagOf(field, goType))
+		fmt.Fprintf(&fields, "%s%s %s `%s`\n", comment(field.Doc+"\n"+noteOn(field, goType)), fieldName, goType, tagOf(t, field, goType))
 	}
 	if t.Rest != nil {
 		rest := names.claim("Extra")
@@ -175,8 +175,21 @@ func noteOn(field tooltypes.Field, goType string) string {
 	return ""
 }
 
-func tagOf(field tooltypes.Field, goType string) string {
+// isArray reports whether a type is an ndarray with a dtype, or that or None. Byte strings don't count,
+// because in Go they look like rows of uint8.
+func isArray(t *tooltypes.Type) bool {
+	options, _ := t.Options()
+	return len(options) == 1 && options[0].Kind == tooltypes.Array && len(options[0].Of) == 1 && options[0].Of[0].Kind != "bytes"
+}
+
+func tagOf(owner *tooltypes.Type, field tooltypes.Field, goType string) string {
 	var marks []string
+	if owner.Ordered {
+		marks = append(marks, "ordered")
+	}
+	if isArray(field.Type) {
+		marks = append(marks, "array")
+	}
 	name := field.Key
 	if !plainKey.MatchString(name) {
 		name, marks = "-", append(marks, "key="+url.QueryEscape(field.Key))

@@ -10,6 +10,9 @@ import (
 
 const anyType = "any"
 
+// maxNamed is how many parts a tuple or a union may have to be named after them.
+const maxNamed = 3
+
 // scalar gives the Go type for a kind without parts. A kind of a later SDK is any.
 func scalar(kind string) string {
 	switch kind {
@@ -94,6 +97,9 @@ func (f *file) tuple(t *tooltypes.Type, place string) string {
 	if areAlike(t.Of) {
 		return fmt.Sprintf("[%d]%s", len(t.Of), f.item(t.Of[0], place+"Item"))
 	}
+	if len(t.Of) <= maxNamed { // one type then serves all tools
+		place = strings.TrimPrefix(t.String(), tooltypes.Tuple) + tooltypes.Tuple
+	}
 	return f.declare(t, place, func(name string) string {
 		var fields strings.Builder
 		for i, item := range t.Of {
@@ -128,7 +134,7 @@ func (f *file) union(t *tooltypes.Type, place string) string {
 
 // declareClasses declares the classes inside a type that is any in Go, so that a caller can send them.
 func (f *file) declareClasses(t *tooltypes.Type) {
-	if t.Resolved().Name != "" && (t.Kind == tooltypes.Ref || t.Kind == tooltypes.Enum) {
+	if t.Resolved().Name != "" {
 		f.typeOf(t, "")
 		return
 	}
@@ -153,7 +159,6 @@ func areTagged(options []*tooltypes.Type) bool {
 }
 
 func (f *file) taggedUnion(options []*tooltypes.Type, place string) string {
-	const maxNamed = 3 // more options would make too long a name
 	union := &tooltypes.Type{Kind: tooltypes.Union, Of: options}
 	if len(options) <= maxNamed {
 		union.Name = strings.ReplaceAll(union.String(), "|", "or")

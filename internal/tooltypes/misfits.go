@@ -90,6 +90,8 @@ func (c comparison) option(sent, taken *Type) (found []string) {
 		return nil
 	case sent.Kind != taken.Kind, len(sent.Of) != len(taken.Of), max(sent.Rank, 1) != max(taken.Rank, 1):
 		return c.differ(sent, taken)
+	case sent.Ordered && !c.arguments && !slices.EqualFunc(sent.Fields, taken.Fields, func(a, b Field) bool { return a.Key == b.Key }):
+		return []string{": the named tuple has other fields, or another order"}
 	case sent.Kind == Struct:
 		return append(c.sentFields(sent, taken), c.unsentFields(sent, taken)...)
 	}
@@ -125,6 +127,8 @@ func (c comparison) sentFields(sent, taken *Type) (found []string) {
 
 func (c comparison) defaults(sent, taken Field) []string {
 	switch {
+	case !c.arguments && sent.Default == DefaultAbsent && taken.Default == Required:
+		return []string{": the tool may leave it out, and the client requires it"}
 	case sent.Default == Required || sent.Default == taken.Default || !c.arguments:
 		return nil
 	case taken.Default == Required:

@@ -61,7 +61,8 @@ type Type struct {
 	Rank    int      `json:"rank,omitempty"` // of an array; 0: the hint has no shape
 	Ref     int      `json:"ref,omitempty"`  // the index in Signature.Structs
 	Fields  []Field  `json:"fields,omitempty"`
-	Rest    *Type    `json:"rest,omitempty"` // of a struct's other keys; nil: it has none
+	Rest    *Type    `json:"rest,omitempty"`    // of a struct's other keys; nil: it has none
+	Ordered bool     `json:"ordered,omitempty"` // the struct may come as a tuple
 	Members []Member `json:"members,omitempty"`
 
 	target *Type // what Ref leads to

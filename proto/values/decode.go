@@ -221,6 +221,9 @@ func (d decoder) extension(v reflect.Value) error {
 		}
 	}
 	got, err := d.parser().extension(code, data)
+	if s, ok := got.(Scalar); ok && d.rules.Complete && isSequence(v) {
+		err = checkRank(Array{DType: s.DType, Data: s.Data}, v.Type())
+	}
 	if err != nil {
 		return err
 	}

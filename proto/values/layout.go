@@ -10,9 +10,10 @@ import (
 // A layout is what the tags named snakepit say of a struct as a whole. They express what Python's
 // types have and Go's lack, and proto/TYPES.md lists them.
 type layout struct {
-	tuple bool  // the fields travel by their place
-	union bool  // each field points to a struct, and the one that is set travels
-	rest  []int // the index of the map for all other keys; nil: the struct has none
+	tuple   bool  // the fields travel by their place
+	ordered bool  // the fields may come by their place
+	union   bool  // each field points to a struct, and the one that is set travels
+	rest    []int // the index of the map for all other keys; nil: the struct has none
 }
 
 // marksOf reads a field's tag named snakepit, which has the form of a URL's query.
@@ -29,6 +30,7 @@ func structLayout(t reflect.Type) (l layout) {
 	for sf := range t.Fields() {
 		marks := marksOf(sf)
 		l.tuple = l.tuple || marks.Has("item")
+		l.ordered = l.ordered || l.tuple || marks.Has("ordered")
 		l.union = l.union || marks.Has("option")
 		if marks.Has("rest") && sf.IsExported() && sf.Type.Kind() == reflect.Map && sf.Type.Key() == reflect.TypeFor[string]() {
 			l.rest = sf.Index
@@ -37,7 +39,7 @@ func structLayout(t reflect.Type) (l layout) {
 	return l
 }
 
-func isTuple(v reflect.Value) bool { return v.Kind() == reflect.Struct && formOf(v.Type()).tuple }
+func isTuple(v reflect.Value) bool { return v.Kind() == reflect.Struct && formOf(v.Type()).ordered }
 
 // laidOut writes the entries of a struct that is a tuple or a union.
 func (e *encoder) laidOut(t reflect.Type, entries Map) error {

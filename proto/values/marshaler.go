@@ -145,6 +145,9 @@ func isQuotable(t reflect.Type) bool {
 
 // travelling is the field's value, as text where its tag wants that.
 func (f field) travelling(v reflect.Value) any {
+	if f.array {
+		return packed(v)
+	}
 	if !f.quoted {
 		if v.Kind() == reflect.Struct && v.CanAddr() && formOf(v.Type()).write != byKind {
 			return v.Addr().Interface() // not a copy, in case of an atomic

@@ -56,7 +56,8 @@ func checkRank(a Array, t reflect.Type) error {
 	if len(a.Shape) > 0 {
 		shape = "int" + strings.Repeat(", int", min(len(a.Shape), MaxDepth)-1)
 	}
-	return faultf("%s doesn't fit into %s; write the shape in the hint, as in np.ndarray[tuple[%s], np.dtype[np.%s]], and run `snakepit gen go` again",
+	return faultf("%s doesn't fit into %s; write the shape in the hint, as in np.ndarray[tuple[%[3]s], np.dtype[np.%[4]s]] or "+
+		"Annotated[torch.Tensor, dtype, tuple[%[3]s]] (the array of a whole batch has one more int), and run `snakepit gen go` again",
 		describe(a), t, shape, numpyName(element))
 }
 

@@ -5,6 +5,16 @@ import (
 	"strings"
 )
 
+// Decode sets out, a pointer, to the table's rows or columns. What doesn't fit is an error with the path,
+// and so is a missing column or cell, as by the rule Complete of [Rules].
+func (t Table) Decode(out any) error {
+	data, err := Encode(t)
+	if err != nil {
+		return err
+	}
+	return Rules{Owned: true, Complete: true}.Decode(data, out)
+}
+
 // table reads a table into rows, columns, or what a map fits.
 func (d decoder) table(data []byte, v reflect.Value) error {
 	t, err := d.parser().table(data)

@@ -42,7 +42,7 @@ arguments and results. If you name a file, the command starts a host for that fi
 		ValidArgsFunction: completeSource,
 	}, func(ctx context.Context, args []string) error { return p.genGo(ctx, f, args) })
 	flags := cmd.Flags()
-	flags.StringVar(&f.pkg, "package", "", "the Go package's `NAME` (default: that of go generate, else that in --out, else tools)")
+	flags.StringVar(&f.pkg, "package", "", "the Go package's `NAME` (default: $GOPACKAGE, as before, or tools)")
 	flags.Var(&pathFlag{&f.out, p.file}, "out", "write to `FILE` instead of the standard output")
 	flags.BoolVar(&f.check, "check", false, "write nothing, and fail if the file of --out is stale")
 	flags.StringVar(&f.pool, "pool", "", "only the tools of pool `P`, which each call then names")
@@ -127,7 +127,25 @@ func toolsOfPool(ctx context.Context, e backend.Host, pool string) ([]snakepit.T
 	if len(tools) == 0 {
 		return nil, errdefs.New(errdefs.ToolNotFound, "there is no tool to write a client for")
 	}
-	return tools, nil
+	return tools, checkDescribed(ctx, e, tools, pool)
+}
+
+// checkDescribed refuses a host with a pool whose tools aren't known, because the client would lack them.
+func checkDescribed(ctx context.Context, e backend.Host, tools []snakepit.Tool, only string) error {
+	if only != "" {
+		return nil
+	}
+	status, err := e.Status(ctx)
+	if err != nil {
+		return err
+	}
+	for _, pool := range status.Pools {
+		if pool.Ready == 0 && !slices.ContainsFunc(tools, func(t snakepit.Tool) bool { return t.Pool == pool.Name }) {
+			unknown := errdefs.New(errdefs.ToolNotFound, "the tools of pool %s aren't known, because none of its workers has started", pool.Name)
+			return withHintOf(unknown, "`snakepit doctor` says why; --pool writes a client for another pool alone")
+		}
+	}
+	return nil
 }
 
 // readClient reads an earlier client, if there is one. It refuses any other file, which would be lost.

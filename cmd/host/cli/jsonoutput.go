@@ -58,6 +58,7 @@ func jsonOutputs() map[string][]jsonOutput {
 		"setup":            one([]embed.PoolEnvironment{}),
 		"doctor":           one([]doctor.Finding{}),
 		"gen adapter":      one(generated{}),
+		"gen go":           one(generated{}),
 		"tools":            one([]toolView{}),
 		"reload":           {{when: "Without --config", value: []backend.ReloadStep{}}, {when: "With --config", value: backend.ConfigReload{}}},
 		"drain":            one(workerResult{}),

@@ -1,0 +1,138 @@
+//go:build integration && unix
+
+package gengo_test
+
+import (
+	"flag"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/integration/gengo/testdata/hints"
+	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/gengo"
+)
+
+var update = flag.Bool("update", false, "write the client in testdata/hints anew")
+
+func start(t *testing.T, adapter string, set ...string) *embed.Host {
+	t.Helper()
+	sp, err := embed.Start(t.Context(), embed.Config{Adapter: adapter, Workers: 1, Serve: true, Set: append(set, "python="+program.Python(t))})
+	must(t, err)
+	t.Cleanup(func() { _ = sp.Close() })
+	return sp
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func fails(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want an error with %q", err, want)
+	}
+}
+
+func TestEveryHintMakesTheRoundTripThroughAGeneratedClient(t *testing.T) {
+	inside := start(t, "testdata/hints.py")
+	outside, err := client.Dial(t.Context(), inside.Socket())
+	must(t, err)
+	t.Cleanup(func() { _ = outside.Close() })
+	clientIsFresh(t, outside)
+	for name, sp := range map[string]snakepit.Caller{"embedded": inside, "client": outside} {
+		t.Run(name, func(t *testing.T) {
+			c := hints.New(sp, snakepit.Session(name))
+			must(t, c.CheckTools(t.Context()))
+			fails(t, hints.New(sp, snakepit.Pool("other")).CheckTools(t.Context()), "no such tool")
+			scalarsComeBack(t, c)
+			containersComeBack(t, c)
+			classesComeBack(t, c)
+			aliasesAndSerializersApply(t, c)
+			arraysComeBack(t, c)
+			framesComeBack(t, c)
+			zeroIsNoDefault(t, c)
+			chunksGoBothWays(t, c)
+			misfitsAreErrors(t, c)
+		})
+	}
+}
+
+func TestClientSeesThatResultsHaveTheirAliases(t *testing.T) {
+	c := hints.New(start(t, "testdata/hints.py", "result_aliases=true"))
+	fails(t, c.CheckTools(t.Context()), "result.full_name: the client expects it")
+	_, err := c.EchoChecked(t.Context(), hints.EchoCheckedArgs{})
+	fails(t, err, "$.top_k: it's missing")
+}
+
+func clientIsFresh(t *testing.T, sp snakepit.Caller) {
+	t.Helper()
+	const path = "testdata/hints/hints.gen.go"
+	tools, err := sp.Tools(t.Context())
+	must(t, err)
+	code, err := gengo.Write(tools, gengo.Config{Package: "hints"})
+	must(t, err)
+	if *update {
+		must(t, os.WriteFile(path, code, 0o600))
+	}
+	old, err := os.ReadFile(path)
+	must(t, err)
+	equal(t, string(old), string(code))
+}
+
+func zeroIsNoDefault(t *testing.T, c *hints.Client) {
+	t.Helper()
+	for want, args := range map[string]hints.DefaultsArgs{
+		"5 True 10 ('end',) {}":    {},
+		"0 False None () {'a': 1}": {Top: new(0), On: new(false), Limit: new(*int), Stop: new([]string), Extra: map[string]int{"a": 1}},
+	} {
+		got, err := c.Defaults(t.Context(), args)
+		must(t, err)
+		equal(t, got, want)
+	}
+	_, err := c.Defaults(t.Context(), hints.DefaultsArgs{Extra: map[string]int{"top": 1}})
+	fails(t, err, "set that field")
+	_, err = c.EchoTagged(t.Context(), hints.EchoTaggedArgs{V: []hints.CatOrDog{{}}})
+	fails(t, err, "set exactly one")
+}
+
+func chunksGoBothWays(t *testing.T, c *hints.Client) {
+	t.Helper()
+	var got []int
+	for width, err := range c.Widths(t.Context(), func(yield func(hints.Box, error) bool) { yield(hints.Box{Width: 7}, nil) }) {
+		must(t, err)
+		got = append(got, width)
+	}
+	equal(t, got, []int{7})
+}
+
+func misfitsAreErrors(t *testing.T, c *hints.Client) {
+	t.Helper()
+	refused := func(v any, want string, opts ...snakepit.CallOption) {
+		_, err := c.AsBox(t.Context(), hints.AsBoxArgs{V: v}, opts...)
+		fails(t, err, want)
+		for _, err := range c.AsBoxes(t.Context(), hints.AsBoxesArgs{V: v}, opts...) {
+			fails(t, err, want)
+		}
+	}
+	refused(nil, "got None")
+	refused(map[string]any{"Width": 1, "owner": nil}, "$.width: it's missing")
+	refused(map[string]any{"width": 1}, "$.owner: it's missing")
+	refused(map[string]any{"width": nil, "owner": nil}, "$.width: expected int, got None")
+	more := map[string]any{"width": 1, "owner": nil, "depth": 2}
+	refused(more, "$.depth: there's no such field", snakepit.Strict())
+	_, err := c.AsBox(t.Context(), hints.AsBoxArgs{V: more})
+	must(t, err)
+	_, err = c.EchoMatrix(t.Context(), hints.EchoMatrixArgs{V: [][]float32{{1, 2}, {3}, {4, 5, 6}}})
+	fails(t, err, "invalid_arguments")
+	for _, shape := range [][]int{{2, 3}, {0, 3}, {1, 1}} {
+		_, err = c.Zeros(t.Context(), hints.ZerosArgs{Shape: shape})
+		fails(t, err, "np.ndarray[tuple[int, int], np.dtype[np.float32]]")
+	}
+}

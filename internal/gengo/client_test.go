@@ -1,0 +1,42 @@
+package gengo_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/gengo"
+)
+
+func hasCode(t *testing.T, tools []snakepit.Tool, wanted ...string) {
+	t.Helper()
+	code, err := gengo.Write(tools, gengo.Config{Package: "tools"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range wanted {
+		if !strings.Contains(strings.Join(strings.Fields(string(code)), " "), want) {
+			t.Errorf("no %q in:\n%s", want, code)
+		}
+	}
+}
+
+func TestToolInGoIsTypedByItsSchema(t *testing.T) {
+	schema, err := snakepit.SchemaOf[struct {
+		At   time.Time
+		Wait *time.Duration
+		Rows []struct{ Blob []byte }
+	}]()
+	if err != nil {
+		t.Fatal(err)
+	}
+	hasCode(t, []snakepit.Tool{{Name: "save", InputSchema: schema}}, "At time.Time", "Wait *time.Duration", "Rows []SaveRowsItem", "Blob []byte", "(any, error)")
+}
+
+func TestPoolsGetOwnMethodsOnlyIfTheirToolsDiffer(t *testing.T) {
+	small, large := snakepit.Tool{Name: "embed", Pool: "small"}, snakepit.Tool{Name: "embed", Pool: "large"}
+	hasCode(t, []snakepit.Tool{small, large}, ") Embed(")
+	large.OutputSchema = `{"type":"string"}`
+	hasCode(t, []snakepit.Tool{small, large}, ") SmallEmbed(", ") LargeEmbed(", `snakepit.Pool("large")`)
+}
