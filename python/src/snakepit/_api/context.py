@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import contextvars
+import functools
 import time
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar
 
 from snakepit import errors
 from snakepit._api.pickling import pickled_in
@@ -16,12 +17,26 @@ from snakepit._telemetry import log, tracing
 if TYPE_CHECKING:
     import logging
     import subprocess
+    import threading
     from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
     from pathlib import Path
 
     from snakepit._api.children import Children
 
 T_co = TypeVar("T_co", covariant=True)
+P = ParamSpec("P")
+
+
+class ToolThreads(Protocol):
+    """The threads of a call."""
+
+    def start(self, work: Callable[[], object], name: str) -> threading.Thread:
+        """Starts a thread that ends with the call."""
+        ...
+
+    def note(self, thread: threading.Thread) -> None:
+        """Remembers a thread that the tool starts itself."""
+        ...
 
 
 class Port(HostTools, Protocol):
@@ -42,6 +57,10 @@ class Port(HostTools, Protocol):
         Raises:
             Cancelled: the call is being stopped.
         """
+        ...
+
+    def threads(self) -> ToolThreads:
+        """Gives the call's threads."""
         ...
 
     def tempdir(self) -> Path:
@@ -256,6 +275,28 @@ class Context:
         from snakepit._api.run import arun  # noqa: PLC0415  as above
 
         return await arun(self._port.children(), *args, **options)
+
+    def thread(
+        self, function: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs
+    ) -> threading.Thread:
+        """Runs a function in a new thread that ends with the call, and returns that thread.
+
+        When the tool has ended, by a cancel or otherwise, Cancelled is raised in the thread. Join
+        the thread if its work must be complete. An exception in the thread interrupts the tool, and
+        the call fails with that exception.
+
+        Args:
+            function: what to run, such as ``model.generate``.
+            args: its positional arguments.
+            kwargs: its named arguments.
+
+        Raises:
+            Cancelled: the call is being stopped.
+            CallCancelledError: the call has ended.
+        """
+        self.check()
+        name = getattr(function, "__name__", type(function).__name__)
+        return self._port.threads().start(functools.partial(function, *args, **kwargs), name)
 
     @property
     def logger(self) -> logging.LoggerAdapter[logging.Logger]:

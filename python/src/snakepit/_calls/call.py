@@ -6,7 +6,6 @@ import asyncio
 import os
 import threading
 import time
-from contextlib import nullcontext
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Protocol, runtime_checkable
 
@@ -16,8 +15,11 @@ from snakepit._api.watchedcontext import WatchedContext
 from snakepit._calls import stacks, wire
 from snakepit._calls.cachedrun import CachedRun
 from snakepit._calls.cachekey import CacheKeys, arguments_digest
+from snakepit._calls.interrupt import NO_TOOL
+from snakepit._calls.threads import Threads
 from snakepit._tools import check
 from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
+from snakepit._tools.toolloop import call_in_loop
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -34,7 +36,7 @@ if TYPE_CHECKING:
 FRAME_COST: Final = 64
 """The credit that a frame costs in addition to its payload, in bytes."""
 IN_CHILD: Final = "a forked child of a worker can't reach the host: do it in the tool"
-_NO_MASK: Final = nullcontext()
+_threads_lock: Final = threading.Lock()
 _children_lock: Final = threading.Lock()
 _scratch_lock: Final = threading.Lock()
 
@@ -215,6 +217,8 @@ class Call:
         self._watchers: list[Callable[[], None]] = []
         self._children: Children | None = None
         self._scratch: Scratch | None = None
+        self._threads: Threads | None = None
+        self._thread_failure: BaseException | None = None
         self._gathered = 0
         self._chunks_in = 0
 
@@ -361,9 +365,18 @@ class Call:
         if len(data) > self.link.max_payload:
             raise _too_large("a message", len(data), self.link.max_payload)
 
-    def has_tempdir(self) -> bool:
-        """Tells whether end has a folder to remove, which may take long."""
-        return self._scratch is not None
+    def ends_slowly(self) -> bool:
+        """Tells whether end has a folder to remove or threads to wait for."""
+        return self._scratch is not None or self.has_threads()
+
+    def has_threads(self) -> bool:
+        """Tells whether a thread of ``ctx.thread`` is running."""
+        return self._threads is not None and self._threads.are_running()
+
+    def end_threads(self) -> None:
+        """Ends the threads after the tool's end. One of them may still fail the call."""
+        if self._threads is not None:
+            self._threads.end(stopped=self.reason is not None)
 
     def settle(
         self, value: Any, failure: BaseException | None
@@ -380,7 +393,8 @@ class Call:
 
     def end(self, value: Any, failure: BaseException | None) -> None:
         """Sends the tool's result or its failure to the caller."""
-        payload, failure = self.settle(value, failure)
+        self.end_threads()
+        payload, failure = self.settle(value, self._thread_failure or failure)
         for asked in tuple(self._host_calls):  # opened by threads that outlive the tool
             asked.abandon()
         if self._scratch is not None:  # before the end is sent: the caller finds it gone
@@ -406,7 +420,8 @@ class Call:
         return payload
 
     def _error(self, failure: BaseException) -> errors.Error:
-        if self.reason is not None or isinstance(failure, errors.Cancelled):
+        is_stopped = self.reason is not None and failure is not self._thread_failure
+        if is_stopped or isinstance(failure, errors.Cancelled):
             reason = self.reason or "cancelled"
             timeout = None if self.deadline == self.request.deadline else self.tool.timeout
             ran = self.started > 0
@@ -460,6 +475,26 @@ class Call:
             if self._children is None:
                 self._children = Children(self)
             return self._children
+
+    def threads(self) -> Threads:
+        """Gives the threads that the tool has started."""
+        self._refuse_in_child()
+        with self.mask_interrupt(), _threads_lock:  # several threads of a tool may be the first
+            if self._threads is None:
+                self._threads = Threads(self.tool.name, self.token, self.fail)
+                if self.ended:
+                    self.end_threads()
+            return self._threads
+
+    def fail(self, failure: BaseException) -> bool:
+        """Stops the call because its thread has raised; False if it's being stopped already."""
+        if self.reason is not None or self._thread_failure is not None:
+            return False
+        self._thread_failure = failure
+        self.stop("cancelled")
+        if self.task is not None and self.interrupt is None:  # it may wait for that thread
+            call_in_loop(self.task.get_loop(), self.task.cancel)
+        return True
 
     def tempdir(self) -> Path:
         """Gives the folder that is removed at the call's end."""
@@ -543,7 +578,7 @@ class Call:
 
     def mask_interrupt(self) -> AbstractContextManager[object]:
         """Keeps the tool's interrupt away while the SDK works for it."""
-        return self.token or _NO_MASK
+        return self.token or NO_TOOL
 
     def wait_for(self, ready: Callable[[], bool], seconds: float) -> None:
         """Waits for something that notify announces, but no longer than this."""

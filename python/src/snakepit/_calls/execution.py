@@ -9,6 +9,7 @@ import traceback
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from snakepit._calls.call import Encoded
+from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
@@ -26,7 +27,11 @@ def run_tool(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
     found = call.cached.result()
     if found is not None:
         return Encoded(found)
-    return _kept(call, call.cached, _run(call, positional, named))
+    value = _run(call, positional, named)
+    if call.has_threads():  # one may still fail the call
+        with call.mask_interrupt():
+            call.end_threads()
+    return _kept(call, call.cached, value)
 
 
 def _kept(call: Call, cached: CachedRun, value: Any) -> Encoded:
@@ -97,7 +102,11 @@ async def run_async_tool(call: Call, positional: list[Any], named: dict[str, Any
     if found is not None:
         return Encoded(found)
     value = await _run_async(call, positional, named)
-    return value if call.in_child() else _kept(call, call.cached, value)
+    if call.in_child():
+        return value
+    if call.has_threads():  # one may still fail the call
+        await to_thread(call.end_threads)
+    return _kept(call, call.cached, value)
 
 
 async def _run_async(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:

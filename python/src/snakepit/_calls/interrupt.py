@@ -11,7 +11,11 @@ example, in the middle of its own bookkeeping. Tools that can't allow that set
 
 from __future__ import annotations
 
+import contextlib
+import functools
+import operator
 import signal
+import sys
 import threading
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final, Self
@@ -24,6 +28,14 @@ if TYPE_CHECKING:
 
 # SIGURG is ignored by default, so it doesn't kill a process without our handler.
 SIGNAL: Final = getattr(signal, "SIGURG", None)
+
+
+class _Helper(threading.local):
+    token: Token | None = None
+    """The token of this thread, if ``ctx.thread`` has started it."""
+
+
+_helper: Final = _Helper()
 
 
 class Token:
@@ -52,6 +64,17 @@ class Token:
         self.sent = False
         """An asynchronous exception is on its way."""
         self.raised = False
+
+    def end_waits(self) -> None:
+        """Lets the interrupt end a wait for a queue, an event or a future, as a signal does."""
+        if self.thread != threading.main_thread().ident:
+            self._send = functools.partial(_interrupt_wait, self.thread)
+
+    def bind_helper(self) -> None:
+        """Gives the token, not armed yet, to this thread, which works for a tool."""
+        self.thread = threading.get_ident()
+        self.end_waits()
+        _helper.token = self
 
     def request(self, reason: str) -> None:
         """Asks for the interrupt; from any thread."""
@@ -104,9 +127,11 @@ class Token:
 
     def __enter__(self) -> Self:
         """Masks the interrupt while the SDK works for the tool."""
-        if threading.get_ident() == self.thread:  # threads of the tool aren't interrupted
+        if threading.get_ident() == self.thread:
             with self._lock:
                 self._masked += 1
+        elif _helper.token is not None:  # other threads of the tool aren't interrupted
+            _helper.token.__enter__()
         return self
 
     def __exit__(
@@ -116,11 +141,18 @@ class Token:
         traceback: TracebackType | None,
     ) -> None:
         if threading.get_ident() != self.thread:
+            if _helper.token is not None:
+                _helper.token.__exit__(kind, raised, traceback)
             return
         with self._lock:
             self._masked -= 1
         if raised is None and not self.sent:
             self.raise_here()
+
+
+NO_TOOL: Final = Token(lambda: False)
+"""Stands for the token of an ``async def`` tool, and masks only the interrupts of its threads."""
+NO_TOOL.thread = 0
 
 
 def run(token: Token, body: Callable[[], Any]) -> tuple[Any, BaseException | None]:
@@ -203,6 +235,26 @@ def _set_async_exception(thread: int, kind: type[Cancelled] | None) -> bool:
     what = None if kind is None else ctypes.py_object(kind)
     count: int = ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), what)
     return count == 1
+
+
+def _interrupt_wait(thread: int) -> bool:
+    """Sends the asynchronous exception, and wakes the thread if it waits for a Condition.
+
+    Queues, events and futures wait there, each time on a new lock. The thread raises as soon as it
+    has that lock, so it never takes the wake-up for a notification.
+    """
+    import ctypes  # noqa: PLC0415  as above
+
+    set_exception = ctypes.pythonapi.PyThreadState_SetAsyncExc
+    send = functools.partial(set_exception, ctypes.c_ulong(thread), ctypes.py_object(Cancelled))
+    steps: list[Callable[[], Any]] = [sys._current_frames, send]  # noqa: SLF001  documented
+    # No bytecode runs between the steps, so the thread can't begin another wait there.
+    frames, count = map(operator.call, steps)
+    frame = frames.get(thread)
+    if frame is not None and frame.f_code is threading.Condition.wait.__code__:
+        with contextlib.suppress(KeyError, RuntimeError):  # it isn't waiting yet, or any more
+            frame.f_locals["waiter"].release()
+    return bool(count == 1)
 
 
 def _clear_async_exception() -> None:

@@ -168,13 +168,13 @@ class LoopRunner:
             failure = e
         if call.in_child():
             end_child(failure)
-        if call.has_tempdir():
+        if call.ends_slowly():
             self._finish_in_thread(call, value, failure)
         else:
             self._dispatcher.finish(call, value, failure)
 
     def _finish_in_thread(self, call: Call, value: Any, failure: BaseException | None) -> None:
-        """Removes the call's tempdir and then sends its end, while the loop serves other calls."""
+        """Ends a call that has a tempdir or threads, while the loop serves other calls."""
         # The result is encoded on the loop: other tasks may change it as soon as they run.
         payload, failure = call.settle(value, failure)
         finish = functools.partial(self._dispatcher.finish, call, Encoded(payload), failure)

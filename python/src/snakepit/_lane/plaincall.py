@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
     from snakepit._api.children import Children
     from snakepit._calls.call import Call
+    from snakepit._calls.threads import Threads
     from snakepit._lane.compact import CompactCall
     from snakepit._values import Parts
 
@@ -93,6 +94,10 @@ class PlainCall(msgspec.Struct, eq=False):
     def children(self) -> Children:
         """Gives the processes that end with the call."""
         return self.promoted().children()
+
+    def threads(self) -> Threads:
+        """Gives the threads that the tool has started."""
+        return self.promoted().threads()
 
     def tempdir(self) -> Path:
         """Gives the folder that is removed at the call's end."""

@@ -1,0 +1,123 @@
+"""Reports threads that a tool has started itself, and that work on after its call was stopped."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import logging
+import math
+import sys
+import threading
+import time
+import traceback
+import weakref
+from typing import TYPE_CHECKING, Final
+
+from snakepit._api.context import current, running
+
+if TYPE_CHECKING:
+    from types import FrameType
+
+    from snakepit._api.context import ToolThreads
+
+_SAMPLES: Final = 10
+_PAUSE: Final = 0.1
+"""The seconds between two samples. A thread that ends before the last sample isn't reported."""
+_REPORT_EVERY: Final = 60.0
+_MACHINERY: Final = frozenset(
+    {"threading", "queue", "selectors", "concurrent", "multiprocessing", "asyncio", "tqdm"}
+)
+"""The packages in which idle threads wait."""
+_ORIGIN: Final = "_snakepit_origin"
+"""The attribute by which the threads of a tool's thread count for the same call."""
+
+_lock: Final = threading.Lock()
+_reported: Final[dict[str, float]] = {}  # when, by the tool's name; guarded by the lock
+
+
+def track_starts() -> None:
+    """Wraps Thread.start. Python has no other way to tell which call has started a thread."""
+    plain_start = threading.Thread.start
+
+    @functools.wraps(plain_start)
+    def start(self: threading.Thread) -> None:
+        if _package(sys._getframe().f_back) != "snakepit":  # noqa: SLF001  documented
+            with contextlib.suppress(RuntimeError, TypeError):  # a forked child; no hash
+                _note(self)
+        plain_start(self)
+
+    threading.Thread.start = start  # type: ignore[method-assign]
+
+
+def _note(thread: threading.Thread) -> None:
+    threads: ToolThreads | None
+    if running.get() is not None:
+        threads = current()._port.threads()  # noqa: SLF001  the SDK's own
+    else:
+        threads = getattr(threading.current_thread(), _ORIGIN, lambda: None)()
+    if threads is not None:
+        threads.note(thread)
+        setattr(thread, _ORIGIN, weakref.ref(threads))
+
+
+def watch(tool: str, threads: list[threading.Thread]) -> None:
+    """Logs those of the threads that are still at their present job a second from now."""
+    if not threads or not _is_due(tool):
+        return
+    jobs = {thread: _job(_stack(thread)) for thread in threads}
+    busy = {thread: job for thread, job in jobs.items() if job is not None}
+    if busy:
+        with contextlib.suppress(RuntimeError):  # the process can't have another thread
+            threading.Thread(target=_sample, args=(tool, busy), name="strays", daemon=True).start()
+
+
+def _sample(tool: str, jobs: dict[threading.Thread, FrameType]) -> None:
+    worked: set[threading.Thread] = set()
+    for _ in range(_SAMPLES):
+        time.sleep(_PAUSE)
+        for thread, job in list(jobs.items()):
+            stack = _stack(thread)
+            if job not in stack:  # it has ended, or its pool has given it another call's job
+                del jobs[thread]
+            elif _package(stack[0]) not in _MACHINERY:
+                worked.add(thread)
+        if not jobs:
+            return
+    left = [_described(thread, job) for thread, job in jobs.items() if thread in worked]
+    with _lock:
+        if not left or not _is_due(tool):
+            return
+        _reported[tool] = time.monotonic()
+    logging.getLogger("snakepit").error(
+        "a call of %s was cancelled, but %d of the threads that it started run on beside the "
+        "worker's next calls: %s; start them with ctx.thread(function, …), which ends them with "
+        "the call",
+        tool,
+        len(left),
+        ", ".join(left[:3]),
+    )
+
+
+def _is_due(tool: str) -> bool:
+    return time.monotonic() - _reported.get(tool, -math.inf) > _REPORT_EVERY
+
+
+def _described(thread: threading.Thread, job: FrameType) -> str:
+    return f"{thread.name[:80]!r} at {job.f_code.co_filename}:{job.f_lineno}"
+
+
+def _stack(thread: threading.Thread) -> list[FrameType]:
+    """Lists a thread's frames from the innermost; none if it has ended."""
+    top = sys._current_frames().get(thread.ident or 0)  # noqa: SLF001  documented
+    if top is None or not thread.is_alive():  # another thread may have its ident by now
+        return []
+    return [frame for frame, _ in traceback.walk_stack(top)]
+
+
+def _job(stack: list[FrameType]) -> FrameType | None:
+    """Finds the function that a thread or its pool was given."""
+    return next((frame for frame in reversed(stack) if _package(frame) not in _MACHINERY), None)
+
+
+def _package(frame: FrameType | None) -> str:
+    return str(frame.f_globals.get("__name__") if frame else "").partition(".")[0]
