@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/pixels"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -70,6 +71,12 @@ func writeResult(w http.ResponseWriter, m driver.Message, wanted string) error {
 		w.Header().Set("Content-Security-Policy", "sandbox")
 		web.Write(w, mediaType, content)
 		return nil
+	}
+	if wanted == pixels.MediaType {
+		if picture := pixels.PNG(m.Payload); picture != nil {
+			web.Write(w, pixels.MediaType, picture)
+			return nil
+		}
 	}
 	text, err := jsontool.Result(m.Payload)
 	if err == nil {

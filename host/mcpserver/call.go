@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/jsontool"
+	"github.com/snakepit-go/snakepit/internal/pixels"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -88,7 +89,20 @@ func resultOf(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 	if file == nil {
 		file = &mcp.TextContent{Text: shown}
 	}
-	return &mcp.CallToolResult{Content: []mcp.Content{file}, StructuredContent: map[string]json.RawMessage{"result": text}}, nil
+	content := append([]mcp.Content{file}, pictureOf(t, payload)...)
+	return &mcp.CallToolResult{Content: content, StructuredContent: map[string]json.RawMessage{"result": text}}, nil
+}
+
+// pictureOf returns the result as an image if the tool declares one, since a model can't see an array.
+func pictureOf(t driver.Tool, payload []byte) []mcp.Content {
+	if !strings.Contains(t.OutputSchema, `"x-image"`) {
+		return nil
+	}
+	picture := pixels.PNG(payload)
+	if picture == nil {
+		return nil
+	}
+	return []mcp.Content{&mcp.ImageContent{Data: picture, MIMEType: pixels.MediaType}}
 }
 
 // fileOf returns a result of bytes as an image, audio or a resource. It returns nil for other results.

@@ -1,4 +1,4 @@
-"""Subclasses of containers, sparse matrices and images arrive as what they hold, or as a marker."""
+"""Subclasses of containers and images arrive as what they hold, or as a marker."""
 
 import collections
 import datetime as dt
@@ -90,13 +90,6 @@ def test_mapping_with_a_repeated_key_is_a_marker():
     headers["Set-Cookie"] = "a"
     headers["Set-Cookie"] = "b"
     assert_marker(headers)
-
-
-@pytest.mark.parametrize("form", ["bsr", "coo", "csc", "csr", "dia", "dok", "lil"])
-@pytest.mark.parametrize("kind", ["array", "matrix"])
-def test_sparse_matrix_is_a_marker(form, kind):
-    sparse = pytest.importorskip("scipy.sparse")
-    assert_marker(getattr(sparse, f"{form}_{kind}")(np.eye(2)))
 
 
 def test_masked_array_never_shows_what_is_masked():

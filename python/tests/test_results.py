@@ -23,7 +23,7 @@ from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, RootModel
 from pydantic.alias_generators import to_camel
 from typing_extensions import TypedDict
 
-from snakepit import File, Marker, errors, tool
+from snakepit import File, errors, tool
 from snakepit._adapter import collect
 from snakepit._values.codec import JSON
 from snakepit.testing import Harness
@@ -327,7 +327,7 @@ def test_what_pydantic_has_no_json_for_is_encoded_as_everywhere():
     )
     got = result(Picture, picture, declared=True)
     assert got["pixels"].dtype == np.float32
-    assert isinstance(got["anything"][1, 2], Marker)
+    assert got["anything"][1, 2]["shape"] == [1, 1]
     assert schema_of(Picture)["required"] == ["pixels"]
 
 

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/snakepit-go/snakepit/internal/pixels"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -29,6 +30,8 @@ func filesOf(payload []byte) (all []values.File) {
 func (p *Printer) save(files []values.File, payload []byte) error {
 	if content, ok := plain(payload).([]byte); ok {
 		files = []values.File{{Name: "result", Content: content}}
+	} else if picture := pixels.PNG(payload); picture != nil {
+		files = []values.File{{Name: "result.png", Content: picture}}
 	}
 	if len(files) == 0 {
 		return errors.Join(writeIndented(p.Out, payload), Usagef("--save: the result is neither bytes nor files"))

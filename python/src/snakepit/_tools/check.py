@@ -102,7 +102,7 @@ class Checker:
 
 def _refusal(misfit: Misfit, path: str) -> errors.InvalidArgumentsError:
     path += misfit.path
-    return errors.InvalidArgumentsError(f"{misfit.text()} at {path}", path=path)
+    return errors.InvalidArgumentsError(f"{misfit.text()} at {path}{misfit.advice}", path=path)
 
 
 def why_unfillable(checker: Checker) -> str:

@@ -13,6 +13,8 @@ import datetime as dt
 import decimal
 import enum
 import functools
+import gc
+import io
 import logging
 import math
 import os
@@ -25,7 +27,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from msgspec.msgpack import Ext
 
-from snakepit._values import codes
+from snakepit._values import codes, media
 from snakepit._values.codes import DTYPE_KINDS, KIND_OF_FORMAT, MAX_LISTED, encoder
 from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
 from snakepit._values.exact import NO_ENCODING, Unencodable, datetime_ext, time_ext
@@ -172,10 +174,33 @@ def _from_pandas(value: Any) -> Any:
 
 
 def _from_sparse(value: Any) -> Any:
-    """Refuse a sparse matrix of any format, since its entries alone don't tell its shape."""
-    if is_sparse(value):
-        raise Unfaithful(NO_ENCODING)
-    return _NO
+    return media.sparse_entries(value) if is_sparse(value) else _NO
+
+
+def _from_image(value: Any) -> Any:
+    """Convert an image of Pillow to its array, also in a worker without numpy."""
+    pillow = imported("PIL.Image")
+    if pillow is None or not isinstance(value, pillow.Image):
+        return _NO
+    pixels = media.without_palette(value).__array_interface__
+    data = pixels["data"].replace(b"\xff", b"\1") if value.mode == "1" else pixels["data"]
+    return array_ext(codes.NDARRAY, memoryview(data), pixels["shape"], pixels["typestr"])
+
+
+def _from_torch(value: Any) -> Any:
+    if not isinstance(value, getattr(imported("torch"), "Tensor", ())):
+        return _NO
+    plain = media.plain_tensor(value)
+    return plain if type(plain) is list else plain.numpy()
+
+
+def _from_memory_file(value: Any) -> Any:
+    """Convert a BytesIO. model_dump takes one for an iterator, and hides it in a wrapper."""
+    if type(value).__name__ == "SerializationIterator":
+        value = next(
+            (held for held in gc.get_referents(value) if isinstance(held, io.BytesIO)), None
+        )
+    return value.getvalue() if isinstance(value, io.BytesIO) else _NO
 
 
 def _from_enum(value: Any) -> Any:
@@ -278,7 +303,7 @@ def _from_array_method(value: Any) -> Any:
     if np is None or not (hasattr(kind, "__array__") or hasattr(kind, "__array_interface__")):
         return _NO
     _report_lost_unit(value.__class__)
-    found = _tensor(np, _without_palette(value))
+    found = _tensor(np, value)
     if not isinstance(found, np.ndarray) or found.dtype.kind not in DTYPE_KINDS:
         return _NO
     return _unrounded(np, value, found) if found.dtype.kind == "f" else found
@@ -298,17 +323,6 @@ def _unrounded(np: Any, value: Any, floats: Any) -> Any:
         why = f"more than {MAX_LISTED} large ints with gaps"
         raise Unfaithful(why)
     return [int(v) if isinstance(v, (int, np.integer)) else None for v in items]
-
-
-def _without_palette(value: Any) -> Any:
-    """Give a Pillow image its colours. With a palette, its array has only indexes into that."""
-    pillow = imported("PIL.Image")
-    if pillow is None or not isinstance(value, pillow.Image) or value.mode not in ("P", "PA"):
-        return value
-    transparent = value.mode == "PA" or "transparency" in value.info
-    if value.palette is not None and value.palette.mode == "RGBA":
-        transparent = True
-    return value.convert("RGBA" if transparent else "RGB")
 
 
 def _tensor(np: Any, value: Any) -> Any:
@@ -452,6 +466,9 @@ _CONVERSIONS: Final[tuple[Callable[[Any], Any], ...]] = (
     _by_method("to_dict"),
     _from_row,
     _from_arrow_items,
+    _from_image,
+    _from_torch,
+    _from_memory_file,
     _from_array_method,
     _from_buffer,
     _from_path,

@@ -118,7 +118,7 @@ class Impossible(Instance):
 _INSTEAD: Final = {
     ("callable", "function"): "take a function's name, as a Literal, and look it up in the tool",
     ("abc.iterator", "abc.generator", "abc.async"): "use list, or Input for a stream of chunks",
-    ("tensor", "image"): "take a numpy.ndarray and convert it in the tool",
+    ("tensor", "image"): "take a numpy.ndarray, a torch.Tensor (with numpy) or a PIL.Image.Image",
     ("io.", "typing.io", "textio", "binaryio"): "use bytes, str or pathlib.Path",
 }
 

@@ -18,7 +18,10 @@ from snakepit._tools.hints.coreschema import Core, has_own_dump, inside, is_root
 from snakepit._tools.hints.decoders import Decoders
 from snakepit._tools.hints.dumpschema import dump_schema
 from snakepit._tools.hints.inapplicable import validator_of
+from snakepit._tools.hints.instancefields import InstanceFields, has_made, replaces_check
+from snakepit._tools.hints.instanceschema import argument_schema, described
 from snakepit._tools.hints.intarrays import IntLists
+from snakepit._tools.hints.jsontags import tag_advice
 from snakepit._tools.hints.node import (
     Convert,
     Definitions,
@@ -32,6 +35,7 @@ from snakepit._tools.hints.node import (
 )
 from snakepit._tools.hints.preparation import Preparation
 from snakepit._tools.hints.scalars import KINDS, Scalar
+from snakepit._tools.hints.tensors import with_dtype
 from snakepit._tools.hints.unquoting import copied
 
 if TYPE_CHECKING:
@@ -85,7 +89,7 @@ class Validated(Node):
         self.name = base.name if base else type_name(self.kind) if is_class else "any"
         self.described = any(getattr(m, "description", None) for m in get_args(hint)[1:])
         self.is_annotated = base is not None
-        self.serializes = base is None or any(map(_is_serializer, get_args(hint)[1:]))
+        self.serializes = base is None or any(map(is_serializer, get_args(hint)[1:]))
         """pydantic makes the results, since the class is its own or the hint has a serializer."""
         self.rechecked = base is not None
         self.makes_instance = base is None
@@ -111,9 +115,13 @@ class Validated(Node):
         self._infos = self._declared_fields()
         for name, field in self._infos.items():
             with contextlib.suppress(HintError):  # pydantic may know what others don't
-                self._fields[name] = read(self._hint_of(field))
+                self._fields[name] = with_dtype(read(self._hint_of(field)), field.metadata)
         if is_root_model(self.kind):
             self.reads_text = self.reads_text_at("root")
+
+    def declarations(self) -> list[tuple[str, Any, Node | None]]:
+        """Lists each field's name, its FieldInfo, and its hint if that could be read."""
+        return [(name, info, self._fields.get(name)) for name, info in self._infos.items()]
 
     def _hint_of(self, field: Any) -> Any:
         return field.annotation
@@ -147,6 +155,13 @@ class Validated(Node):
         metadata = self._infos[name].metadata
         return _reads_text(metadata) or _validates_before(self.kind, name)
 
+    @override
+    def reads_raw_at(self, key: object) -> bool:
+        name = self._field_at(key)
+        return self.reads_text_at(key) or (
+            bool(name) and replaces_check(self._infos[name].metadata)
+        )
+
     def _field_at(self, key: object) -> str:
         """Gives the name of the field that a caller's key fills; empty if there is none."""
         return self._keys.get(key, "")
@@ -174,6 +189,7 @@ class Validated(Node):
         if self.holds(value):
             return value
         value = self._int_lists.exact(self._for_pydantic(value, tried))
+        value = self._instance_fields.made(value, tried)
         failure = sys.modules["pydantic"].ValidationError
         untouched = _with_own_containers(value) if self._may_spoil_retry else value
         options: Mapping[str, Any] = self._options
@@ -189,6 +205,10 @@ class Validated(Node):
             return self._validator.validate_python(zoned, **options)
         except failure as e:
             raise misfit_of(e, value) from None
+
+    @functools.cached_property
+    def _instance_fields(self) -> InstanceFields:
+        return InstanceFields(self)
 
     @functools.cached_property
     def _int_lists(self) -> IntLists:
@@ -286,10 +306,15 @@ class Validated(Node):
         return _with_definitions(write, defs) or {}
 
     def _argument_schema(self, ref_template: str) -> Schema:
+        if has_made(self):
+            return argument_schema(core_schema_of(self.hint), self, ref_template)
         return dict(self._adapter.json_schema(ref_template=ref_template))
 
     def _result_schema(self, ref_template: str, *, aliases: bool) -> Schema:
-        return dump_schema(core_schema_of(self.hint), ref_template, aliases=aliases)
+        core = core_schema_of(self.hint)
+        if has_made(self):
+            core = described(core, self, output=True)
+        return dump_schema(core, ref_template, aliases=aliases)
 
 
 def config_of(kind: Any) -> Mapping[str, Any]:
@@ -446,7 +471,7 @@ def _validates_before(model: Any, field: str) -> bool:
     return has_init or any(v.info.mode != "after" for v in validators)
 
 
-def _is_serializer(item: object) -> bool:
+def is_serializer(item: object) -> bool:
     """Reports whether a part of Annotated may change how pydantic serializes the value."""
     kind = item if isinstance(item, type) else type(item)
     if kind.__module__.partition(".")[0] != "pydantic":
@@ -463,7 +488,10 @@ def misfit_of(e: Any, value: Any) -> Misfit:
     others = f", and {len(more)} more" if more else ""
     misfit = Misfit(first["msg"][:500] + others)
     misfit.of_type = all(error["type"].endswith(_OF_TYPE) for error in (first, *more))
-    for part in reversed(_place(first["loc"], value, missing=first["type"] == "missing")):
+    place = _place(first["loc"], value, missing=first["type"] == "missing")
+    if first["type"] in ("dict_type", "model_type"):
+        misfit.advice = tag_advice(functools.reduce(operator.getitem, place, value))
+    for part in reversed(place):
         misfit = misfit.in_item(part) if isinstance(part, int) else misfit.in_field(str(part))
     return misfit
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 
+from snakepit._tools.hints.jsontags import tag_advice
 from snakepit._values.codec import JSON
 
 if TYPE_CHECKING:
@@ -38,6 +39,8 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
         self.path = path
         self.depth = 0
         self.keys: list[str] = []
+        self.advice = ""
+        """Follows the path in the message, if the value is an argument."""
         self.of_type = False
         """pydantic has refused the value for its type alone, not for a bound or in a validator."""
 
@@ -65,6 +68,7 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
         made = Misfit(self.what, self.path)
         made.depth = self.depth
         made.keys = list(self.keys)
+        made.advice = self.advice
         made.of_type = self.of_type
         return made
 
@@ -87,9 +91,11 @@ def short(value: object) -> str:
 
 def got(expected: str, value: object) -> Misfit:
     """Makes the Misfit for a value of a wrong type, in msgspec's words."""
-    return Misfit(
-        f"Expected `{expected}`, got `{_MESSAGE_NAMES.get(type(value)) or type_name(type(value))}`"
-    )
+    kind = _MESSAGE_NAMES.get(type(value)) or type_name(type(value))
+    misfit = Misfit(f"Expected `{expected}`, got `{kind}`")
+    if "object" in expected.split(" | "):
+        misfit.advice = tag_advice(value)
+    return misfit
 
 
 _MESSAGE_NAMES: Final[dict[type, str]] = {
@@ -232,6 +238,10 @@ class Node(ABC):
     def reads_text_at(self, key: object) -> bool:  # noqa: ARG002
         """Reports whether this hint's own code reads the field under a key as it was sent."""
         return False
+
+    def reads_raw_at(self, key: object) -> bool:
+        """Is like reads_text_at, and also true if the author has replaced the field's check."""
+        return self.reads_text_at(key)
 
     def alternatives(self) -> Iterable[Node]:
         """Gives the hints that check the whole value in this one's place, as a union's do."""

@@ -27,9 +27,11 @@ from snakepit._tools.hints import (
     frames,
     initializers,
     markers,
+    media,
     metatest,
     models,
     records,
+    tensors,
 )
 from snakepit._tools.hints.node import (
     Definitions,
@@ -145,7 +147,7 @@ class Reader:
         if get_origin(inner) in _UNIONS and _options_for_urls(inner, metadata):
             return self.read(_with_url_constraints_inside(inner, metadata))
         metadata = [m for m in metadata if not containers.is_omission(m)]
-        base = self.read(inner)
+        base = tensors.with_dtype(self.read(inner), metadata)
         if isinstance(base, OneOf) and models.is_left_to_right(metadata):
             base = base.in_order()
         extra = constraints.read_extra(metadata, base, self._ignored.append)
@@ -232,7 +234,7 @@ class Reader:
             self._ignored.append(f"the validators of {kind.__name__}, which are for pydantic 1")
         if fields.is_record(kind):
             return self._configured(hint, kind) or self._record(hint)
-        return self._container(hint, kind) or self._other(hint, kind)
+        return media.node_of(hint, kind) or self._container(hint, kind) or self._other(hint, kind)
 
     def _configured(self, hint: Any, kind: Any) -> Node | None:
         """Reads a dataclass or a TypedDict that has pydantic's config or decorators."""
