@@ -20,6 +20,7 @@ from snakepit._lane.carrier import GrpcCarrier
 from snakepit._lane.limits import LaneError, limits_of, report_lane_error
 from snakepit._process.rpc import RpcLink, abort, forward, request_of
 from snakepit._tools.results.result import knobs_of
+from snakepit._tools.wiretypes import types_of
 from snakepit._version import __version__
 from snakepit.v1 import lane_pb2, worker_pb2
 
@@ -250,6 +251,7 @@ def _tool(t: Tool, *, aliases: bool) -> worker_pb2.Tool:
         description=t.description,
         input_schema=t.signature.input_schema,
         output_schema=output,
+        types=types_of(t.signature, aliases=aliases),
         stream=t.signature.stream,
         input_stream=t.signature.input,
         idempotent=t.idempotent,
