@@ -5,7 +5,6 @@ from typing import Annotated
 
 import pytest
 import torch
-
 from snakepit._tools import reading
 from snakepit._tools.wiretypes import types_of
 

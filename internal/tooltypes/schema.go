@@ -109,7 +109,10 @@ func (r *schemaReader) fill(t *Type, s schema) {
 		}
 		t.Fields = append(t.Fields, f)
 	}
-	if rest := s["additionalProperties"]; rest != nil && rest != any(false) {
+	rest := s["additionalProperties"]
+	_, isTyped := rest.(schema)
+	isOpen, _ := rest.(bool)
+	if isTyped || isOpen {
 		t.Rest = r.read(rest)
 	}
 }

@@ -150,7 +150,7 @@ func checkDescribed(ctx context.Context, e backend.Host, tools []snakepit.Tool, 
 
 // readClient reads an earlier client, if there is one. It refuses any other file, which would be lost.
 func readClient(path string) ([]byte, error) {
-	old, err := os.ReadFile(path) //nolint:gosec // the user's own file
+	old, err := os.ReadFile(path)
 	if path == "" || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -14,7 +14,16 @@ from decimal import Decimal
 from fractions import Fraction
 from pathlib import Path
 from typing import (
-    Annotated, Any, Generic, Literal, NamedTuple, NewType, NotRequired, SupportsInt, TypeVar, Unpack,
+    Annotated,
+    Any,
+    Generic,
+    Literal,
+    NamedTuple,
+    NewType,
+    NotRequired,
+    SupportsInt,
+    TypeVar,
+    Unpack,
 )
 from uuid import UUID
 from zoneinfo import ZoneInfo
@@ -30,9 +39,8 @@ from annotated_types import Gt
 from numpy.typing import ArrayLike, NDArray
 from PIL import Image
 from pydantic import BaseModel, Field
-from typing_extensions import TypeAliasType, TypedDict
-
 from snakepit import File, Input, tool
+from typing_extensions import TypeAliasType, TypedDict
 
 T = TypeVar("T")
 Matrix = np.ndarray[tuple[int, int], np.dtype[np.float32]]
@@ -182,38 +190,112 @@ class Names(list[str]):
 Client = TypedDict(
     "Client",
     {
-        "": int, "-": int, "a,b": NotRequired[int], 'q"`\n': int, "a_b": int, "aB": int, "type": int,
-        "_": int, "\u540d": int, "1st": Literal["", "*/", "a b", "a-b"],
+        "": int,
+        "-": int,
+        "a,b": NotRequired[int],
+        'q"`\n': int,
+        "a_b": int,
+        "aB": int,
+        "type": int,
+        "_": int,
+        "\u540d": int,
+        "1st": Literal["", "*/", "a b", "a-b"],
     },
 )
 
 HINTS = {
-    "int": int, "float": float, "str": str, "bool": bool, "bytes": bytes, "bytearray": bytearray,
-    "memoryview": memoryview, "none": None, "complex": complex, "decimal": Decimal, "uuid": UUID,
-    "datetime": dt.datetime, "date": dt.date, "time": dt.time, "timedelta": dt.timedelta,
-    "list": list[str], "tuple": tuple[int, ...], "pair": tuple[int, int],
-    "scores": list[tuple[str, float]], "set": set[int], "frozenset": frozenset[str],
-    "deque": collections.deque[int], "range": range, "dict": dict, "int_keys": dict[int, str],
-    "tuple_keys": dict[tuple[str, int], bool], "bytes_keys": dict[bytes, int],
-    "enum_keys": dict[Colour, int], "defaultdict": collections.defaultdict[str, int],
-    "counter": collections.Counter[str], "sequence": Sequence[int], "iterable": Iterable[int],
-    "mapping": Mapping[str, int], "dataclass": Box, "init_var": Scaled, "tree": Tree,
-    "endless": Endless | None, "generic": Page[Part], "attrs": Part, "typed_dict": Options,
-    "configured": Stripped, "struct": Event, "named_tuple": Point, "model": Record, "aliases": User,
-    "checked": Checked, "root": pydantic.RootModel[list[int]], "enum": Colour, "flag": Right,
-    "literal": Literal[-1, 1, None], "path": Path, "pattern": re.Pattern, "zone": ZoneInfo,
-    "fraction": Fraction, "address": ipaddress.IPv4Address, "ndarray": np.ndarray,
-    "vector": NDArray[np.float32], "ints": NDArray[int], "bools": NDArray[bool], "texts": NDArray[str],
-    "byte_strings": NDArray[bytes], "times": NDArray[np.datetime64], "halves": NDArray[np.float16],
-    "matrix": Matrix, "pixels": np.ndarray[tuple[int, int, Literal[3]], np.dtype[np.uint8]],
-    "array_like": ArrayLike, "int32": np.int32, "small": list[np.uint8], "array": array.array,
-    "pandas": pd.DataFrame, "polars": pl.DataFrame, "series": pd.Series, "polars_series": pl.Series,
-    "subclass": Names, "optional": list[int] | None, "union": int | str, "tagged": list[Cat | Dog],
-    "type_var": TypeVar("Bound", bound=str), "new_type": NewType("Count", int), "alias": Nested,
-    "any": Any, "protocol": SupportsInt, "base": numbers.Number, "bounded": Annotated[int, Gt(0)],
-    "validated": Annotated[str, pydantic.AfterValidator(str.strip)], "strict": pydantic.StrictInt,
-    "file": File, "memory_file": io.BytesIO, "image": Image.Image, "sparse": scipy.sparse.csr_array,
-    "names": Client, "forward": Owner,
+    "int": int,
+    "float": float,
+    "str": str,
+    "bool": bool,
+    "bytes": bytes,
+    "bytearray": bytearray,
+    "memoryview": memoryview,
+    "none": None,
+    "complex": complex,
+    "decimal": Decimal,
+    "uuid": UUID,
+    "datetime": dt.datetime,
+    "date": dt.date,
+    "time": dt.time,
+    "timedelta": dt.timedelta,
+    "list": list[str],
+    "tuple": tuple[int, ...],
+    "pair": tuple[int, int],
+    "scores": list[tuple[str, float]],
+    "set": set[int],
+    "frozenset": frozenset[str],
+    "deque": collections.deque[int],
+    "range": range,
+    "dict": dict,
+    "int_keys": dict[int, str],
+    "tuple_keys": dict[tuple[str, int], bool],
+    "bytes_keys": dict[bytes, int],
+    "enum_keys": dict[Colour, int],
+    "defaultdict": collections.defaultdict[str, int],
+    "counter": collections.Counter[str],
+    "sequence": Sequence[int],
+    "iterable": Iterable[int],
+    "mapping": Mapping[str, int],
+    "dataclass": Box,
+    "init_var": Scaled,
+    "tree": Tree,
+    "endless": Endless | None,
+    "generic": Page[Part],
+    "attrs": Part,
+    "typed_dict": Options,
+    "configured": Stripped,
+    "struct": Event,
+    "named_tuple": Point,
+    "model": Record,
+    "aliases": User,
+    "checked": Checked,
+    "root": pydantic.RootModel[list[int]],
+    "enum": Colour,
+    "flag": Right,
+    "literal": Literal[-1, 1, None],
+    "path": Path,
+    "pattern": re.Pattern,
+    "zone": ZoneInfo,
+    "fraction": Fraction,
+    "address": ipaddress.IPv4Address,
+    "ndarray": np.ndarray,
+    "vector": NDArray[np.float32],
+    "ints": NDArray[int],
+    "bools": NDArray[bool],
+    "texts": NDArray[str],
+    "byte_strings": NDArray[bytes],
+    "times": NDArray[np.datetime64],
+    "halves": NDArray[np.float16],
+    "matrix": Matrix,
+    "pixels": np.ndarray[tuple[int, int, Literal[3]], np.dtype[np.uint8]],
+    "array_like": ArrayLike,
+    "int32": np.int32,
+    "small": list[np.uint8],
+    "array": array.array,
+    "pandas": pd.DataFrame,
+    "polars": pl.DataFrame,
+    "series": pd.Series,
+    "polars_series": pl.Series,
+    "subclass": Names,
+    "optional": list[int] | None,
+    "union": int | str,
+    "tagged": list[Cat | Dog],
+    "type_var": TypeVar("Bound", bound=str),
+    "new_type": NewType("Count", int),
+    "alias": Nested,
+    "any": Any,
+    "protocol": SupportsInt,
+    "base": numbers.Number,
+    "bounded": Annotated[int, Gt(0)],
+    "validated": Annotated[str, pydantic.AfterValidator(str.strip)],
+    "strict": pydantic.StrictInt,
+    "file": File,
+    "memory_file": io.BytesIO,
+    "image": Image.Image,
+    "sparse": scipy.sparse.csr_array,
+    "names": Client,
+    "forward": Owner,
 }
 
 
@@ -280,7 +362,9 @@ def as_boxes(v: Any) -> Iterator[Box]:
     yield v
 
 
-@tool(description="*/\n+build ignore\ngo:generate false\n//go:embed x\rfunc init() {}\0\ufeff\u202e")
+@tool(
+    description="*/\n+build ignore\ngo:generate false\n//go:embed x\rfunc init() {}\0\ufeff\u202e"
+)
 def check_tools() -> None:
     pass
 
