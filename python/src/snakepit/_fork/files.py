@@ -54,7 +54,11 @@ class Files:
             if name == self._before.get(2):  # a copy of standard error
                 verdict.steps.append(functools.partial(os.dup2, 2, fd, os.get_inheritable(fd)))
             elif fd > 2:
-                _judge_descriptor(fd, name, verdict)
+                try:
+                    _judge_descriptor(fd, name, verdict)
+                except OSError:
+                    if _descriptors().get(fd) == name:  # else a thread has closed it
+                        raise
         for path in filter(Path.exists, self._temporary):
             has_content = any(path.iterdir()) if path.is_dir() else path.stat().st_size
             texts = verdict.shared if has_content else verdict.obstacles
