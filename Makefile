@@ -53,6 +53,11 @@ cluster: setup ## Start three hosts as a cluster, kill one, and watch the others
 	@go build -o bin/cluster ./examples/cluster
 	@bin/cluster -python $(VENV)/bin/python
 
+.PHONY: search
+search: need-go ## Search sentences by meaning with a model from the hub, or from the folder MODEL
+	@.ci/step "building examples/search" go build -o bin/search ./examples/search
+	@bin/search -python "$$(.ci/python find)" -model "$${MODEL:-}" $${QUERY:+"$$QUERY"}
+
 .PHONY: need-go
 need-go:
 	@command -v go >/dev/null || { echo "Go 1.26 or newer is needed: see https://go.dev/dl" >&2; exit 1; }
