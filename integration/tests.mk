@@ -2,7 +2,7 @@
 
 # The slices of `make test` and of `make test-full`. Each is a target; SLICES picks some.
 TEST_SLICES := prepare lint generate-check compat test-arch test-go test-python integration
-FULL_SLICES := prepare cross test-pythons test-slow test-norace test-tags failovers installs guides faults releases
+FULL_SLICES := prepare cross test-pythons test-slow test-norace test-tags failovers installs guides models faults releases
 SLICES ?=
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
@@ -18,8 +18,8 @@ GO_TEST = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/
 UNIT_PACKAGES = $$(go list ./... | grep -v /integration/arch$$)
 SLOW_PACKAGES := ./cluster ./examples/goworker ./examples/kv ./host/boltfile ./host/embed ./host/internal/datadir ./host/telemetry \
   ./plugin ./plugin/lane/... ./plugin/ledger ./plugin/shim
-# The packages with tests that need the build tag, but for that of the releases.
-BLACK_BOX_PACKAGES = $$(git grep -l --untracked '^//go:build.*integration' -- '*_test.go' | xargs -n1 dirname | sort -u | grep -vx integration/releases | sed 's|^|./|')
+# The packages with tests that need the build tag, but for those of the releases and the models.
+BLACK_BOX_PACKAGES = $$(git grep -l --untracked '^//go:build.*integration' -- '*_test.go' | xargs -n1 dirname | sort -u | grep -vx -e integration/releases -e integration/models | sed 's|^|./|')
 # Most of these tests wait for other processes, so more run at once than there are cores.
 BLACK_BOX = $(GO_TEST) -race -count=1 -tags integration -parallel 4
 
@@ -112,12 +112,25 @@ faults: need-go need-cc dev system-packages ## Chaos, systemd, more clusters, an
 
 .PHONY: installs
 installs: need-go need-cc dev clients ## The ways to install, and environments
-	$(BLACK_BOX) ./integration ./integration/install
+	$(BLACK_BOX) ./integration ./integration/gengo ./integration/install
 	$(VENV)/bin/python -m pytest -q -n 3 -p no:cacheprovider integration/installers $(call junit,$@+installers)
 
 .PHONY: guides
 guides: need-go need-cc dev clients peers ## The manual's pages, the examples, more foreign clients, and the comparison with FastAPI and FastMCP
 	$(BLACK_BOX) ./integration
+
+# The tests with real models have an environment of their own, of about 6 GB.
+.PHONY: models
+models bench-models: export SNAKEPIT_TEST_MODELS_PYTHON := $(BIN)/models/bin/python
+models: build $(BIN)/models/.ready ## Real libraries, and models from the hub
+	$(GO_TEST) -count=1 -tags integration,models ./integration/models
+	tmp=$$(mktemp -d /tmp/sp-XXXXXX); trap 'rm -rf "$$tmp"' EXIT; $(BIN)/models/bin/python -m pytest -q -p no:cacheprovider \
+	  --basetemp="$$tmp" --snakepit=$(abspath bin/snakepit) integration/models $(call junit,$@+python)
+
+$(BIN)/models/.ready: integration/models/requirements.txt python/pyproject.toml
+	@.ci/step "making the environment for models" .ci/python venv $(@D)
+	@.ci/step "installing torch and others" .ci/python install $(@D) --no-compile -e ./python -r $<
+	@touch $@
 
 .PHONY: releases
 releases: need-go dev tools-proto clients ## Each release's own tests, and the data that it stored
@@ -137,3 +150,7 @@ chaos: need-go setup ## With new seeds: property tests, 1,000 clusters, 50 resta
 bench-times: export SNAKEPIT_TEST_TIMES := 1
 bench-times: need-go dev system-packages ## Fail when a time that the manual states is exceeded; needs a quiet machine
 	go run ./integration/internal/testrun timed -count=1 -tags integration -parallel 1 -timeout 60m
+
+.PHONY: bench-models
+bench-models: need-go $(BIN)/models/.ready ## Measure examples/search beside plain Python and mosec; needs a quiet machine
+	go test -tags integration,models -run '^$$' -bench Search -benchtime 10x ./integration/models
