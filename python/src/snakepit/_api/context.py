@@ -192,6 +192,11 @@ class Context:
         return self._port.reason is not None
 
     @property
+    def active(self) -> list[bool]:
+        """For each call of a batch, whether its caller still waits. A plain call has one item."""
+        return [not self.cancelled]
+
+    @property
     def tempdir(self) -> Path:
         """An empty folder of this call's own, made at the first use and removed at the call's end.
 

@@ -29,8 +29,8 @@ class BatchContext(Context):
         super().__init__(port, tool=tool)
 
     @property
+    @override
     def active(self) -> list[bool]:
-        """For each call of the run, whether its caller still waits for something."""
         return [call.reason is None and not call.ended for call in self._calls]
 
     @override
