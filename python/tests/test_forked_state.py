@@ -2,6 +2,7 @@
 
 import ast
 import random
+import re
 
 import numpy as np
 import pytest
@@ -48,7 +49,7 @@ def reason_of(tmp_path, source):
     return said.partition("|unfit|")[2]
 
 
-IMPORTS = "import copy, os, pickle, random, secrets, time\nimport numpy as np\n"
+IMPORTS = "import copy, gc, os, pickle, random, secrets, time\nimport numpy as np\n"
 UNSEEDED = [
     "random",
     "random.Random()",
@@ -62,7 +63,8 @@ UNSEEDED = [
     "np.random.default_rng().spawn(2)[1]",
     "np.random.default_rng([os.getpid(), time.time_ns()])",
     "np.random.default_rng(secrets.randbits(64))",
-    "np.random.default_rng(random.randint(2**20, 2**32))",
+    "np.random.Generator(np.random.PCG64().jumped())",
+    "(lambda g: g.seed() or g)(np.random.RandomState(7))",
     "np.random.Generator(np.random.Philox())",
     "np.random.Generator(np.random.SFC64())",
 ]
@@ -72,14 +74,14 @@ SEEDED = [
     "pickle.loads(pickle.dumps(random.Random(7)))",
     "np.random.RandomState(7)",
     "pickle.loads(pickle.dumps(np.random.RandomState(7)))",
-    "np.random.default_rng(2**127 + 7)",
+    "np.random.default_rng(12345)",
     "np.random.Generator(np.random.PCG64(7).jumped())",
     "np.random.Generator(np.random.Philox(key=7))",
 ]
 
 
 def test_generators_differ_unless_their_seeds_are_constant(tmp_path):
-    source = f"{IMPORTS}made = {{text: eval(text) for text in {UNSEEDED + SEEDED}}}"
+    source = f"{IMPORTS}made = {{text: eval(text) for text in {UNSEEDED + SEEDED}}}\ngc.freeze()"
     first, second, log = seen_by_two(tmp_path, source, "{t: g.random() for t, g in made.items()}")
     assert [text for text in first if first[text] == second[text]] == SEEDED
     assert (first["random.Random(7)"], log) == (random.Random(7).random(), "")  # noqa: S311
@@ -89,6 +91,15 @@ def test_global_seeds_hold(tmp_path):
     source = f"{IMPORTS}random.seed(42)\nnp.random.seed(seed=42)"
     first, second, _ = seen_by_two(tmp_path, source, "[random.random(), np.random.random()]")
     assert first == second == [random.Random(42).random(), np.random.RandomState(42).random()]  # noqa: S311
+
+
+def test_a_computed_seed_is_logged_and_a_written_one_is_not(tmp_path):
+    source = f"""{IMPORTS}
+np.random.seed(time.time_ns() % 2**32)
+own, written = random.Random(secrets.token_hex()), np.random.default_rng(20200102)"""
+    first, second, log = seen_by_two(tmp_path, source, "[np.random.random(), written.random()]")
+    assert (first[0] == second[0], first[1] == second[1]) == (False, True)
+    assert re.findall("gave (.*?) a computed seed", log) == ["a random.Random", "numpy.random"]
 
 
 def test_a_seed_that_was_taken_back_does_not_hold(tmp_path):
@@ -125,6 +136,7 @@ os.remove("words")"""
         ("import sqlite3; c = sqlite3.connect(__file__ + '.db')", ".db for reading and writing"),
         ("import subprocess as s; p = s.Popen('cat', stdin=-1, stdout=-1)", "the program cat"),
         ("import threading as t; t.Thread(target=t.Event().wait, name='poll').start()", "(poll of"),
+        ("import concurrent.futures as f; p = f.ProcessPoolExecutor()", "ProcessPoolExecutor"),
         ("import polars as pl; pl.select(pl.int_range(9).sum())", "after its first query"),
     ],
 )

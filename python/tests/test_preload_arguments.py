@@ -50,3 +50,12 @@ def test_the_class_and_each_function_get_the_arguments_that_they_name(given, wan
 def test_a_wrong_argument_is_named(given, named):
     with pytest.raises(DefinitionError, match=f"adapter_args.*{named}"):
         Harness(Serving, adapter_args=given).__enter__()
+
+
+def test_a_misspelt_argument_of_a_function_shows_the_right_ones():
+    @tool
+    def run(model: Model) -> str:
+        return model
+
+    with pytest.raises(DefinitionError, match="'nam', but @preload takes layers, name"):
+        Harness(run, adapter_args={"nam": "a"})

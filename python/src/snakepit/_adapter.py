@@ -12,6 +12,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING
 
 from snakepit._api.adapter import Adapter
+from snakepit._api.tool import DefinitionError
 from snakepit._tools import adapterargs, collection, hooks, marked, variables
 from snakepit._tools.resources import Resources
 
@@ -62,10 +63,13 @@ def collect(source: object, arguments: Mapping[str, object] | None = None) -> To
 
 def _for_class(source: object, arguments: Mapping[str, object]) -> dict[str, object]:
     """Leaves out the arguments that only @preload functions take."""
-    taken = Resources(source).take(arguments)
-    for kind in collection.own_adapters(source) if isinstance(source, ModuleType) else [source]:
-        if isinstance(kind, type):
-            taken = {name for name in taken if not adapterargs.takes(kind, name)}
+    taken = Resources(source).parameters()
+    found = collection.own_adapters(source) if isinstance(source, ModuleType) else [source]
+    kinds = [k for k in found if isinstance(k, type) and adapterargs.has_constructor(k)]
+    if taken and not kinds and (unknown := arguments.keys() - taken):
+        msg = f"adapter_args has {min(unknown)!r}, but @preload takes {', '.join(sorted(taken))}"
+        raise DefinitionError(msg)
+    taken -= {name for name in taken for kind in kinds if adapterargs.takes(kind, name)}
     return {name: value for name, value in arguments.items() if name not in taken}
 
 

@@ -2,26 +2,44 @@
 
 from __future__ import annotations
 
+import functools
+import logging
 import numbers
 import os
 import random
+import re
+import sys
 import time
+import traceback
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._fork.owncode import literals_of, own_code
+
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from snakepit._fork.patches import Patches
 
 _MAX_DRAWN: Final = 1 << 18
 _SMALLEST_DRAWN: Final = 1 << 16  # a smaller number may equal a constant seed by chance
 _MAX_BYTES: Final = 64
+_NUMPY_BYTES: Final = 16
 _CLOCK_UNITS: Final = (1, 10**3, 10**6, 10**9)
 _USUAL_SEEDS: Final = frozenset({*range(100), 123, 1234, 1337, 12345})
+_SOURCES: Final = re.compile(
+    r"time|time_ns|(perf_counter|monotonic)(_ns)?|(utc)?now|today|getpid|urandom|secrets|uuid\d"
+    r"|hash|rand(int|range|bytes)|getrandbits|integers"
+)
 
 
 class Entropy:
     """Notes the random numbers that an import gets from the system."""
 
-    def __init__(self, patches: Patches) -> None:
+    def __init__(self, patches: Patches, package: str, arguments: Iterable[str]) -> None:
+        """Takes the adapter's package, and the values of its adapter_args."""
+        self._package = package
+        self._written = {*map(str, _USUAL_SEEDS), *arguments}
+        self._reported: set[str] = set()
         self._drawn: set[int | bytes] = set()
         self._began = int(time.time())
         patches.observe(os, "urandom", self._note_bytes)
@@ -46,10 +64,58 @@ class Entropy:
         is_time = any(self._began * unit <= number <= now * unit + pid for unit in _CLOCK_UNITS)
         return is_time or number in self._drawn or (number == pid and pid not in _USUAL_SEEDS)
 
+    def note_seed(self, seed: object) -> None:
+        """Notes a seed that is written in the code that is running, such as a library's."""
+        frames = traceback.walk_stack(sys._getframe())  # noqa: SLF001  documented
+        literals = (literal for frame, _ in frames for literal in literals_of(frame.f_code))
+        if type(seed) in (int, str) and seed in literals:
+            self._written.add(str(seed))
+
+    def needs_renewal(self, seed: Any, name: str, *, is_global: bool = False) -> bool:
+        """Decides after the import whether each worker seeds a generator anew.
+
+        A computed seed may or may not differ between processes, so it's logged. The generator is
+        then treated as in any forked process of Python: only a global one is seeded anew.
+        """
+        if self.varies(seed):
+            return True
+        parts = seed if isinstance(seed, list | tuple) else [seed]
+        unknown = set(map(str, parts)) - self._written
+        if not unknown or unknown <= self._literals:
+            return False
+        if not self._reads_sources and type(seed) is not float:  # it comes from a file or a hash
+            return False
+        if name not in self._reported:
+            self._reported.add(name)
+            logging.getLogger("snakepit").error(
+                "the import of the adapter gave %s a computed seed, and %s; write the seed as a "
+                "number, leave it out, or seed in setup, which runs in each worker",
+                name,
+                "forked workers ignore it" if is_global else "forked workers draw the same numbers",
+            )
+        return is_global
+
+    def of_numpy(self) -> list[int]:
+        """Gives the numbers that numpy may have taken for a missing seed."""
+        return [
+            int.from_bytes(d) for d in self._drawn if type(d) is bytes and len(d) == _NUMPY_BYTES
+        ]
+
+    @functools.cached_property
+    def _reads_sources(self) -> bool:
+        """Whether the adapter names something that differs between processes."""
+        names = (name for code in own_code(self._package) for name in code.co_names)
+        return any(map(_SOURCES.fullmatch, names))
+
+    @functools.cached_property
+    def _literals(self) -> set[str]:
+        written = (literal for code in own_code(self._package) for literal in literals_of(code))
+        return {*map(str, written), *os.environ.values()}
+
     def _note_bytes(self, drawn: bytes, *_: object) -> None:
         if not drawn or len(drawn) > _MAX_BYTES or len(self._drawn) >= _MAX_DRAWN:
             return
         self._drawn.add(drawn)
         self.note(int.from_bytes(drawn, "little"))
-        self.note(int.from_bytes(drawn, "big"))
-        self.note(int.from_bytes(drawn, "big") >> 1)  # as for 31 or 63 bits
+        for unused_bits in range(8):
+            self.note(int.from_bytes(drawn, "big") >> unused_bits)

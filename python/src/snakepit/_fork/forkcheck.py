@@ -57,6 +57,8 @@ def _causes(obstacles: Sequence[str]) -> Iterator[tuple[str, str]]:
         yield f"started threads ({', '.join(names)})", "; ".join(cures)
     if kind := _grpc_object():
         yield f"made a gRPC object ({kind})", IN_EACH_WORKER
+    if any(_instances(("concurrent.futures.process", "_SafeQueue"))):
+        yield "made a ProcessPoolExecutor", IN_EACH_WORKER
     if child := _piped_child():
         yield f"opened a pipe to the program {child}", IN_EACH_WORKER
     if obstacles:

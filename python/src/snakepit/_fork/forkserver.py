@@ -86,7 +86,7 @@ def serve(target: str) -> NoReturn:
     ignore_interrupts()
     log.install(_target.package(target))
     arguments = adapterargs.take()  # programs that the import starts mustn't get them
-    imported = Import()
+    imported = Import(_target.package(target), arguments)
     found = _find(target, arguments)
     _warm_up(found)
     try:

@@ -12,22 +12,21 @@ import random
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._fork.entropy import Entropy
-
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from snakepit._fork.entropy import Entropy
     from snakepit._fork.patches import Patches
 
 # torch.Generator.seed can't be observed. It takes 64 bits, which few constants have.
 _LARGE_SEED: Final = 1 << 48
+_STORED: Final = 0  # stands for the seed of a state that was loaded, which is a constant too
 
 
 class Generators:
     """Watches how an import seeds the generators of random, numpy and torch."""
 
-    def __init__(self, patches: Patches) -> None:
-        entropy = Entropy(patches)
+    def __init__(self, patches: Patches, entropy: Entropy) -> None:
         self._libraries = (
             _OfPython(patches, entropy),
             _OfNumpy(patches, entropy),
@@ -51,8 +50,8 @@ class _OfPython:
     def __init__(self, patches: Patches, entropy: Entropy) -> None:
         self._entropy = entropy
         self._global: random.Random = vars(random)["_inst"]
-        self._is_seeded: dict[int, bool] = {}  # by id; each new generator overwrites its entry
-        self._unseeded_states: set[int] = set()
+        self._seeds: dict[int, object] = {}  # by id; each new generator overwrites its entry
+        self._seeds_of_states: dict[int, object] = {}  # by hash
         observers: dict[str, Callable[..., None]] = {
             "seed": self._on_seed,
             "getstate": self._on_getstate,
@@ -61,36 +60,33 @@ class _OfPython:
         for name, observer in observers.items():
             patches.observe(random.Random, name, observer)
             setattr(random, name, getattr(self._global, name))
-        patches.observe(random.Random, "randrange", self._on_draw)
 
     def steps(self, instances: Callable[[type], list[Any]]) -> Iterator[Callable[[], object]]:
         for generator in instances(random.Random):
-            if not self._is_seeded.get(id(generator)):
+            seed, is_global = self._seeds.get(id(generator)), generator is self._global
+            name = "random" if is_global else "a random.Random"
+            if self._entropy.needs_renewal(seed, name, is_global=is_global):
                 generator.gauss_next = None
                 yield functools.partial(_random.Random.seed, generator)
-            elif generator is self._global:  # Python seeds it anew after each fork
+            elif is_global:  # Python seeds it anew after each fork
                 yield functools.partial(generator.setstate, generator.getstate())
 
     def _on_seed(self, _: None, generator: object, seed: object = None, *__: object) -> None:
-        self._is_seeded[id(generator)] = not self._entropy.varies(seed)
+        self._seeds[id(generator)] = seed
+        self._entropy.note_seed(seed)
 
     def _on_getstate(self, state: object, generator: object) -> None:
-        if not self._is_seeded.get(id(generator)):
-            self._unseeded_states.add(hash(state))
+        self._seeds_of_states[hash(state)] = self._seeds.get(id(generator))
 
     def _on_setstate(self, _: None, generator: object, state: Any) -> None:
-        self._is_seeded[id(generator)] = hash(tuple(state)) not in self._unseeded_states
-
-    def _on_draw(self, number: int, generator: object, *_: object) -> None:
-        if not self._is_seeded.get(id(generator)):  # it may become another generator's seed
-            self._entropy.note(number)
+        self._seeds[id(generator)] = self._seeds_of_states.get(hash(tuple(state)), _STORED)
 
 
 class _OfNumpy:
     def __init__(self, patches: Patches, entropy: Entropy) -> None:
         self._patches, self._entropy = patches, entropy
-        self._is_global_seeded = False
-        self._unseeded_states: set[int] = set()
+        self._global_seed: object = None
+        self._seeds_of_states: dict[int, object] = {}  # by hash
         patches.after_import("numpy.random", self._watch)
 
     def steps(self, instances: Callable[[type], list[Any]]) -> Iterator[Callable[[], object]]:
@@ -98,22 +94,29 @@ class _OfNumpy:
         if module is None:
             return
         for sequence in instances(module.SeedSequence):
-            if self._entropy.varies(sequence.entropy):
+            if self._entropy.needs_renewal(sequence.entropy, "a generator of numpy"):
                 yield functools.partial(_renew_sequence, sequence)
         of_global = module.mtrand._rand._bit_generator  # noqa: SLF001  there is no public way
+        streams = functools.cache(self._unseeded_streams)
         for bits in instances(module.BitGenerator):
-            if bits is not of_global and self._is_unseeded(bits):
+            if bits is not of_global and self._is_unseeded(bits, streams):
                 yield functools.partial(_renew_bits, bits)
-        if not self._is_global_seeded:
+        if self._entropy.needs_renewal(self._global_seed, "numpy.random", is_global=True):
             yield module.seed
 
-    def _is_unseeded(self, bits: Any) -> bool:
-        sequence = bits._seed_seq  # noqa: SLF001  seed_seq needs numpy 1.25
-        if not hasattr(sequence, "entropy"):  # a RandomState's key begins with its seed
-            return self._entropy.varies(int(bits.state["state"].get("key", [0])[0]))
+    def _is_unseeded(self, bits: Any, streams: Callable[[Any], set[object]]) -> bool:
+        kind, sequence = type(bits), bits._seed_seq  # noqa: SLF001  seed_seq needs numpy 1.25
+        if not hasattr(sequence, "entropy"):  # a RandomState forgets it at each seed()
+            seed = None if _stream_of(bits) in streams(kind) else _legacy_seed_of(bits)
+            return self._entropy.needs_renewal(seed, "a RandomState")
         if not self._entropy.varies(sequence.entropy):
             return False
-        return bool(_stream_of(bits) == _stream_of(type(bits)(sequence)))  # else its state was set
+        # Its state may have been set, as by jumped(). A twister's doesn't show that.
+        is_own = "pos" in bits.state["state"] or _stream_of(bits) == _stream_of(kind(sequence))
+        return is_own or _stream_of(bits) in streams(kind)
+
+    def _unseeded_streams(self, kind: Any) -> set[object]:
+        return {_stream_of(kind(number)) for number in self._entropy.of_numpy()}
 
     def _watch(self, module: Any) -> None:
         self._patches.observe_lastingly(module, "seed", self._on_seed)
@@ -121,20 +124,27 @@ class _OfNumpy:
         self._patches.observe_lastingly(module, "set_state", self._on_set_state)
 
     def _on_seed(self, _: None, seed: object = None) -> None:
-        self._is_global_seeded = not self._entropy.varies(seed)
+        self._global_seed = seed
+        self._entropy.note_seed(seed)
 
     def _on_get_state(self, state: object, *_: object) -> None:
-        if not self._is_global_seeded:
-            self._unseeded_states.add(hash(repr(state)))
+        self._seeds_of_states[hash(repr(state))] = self._global_seed
 
     def _on_set_state(self, _: None, state: object) -> None:
-        self._is_global_seeded = hash(repr(state)) not in self._unseeded_states
+        self._global_seed = self._seeds_of_states.get(hash(repr(state)), _STORED)
 
 
 def _stream_of(bits: Any) -> object:
-    """Gives the part of a state that drawing leaves unchanged; None for a class without one."""
+    """Gives a part of a state that follows from the seed. Drawing changes only a twister's."""
     state = bits.state["state"]
-    return state["key"].tolist() if "counter" in state else state.get("inc")
+    return int(state["key"][1]) if "key" in state else state.get("inc")
+
+
+def _legacy_seed_of(bits: Any) -> int:
+    """Gives the seed of a RandomState that hasn't drawn yet, whose key begins with it."""
+    seed = int(bits.state["state"].get("key", [0])[0]) % 2**32
+    again = sys.modules["numpy.random"].RandomState(seed).get_state()[1]
+    return seed if again[1] == _stream_of(bits) else _STORED
 
 
 def _renew_sequence(sequence: Any) -> None:
@@ -157,7 +167,10 @@ class _OfTorch:
             return
         for generator in {torch.default_generator, *_untracked(torch.Generator, instances(object))}:
             seed = generator.initial_seed()
-            if self._entropy.varies(seed) or (seed >= _LARGE_SEED and seed not in self._constants):
+            if seed == torch.Generator().initial_seed():  # the same in each process
+                continue
+            is_drawn = seed >= _LARGE_SEED and seed not in self._constants
+            if is_drawn or self._entropy.needs_renewal(seed, "a generator of torch"):
                 yield torch.seed if generator is torch.default_generator else generator.seed
 
     def _watch(self, module: Any) -> None:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from snakepit._fork import forkcheck
+from snakepit._fork.entropy import Entropy
 from snakepit._fork.environment import Changes, changes_since, repeat_changes, replace_environment
 from snakepit._fork.files import Files
 from snakepit._fork.generators import Generators
@@ -17,16 +19,18 @@ from snakepit._process import activation
 from snakepit._process.exitfunctions import ImportedFunctions
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
 
 class Import:
     """Is made before the import, finished after it, and entered by each worker."""
 
-    def __init__(self) -> None:
+    def __init__(self, package: str, arguments: Mapping[str, str]) -> None:
+        """Takes the adapter's package and its adapter_args."""
         self._patches = Patches()
         self._libraries = Libraries(self._patches)
-        self._generators = Generators(self._patches)
+        entropy = Entropy(self._patches, package, arguments.values())
+        self._generators = Generators(self._patches, entropy)
         self._files = Files(self._patches)
         self._functions = ImportedFunctions()
         self._environment = dict(os.environb)
@@ -37,6 +41,7 @@ class Import:
     def finish(self, *, has_failed: bool) -> str:
         """Prepares the process for forking. It says why it can't be forked, if so."""
         self._patches.undo()
+        gc.unfreeze()  # the collector doesn't list objects that the adapter has frozen
         self._changes = changes_since(self._environment)
         self._libraries.settle()
         verdict = self._files.judge()

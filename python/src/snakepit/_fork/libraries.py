@@ -27,8 +27,7 @@ _VARIABLES: Final = {
     "ORT_INTRA_OP_NUM_THREADS": "1",
     "TOKENIZERS_PARALLELISM": "false",
 }
-# The first is for polars. With the second, the hub's client downloads over plain HTTP.
-_FOR_PYTHON: Final = {"_RJEM_MALLOC_CONF": _NO_BACKGROUND_THREAD, "HF_HUB_DISABLE_XET": "1"}
+_OF_POLARS: Final = "_RJEM_MALLOC_CONF"
 # The hub's client opens its connections again when it needs them.
 _CLOSERS: Final = (
     ("huggingface_hub.utils._http", "close_session"),
@@ -46,8 +45,10 @@ class Libraries:
         """The calls of the import that each worker makes instead."""
         for name in _VARIABLES.keys() - os.environ.keys():
             os.putenv(name, _VARIABLES[name])
-        for name, value in _FOR_PYTHON.items():
-            os.environ.setdefault(name, value)
+        os.environ.setdefault("HF_HUB_DISABLE_XET", "1")  # downloads then use plain HTTP
+        options = os.environ.get(_OF_POLARS, "")  # a parent that has imported polars sets some
+        if "background_thread" not in options:
+            os.environ[_OF_POLARS] = f"{options},{_NO_BACKGROUND_THREAD}".lstrip(",")
         patches.after_import("polars._plr", self._postpone_polars)
         # Arrow would keep a pipe and a thread for Ctrl-C, which a worker ignores.
         patches.after_import("pyarrow", lambda arrow: arrow.enable_signal_handlers(enable=False))

@@ -46,7 +46,7 @@ def make(kind: type, given: Mapping[str, object]) -> Any:
     if not given:
         return _make_without(kind)
     constructor: Any = inspect.getattr_static(kind, "__init__")
-    if constructor is object.__init__:
+    if not has_constructor(kind):
         refuse(given, name)
     positional, named = bound(name, read(name, MethodType(constructor, object()), kind), given)
     return kind(*positional, **named)
@@ -65,6 +65,11 @@ def bound(name: str, signature: Signature, given: Mapping[str, object]) -> tuple
         hint = f"; {e.hint}" if e.hint else ""
         msg = f"adapter_args don't fit {name}: {e.message.replace(' at $.', ' at adapter_args.')}"
         raise DefinitionError(msg + hint) from None
+
+
+def has_constructor(kind: type) -> bool:
+    """Reports whether a class or one of its bases defines __init__."""
+    return inspect.getattr_static(kind, "__init__") is not object.__init__
 
 
 def takes(kind: type, name: str) -> bool:

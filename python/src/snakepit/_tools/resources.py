@@ -206,12 +206,15 @@ class Resources:
         self._providers.append(_Provider(function, scope, kind, needs, yields, arguments))
         return []
 
-    def take(self, arguments: Mapping[str, object]) -> set[str]:
-        """Keeps the adapter_args that @preload functions have as parameters, and names them."""
-        names = {name for p in self._providers if p.arguments for name in p.arguments.checkers}
+    def parameters(self) -> set[str]:
+        """Names the adapter_args that @preload functions take."""
+        return {name for p in self._providers if p.arguments for name in p.arguments.checkers}
+
+    def take(self, arguments: Mapping[str, object]) -> None:
+        """Keeps those adapter_args."""
+        names = self.parameters()
         self._arguments = {name: arguments[name] for name in sorted(names & arguments.keys())}
         self._preloaded = _preloaded.setdefault(repr(self._arguments), _Scope())
-        return set(self._arguments)
 
     def __bool__(self) -> bool:
         return bool(self._providers)
