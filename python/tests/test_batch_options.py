@@ -132,3 +132,31 @@ def test_call_leaves_while_the_arguments_of_another_are_checked():
             second.result()
         go_on.set()
         assert first.result() == [0]
+
+
+def test_the_item_of_a_cancelled_call_is_not_cached():
+    begun, go_on = threading.Event(), threading.Event()
+
+    @tool(batch=2, wait="1h", cache=8)
+    def work(n: list[int], ctx: Context) -> list[bool]:  # noqa: ARG001
+        begun.set()
+        go_on.wait()
+        return ctx.active
+
+    with Harness(work) as tools:
+        left, stays = tools.start("work", n=1), tools.start("work", n=2)
+        begun.wait()
+        left.cancel()
+        go_on.set()
+        assert stays.result()
+        again, _ = tools.start("work", n=1), tools.start("work", n=3)
+        assert again.result()
+
+
+def test_a_generator_of_each_calls_result_is_refused():
+    @tool(batch=2)
+    def split(text: list[str]) -> list[list[str]]:
+        yield from map(str.split, text)
+
+    with pytest.raises(DefinitionError, match="return a list"):
+        collect(split)

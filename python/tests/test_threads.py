@@ -147,8 +147,10 @@ def test_only_a_working_thread_of_the_cancelled_call_is_reported(caplog, monkeyp
         starter.start()
         starter.join()
         if name == "left":
+            [left] = [t for t in threading.enumerate() if t.name == name]
             begun.set()
-            generate()
+            while not over.is_set():
+                left.join(0.01)
 
     try:
         with pool, Harness(leaky) as tools:

@@ -134,8 +134,8 @@ class Batch:
     def _kept(self, call: Call, cached: CachedRun, item: Any) -> Encoded | BaseException:
         """Encodes a call's item, and gives it to the cache."""
         outcome = self._encoded(call, item)
-        # A tool that was asked to stop may have returned half its work.
-        if isinstance(outcome, Encoded) and self._port.reason is None:
+        # A tool that was asked to stop, or that reads ctx.active, may have returned half its work.
+        if isinstance(outcome, Encoded) and self._port.reason is None and call.reason is None:
             cached.keep(outcome.data, call.request.session, call.host_tools)
         return outcome
 

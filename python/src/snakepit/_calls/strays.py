@@ -109,7 +109,8 @@ def _described(thread: threading.Thread, job: FrameType) -> str:
 def _stack(thread: threading.Thread) -> list[FrameType]:
     """Lists a thread's frames from the innermost; none if it has ended."""
     top = sys._current_frames().get(thread.ident or 0)  # noqa: SLF001  documented
-    if top is None or not thread.is_alive():  # another thread may have its ident by now
+    # Another thread may have its ident by now. is_alive() is false after an interrupted join().
+    if top is None or thread not in threading.enumerate():
         return []
     return [frame for frame, _ in traceback.walk_stack(top)]
 

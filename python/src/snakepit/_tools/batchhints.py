@@ -54,6 +54,8 @@ def of_one_call(
     Raises:
         DefinitionError: a hint is neither that of a list nor that of an option.
     """
+    if shape.yields and not _yields_steps(shape):  # it may yield each call's result in turn
+        raise _not_steps(tool)
     hints = {name: hint for name, hint in shape.hints.items() if name not in resources}
     options = set()
     for name, hint in hints.items():
@@ -73,6 +75,13 @@ def not_a_list(tool: str, name: str) -> DefinitionError:
     return DefinitionError(
         f"tool {tool!r}: in a batch {name!r} is a list, with an item for each call; write its hint "
         "as list[…], with any Annotated or None inside the brackets"
+    )
+
+
+def _not_steps(tool: str) -> DefinitionError:
+    return DefinitionError(
+        f"tool {tool!r}: a batch yields lists of chunks, with an item for each call; write its "
+        "hint as Iterator[list[…]]. For one result a call, return a list"
     )
 
 
@@ -119,11 +128,7 @@ def _result(tool: str, shape: Shape) -> Any:
     if not _yields_steps(shape) and not has_iterators:
         return item
     if has_iterators or bare(items) in (*_SCALARS, bytes):
-        msg = (
-            f"tool {tool!r}: a batch yields lists of chunks, with an item for each call; write "
-            "its hint as Iterator[list[…]]"
-        )
-        raise DefinitionError(msg)
+        raise _not_steps(tool)
     if get_origin(item) in (Union, UnionType):  # None stands for no chunk
         item = functools.reduce(operator.or_, (t for t in get_args(item) if t is not NoneType))
     stream = get_origin(unaliased(hint))
