@@ -28,15 +28,20 @@ func ToolSets(tools []driver.OfferedTool) ([][]byte, error) {
 	slices.SortFunc(sorted, func(a, b driver.OfferedTool) int {
 		return cmp.Or(strings.Compare(a.Pool, b.Pool), strings.Compare(a.Name, b.Name))
 	})
-	if pieces, err := setsOf(sorted); err == nil {
-		return pieces, nil
-	}
+	typed, typedErr := setsOf(sorted)
 	// Only generated clients need the types, and they can ask a node that runs the pool.
 	for i := range sorted {
 		sorted[i].Types = ""
 	}
-	return setsOf(sorted)
+	bare, err := setsOf(sorted)
+	if err != nil || typedErr != nil || len(typed) > len(bare)+setsForTypes {
+		return bare, err
+	}
+	return typed, nil
 }
+
+// setsForTypes is how many of the cluster's sets a node may use for the types of its tools.
+const setsForTypes = 2
 
 func setsOf(sorted []driver.OfferedTool) ([][]byte, error) {
 	pieces, err := divide(sorted, onePoolPerSet)
