@@ -221,3 +221,13 @@ def test_file_in_memory_is_all_its_bytes_wherever_its_position_is():
 def test_tag_in_the_place_of_a_map_is_named(hint):
     assert '{"$map": [["$set", …]]}' in refusal(hint, {1}).message
     assert "$map" not in refusal(hint, [1]).message
+
+
+def test_a_transparent_colour_becomes_an_alpha_channel():
+    image = take(Image.Image, file_of(RED, transparency=(255, 0, 0)))
+    assert sent(image)[0, 0].tolist() == [255, 0, 0, 0]
+
+
+def test_a_result_in_another_colour_space_keeps_its_channels_and_is_logged(caplog):
+    assert sent(RED.convert("HSV"))[0, 0].tolist() == [0, 255, 255]
+    assert "the mode HSV" in caplog.text

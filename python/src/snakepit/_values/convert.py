@@ -182,6 +182,7 @@ def _from_image(value: Any) -> Any:
     pillow = imported("PIL.Image")
     if pillow is None or not isinstance(value, pillow.Image):
         return _NO
+    media.report_ambiguous(value)
     pixels = media.without_palette(value).__array_interface__
     data = pixels["data"].replace(b"\xff", b"\1") if value.mode == "1" else pixels["data"]
     return array_ext(codes.NDARRAY, memoryview(data), pixels["shape"], pixels["typestr"])

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import logging
 from typing import Any, Final
 
 from snakepit._values.contents import Unfaithful
@@ -44,6 +46,28 @@ def without_palette(image: Any) -> Any:
     if image.palette is not None and image.palette.mode == "RGBA":
         transparent = True
     return image.convert("RGBA" if transparent else "RGB")
+
+
+def report_ambiguous(image: Any) -> None:
+    """Logs a result whose array callers would take for other colours."""
+    if image.mode in ("CMYK", "YCbCr", "HSV", "LAB", "RGBa", "La"):
+        _log_ambiguous(f"the mode {image.mode}")
+    elif has_colour_key(image):
+        _log_ambiguous("a transparent colour")
+
+
+def has_colour_key(image: Any) -> bool:
+    """Reports whether one colour of an image without an alpha channel is transparent."""
+    return image.mode in ("L", "RGB") and "transparency" in image.info
+
+
+@functools.cache
+def _log_ambiguous(what: str) -> None:
+    logging.getLogger("snakepit").error(
+        "an image with %s is sent as its bare channels, so a PNG of it has wrong colours; return "
+        'image.convert("RGBA"), or np.asarray(image) for the channels',
+        what,
+    )
 
 
 def sparse_entries(matrix: Any) -> dict[str, Any]:

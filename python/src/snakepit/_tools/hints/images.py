@@ -14,12 +14,12 @@ from typing_extensions import override
 
 from snakepit._tools.hints.allowance import Allowance
 from snakepit._tools.hints.arrays import cast
-from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried, got
+from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried
 from snakepit._tools.hints.scalars import KINDS
 from snakepit._tools.hints.tensors import array_of, first_item
 from snakepit._values import codes
 from snakepit._values.libraries import imported
-from snakepit._values.media import without_palette
+from snakepit._values.media import has_colour_key, without_palette
 
 _FORMATS: Final = ("PNG", "JPEG", "WEBP", "GIF", "BMP", "TIFF", "AVIF", "HEIF", "PPM")
 """Of Pillow's other formats, EPS runs a program, and ICO decodes before its size is known."""
@@ -97,6 +97,7 @@ class Image(Node):
             made = importlib.import_module("PIL.ImageOps").exif_transpose(image)
         # The array of such an image would pass for RGB or RGBA.
         made = made.convert("RGB") if made.mode in ("CMYK", "YCbCr") else without_palette(made)
+        made = made.convert(made.mode + "A") if has_colour_key(made) else made
         made.format = image.format
         return made
 
@@ -143,7 +144,8 @@ def _pixels_of(value: Any, tried: Tried) -> tuple[str, tuple[int, ...], bytes]:
         return _ARRAY.decode(value.data)
     is_tagged = type(value) is dict and "$array" in value
     if not (is_tagged or type(value) in (list, tuple) or hasattr(value, "shape")):
-        raise got(Image.name, value)
+        msg = f"Expected an image file's bytes or an array of pixels, got `{type(value).__name__}`"
+        raise Misfit(msg)
     np = importlib.import_module("numpy")
     has_byte_rows = isinstance(first_item(value), bytes)  # Go's [][]uint8
     array = array_of("uint8" if has_byte_rows else None).convert(value, tried)

@@ -88,6 +88,8 @@ def row_of(node: Node) -> Type:
     while isinstance(node, Constrained):
         node = node.base
     whole = leaf(node, output=True)
+    if isinstance(node, sparse.Sparse):
+        return whole
     if whole["kind"] != "array" or "of" not in whole:
         return ANY
     element: Type = whole["of"][0]
