@@ -69,7 +69,7 @@ func run(ctx context.Context, o options) error {
 }
 
 func readLines(file string) ([]string, error) {
-	text, err := os.ReadFile(file) //nolint:gosec // the user names it
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}

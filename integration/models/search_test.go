@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -152,12 +151,12 @@ func startMosec(tb testing.TB) func(text string) error {
 	tb.Helper()
 	free, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	noError(tb, err)
-	port := strconv.Itoa(free.Addr().(*net.TCPAddr).Port)
+	_, port, _ := strings.Cut(free.Addr().String(), ":")
 	noError(tb, free.Close())
 	noError(tb, peerCommand(tb, "mosec", "--address", "127.0.0.1", "--port", port, "--timeout", "60000", "--log-level", "error").Start())
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: searchCallers}}
 	call := func(text string) error {
-		answer, err := client.Post("http://127.0.0.1:"+port+"/inference", "text/plain", strings.NewReader(text)) //nolint:noctx // mosec has a timeout
+		answer, err := client.Post("http://127.0.0.1:"+port+"/inference", "text/plain", strings.NewReader(text))
 		if err != nil {
 			return err
 		}

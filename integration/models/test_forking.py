@@ -6,7 +6,6 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import sysconfig
 import time
 from pathlib import Path
@@ -33,8 +32,10 @@ def use() -> dict:
 # Each has what @preload does, and what a call does.
 LIBRARIES = {
     "pandas with pyarrow, a Parquet file read": (
-        "import io, pandas as pd; file = pd.DataFrame({'n': range(10**6)}).to_parquet()\n"
-        "frame = pd.read_parquet(io.BytesIO(file))",
+        (
+            "import io, pandas as pd; file = pd.DataFrame({'n': range(10**6)}).to_parquet()\n"
+            "frame = pd.read_parquet(io.BytesIO(file))"
+        ),
         "int(frame.n.sum())",
     ),
     "polars, imported": ("import polars as pl", "pl.select(pl.int_range(9).sum()).item()"),
@@ -43,26 +44,34 @@ LIBRARIES = {
         "n.item()",
     ),
     "scikit-learn, KMeans fitted": (
-        "from sklearn import cluster, datasets; x = datasets.load_digits().data\n"
-        "model = cluster.KMeans(10, random_state=0).fit(x)",
+        (
+            "from sklearn import cluster, datasets; x = datasets.load_digits().data\n"
+            "model = cluster.KMeans(10, random_state=0).fit(x)"
+        ),
         "model.predict(x[:9]).tolist()",
     ),
     "onnxruntime and tokenizers, MiniLM from the hub": (
-        "import onnxruntime, tokenizers; from huggingface_hub import hf_hub_download\n"
-        f"model = onnxruntime.InferenceSession(hf_hub_download({MINILM!r}, 'onnx/model.onnx'))\n"
-        f"[text] = tokenizers.Tokenizer.from_pretrained({MINILM!r}).encode_batch(['a text'])\n"
-        "given = {i.name: [text.attention_mask] for i in model.get_inputs()}",
+        (
+            "import onnxruntime, tokenizers; from huggingface_hub import hf_hub_download\n"
+            f"model = onnxruntime.InferenceSession(hf_hub_download({MINILM!r}, 'onnx/model.onnx'))\n"
+            f"[text] = tokenizers.Tokenizer.from_pretrained({MINILM!r}).encode_batch(['a text'])\n"
+            "given = {i.name: [text.attention_mask] for i in model.get_inputs()}"
+        ),
         "model.run(None, given | {'input_ids': [text.ids]})[0][0, 0].argmax().item()",
     ),
     "torch, a net of 100 MB run once": (
-        "import torch; torch.manual_seed(0); net = torch.nn.Linear(5000, 5000)\n"
-        "net(torch.ones(64, 5000))",
+        (
+            "import torch; torch.manual_seed(0); net = torch.nn.Linear(5000, 5000)\n"
+            "net(torch.ones(64, 5000))"
+        ),
         "net(torch.rand(5000)).argmax().item()",
     ),
     "transformers, distilgpt2 from the hub run once": (
-        "import transformers\n"
-        "write = transformers.pipeline('text-generation', 'distilbert/distilgpt2')\n"
-        "write('A', max_new_tokens=1)",
+        (
+            "import transformers\n"
+            "write = transformers.pipeline('text-generation', 'distilbert/distilgpt2')\n"
+            "write('A', max_new_tokens=1)"
+        ),
         "write('The sun', max_new_tokens=3, do_sample=False)",
     ),
 }

@@ -6,7 +6,6 @@ import numpy as np
 import pydantic
 import pytest
 import torch
-
 from snakepit import Marker, errors, tool
 from snakepit.testing import Harness
 

@@ -5,7 +5,6 @@ from typing import Annotated
 import torch
 from PIL import Image
 from scipy import sparse
-
 from snakepit import tool
 
 

@@ -1,4 +1,4 @@
-"""Runs the model of examples/search without Snakepit. Each line of input is a JSON list of texts."""
+"""Runs the model of examples/search without Snakepit. A line of input is a JSON list of texts."""
 
 import json
 import sys

@@ -5,9 +5,8 @@ import threading
 from collections.abc import Iterator
 from typing import Any
 
-from transformers import AutoModelForCausalLM, AutoTokenizer, TextIteratorStreamer
-
 from snakepit import Context, tool
+from transformers import AutoModelForCausalLM, AutoTokenizer, TextIteratorStreamer
 
 tokenizer = AutoTokenizer.from_pretrained("distilbert/distilgpt2")
 model = AutoModelForCausalLM.from_pretrained("distilbert/distilgpt2")
