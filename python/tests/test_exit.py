@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 import os
 import select
@@ -153,3 +154,17 @@ def test_close_ends_with_the_parent_of_its_worker(tmp_path: Path) -> None:
         worker.process.kill()
         assert select.select([watched], [], [], PATIENCE)[0]
         os.close(watched)
+
+
+def test_files_that_are_left_open_are_written_out(tmp_path: Path) -> None:
+    source = f"""{SOURCE}
+import gzip
+files = open({str(tmp_path / "plain")!r}, "a"), gzip.open({str(tmp_path / "packed")!r}, "at")
+for file in files:
+    file.write("row")
+"""
+    with WorkerProcess(tmp_path, source) as worker:
+        worker.describe()
+        end(worker)
+    assert (tmp_path / "plain").read_bytes() == b"row"
+    assert gzip.decompress((tmp_path / "packed").read_bytes()) == b"row"

@@ -1,6 +1,7 @@
 """A forked worker has the generators, files and folder that an executed one would have."""
 
 import ast
+import os
 import random
 import re
 
@@ -171,3 +172,10 @@ def test_the_variables_for_libraries_stay_in_the_forkserver(tmp_path):
     source += "del os.pidfd_open  # as in conda's Python"
     echo = "os.popen('echo $ORT_INTRA_OP_NUM_THREADS$_RJEM_MALLOC_CONF$TOKENIZERS_PARALLELISM')"
     assert seen_by_two(tmp_path, source, f"{echo}.read()")[0] == "false\n"
+
+
+def test_a_running_program_of_the_import_is_logged(tmp_path):
+    source = "import subprocess as s\nchild = s.Popen('cat', stdin=s.PIPE)"
+    pid, _, log = seen_by_two(tmp_path, source, "child.pid")
+    os.waitpid(pid, 0)
+    assert f"started the process {pid}" in log

@@ -30,7 +30,7 @@ from snakepit._calls.runners import ThreadRunner
 from snakepit._lane.attachment import Attachment
 from snakepit._lane.listener import LaneListener
 from snakepit._lane.mainthread import MainRunner
-from snakepit._process import exitfunctions, stackdump
+from snakepit._process import exitfunctions, openfiles, stackdump
 from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._telemetry import log
@@ -165,6 +165,7 @@ class _Worker:
             exitfunctions.run()
         except BaseException:
             _logger.exception("the end of the adapter's child processes has failed")
+        openfiles.flush()
         self._reporter.flush()
         self._closed.set()
 

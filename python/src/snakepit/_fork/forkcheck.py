@@ -84,6 +84,13 @@ def _lasting_threads() -> list[threads.Thread]:
     return found
 
 
+def shared_children() -> Iterator[str]:
+    """Describes the programs that still run. Only their parent can wait for them."""
+    for child in _instances(("subprocess", "Popen"), ("multiprocessing.popen_fork", "Popen")):
+        if getattr(child, "pid", None) and child.poll() is None:
+            yield f"started the process {child.pid}, whose exit status no worker can read"
+
+
 def _piped_child() -> str:
     """Names a program whose answers all workers would read."""
     for child in _instances(("subprocess", "Popen")):

@@ -51,7 +51,7 @@ class Import:
         if reason:
             self._files.remove_empty()
             return reason
-        for text in dict.fromkeys(verdict.shared):
+        for text in dict.fromkeys([*verdict.shared, *forkcheck.shared_children()]):
             logging.getLogger("snakepit").error(
                 "the import of the adapter %s, and all forked workers share that; otherwise %s",
                 text,
