@@ -82,10 +82,13 @@ func Declared() CallOption { return func(o *CallOptions) { o.Declared = true } }
 // blocks, on a channel for example, can go on after the call has ended, until it gives its next chunk.
 // That chunk isn't sent, and no further chunk is taken. A panic in the sequence cancels the call, which
 // then panics with an [*InputPanicError]. runtime.Goexit in the sequence ends the goroutine of the
-// call. After the end of the call both are ignored.
+// call. After the end of the call both are ignored. A nil sequence has no chunks.
 func Input[T any](chunks iter.Seq2[T, error]) CallOption {
 	return func(o *CallOptions) {
 		o.Input = func(yield func(any, error) bool) {
+			if chunks == nil {
+				return
+			}
 			for c, err := range chunks {
 				if !yield(c, err) {
 					return

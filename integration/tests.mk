@@ -153,4 +153,4 @@ bench-times: need-go dev system-packages ## Fail when a time that the manual sta
 
 .PHONY: bench-models
 bench-models: need-go $(BIN)/models/.ready ## Measure examples/search beside plain Python and mosec; needs a quiet machine
-	go test -tags integration,models -run '^$$' -bench Search -benchtime 10x ./integration/models
+	go test -tags integration,models -run '^$$' -bench Search -benchtime 6x ./integration/models

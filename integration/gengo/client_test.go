@@ -67,8 +67,9 @@ func TestEveryHintMakesTheRoundTripThroughAGeneratedClient(t *testing.T) {
 func TestClientSeesThatResultsHaveTheirAliases(t *testing.T) {
 	c := hints.New(start(t, "testdata/hints.py", "result_aliases=true"))
 	fails(t, c.CheckTools(t.Context()), "result.full_name: the client expects it")
-	_, err := c.EchoChecked(t.Context(), hints.EchoCheckedArgs{})
-	fails(t, err, "$.top_k: it's missing")
+	got, err := c.EchoChecked(t.Context(), hints.EchoCheckedArgs{V: hints.CheckedInput{TopK: 3}})
+	must(t, err)
+	equal(t, got.TopK, 3)
 }
 
 func clientIsFresh(t *testing.T, sp snakepit.Caller) {
@@ -110,6 +111,9 @@ func chunksGoBothWays(t *testing.T, c *hints.Client) {
 		got = append(got, width)
 	}
 	equal(t, got, []int{7})
+	for width, err := range c.Widths(t.Context(), nil) {
+		t.Errorf("no input gives %d, %v", width, err)
+	}
 }
 
 func misfitsAreErrors(t *testing.T, c *hints.Client) {

@@ -52,8 +52,8 @@ LIBRARIES = {
     ),
     "onnxruntime and tokenizers, MiniLM from the hub": (
         (
-            "import onnxruntime, tokenizers; from huggingface_hub import hf_hub_download\n"
-            f"model = onnxruntime.InferenceSession(hf_hub_download({MINILM!r}, 'onnx/model.onnx'))\n"
+            "import onnxruntime as ort, tokenizers; from huggingface_hub import hf_hub_download\n"
+            f"model = ort.InferenceSession(hf_hub_download({MINILM!r}, 'onnx/model.onnx'))\n"
             f"[text] = tokenizers.Tokenizer.from_pretrained({MINILM!r}).encode_batch(['a text'])\n"
             "given = {i.name: [text.attention_mask] for i in model.get_inputs()}"
         ),

@@ -190,6 +190,9 @@ func tagOf(owner *tooltypes.Type, field tooltypes.Field, goType string) string {
 	if isArray(field.Type) {
 		marks = append(marks, "array")
 	}
+	if field.Alias != "" {
+		marks = append(marks, "alias="+url.QueryEscape(field.Alias))
+	}
 	name := field.Key
 	if !plainKey.MatchString(name) {
 		name, marks = "-", append(marks, "key="+url.QueryEscape(field.Key))

@@ -98,7 +98,14 @@ func (c comparison) option(sent, taken *Type) (found []string) {
 	for i := range sent.Of {
 		found = append(found, at("[]", c.values(sent.Of[i], taken.Of[i]))...)
 	}
+	return append(found, c.members(sent, taken)...)
+}
+
+func (c comparison) members(sent, taken *Type) (found []string) {
 	for _, m := range sent.Members {
+		if m.Name != "" && slices.ContainsFunc(taken.Members, func(o Member) bool { return o.Name == m.Name && o.Value != m.Value }) {
+			found = append(found, fmt.Sprintf(": %.64q has another value", m.Name))
+		}
 		if !slices.ContainsFunc(taken.Members, func(o Member) bool { return o.Value == m.Value }) {
 			found = append(found, fmt.Sprintf(": %s doesn't know the value %.64q", c.receiver, m.Value))
 		}

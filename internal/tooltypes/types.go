@@ -71,7 +71,8 @@ type Type struct {
 // Field is a field of a struct, or an argument.
 type Field struct {
 	Key     string `json:"key"`
-	Name    string `json:"name,omitempty"` // in Python, if Key is an alias
+	Name    string `json:"name,omitempty"`  // in Python, if Key is an alias
+	Alias   string `json:"alias,omitempty"` // the other key that a dict in a result may have
 	Type    *Type  `json:"type"`
 	Default string `json:"default,omitempty"`
 	Doc     string `json:"doc,omitempty"`
@@ -108,8 +109,10 @@ func Bare(from Source) (string, error) {
 		for i := range t.Fields {
 			t.Fields[i].Name, t.Fields[i].Doc = "", ""
 		}
-		for i := range t.Members {
-			t.Members[i].Name = ""
+		for i, m := range t.Members {
+			if m.Name == m.Value {
+				t.Members[i].Name = ""
+			}
 		}
 		return true
 	})

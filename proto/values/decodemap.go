@@ -54,6 +54,9 @@ func (d decoder) field(v reflect.Value, form *typeForm, seen []bool) error {
 		}
 		return d.skip()
 	}
+	if seen[i] && name != "" && name == fields[i].alias { // the field's own key wins
+		return d.skip()
+	}
 	seen[i] = true
 	if fields[i].quoted {
 		return within(d.quoted(fieldAt(v, fields[i].index)), name)
@@ -65,7 +68,7 @@ func (d decoder) field(v reflect.Value, form *typeForm, seen []bool) error {
 // and X are two fields.
 func (d decoder) find(fields []field, name string) int {
 	i := findField(fields, name)
-	if i >= 0 && d.rules.Complete && fields[i].tagged && fields[i].name != name {
+	if i >= 0 && d.rules.Complete && fields[i].tagged && fields[i].name != name && fields[i].alias != name {
 		return -1
 	}
 	return i

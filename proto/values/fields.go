@@ -36,6 +36,7 @@ type field struct {
 	array     bool   // slices of numbers that travel as an ndarray
 	tagged    bool   // a tag gives the name
 	needed    bool   // it's required, even as a pointer or an interface
+	alias     string // another key from which it's read; empty: none
 	constant  string // what travels for the zero value; empty: that value itself
 }
 
@@ -89,7 +90,7 @@ func newField(sf reflect.StructField, index []int, name string, options []string
 	f := field{
 		name: name, index: index, tagged: name != "" || marks.Has("key"),
 		omitEmpty: has("omitempty"), omitZero: has("omitzero"), quoted: has("string") && isQuotable(sf.Type),
-		needed: marks.Has("required"), constant: marks.Get("const"), array: marks.Has("array"),
+		needed: marks.Has("required"), constant: marks.Get("const"), array: marks.Has("array"), alias: marks.Get("alias"),
 	}
 	if !f.tagged {
 		f.name = sf.Name
@@ -132,7 +133,11 @@ func tagOf(sf reflect.StructField) (name string, options []string, skip bool) {
 }
 
 func exactField(fields []field, name string) int {
-	return slices.IndexFunc(fields, func(f field) bool { return f.name == name })
+	i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
+	if i >= 0 || name == "" {
+		return i
+	}
+	return slices.IndexFunc(fields, func(f field) bool { return f.alias == name })
 }
 
 // findField looks for a name: exactly, else without regard to case.

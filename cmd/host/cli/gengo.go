@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"go/token"
 	"io/fs"
 	"os"
@@ -72,6 +73,9 @@ func (p *program) genGo(ctx context.Context, f genGoFlags, args []string) error 
 	code, err := gengo.Write(tools, gengo.Config{Package: pkg, NamePool: f.pool != ""})
 	if err != nil {
 		return err
+	}
+	for _, text := range gengo.Warnings(tools) {
+		_, _ = fmt.Fprintln(p.stderr, "warning:", text) // a failed write can't be reported
 	}
 	return p.deliverClient(f, old, code)
 }

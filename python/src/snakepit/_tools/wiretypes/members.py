@@ -33,6 +33,8 @@ class Member:
     default: str = ""
     """What default_of gives; empty for a required field."""
     doc: str = ""
+    alias: str = ""
+    """The other key that a dict in a result may have for it."""
 
 
 def default_of(value: object, factory: object = None) -> str:
@@ -93,7 +95,8 @@ def of_model_result(node: Validated, *, aliases: bool) -> Iterator[Member]:
         key = (info.serialization_alias if by_alias else None) or name
         default = "absent" if getattr(info, "exclude_if", None) else _default_in(node, name, info)
         dumped = _serialized(node.kind, name, info.metadata) or hint
-        yield Member(name, key, dumped, default, info.description or "")
+        other = name if key != name else info.serialization_alias or ""
+        yield Member(name, key, dumped, default, info.description or "", other)
     for name, computed in _decorators(node.kind, "computed_fields").items():
         key = (computed.info.alias if by_alias else None) or name
         dumped = _serialized(node.kind, name, ()) or _returned(computed.func, computed.info)

@@ -180,6 +180,7 @@ class _Writer:
         for member in found:
             about = {
                 "name": member.name if member.name != member.key else "",
+                "alias": member.alias if member.alias != member.key else "",
                 "default": member.default,
                 "doc": member.doc or said.get(member.name),
             }
