@@ -78,7 +78,7 @@ func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) erro
 			switch {
 			case m.served.Load():
 				b.Served()
-			case m.blameless.Load():
+			case m.blameless.Load() && !rt.Leaving(): // the next host starts its own
 				continue // without a backoff
 			default:
 				b.Died(time.Since(m.launched))

@@ -42,6 +42,8 @@ func fill(t *testing.T, v reflect.Value) {
 		v.Set(reflect.ValueOf(map[string]string{"key": "value"}))
 	case kind == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
+	case kind == reflect.Struct:
+		fill(t, v.Field(0))
 	case kind == reflect.Func:
 		v.Set(reflect.MakeFunc(v.Type(), func([]reflect.Value) []reflect.Value { return nil }))
 	default:
@@ -63,7 +65,7 @@ func TestEachFieldOfARequestCrossesTheWire(t *testing.T) {
 
 func TestEachOptionReachesTheFieldOfItsName(t *testing.T) {
 	t.Parallel()
-	forTheDoor := []string{"Timeout", "Loan", "OnProgress"}
+	forTheDoor := []string{"Timeout", "Loan", "OnProgress", "Rules"}
 	for name, o := range withEachField[snakepit.CallOptions](t) {
 		want := driver.Request{Tool: "tool", Tables: true, Named: name == "CallID"}
 		if !slices.Contains(forTheDoor, name) {
