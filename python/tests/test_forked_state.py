@@ -108,10 +108,11 @@ def test_a_seed_that_was_taken_back_does_not_hold(tmp_path):
 states = random.getstate(), np.random.get_state()
 random.seed(1), np.random.seed(1)
 random.setstate(states[0]), np.random.set_state(states[1])
-parent = np.random.default_rng()"""
-    draws = "[random.random(), np.random.random(), parent.spawn(1)[0].random()]"
+parent, old = np.random.default_rng(), np.random.RandomState()
+old.randn()"""
+    draws = "[random.random(), np.random.random(), parent.spawn(1)[0].random(), old.randn()]"
     first, second, _ = seen_by_two(tmp_path, source, draws)
-    assert len({*first, *second}) == 6
+    assert len({*first, *second}) == 8
 
 
 def test_each_worker_reads_on_from_where_the_import_stopped(tmp_path):

@@ -98,9 +98,13 @@ class _OfNumpy:
                 yield functools.partial(_renew_sequence, sequence)
         of_global = module.mtrand._rand._bit_generator  # noqa: SLF001  there is no public way
         streams = functools.cache(self._unseeded_streams)
-        for bits in instances(module.BitGenerator):
-            if bits is not of_global and self._is_unseeded(bits, streams):
-                yield functools.partial(_renew_bits, bits)
+        every = set(instances(module.BitGenerator)) - {of_global}
+        unseeded = {bits for bits in every if self._is_unseeded(bits, streams)}
+        yield from (functools.partial(_renew_bits, bits) for bits in unseeded)
+        for legacy in instances(module.RandomState):
+            if legacy._bit_generator in unseeded:  # noqa: SLF001  as above
+                # It makes normal numbers in pairs, and keeps the second.
+                legacy.set_state(legacy.get_state(legacy=False) | {"has_gauss": 0})
         if self._entropy.needs_renewal(self._global_seed, "numpy.random", is_global=True):
             yield module.seed
 

@@ -36,6 +36,9 @@ def _depth(file: object) -> int:
 
 
 def _write_out(file: io.IOBase) -> None:
+    if type(getattr(file, "buffer", file)).__module__ in _COMPRESSORS:
+        with contextlib.suppress(OSError):  # another worker's writes mustn't come between these
+            os.lockf(file.fileno(), os.F_LOCK, 0)
     try:
         if type(file).__module__ in _COMPRESSORS:
             file.close()

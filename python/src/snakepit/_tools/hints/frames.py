@@ -84,6 +84,8 @@ class Frame(Node):
 
     def _make(self, table: Table) -> Any:
         data = [_numbers(column) for column in table.data]
+        if self._is_pandas:
+            data = [self._library.array(c) if _would_be_rounded(c) else c for c in data]
         if not self._is_frame:
             if self._is_pandas:
                 return self.kind(data[0], index=table.index)
@@ -119,6 +121,14 @@ class Frame(Node):
             return {"type": "object" if self._is_frame else ["object", "array"], "title": self.name}
         shapes = _SHAPES if self._is_frame else 'values ([1, 2]), or labels ({"a": 1})'
         return {"type": ["object", "array"], "description": f"{self.name}: {shapes}"}
+
+
+def _would_be_rounded(column: Any) -> bool:
+    """Recognizes big integers beside None, of which pandas makes floats."""
+    if not isinstance(column, list | tuple) or set(map(type, column)) != {int, type(None)}:
+        return False
+    numbers: list[int] = [cell for cell in column if cell is not None]
+    return 2**53 < max(map(abs, numbers)) < 2**63
 
 
 def _is_kept(given: Any, kept: Any) -> bool:
