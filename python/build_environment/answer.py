@@ -45,7 +45,8 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
     folder = None if r.upgrade else find(r, key, pins)
     built, keys = False, [key]
     note = store.note_at(key.note(pins))
-    if folder and (has_version := misplaced(r, needs, folder)):
+    has_version = misplaced(r, needs, folder) if folder else {}
+    if has_version:
         folder = None
         lost = [pin for pin in pins.lines if has_version.get(name_of(pin)) is False]
         warnings += [f"{pin} is resolved again: its private index lacks it" for pin in lost]

@@ -46,7 +46,7 @@ class Entropy:
         # secrets and numpy have bound methods of SystemRandom, which read this name.
         patches.observe(random, "_urandom", self._note_bytes)
 
-    def note(self, number: int, *_: object) -> None:
+    def note(self, number: int) -> None:
         """Notes a number that differs from process to process."""
         if number >= _SMALLEST_DRAWN and len(self._drawn) < _MAX_DRAWN:
             self._drawn.add(number)
