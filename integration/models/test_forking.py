@@ -95,7 +95,9 @@ def snakepit(host, *words):
 
 def from_each(host, workers):
     """Calls each worker once. A new session goes to the worker with the fewest."""
+    deadline = time.monotonic() + 600
     while json.loads(snakepit(host, "status", "-o", "json"))["pools"][0]["starting"]:
+        assert time.monotonic() < deadline, "the pool's workers are still starting"
         time.sleep(0.1)
     answers = [host.using(session=str(i)).call("use") for i in range(workers)]
     assert len({answer["pid"] for answer in answers}) == workers

@@ -60,6 +60,8 @@ UNSEEDED = [
     "np.random",
     "np.random.RandomState()",
     "np.random.RandomState(int(time.time()))",
+    "(lambda g: g.rand(5000).size and g)(np.random.RandomState(int(time.time())))",
+    "random.Random(time.time_ns() % 2)",
     "np.random.default_rng()",
     "np.random.default_rng().spawn(2)[1]",
     "np.random.default_rng([os.getpid(), time.time_ns()])",
@@ -74,6 +76,8 @@ SEEDED = [
     "random.Random('text')",
     "pickle.loads(pickle.dumps(random.Random(7)))",
     "np.random.RandomState(7)",
+    "(lambda g: g.rand(5000).size and g)(np.random.RandomState(7))",
+    "random.Random({'seed': 7}.get('seed', time.time_ns()))",
     "pickle.loads(pickle.dumps(np.random.RandomState(7)))",
     "np.random.default_rng(12345)",
     "np.random.Generator(np.random.PCG64(7).jumped())",
@@ -96,7 +100,8 @@ def test_global_seeds_hold(tmp_path):
 
 def test_a_computed_seed_is_logged_and_a_written_one_is_not(tmp_path):
     source = f"""{IMPORTS}
-np.random.seed(time.time_ns() % 2**32)
+seed = time.time_ns() % 2**32
+np.random.seed(seed)
 own, written = random.Random(secrets.token_hex()), np.random.default_rng(20200102)"""
     first, second, log = seen_by_two(tmp_path, source, "[np.random.random(), written.random()]")
     assert (first[0] == second[0], first[1] == second[1]) == (False, True)

@@ -13,7 +13,7 @@ import time
 import traceback
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._fork.owncode import literals_of, own_code
+from snakepit._tools.owncode import literals_of, names_in_call, own_code
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -25,7 +25,11 @@ _SMALLEST_DRAWN: Final = 1 << 16  # a smaller number may equal a constant seed b
 _MAX_BYTES: Final = 64
 _NUMPY_BYTES: Final = 16
 _CLOCK_UNITS: Final = (1, 10**3, 10**6, 10**9)
-_USUAL_SEEDS: Final = frozenset({*range(100), 123, 1234, 1337, 12345})
+_USUAL_SEEDS: Final = frozenset({0, 1, 42, 123, 1234, 1337, 12345})
+_SMALLEST_PID: Final = 100  # a smaller one, as in a container, may equal a constant seed
+_VARYING: Final = re.compile(
+    r"time_ns|(perf_counter|monotonic)(_ns)?|(micro)?second|getpid|urandom"
+)
 _SOURCES: Final = re.compile(
     r"time|time_ns|(perf_counter|monotonic)(_ns)?|(utc)?now|today|getpid|urandom|secrets|uuid\d"
     r"|hash|rand(int|range|bytes)|getrandbits|integers"
@@ -62,14 +66,22 @@ class Entropy:
         number: Any = seed
         pid, now = os.getpid(), time.time()
         is_time = any(self._began * unit <= number <= now * unit + pid for unit in _CLOCK_UNITS)
-        return is_time or number in self._drawn or (number == pid and pid not in _USUAL_SEEDS)
+        is_rare_pid = pid >= _SMALLEST_PID and pid not in _USUAL_SEEDS
+        return is_time or number in self._drawn or (number == pid and is_rare_pid)
 
-    def note_seed(self, seed: object) -> None:
-        """Notes a seed that is written in the code that is running, such as a library's."""
-        frames = traceback.walk_stack(sys._getframe())  # noqa: SLF001  documented
-        literals = (literal for frame, _ in frames for literal in literals_of(frame.f_code))
-        if type(seed) in (int, str) and seed in literals:
+    def observed(self, seed: object) -> object:
+        """Gives a seed that is being set, or None if its expression reads the clock or the pid.
+
+        It also notes a seed that is written in the code that is running, such as a library's.
+        """
+        if type(seed) not in (int, str):
+            return seed
+        frames = [frame for frame, _ in traceback.walk_stack(sys._getframe())]  # noqa: SLF001  documented
+        if any(map(_VARYING.fullmatch, names_in_call(frames))):
+            return None
+        if seed in (literal for frame in frames for literal in literals_of(frame.f_code)):
             self._written.add(str(seed))
+        return seed
 
     def needs_renewal(self, seed: Any, name: str, *, is_global: bool = False) -> bool:
         """Decides after the import whether each worker seeds a generator anew.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 import os
 from pathlib import Path
 from typing import Final, TypeAlias
@@ -66,10 +67,16 @@ def overwrite_token(token: bytes) -> None:
     Raises:
         ValueError: the block has no token of this length.
     """
-    where, shown = shown_token()
+    where, shown = inherited_token()
     if not where or len(shown) != len(token):
         raise ValueError("the environment has no room for a token of that length")
     ctypes.memmove(where, token, len(token))
+
+
+@functools.cache
+def inherited_token() -> tuple[int, bytes]:
+    """Is shown_token as of the first call. A forked process has its token at the same address."""
+    return shown_token()
 
 
 def shown_token() -> tuple[int, bytes]:

@@ -26,6 +26,7 @@ import errno
 import faulthandler
 import gc
 import os
+import platform
 import select
 import signal
 import socket
@@ -113,6 +114,8 @@ def _warm_up(found: object) -> None:
     with contextlib.suppress(Exception):  # the worker will report it
         _adapter.read_ahead(found)
         asyncio.new_event_loop().close()
+        _libc.prctl.restype = ctypes.c_int  # the first use looks the function up
+        platform.python_version()
 
 
 class _Failure:

@@ -8,9 +8,12 @@ from __future__ import annotations
 import _random
 import functools
 import gc
+import os
 import random
 import sys
 from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._fork.twisters import KEY_LENGTH, Twisters
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -72,8 +75,7 @@ class _OfPython:
                 yield functools.partial(generator.setstate, generator.getstate())
 
     def _on_seed(self, _: None, generator: object, seed: object = None, *__: object) -> None:
-        self._seeds[id(generator)] = seed
-        self._entropy.note_seed(seed)
+        self._seeds[id(generator)] = self._entropy.observed(seed)
 
     def _on_getstate(self, state: object, generator: object) -> None:
         self._seeds_of_states[hash(state)] = self._seeds.get(id(generator))
@@ -87,16 +89,18 @@ class _OfNumpy:
         self._patches, self._entropy = patches, entropy
         self._global_seed: object = None
         self._seeds_of_states: dict[int, object] = {}  # by hash
+        self._twisters = Twisters(unknown=_STORED)
         patches.after_import("numpy.random", self._watch)
 
     def steps(self, instances: Callable[[type], list[Any]]) -> Iterator[Callable[[], object]]:
         module: Any = sys.modules.get("numpy.random")
         if module is None:
             return
-        for sequence in instances(module.SeedSequence):
+        of_global = module.mtrand._rand._bit_generator  # noqa: SLF001  there is no public way
+        # A legacy generator, as the global one, spawns no others from its sequence.
+        for sequence in set(instances(module.SeedSequence)) - {of_global._seed_seq}:  # noqa: SLF001
             if self._entropy.needs_renewal(sequence.entropy, "a generator of numpy"):
                 yield functools.partial(_renew_sequence, sequence)
-        of_global = module.mtrand._rand._bit_generator  # noqa: SLF001  there is no public way
         streams = functools.cache(self._unseeded_streams)
         every = set(instances(module.BitGenerator)) - {of_global}
         unseeded = {bits for bits in every if self._is_unseeded(bits, streams)}
@@ -106,12 +110,13 @@ class _OfNumpy:
                 # It makes normal numbers in pairs, and keeps the second.
                 legacy.set_state(legacy.get_state(legacy=False) | {"has_gauss": 0})
         if self._entropy.needs_renewal(self._global_seed, "numpy.random", is_global=True):
-            yield module.seed
+            module.set_state(module.get_state(legacy=False) | {"has_gauss": 0})
+            yield functools.partial(_renew_bits, of_global)
 
     def _is_unseeded(self, bits: Any, streams: Callable[[Any], set[object]]) -> bool:
         kind, sequence = type(bits), bits._seed_seq  # noqa: SLF001  seed_seq needs numpy 1.25
         if not hasattr(sequence, "entropy"):  # a RandomState forgets it at each seed()
-            seed = None if _stream_of(bits) in streams(kind) else _legacy_seed_of(bits)
+            seed = None if _stream_of(bits) in streams(kind) else self._twisters.seed_of(bits)
             return self._entropy.needs_renewal(seed, "a RandomState")
         if not self._entropy.varies(sequence.entropy):
             return False
@@ -126,10 +131,10 @@ class _OfNumpy:
         self._patches.observe_lastingly(module, "seed", self._on_seed)
         self._patches.observe_lastingly(module, "get_state", self._on_get_state)
         self._patches.observe_lastingly(module, "set_state", self._on_set_state)
+        self._twisters.watch(module, self._patches)
 
     def _on_seed(self, _: None, seed: object = None) -> None:
-        self._global_seed = seed
-        self._entropy.note_seed(seed)
+        self._global_seed = self._entropy.observed(seed)
 
     def _on_get_state(self, state: object, *_: object) -> None:
         self._seeds_of_states[hash(repr(state))] = self._global_seed
@@ -144,19 +149,17 @@ def _stream_of(bits: Any) -> object:
     return int(state["key"][1]) if "key" in state else state.get("inc")
 
 
-def _legacy_seed_of(bits: Any) -> int:
-    """Gives the seed of a RandomState that hasn't drawn yet, whose key begins with it."""
-    seed = int(bits.state["state"].get("key", [0])[0]) % 2**32
-    again = sys.modules["numpy.random"].RandomState(seed).get_state()[1]
-    return seed if again[1] == _stream_of(bits) else _STORED
-
-
 def _renew_sequence(sequence: Any) -> None:
     type(sequence).__init__(sequence, **sequence.state | {"entropy": None})
 
 
 def _renew_bits(bits: Any) -> None:
-    bits.state = type(bits)().state
+    if type(bits).__name__ != "MT19937":
+        bits.state = type(bits)().state
+        return
+    # Any random key is a twister's state. numpy's seeding would cost each worker 200 pages.
+    key = memoryview(os.urandom(4 * KEY_LENGTH)).cast("I")
+    bits.state = {"bit_generator": "MT19937", "state": {"key": key, "pos": KEY_LENGTH}}
 
 
 class _OfTorch:

@@ -10,7 +10,13 @@ from typing import TYPE_CHECKING
 
 from snakepit._fork import forkcheck
 from snakepit._fork.entropy import Entropy
-from snakepit._fork.environment import Changes, changes_since, repeat_changes, replace_environment
+from snakepit._fork.environment import (
+    Changes,
+    changes_since,
+    inherited_token,
+    repeat_changes,
+    replace_environment,
+)
 from snakepit._fork.files import Files
 from snakepit._fork.generators import Generators
 from snakepit._fork.libraries import Libraries
@@ -58,6 +64,7 @@ class Import:
                 forkcheck.IN_EACH_WORKER,
             )
         self._steps = verdict.steps + self._generators.steps()
+        inherited_token()
         return ""
 
     def enter(self, folder: bytes, environment: list[bytes]) -> None:

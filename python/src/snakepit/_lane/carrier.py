@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import mmap
 import os
 import select
 import socket
@@ -60,7 +61,8 @@ class LocalCarrier:
         """Called with the reason when the peer breaks a rule."""
         self._sock = sock
         self._most = max_frame + _FRAME_OVERHEAD
-        self._buffer = memoryview(bytearray(_READ_SIZE))
+        # Unlike a bytearray, a mapping takes memory only as far as it's filled.
+        self._buffer = memoryview(mmap.mmap(-1, _READ_SIZE, access=mmap.ACCESS_COPY))
         self._filled = 0
         self._rest = b""
         self._flusher: threading.Thread | None = None

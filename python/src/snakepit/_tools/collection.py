@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, get_args
 from snakepit._api import layers
 from snakepit._api.adapter import Adapter, Affinity
 from snakepit._api.tool import Definition, DefinitionError
-from snakepit._tools import adapterargs, hooks, marked, reading
+from snakepit._tools import adapterargs, hooks, marked, reading, wiretypes
 from snakepit._tools.resources import Resources
 from snakepit._tools.shape import Shape, shape_of
 from snakepit._tools.toolbox import MAX_SLOTS, Tool, Toolbox, hook_tool, make_tool, with_session_end
@@ -179,7 +179,9 @@ def read_ahead(found: Iterable[Marked], owner: type | None) -> None:
         name = m.definition.name
         with contextlib.suppress(DefinitionError):
             shape = _shape_of(m, owner)
-            _ahead[name, id(m.value), owner] = m, shape, reading.signature_of(name, shape)
+            signature = reading.signature_of(name, shape)
+            _ahead[name, id(m.value), owner] = m, shape, signature
+            wiretypes.write_ahead(signature)
 
 
 def _shape_of(m: Marked, owner: type | None) -> Shape:

@@ -4,6 +4,6 @@ The JSON Schemas can't serve for that. They describe JSON, in which a time is a 
 declared result, which has been through other serializers. proto/TYPES.md has the format.
 """
 
-from snakepit._tools.wiretypes.writer import types_of
+from snakepit._tools.wiretypes.writer import types_of, write_ahead
 
-__all__ = ["types_of"]
+__all__ = ["types_of", "write_ahead"]

@@ -33,8 +33,18 @@ _CORE_SCALARS: Final = ("str", "int", "float", "bool", "bytes", "date", "datetim
 _log: Final = logging.getLogger("snakepit")
 
 
+_ahead: Final[dict[int, tuple[Signature, str]]] = {}  # by id, which the kept signature reserves
+
+
+def write_ahead(signature: Signature) -> None:
+    """Keeps a tool's types for types_of, so that forked workers needn't write them."""
+    _ahead[id(signature)] = signature, types_of(signature, aliases=False)
+
+
 def types_of(signature: Signature, *, aliases: bool) -> str:
     """Writes a tool's types as JSON. It gives nothing if the JSON Schemas must stand in."""
+    if not aliases and id(signature) in _ahead:
+        return _ahead[id(signature)][1]
     schema = json.loads(signature.input_schema)
     properties = schema.get("properties", {})
     if properties.keys() - signature.checkers.keys():

@@ -1,0 +1,87 @@
+"""Reads the compiled code of an adapter's own modules."""
+
+from __future__ import annotations
+
+import contextlib
+import dis
+import functools
+import os
+import sys
+from importlib.machinery import SourceFileLoader
+from pathlib import Path
+from types import CodeType, FrameType
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+def own_code(package: str) -> Iterator[CodeType]:
+    """Gives each function and body of the modules that are in a package, or aren't installed."""
+    foreign = (str(Path(os.__file__).parent), str(Path(__file__).parents[1]))
+    left: list[Any] = []
+    for name, module in list(sys.modules.items()):
+        with contextlib.suppress(Exception):  # it has no source
+            spec = object.__getattribute__(module, "__spec__")  # a lazy module stays unloaded
+            is_installed = "-packages/" in spec.origin or spec.origin.startswith(foreign)
+            if spec.has_location and (name.partition(".")[0] == package or not is_installed):
+                left.append(_code_of(spec))
+    while left:
+        code = left.pop()
+        if isinstance(code, CodeType):
+            yield code
+            left += code.co_consts
+
+
+def _code_of(spec: Any) -> object:
+    if hasattr(spec.loader, "get_code"):  # pytest's loader hasn't
+        return spec.loader.get_code(spec.name)
+    return SourceFileLoader(spec.name, spec.origin).get_code(spec.name)
+
+
+def code_reached(package: str, start: list[CodeType]) -> Iterator[CodeType]:
+    """Gives some functions, and each function of the adapter whose name is reached from them."""
+    by_name: dict[str, list[CodeType]] = {}
+    for code in own_code(package):
+        by_name.setdefault(code.co_name, []).append(code)
+    left = list(start)
+    while left:
+        code = left.pop()
+        yield code
+        left += [inner for inner in code.co_consts if isinstance(inner, CodeType)]
+        for name in (*code.co_names, *code.co_freevars):
+            left += by_name.pop(name, ())
+
+
+def literals_of(code: CodeType) -> Iterator[object]:
+    """Gives the numbers and texts that are written in a function, also as defaults."""
+    for constant in code.co_consts:
+        yield from constant if type(constant) is tuple else (constant,)
+
+
+def names_in_call(frames: list[FrameType]) -> set[str]:
+    """Gives the names in the innermost running call outside the SDK and the module random."""
+    for frame in frames:
+        if not str(frame.f_globals.get("__name__")).startswith(("snakepit.", "random")):
+            return _names_at(frame.f_code, frame.f_lasti)
+    return set()
+
+
+@functools.lru_cache(maxsize=64)
+def _names_at(code: CodeType, offset: int) -> set[str]:
+    """Gives none for a call with a branch or a default, in which a name may stay unused."""
+    *before, call = (i for i in dis.get_instructions(code) if i.offset <= offset)
+    names = set()
+    for instruction in reversed(before):
+        if _start_of(instruction) < _start_of(call):
+            break
+        if "JUMP" in instruction.opname or instruction.argval in ("get", "getenv", "getattr"):
+            return set()
+        if instruction.opcode in dis.hasname:
+            names.add(instruction.argval)
+    return names
+
+
+def _start_of(instruction: dis.Instruction) -> tuple[int, int]:
+    place = instruction.positions or dis.Positions()
+    return place.lineno or 0, place.col_offset or 0
