@@ -1,6 +1,7 @@
 """Threads that tools start: those of ctx.thread end with their call, and others are reported."""
 
 import asyncio
+import contextlib
 import hashlib
 import queue
 import threading
@@ -71,7 +72,8 @@ def test_thread_has_ended_when_its_cancelled_call_has(name, room):
         call.cancel()
         with pytest.raises(errors.CallCancelledError):
             call.result()
-        assert not thread.is_alive()
+        # One that has seen the cancel by itself may still be in the SDK's last lines.
+        assert __file__ not in [frame.f_code.co_filename for frame in strays._stack(thread)]
 
 
 class Failing(Adapter):
@@ -168,3 +170,43 @@ def test_only_a_working_thread_of_the_cancelled_call_is_reported(caplog, monkeyp
     assert record.levelname == "ERROR"
     assert "but 1 of the threads" in record.message
     assert f"'left' at {__file__}" in record.message
+
+
+@pytest.mark.parametrize("name", ["submits", "awaits"])
+def test_job_on_a_thread_of_an_earlier_call_is_reported(name, caplog, monkeypatch):
+    monkeypatch.setattr(strays, "_PAUSE", 0.01)
+    monkeypatch.setattr(strays, "_reported", {})
+    over, begun, pool = threading.Event(), threading.Barrier(2), ThreadPoolExecutor(1)
+    pool.submit(int).result()
+
+    def generate() -> None:
+        begun.wait()
+        while not over.is_set():
+            time.sleep(0.005)
+
+    class Jobs(Adapter):
+        @tool
+        def submits(self) -> None:
+            pool.submit(generate)
+            submitted.set()
+            while not over.wait(0.005):
+                pass
+
+        @tool
+        async def awaits(self) -> None:
+            job = asyncio.get_running_loop().run_in_executor(pool, generate)
+            submitted.set()
+            await job
+
+    submitted = threading.Event()
+    with pool, Harness(Jobs) as tools, contextlib.ExitStack() as last:
+        last.callback(over.set)
+        call = tools.start(name)
+        begun.wait()
+        submitted.wait()
+        call.cancel()
+        with pytest.raises(errors.CallCancelledError):
+            call.result()
+        for sampler in [t for t in threading.enumerate() if t.name == "strays"]:
+            sampler.join()
+    assert f"a call of {name} was cancelled, but 1 of the threads" in caplog.text

@@ -11,7 +11,8 @@ import threading
 import time
 import traceback
 import weakref
-from typing import TYPE_CHECKING, Final
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._api.context import current, running
 
@@ -49,23 +50,41 @@ def track_starts() -> None:
     threading.Thread.start = start  # type: ignore[method-assign]
 
 
-def _note(thread: threading.Thread) -> None:
+def track_jobs() -> None:
+    """Wraps ThreadPoolExecutor.submit: an earlier call may have started the pool's threads."""
+    plain_submit: Any = ThreadPoolExecutor.submit
+
+    @functools.wraps(plain_submit)
+    def submit(self: ThreadPoolExecutor, /, *positional: Any, **named: Any) -> Future[Any]:
+        future: Future[Any] = plain_submit(self, *positional, **named)
+        with contextlib.suppress(RuntimeError):  # a forked child
+            _note(future)
+        return future
+
+    ThreadPoolExecutor.submit = submit  # type: ignore[method-assign, assignment]
+
+
+def _note(work: threading.Thread | Future[Any]) -> None:
     threads: ToolThreads | None
     if running.get() is not None:
         threads = current()._port.threads()  # noqa: SLF001  the SDK's own
     else:
         threads = getattr(threading.current_thread(), _ORIGIN, lambda: None)()
     if threads is not None:
-        threads.note(thread)
-        setattr(thread, _ORIGIN, weakref.ref(threads))
+        threads.note(work)
+        setattr(work, _ORIGIN, weakref.ref(threads))
 
 
-def watch(tool: str, threads: list[threading.Thread]) -> None:
-    """Logs those of the threads that are still at their present job a second from now."""
-    if not threads or not _is_due(tool):
+def watch(tool: str, begun: set[threading.Thread | Future[Any]]) -> None:
+    """Logs those of a call's threads and jobs that are still at work a second from now."""
+    if not begun or not _is_due(tool):
         return
-    jobs = {thread: _job(_stack(thread)) for thread in threads}
-    busy = {thread: job for thread, job in jobs.items() if job is not None}
+    busy = {}
+    for thread in threading.enumerate():
+        stack = _stack(thread)
+        job = _job(stack)
+        if job and _package(job) != "snakepit" and (_future_of(stack) or thread) in begun:
+            busy[thread] = job
     if busy:
         with contextlib.suppress(RuntimeError):  # the process can't have another thread
             threading.Thread(target=_sample, args=(tool, busy), name="strays", daemon=True).start()
@@ -118,6 +137,12 @@ def _stack(thread: threading.Thread) -> list[FrameType]:
 def _job(stack: list[FrameType]) -> FrameType | None:
     """Finds the function that a thread or its pool was given."""
     return next((frame for frame in reversed(stack) if _package(frame) not in _MACHINERY), None)
+
+
+def _future_of(stack: list[FrameType]) -> Future[Any] | None:
+    """Gives the future of the job that a thread of a ThreadPoolExecutor runs."""
+    items = (f.f_locals.get("self") for f in stack if f.f_code.co_qualname == "_WorkItem.run")
+    return getattr(next(items, None), "future", None)
 
 
 def _package(frame: FrameType | None) -> str:

@@ -7,7 +7,7 @@ import logging
 import threading
 import time
 import weakref
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
@@ -16,6 +16,7 @@ from snakepit._calls import interrupt, strays
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from concurrent.futures import Future
 
 _LAST_STEPS: Final = 0.2
 """The seconds that threads get after their tool has returned. A producer that closes its queue in a
@@ -23,7 +24,9 @@ _LAST_STEPS: Final = 0.2
 _BLOCKED: Final = 0.1
 """A thread that uses no CPU time for this many seconds is blocked."""
 
-strays.track_starts()  # only a worker or a harness imports this module
+# Only a worker or a harness imports this module.
+strays.track_starts()
+strays.track_jobs()
 
 
 class Threads:
@@ -46,7 +49,7 @@ class Threads:
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._own: set[_Thread] = set()
-        self._others: weakref.WeakSet[threading.Thread] = weakref.WeakSet()
+        self._others: weakref.WeakSet[threading.Thread | Future[Any]] = weakref.WeakSet()
         self._closed = False
         self._ended = False
 
@@ -67,11 +70,11 @@ class Threads:
             self._own.add(thread)
         return thread
 
-    def note(self, thread: threading.Thread) -> None:
-        """Remembers a thread that the tool starts itself."""
+    def note(self, work: threading.Thread | Future[Any]) -> None:
+        """Remembers a thread that the tool starts itself, or a job that it gives to a pool."""
         with self._lock:
             if not self._closed:
-                self._others.add(thread)
+                self._others.add(work)
 
     def are_running(self) -> bool:
         """Tells whether end may have to wait."""
@@ -95,7 +98,7 @@ class Threads:
         _wait_while_computing(own)
         with self._lock:
             self._ended = True
-            others = list(self._others) if stopped else []
+            others = set(self._others) if stopped else set()
         strays.watch(self._tool, others)
 
     def _finish(self, thread: _Thread, failure: BaseException | None) -> None:
