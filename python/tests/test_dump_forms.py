@@ -1,6 +1,8 @@
 """A model's row and its dumps give the JSON of its instance, for each kind of field and model."""
 
 import datetime as dt
+import hashlib
+import html
 import re
 import uuid
 from decimal import Decimal
@@ -491,3 +493,70 @@ def test_an_instance_that_revalidation_would_change_is_reported(text, caplog) ->
 
     assert sent(list[Out], [Out.model_construct(text=text)]) == [{"text": text}]
     assert ("revalidate_instances" in caplog.text) == (text == "B")
+
+
+def extended(model):
+    return model.model_dump() | {"debug": 1}
+
+
+def sent_extended(model, hint):
+    @tool
+    def give() -> hint:
+        return extended(model)
+
+    with Harness(give, declared=True) as tools:
+        return tools.call("give")
+
+
+@pytest.mark.parametrize(
+    ("hint", "serialize", "value"),
+    [
+        (int, lambda cents: cents / 100, 1500),
+        (float, lambda cents: cents / 100, 1250.0),
+        (list[int], lambda prices: [cents / 100 for cents in prices], [1500]),
+        (str, lambda path: f"https://cdn/{path}", "a.png"),
+        (str, lambda text: html.escape(text, quote=False), "a <b> & c"),
+    ],
+)
+def test_a_valid_dump_with_a_further_key_is_told_from_a_row(hint, serialize, value, caplog) -> None:
+    kind = create_model("Out", value=(Annotated[hint, PlainSerializer(serialize)], ...))
+    dump = kind(value=value).model_dump()
+    assert (sent(kind, {"value": value, "hidden": 1}), caplog.text) == (dump, "")
+    assert sent_extended(kind(value=value), kind) == dump
+    assert "'value' is sent as it is" in caplog.text
+
+
+def test_a_secret_that_looks_like_its_digest_is_hashed_and_logged(caplog) -> None:
+    def digest(text):
+        return hashlib.sha256(text.encode()).hexdigest()
+
+    kind = create_model("Out", key=(Annotated[str, PlainSerializer(digest)], ...))
+    assert sent_extended(create_model("Row", key=(str, "ab" * 32))(), kind) == {
+        "key": digest("ab" * 32)
+    }
+    assert "looks like a digest" in caplog.text
+
+
+@pytest.mark.parametrize("base", [BaseModel, Validated])
+def test_a_text_that_json_would_parse_again_stays_in_a_dump(base, caplog) -> None:
+    kind = create_model("Out", __base__=base, value=(Json[Any], ...))
+    assert (sent(kind, {"value": "12", "hidden": 1}), caplog.text) == ({"value": 12}, "")
+    assert sent(kind, kind(value='"12"').model_dump()) == {"value": "12"}
+    assert "'value' is sent as it is" in caplog.text
+
+
+def test_a_validator_that_copies_its_input_sends_no_hidden_field() -> None:
+    class User(BaseModel):
+        password: str = Field("secret", exclude=True)
+        name: str = "ann"
+
+    class Out(BaseModel, extra="allow"):
+        name: str
+        protected: bool
+
+        @model_validator(mode="before")
+        @classmethod
+        def derive(cls, user):
+            return dict(user) | {"protected": bool(user.password)}
+
+    assert sent(Out, User()) == {"name": "ann", "protected": True}

@@ -56,6 +56,8 @@ class Shape:
     memoizer: memoizers.Memoizer | None = None
     reads_places: str = ""
     """The name of a wrapper that goes through ``*args`` and only passes ``**kwargs`` on."""
+    functions: tuple[Any, ...] = ()
+    """The function and its wrappers."""
     hints_of_bases: dict[str, Any] = field(default_factory=dict[str, Any])
     """Those of all overridden methods, since a subclass may take up a parameter again."""
 
@@ -171,6 +173,7 @@ def shape_of(
         names=local_names(chain[-1]),
         memoizer=memoizers.find(chain),
         reads_places=guards.reader_of_places(chain, bound),
+        functions=tuple(functions),
     )
 
 

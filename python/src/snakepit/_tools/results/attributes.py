@@ -53,8 +53,21 @@ def validated(
     data = modelinput.prepared(by_name | by_alias, kind)
     needs_object = validates_whole_input(kind) or _has_ambiguous_path(kind)
     if hasattr(kind, "model_fields") and needs_object and not has_inner_mask:
-        return _with_other_fields(value, data, kind, validate), by_name
+        made = _with_other_fields(value, data, kind, validate)
+        _mask_extras(made, value)
+        return made, by_name
     return validate(data), by_name
+
+
+def _mask_extras(made: Any, value: Any) -> None:
+    """Hides the fields that a validator has copied from value into a model that allows extras."""
+    extras = getattr(made, "__pydantic_extra__", None) or {}
+    raw = read(value, extras.keys() & fields_of(type(value)))
+    copied = {name: item for name, item in raw.items() if extras[name] is item}
+    shown = masks.masked_fields(value, copied)
+    extras.update(shown)
+    for name in copied.keys() - shown.keys():
+        del extras[name]
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)

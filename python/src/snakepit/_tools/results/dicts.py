@@ -18,7 +18,15 @@ from typing import TYPE_CHECKING, Any
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
 from snakepit._tools.hints.models import config_of, paths_of
-from snakepit._tools.results import doubts, dumpforms, fieldcode, labels, partialdump, sources
+from snakepit._tools.results import (
+    doubts,
+    dumpforms,
+    extendeddump,
+    fieldcode,
+    labels,
+    partialdump,
+    sources,
+)
 from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import Traits, traits_of, validates_whole_input
 
@@ -162,7 +170,7 @@ def _of_dump(value: Mapping[Any, Any], kind: Any, traits: Traits, way: Way) -> d
     doubtful |= _with_labels(named, once, made)
     for name in (once.keys() & invalid) - doubtful:
         if type(once[name]) is type(named[name]):
-            doubts.log_repeated(kind, name)
+            doubts.log_repeated(kind, name, "doesn't fit the field")
     for name in doubtful | _skipped_by_code(value, made, invalid, changed=once.keys()):
         doubts.report(kind, name)
     named |= {name: item for name, item in once.items() if name not in doubtful}
@@ -271,12 +279,23 @@ def differ(one: Any, other: Any) -> bool:
 
 def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[str]) -> set[str]:
     """Names the fields that each run of the author's code changes, if the dict may be a dump."""
-    if not value.keys() <= traits.sent.keys():
-        # Only its computed fields tell a dump with a further key from a row.
-        if not traits.computed or not traits.computed.keys() <= value.keys():
-            return set()
-        touched = {name for name in touched if type(value[name]) in (int, float)}
+    if value.keys() <= traits.sent.keys():
+        return _changed_again(value, made, traits, _changed_by_code(value, made, touched))
+    if not extendeddump.has_its_keys(value, traits):
+        return set()
     once = _changed_by_code(value, made, touched)
+    kind: Any = type(made)
+    digests = {n: item for n, item in once.items() if extendeddump.is_digest(value[n], item)}
+    for name in _changed_again(value, made, traits, digests):
+        doubts.log_repeated(kind, name, "looks like a digest")  # a secret may look so too
+    alike = {n: item for n, item in once.items() if extendeddump.is_alike(value[n], item, traits)}
+    return _changed_again(value, made, traits, alike)
+
+
+def _changed_again(
+    value: Mapping[Any, Any], made: Any, traits: Traits, once: dict[str, Any]
+) -> set[str]:
+    """Names the fields that a second run changes too, given the outputs of the first."""
     # A value of another type than its JSON hasn't been through a serializer for JSON.
     for name in (traits.for_json - traits.with_validators) & once.keys():
         if _has_other_type(once[name], value[name]):
@@ -289,9 +308,13 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
     except Exception:  # noqa: BLE001  the author's validators raise anything
         # A dump wouldn't be valid, unless by chance: cents / 100 passes as an int at 15.0.
         again = fieldcode.instance_of({**value, **once}, type(made))[0]
-        once = {n: item for n, item in once.items() if type(item) is type(value[n]) is float}
+        once = {n: item for n, item in once.items() if _is_floats(item) and _is_floats(value[n])}
     twice = fieldcode.outputs_of(again, once)
     return labelled | {name for name in twice if differ(twice[name], once[name])}
+
+
+def _is_floats(item: Any) -> bool:
+    return all(map(_is_floats, item)) if type(item) is list else type(item) is float
 
 
 def _has_other_type(output: Any, given: Any) -> bool:

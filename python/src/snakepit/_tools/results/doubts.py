@@ -44,13 +44,14 @@ def _log_doubt(kind: Any, name: str) -> None:
 
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
-def log_repeated(kind: Any, name: str) -> None:
+def log_repeated(kind: Any, name: str, sign: str) -> None:
     """Logs that code has run on a value that may be its own output."""
     _logger.error(
-        "a result has a dict in the place of %s, and its %r doesn't fit the field; the class's "
+        "a result has a dict in the place of %s, and its %r %s; the class's "
         "code has changed it, perhaps for the second time; return an instance",
         kind.__name__,
         name,
+        sign,
     )
 
 

@@ -8,6 +8,7 @@ import datetime as dt
 import functools
 import inspect
 import json
+import re
 import sys
 from decimal import Decimal
 from types import UnionType
@@ -16,8 +17,9 @@ from uuid import UUID
 
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.models import config_of
+from snakepit._tools.results import doubts
 from snakepit._tools.results.held import FORMS
-from snakepit._tools.results.traits import MAX_CLASSES, traits_of
+from snakepit._tools.results.traits import MAX_CLASSES, has_part, traits_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -27,6 +29,7 @@ _DECODERS: Final[dict[Any, Callable[[str], bytes]]] = {
     "hex": bytes.fromhex,
 }
 """By the option ser_json_bytes."""
+_SCALAR: Final = re.compile(r"-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?|true|false|null")
 
 
 def prepared(data: Any, kind: Any) -> Any:
@@ -36,6 +39,9 @@ def prepared(data: Any, kind: Any) -> Any:
     for name, restore in _restorers(kind).items():
         if name not in traits_of(kind).parsed and not _may_be_dump(data, kind):
             continue  # a row's text stands for its UTF-8
+        if _is_doubtful_text(data, name, kind):
+            doubts.report(kind, name)
+            data = data | {name: json.dumps(data[name])}
         with contextlib.suppress(KeyError, TypeError, ValueError):  # no dump has that value
             data = data | {name: restore(data[name])}
     return _for_own_init(data, kind)
@@ -61,6 +67,15 @@ def _may_be_dump(data: dict[Any, Any], kind: Any) -> bool:
     is_own = data.keys() <= traits_of(kind).sent.keys()
     ready = (k for k in kind.__subclasses__() if getattr(k, "__pydantic_complete__", False))
     return is_own or any(_may_be_dump(data, subclass) for subclass in ready)
+
+
+def _is_doubtful_text(data: dict[Any, Any], name: str, kind: Any) -> bool:
+    """Recognizes a text such as "12" for Json[Any]: a row has it for 12, and a dump for "12"."""
+    text, traits = data.get(name), traits_of(kind)
+    if type(text) is not str or name not in traits.parsed or not _SCALAR.fullmatch(text):
+        return False
+    takes_texts = _with_json_texts(traits.fields[name].rebuild_annotation(), "a") != "a"
+    return takes_texts and not has_part(kind, name, str) and _may_be_dump(data, kind)
 
 
 def _with_json_texts(hint: Any, item: Any) -> Any:

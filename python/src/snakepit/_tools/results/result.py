@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 
 from snakepit import errors
 from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
-from snakepit._tools.results import doubts, dumper
+from snakepit._tools.results import doubts, dumper, extendeddump
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
@@ -40,7 +40,13 @@ class Result:
     """The hint of a tool's result, or of each of its chunks."""
 
     def __init__(
-        self, tool: str, hint: Any, local_names: dict[str, Any], written: Any = None
+        self,
+        tool: str,
+        hint: Any,
+        local_names: dict[str, Any],
+        written: Any = None,
+        *,
+        author: extendeddump.Author,
     ) -> None:
         """Reads the hint.
 
@@ -49,7 +55,9 @@ class Result:
             hint: the hint of the result, or of each chunk.
             local_names: the names that Reader takes.
             written: the tool's return hint, unless it's that of an iterator.
+            author: the code that makes the results.
         """
+        self._author = author
         self._tool = tool
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
         self.node = ResultReader(local_names).read(hint)
@@ -61,7 +69,7 @@ class Result:
         """The Result for each chunk, also of a generator that the hint doesn't speak of."""
         if self._written is None:
             return self
-        return Result(self._tool, _item_hint(self._written), self._local_names)
+        return Result(self._tool, _item_hint(self._written), self._local_names, author=self._author)
 
     def schema(self, *, aliases: bool) -> str:
         """Gives the JSON Schema of what a caller gets who asks for the declared result."""
@@ -124,7 +132,11 @@ class Result:
             plan = self._plans[aliases] = Plan(self.node, aliases=aliases)
         if not plan.declaring:
             return plan.forms.as_hinted(self.node, value)
-        return Shaping(plan, strict=strict).shape(self.node, value)
+        before = extendeddump.author.set(self._author)
+        try:
+            return Shaping(plan, strict=strict).shape(self.node, value)
+        finally:
+            extendeddump.author.reset(before)
 
 
 def _item_hint(hint: Any) -> Any:
