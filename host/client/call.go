@@ -22,11 +22,12 @@ func (c *Client) Call(ctx context.Context, tool string, in, out any, opts ...sna
 	if err != nil {
 		return err
 	}
-	result, err := c.CallRaw(ctx, tool, Payload{Data: args}, opts...)
+	o := snakepit.Apply(opts)
+	result, err := c.call(ctx, tool, Payload{Data: args}, o)
 	if err != nil {
 		return err
 	}
-	rules := snakepit.Apply(opts).Rules
+	rules := o.Rules
 	rules.Owned = true
 	return snakepit.DecodeResultBy(rules, result, out)
 }
@@ -39,7 +40,10 @@ type Payload struct {
 
 // CallRaw is Call for encoded arguments. The result is encoded in the same way.
 func (c *Client) CallRaw(ctx context.Context, tool string, args Payload, opts ...snakepit.CallOption) ([]byte, error) {
-	o := snakepit.Apply(opts)
+	return c.call(ctx, tool, args, snakepit.Apply(opts))
+}
+
+func (c *Client) call(ctx context.Context, tool string, args Payload, o snakepit.CallOptions) ([]byte, error) {
 	o.Input = input.Within(ctx, o.Input)
 	request, cancel := bound(ctx, o)
 	defer cancel()
