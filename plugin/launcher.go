@@ -180,7 +180,8 @@ func (l *Launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.To
 	if spec.Timeout <= 0 {
 		spec.Timeout = defaultStartTimeout
 	}
-	ctx, cancel := driver.WithStartTimeout(ctx, spec.Timeout)
+	callers := ctx
+	ctx, cancel := driver.WithStartTimeout(callers, spec.Timeout)
 	defer cancel()
 	s, err := l.prepare(spec)
 	if err != nil {
@@ -189,6 +190,10 @@ func (l *Launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.To
 	if err := s.findForkserver(ctx); err != nil {
 		s.discard()
 		return nil, s.explain(ctx, err, notEndedByItself).At(where)
+	}
+	if spec.Settings.Fork && s.proc.forkserver == nil { // the worker's own import gets the whole time
+		ctx, cancel = driver.WithStartTimeout(callers, spec.Timeout)
+		defer cancel()
 	}
 	if err := s.takeGPUs(ctx); err != nil {
 		s.discard()

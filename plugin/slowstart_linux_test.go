@@ -89,3 +89,22 @@ func TestAForkserversImportThatTakesTooLongSaysWhereItWas(t *testing.T) {
 		}
 	}
 }
+
+func TestAWorkerThatCannotBeForkedHasTheWholeTimeout(t *testing.T) {
+	t.Parallel()
+	s := spec(t, `import sqlite3, time
+from snakepit import tool
+db = sqlite3.connect(__file__ + ".db")
+time.sleep(15)
+@tool
+def hello() -> None: ...
+`)
+	s.Settings.Fork, s.Timeout = true, 30*time.Second
+	w, err := launcher(t).Launch(t.Context(), s, noTools{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := w.Stop(t.Context()); err != nil {
+		t.Error(err)
+	}
+}

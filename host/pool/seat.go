@@ -153,7 +153,12 @@ func (p *Pool) launch(ctx context.Context, m *Member, rt *Runtime) (driver.Worke
 
 // start starts a worker at once.
 func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker, error) {
-	startCtx, cancel := driver.WithStartTimeout(ctx, p.Config().StartTimeout)
+	timeout := p.Config().StartTimeout
+	if p.Config().Settings.Fork {
+		// The launcher keeps the time. A worker that can't be forked imports the adapter once more.
+		timeout = max(timeout, 2*timeout)
+	}
+	startCtx, cancel := driver.WithStartTimeout(ctx, timeout)
 	defer cancel()
 	worker, err := rt.launcher.Launch(startCtx, p.spec(m), rt.serve)
 	if err != nil {
