@@ -16,8 +16,8 @@ SEED ?= 0
 GO_TEST = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun go $@ -vet=off -timeout 30m
 # The rules about the code's shape share no memory, and take minutes with the race detector.
 UNIT_PACKAGES = $$(go list ./... | grep -v /integration/arch$$)
-SLOW_PACKAGES := ./cluster ./examples/goworker ./examples/kv ./host/boltfile ./host/embed ./host/internal/datadir ./host/telemetry \
-  ./plugin ./plugin/lane/... ./plugin/ledger ./plugin/shim
+SLOW_PACKAGES := ./cluster ./cluster/fsm ./cluster/link ./cmd/host/cli ./examples/goworker ./examples/kv ./host/boltfile ./host/config \
+  ./host/embed ./host/internal/datadir ./host/results ./host/rpc ./host/telemetry ./plugin ./plugin/lane/... ./plugin/ledger ./plugin/shim
 # The packages with tests that need the build tag, but for those of the releases and the models.
 BLACK_BOX_PACKAGES = $$(git grep -l --untracked '^//go:build.*integration' -- '*_test.go' | xargs -n1 dirname | sort -u | grep -vx -e integration/releases -e integration/models | sed 's|^|./|')
 # Most of these tests wait for other processes, so more run at once than there are cores.
@@ -112,7 +112,7 @@ faults: need-go need-cc dev system-packages ## Chaos, systemd, more clusters, an
 
 .PHONY: installs
 installs: need-go need-cc dev clients ## The ways to install, and environments
-	$(BLACK_BOX) ./integration ./integration/gengo ./integration/install
+	$(BLACK_BOX) ./integration ./integration/compat ./integration/gengo ./integration/install
 	$(VENV)/bin/python -m pytest -q -n 3 -p no:cacheprovider integration/installers $(call junit,$@+installers)
 
 .PHONY: guides
