@@ -540,8 +540,14 @@ def test_a_secret_that_looks_like_its_digest_is_hashed_and_logged(caplog) -> Non
 @pytest.mark.parametrize("base", [BaseModel, Validated])
 def test_a_text_that_json_would_parse_again_stays_in_a_dump(base, caplog) -> None:
     kind = create_model("Out", __base__=base, value=(Json[Any], ...))
-    assert (sent(kind, {"value": "12", "hidden": 1}), caplog.text) == ({"value": 12}, "")
-    assert sent(kind, kind(value='"12"').model_dump()) == {"value": "12"}
+    assert (sent(kind, {"value": "12"}), caplog.text) == ({"value": 12}, "")
+
+    @tool
+    def give() -> kind:
+        return kind(value='"12"').model_dump()
+
+    with Harness(give, declared=True) as tools:
+        assert tools.call("give") == {"value": "12"}
     assert "'value' is sent as it is" in caplog.text
 
 
@@ -560,3 +566,23 @@ def test_a_validator_that_copies_its_input_sends_no_hidden_field() -> None:
             return dict(user) | {"protected": bool(user.password)}
 
     assert sent(Out, User()) == {"name": "ann", "protected": True}
+
+
+KEPT_DUMPS = []
+
+
+def test_a_kept_dump_is_one_and_a_row_beside_a_dumped_argument_is_not() -> None:
+    kind = create_model("Out", price=(Annotated[float, PlainSerializer(lambda c: c / 100)], ...))
+    KEPT_DUMPS.append(kind(price=1250).model_dump())
+
+    @tool
+    def kept(query: Inner) -> kind:
+        return KEPT_DUMPS.pop() | {"n": query.n}
+
+    @tool
+    def row(query: Inner) -> kind:
+        return {"price": 1250.0, "n": query.model_dump().get("n")}
+
+    for function in (kept, row):
+        with Harness(function, declared=True) as tools:
+            assert tools.call(function.__name__, query={"n": 1}) == {"price": 12.5}

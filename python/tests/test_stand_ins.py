@@ -6,8 +6,10 @@ import datetime as dt
 import enum
 import json
 import math
+import os
 import sqlite3
 import types
+import typing
 from collections import OrderedDict, UserList, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
@@ -655,3 +657,11 @@ def test_large_array_under_the_hint_of_a_list_stays_a_list():
 def test_validator_outside_a_model_is_warned_of_and_changes_no_result(caplog):
     assert sent(Annotated[bool, BeforeValidator(lambda text: text == "Y")], value=True) is True
     assert "doesn't run on a result outside a model" in caplog.text
+
+
+def test_a_named_tuple_of_a_c_library_has_fields():
+    class Size(typing.NamedTuple):
+        columns: int
+        lines: int
+
+    assert sent(Size, os.terminal_size((80, 24))) == sent(Size, Size(80, 24))

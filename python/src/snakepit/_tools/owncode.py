@@ -39,24 +39,34 @@ def _code_of(spec: Any) -> object:
     return SourceFileLoader(spec.name, spec.origin).get_code(spec.name)
 
 
-def code_reached(package: str, start: list[CodeType]) -> Iterator[CodeType]:
-    """Gives some functions, and each function of the adapter whose name is reached from them."""
+def code_reached(package: str, functions: list[Any]) -> Iterator[CodeType]:
+    """Gives the code of some functions, and of each function whose name is reached from them.
+
+    It also gives the code that names one of the global lists or dicts that these read.
+    """
+    variables = {name: value for f in functions for name, value in f.__globals__.copy().items()}
+    stores = {name for name, value in variables.items() if issubclass(type(value), dict | list)}
     by_name: dict[str, list[CodeType]] = {}
+    users: dict[str, list[CodeType]] = {}
     for code in own_code(package):
-        by_name.setdefault(code.co_name, []).append(code)
-    left = list(start)
+        if not hasattr(dict, code.co_name):  # most calls of get or update are a dict's
+            by_name.setdefault(code.co_name, []).append(code)
+        for name in stores.intersection(code.co_names):
+            users.setdefault(name, []).append(code)
+    left = [f.__code__ for f in functions]
     while left:
         code = left.pop()
         yield code
         left += [inner for inner in code.co_consts if isinstance(inner, CodeType)]
         for name in (*code.co_names, *code.co_freevars):
             left += by_name.pop(name, ())
+            yield from users.pop(name, ())
 
 
-def literals_of(code: CodeType) -> Iterator[object]:
+@functools.lru_cache(maxsize=256)
+def literals_of(code: CodeType) -> set[object]:
     """Gives the numbers and texts that are written in a function, also as defaults."""
-    for constant in code.co_consts:
-        yield from constant if type(constant) is tuple else (constant,)
+    return {item for c in code.co_consts for item in (c if type(c) is tuple else (c,))}
 
 
 def names_in_call(frames: list[FrameType]) -> set[str]:

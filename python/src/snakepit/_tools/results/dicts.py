@@ -21,6 +21,7 @@ from snakepit._tools.hints.models import config_of, paths_of
 from snakepit._tools.results import (
     doubts,
     dumpforms,
+    dumping,
     extendeddump,
     fieldcode,
     labels,
@@ -285,10 +286,17 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
         return set()
     once = _changed_by_code(value, made, touched)
     kind: Any = type(made)
-    digests = {n: item for n, item in once.items() if extendeddump.is_digest(value[n], item)}
+    dumps = bool(once) and dumping.current.get().may_dump(kind)
+    digests = {
+        n: item for n, item in once.items() if dumps and extendeddump.is_digest(value[n], item)
+    }
     for name in _changed_again(value, made, traits, digests):
         doubts.log_repeated(kind, name, "looks like a digest")  # a secret may look so too
-    alike = {n: item for n, item in once.items() if extendeddump.is_alike(value[n], item, traits)}
+    alike = {
+        n: item
+        for n, item in once.items()
+        if extendeddump.is_alike(value[n], item, traits, dumps=dumps)
+    }
     return _changed_again(value, made, traits, alike)
 
 

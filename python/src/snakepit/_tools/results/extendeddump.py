@@ -6,58 +6,17 @@ counts as a dump only if the tool dumps a model, and a value looks like that cod
 
 from __future__ import annotations
 
-import contextvars
 import datetime as dt
-import dis
-import functools
 import re
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.owncode import code_reached
-
 if TYPE_CHECKING:
     from collections.abc import Mapping
-    from types import CodeType
 
     from snakepit._tools.results.traits import Traits
 
 _DIGEST: Final = re.compile(r"[0-9a-f]{6,}")
-_DUMPERS: Final = frozenset(
-    {
-        "model_dump",
-        "model_dump_json",
-        "dump_python",
-        "dump_json",
-        "jsonable_encoder",
-        "to_jsonable_python",
-    }
-)
-
-
-class Author:
-    """The functions of a tool. Their code is read when a result first leaves a doubt."""
-
-    def __init__(self, module: str, functions: tuple[Any, ...]) -> None:
-        self._package = module.partition(".")[0]
-        self._codes = [f.__code__ for f in functions if hasattr(f, "__code__")]
-
-    @functools.cached_property
-    def dumps(self) -> bool:
-        """Whether the tool, or a function of the adapter that it names, dumps a model."""
-        return any(map(_dumps, code_reached(self._package, self._codes)))
-
-
-def _dumps(code: CodeType) -> bool:
-    if not _DUMPERS.isdisjoint(code.co_names):
-        return True
-    reads = (i for i in dis.get_instructions(code) if i.opname in ("LOAD_ATTR", "LOAD_METHOD"))
-    return "dict" in code.co_names and any(i.argval == "dict" for i in reads)  # as in pydantic 1
-
-
-_NOBODY: Final = Author("", ())
-author: Final = contextvars.ContextVar("author", default=_NOBODY)
-"""Of the result that is being sent. pydantic's serializers pass no argument on."""
 
 
 def has_its_keys(value: Mapping[Any, Any], traits: Traits) -> bool:
@@ -69,15 +28,15 @@ def has_its_keys(value: Mapping[Any, Any], traits: Traits) -> bool:
     return not has_excluded and names == [name for name in traits.aliases if name in value]
 
 
-def is_alike(given: Any, output: Any, traits: Traits) -> bool:
+def is_alike(given: Any, output: Any, traits: Traits, *, dumps: bool) -> bool:
     """Reports whether the code that has made output of a value may have made that value too."""
     if traits.computed and type(given) in (int, float):
         return True
-    if type(given) is not type(output) or not author.get().dumps:
+    if type(given) is not type(output) or not dumps:
         return False
     if type(given) is list and len(given) == len(output):
         changed = (pair for pair in zip(given, output, strict=True) if pair[0] is not pair[1])
-        return all(is_alike(*pair, traits) for pair in changed)
+        return all(is_alike(*pair, traits, dumps=dumps) for pair in changed)
     if type(given) is str:
         return _repeats(given, output)
     return isinstance(given, int | float | Decimal | dt.date | dt.timedelta)
@@ -94,4 +53,4 @@ def _repeats(given: str, output: str) -> bool:
 def is_digest(given: Any, output: Any) -> bool:
     """Reports whether a text has the form of the digest that was made of it."""
     are_digests = all(type(text) is str and _DIGEST.fullmatch(text) for text in (given, output))
-    return are_digests and len(given) == len(output) and author.get().dumps
+    return are_digests and len(given) == len(output)

@@ -17,7 +17,7 @@ from uuid import UUID
 
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.models import config_of
-from snakepit._tools.results import doubts
+from snakepit._tools.results import doubts, dumping
 from snakepit._tools.results.held import FORMS
 from snakepit._tools.results.traits import MAX_CLASSES, has_part, traits_of
 
@@ -75,7 +75,8 @@ def _is_doubtful_text(data: dict[Any, Any], name: str, kind: Any) -> bool:
     if type(text) is not str or name not in traits.parsed or not _SCALAR.fullmatch(text):
         return False
     takes_texts = _with_json_texts(traits.fields[name].rebuild_annotation(), "a") != "a"
-    return takes_texts and not has_part(kind, name, str) and _may_be_dump(data, kind)
+    may_be_dump = _may_be_dump(data, kind) and dumping.current.get().may_dump(kind)
+    return takes_texts and not has_part(kind, name, str) and may_be_dump
 
 
 def _with_json_texts(hint: Any, item: Any) -> Any:

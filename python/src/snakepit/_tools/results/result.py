@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 
 from snakepit import errors
 from snakepit._tools.hints import Definitions, Misfit, has_items, unaliased
-from snakepit._tools.results import doubts, dumper, extendeddump
+from snakepit._tools.results import doubts, dumper, dumping
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
@@ -46,7 +46,7 @@ class Result:
         local_names: dict[str, Any],
         written: Any = None,
         *,
-        author: extendeddump.Author,
+        code: dumping.ToolCode,
     ) -> None:
         """Reads the hint.
 
@@ -55,9 +55,9 @@ class Result:
             hint: the hint of the result, or of each chunk.
             local_names: the names that Reader takes.
             written: the tool's return hint, unless it's that of an iterator.
-            author: the code that makes the results.
+            code: the code that makes the results.
         """
-        self._author = author
+        self._code = code
         self._tool = tool
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
         self.node = ResultReader(local_names).read(hint)
@@ -69,7 +69,7 @@ class Result:
         """The Result for each chunk, also of a generator that the hint doesn't speak of."""
         if self._written is None:
             return self
-        return Result(self._tool, _item_hint(self._written), self._local_names, author=self._author)
+        return Result(self._tool, _item_hint(self._written), self._local_names, code=self._code)
 
     def schema(self, *, aliases: bool) -> str:
         """Gives the JSON Schema of what a caller gets who asks for the declared result."""
@@ -132,11 +132,11 @@ class Result:
             plan = self._plans[aliases] = Plan(self.node, aliases=aliases)
         if not plan.declaring:
             return plan.forms.as_hinted(self.node, value)
-        before = extendeddump.author.set(self._author)
+        before = dumping.current.set(self._code)
         try:
             return Shaping(plan, strict=strict).shape(self.node, value)
         finally:
-            extendeddump.author.reset(before)
+            dumping.current.reset(before)
 
 
 def _item_hint(hint: Any) -> Any:

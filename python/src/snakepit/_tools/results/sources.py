@@ -91,7 +91,7 @@ def source_of(value: Any, names: Collection[str]) -> Source:
         return Source(
             _beside_to_dict(value, set(names) - given.keys()) | given, len(entries) - len(given)
         )
-    is_named = hasattr(type(value), "_fields")
+    is_named = hasattr(type(value), "_fields") or hasattr(type(value), "n_fields")  # torch.topk
     if has_no_fields(value) or (not is_named and listed(value) is not None):
         raise got("object", value)
     return Source(masks.masked_fields(value, attributes.read(value, names)), 1, type(value))
