@@ -185,3 +185,20 @@ def test_a_running_program_of_the_import_is_logged(tmp_path):
     pid, _, log = seen_by_two(tmp_path, source, "child.pid")
     os.waitpid(pid, 0)
     assert f"started the process {pid}" in log
+
+
+def test_what_the_import_has_buffered_is_written_once(tmp_path):
+    source = f"table = open({str(tmp_path / 'table')!r}, 'a')\ntable.write('head ')"
+    seen_by_two(tmp_path, source, "print('row', end=' ', file=table, flush=True)")
+    assert (tmp_path / "table").read_text() == "head row row "
+
+
+def test_a_seed_from_a_file_holds_and_a_drawn_one_does_not(tmp_path):
+    (tmp_path / "model.json").write_text('{"seed": 2718}')
+    source = f"""{IMPORTS}import json, pathlib, scipy.stats
+np.random.seed(int(random.random() * 1e9))
+random.seed(json.loads(pathlib.Path(__file__).with_name("model.json").read_text())["seed"])
+points = scipy.stats.qmc.Sobol(1)"""
+    first, second, log = seen_by_two(tmp_path, source, "[np.random.random(), random.random()]")
+    assert (first[0] == second[0], first[1] == second[1]) == (False, True)
+    assert "a Sobol without a seed" in log

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import logging
 import numbers
@@ -11,6 +12,7 @@ import re
 import sys
 import time
 import traceback
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.owncode import literals_of, names_in_call, own_code
@@ -27,12 +29,14 @@ _NUMPY_BYTES: Final = 16
 _CLOCK_UNITS: Final = (1, 10**3, 10**6, 10**9)
 _USUAL_SEEDS: Final = frozenset({0, 1, 42, 123, 1234, 1337, 12345})
 _SMALLEST_PID: Final = 100  # a smaller one, as in a container, may equal a constant seed
+_SETTINGS: Final = (".json", ".yaml", ".yml", ".toml", ".ini", ".cfg", ".env")
+_MAX_SETTINGS: Final = 1 << 20
 _VARYING: Final = re.compile(
     r"time_ns|(perf_counter|monotonic)(_ns)?|(micro)?second|getpid|urandom"
 )
 _SOURCES: Final = re.compile(
     r"time|time_ns|(perf_counter|monotonic)(_ns)?|(utc)?now|today|getpid|urandom|secrets|uuid\d"
-    r"|hash|rand(int|range|bytes)|getrandbits|integers"
+    r"|hash|rand(int|range|bytes)?|getrandbits|integers|choice|uniform|SeedSequence|pid"
 )
 
 
@@ -79,7 +83,7 @@ class Entropy:
         frames = [frame for frame, _ in traceback.walk_stack(sys._getframe())]  # noqa: SLF001  documented
         if any(map(_VARYING.fullmatch, names_in_call(frames))):
             return None
-        if seed in (literal for frame in frames for literal in literals_of(frame.f_code)):
+        if any(seed in literals_of(frame.f_code) for frame in frames):
             self._written.add(str(seed))
         return seed
 
@@ -95,8 +99,8 @@ class Entropy:
         unknown = set(map(str, parts)) - self._written
         if not unknown or unknown <= self._literals:
             return False
-        if not self._reads_sources and type(seed) is not float:  # it comes from a file or a hash
-            return False
+        if not is_global and not self._reads_sources and type(seed) is not float:
+            return False  # it comes from a file or a hash
         if name not in self._reported:
             self._reported.add(name)
             logging.getLogger("snakepit").error(
@@ -122,7 +126,10 @@ class Entropy:
     @functools.cached_property
     def _literals(self) -> set[str]:
         written = (literal for code in own_code(self._package) for literal in literals_of(code))
-        return {*map(str, written), *os.environ.values()}
+        texts = {*map(str, written), *os.environ.values(), *self._written}
+        folders = {Path(), *(Path(code.co_filename).parent for code in own_code(self._package))}
+        files = (folder / text for text in texts if text.endswith(_SETTINGS) for folder in folders)
+        return texts | {seed for file in files for seed in _seeds_in(file)}
 
     def _note_bytes(self, drawn: bytes, *_: object) -> None:
         if not drawn or len(drawn) > _MAX_BYTES or len(self._drawn) >= _MAX_DRAWN:
@@ -131,3 +138,11 @@ class Entropy:
         self.note(int.from_bytes(drawn, "little"))
         for unused_bits in range(8):
             self.note(int.from_bytes(drawn, "big") >> unused_bits)
+
+
+def _seeds_in(file: Path) -> list[str]:
+    """Gives the seeds in a file of settings that the adapter names."""
+    with contextlib.suppress(OSError, ValueError):
+        if file.is_file() and file.stat().st_size <= _MAX_SETTINGS:
+            return re.findall(r"(?i)(?:seed|random_state)\W{1,20}(\d+)", file.read_text("latin-1"))
+    return []

@@ -8,6 +8,7 @@ from __future__ import annotations
 import _random
 import functools
 import gc
+import logging
 import os
 import random
 import sys
@@ -89,7 +90,7 @@ class _OfNumpy:
         self._patches, self._entropy = patches, entropy
         self._global_seed: object = None
         self._seeds_of_states: dict[int, object] = {}  # by hash
-        self._twisters = Twisters(unknown=_STORED)
+        self._twisters = Twisters(entropy.varies, unknown=_STORED)
         patches.after_import("numpy.random", self._watch)
 
     def steps(self, instances: Callable[[type], list[Any]]) -> Iterator[Callable[[], object]]:
@@ -105,6 +106,7 @@ class _OfNumpy:
         every = set(instances(module.BitGenerator)) - {of_global}
         unseeded = {bits for bits in every if self._is_unseeded(bits, streams)}
         yield from (functools.partial(_renew_bits, bits) for bits in unseeded)
+        _report_scrambled(instances, unseeded)
         for legacy in instances(module.RandomState):
             if legacy._bit_generator in unseeded:  # noqa: SLF001  as above
                 # It makes normal numbers in pairs, and keeps the second.
@@ -141,6 +143,18 @@ class _OfNumpy:
 
     def _on_set_state(self, _: None, state: object) -> None:
         self._global_seed = self._seeds_of_states.get(hash(repr(state)), _STORED)
+
+
+def _report_scrambled(instances: Callable[[type], list[Any]], unseeded: set[Any]) -> None:
+    """Logs scipy's sequences, which draw from their generator only when they are made."""
+    qmc: Any = sys.modules.get("scipy.stats.qmc")
+    for kind in (qmc.Sobol, qmc.Halton) if qmc else ():
+        if any(getattr(made.rng, "bit_generator", None) in unseeded for made in instances(kind)):
+            logging.getLogger("snakepit").error(
+                "the import of the adapter made a %s without a seed, and forked workers draw the "
+                "same points; make it in setup, which runs in each worker",
+                kind.__name__,
+            )
 
 
 def _stream_of(bits: Any) -> object:

@@ -21,7 +21,7 @@ from snakepit._fork.files import Files
 from snakepit._fork.generators import Generators
 from snakepit._fork.libraries import Libraries
 from snakepit._fork.patches import Patches
-from snakepit._process import activation
+from snakepit._process import activation, openfiles
 from snakepit._process.exitfunctions import ImportedFunctions
 
 if TYPE_CHECKING:
@@ -64,6 +64,7 @@ class Import:
                 forkcheck.IN_EACH_WORKER,
             )
         self._steps = verdict.steps + self._generators.steps()
+        openfiles.flush_before_fork()
         inherited_token()
         return ""
 

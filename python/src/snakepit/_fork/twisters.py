@@ -9,6 +9,8 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from snakepit._fork.patches import Patches
 
 KEY_LENGTH: Final = 624  # a twister replaces its key after this many draws
@@ -17,9 +19,10 @@ _MAX_SEEDS: Final = 16
 
 
 class Twisters:
-    """Notes the first seeds that an import uses, and repeats their draws."""
+    """Notes the adapter's own seeds and the varying ones, and repeats their draws."""
 
-    def __init__(self, unknown: int) -> None:
+    def __init__(self, varies: Callable[[int], bool], unknown: int) -> None:
+        self._varies = varies
         self._unknown = unknown
         self._seeds: set[int] = set()
 
@@ -40,7 +43,9 @@ class Twisters:
         return self._by_mark.get(key[1:3].tobytes(), self._unknown)
 
     def _note(self, seed: int, *_: object) -> None:
-        if len(self._seeds) < _MAX_SEEDS and 0 <= seed < 2**32:
+        caller = sys._getframe(2).f_code.co_filename  # noqa: SLF001  documented
+        is_wanted = "-packages/" not in caller or self._varies(seed)  # a forest seeds each tree
+        if is_wanted and len(self._seeds) < _MAX_SEEDS and 0 <= seed < 2**32:
             self._seeds.add(seed)
 
     @functools.cached_property

@@ -9,7 +9,10 @@ import logging
 import os
 import stat
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 _COMPRESSORS: Final = ("gzip", "bz2", "lzma")
 _ANY_FILE: Final = io.IOBase.__mro__[1]  # no abstract class, so the test is quick
@@ -17,6 +20,21 @@ _ANY_FILE: Final = io.IOBase.__mro__[1]  # no abstract class, so the test is qui
 
 def flush() -> None:
     """Flushes each file object on a regular file, and completes a compressed one."""
+    _for_each_file(_write_out)
+
+
+def flush_before_fork() -> None:
+    """Empties the buffers of plain files, which each forked worker would write once more."""
+    files: list[Any] = []
+    _for_each_file(files.append)
+    # Each worker writes a whole member of a compressed file, with its header.
+    compressed = {file.fileno() for file in files if type(file).__module__ in _COMPRESSORS}
+    for file in files:
+        if file.fileno() not in compressed:
+            file.flush()
+
+
+def _for_each_file(write: Callable[[Any], None]) -> None:
     descriptors = _descriptors()
     if not descriptors:  # looking at all objects takes long with a large library
         return
@@ -25,7 +43,7 @@ def flush() -> None:
     for file in sorted(files, key=_depth):
         with contextlib.suppress(Exception):  # it's closed, or has no descriptor
             if file.writable() and file.fileno() in descriptors:
-                _write_out(file)
+                write(file)
 
 
 def _depth(file: object) -> int:
