@@ -8,6 +8,7 @@ import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from multiprocessing.pool import ThreadPool
 
 import pytest
 
@@ -103,9 +104,15 @@ class Failing(Adapter):
         return n
 
 
+@pytest.fixture
+def patient(monkeypatch):
+    monkeypatch.setattr("snakepit._calls.threads._LAST_STEPS", 60)
+
+
 FAILING = ["waits", "cooperates", "sleeps", "batched", "returns_first"]
 
 
+@pytest.mark.usefixtures("patient")
 @pytest.mark.parametrize("name", FAILING)
 def test_exception_in_a_thread_fails_the_call(name):
     with Harness(Failing) as tools:
@@ -172,7 +179,7 @@ def test_only_a_working_thread_of_the_cancelled_call_is_reported(caplog, monkeyp
     assert f"'left' at {__file__}" in record.message
 
 
-@pytest.mark.parametrize("name", ["submits", "awaits"])
+@pytest.mark.parametrize("name", ["submits", "awaits", "splits", "maps"])
 def test_job_on_a_thread_of_an_earlier_call_is_reported(name, caplog, monkeypatch):
     monkeypatch.setattr(strays, "_PAUSE", 0.01)
     monkeypatch.setattr(strays, "_reported", {})
@@ -193,13 +200,28 @@ def test_job_on_a_thread_of_an_earlier_call_is_reported(name, caplog, monkeypatc
                 pass
 
         @tool
+        def splits(self) -> None:
+            pool.submit(begun.wait)
+            parts = [pool.submit(lambda: over.is_set() or time.sleep(0.05)) for _ in range(999)]
+            submitted.set()
+            while not parts[-1].done():
+                time.sleep(0.005)
+
+        @tool
+        def maps(self) -> None:
+            older.apply_async(generate)
+            submitted.set()
+            while not over.wait(0.005):
+                pass
+
+        @tool
         async def awaits(self) -> None:
             job = asyncio.get_running_loop().run_in_executor(pool, generate)
             submitted.set()
             await job
 
     submitted = threading.Event()
-    with pool, Harness(Jobs) as tools, contextlib.ExitStack() as last:
+    with pool, ThreadPool(1) as older, Harness(Jobs) as tools, contextlib.ExitStack() as last:
         last.callback(over.set)
         call = tools.start(name)
         begun.wait()

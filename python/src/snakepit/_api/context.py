@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     import subprocess
     import threading
     from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
-    from concurrent.futures import Future
     from pathlib import Path
 
     from snakepit._api.children import Children
@@ -35,7 +34,7 @@ class ToolThreads(Protocol):
         """Starts a thread that ends with the call."""
         ...
 
-    def note(self, work: threading.Thread | Future[Any]) -> None:
+    def note(self, work: object) -> None:
         """Remembers a thread that the tool starts itself, or a job that it gives to a pool."""
         ...
 

@@ -45,6 +45,9 @@ def track_starts() -> None:
         if _package(sys._getframe().f_back) != "snakepit":  # noqa: SLF001  documented
             with contextlib.suppress(RuntimeError, TypeError):  # a forked child; no hash
                 _note(self)
+        if type(self).__name__ == "DummyProcess" and "multiprocessing.pool" in sys.modules:
+            _track_results(sys.modules["multiprocessing.pool"].ApplyResult)
+            _track_results(sys.modules["multiprocessing.pool"].IMapIterator)
         plain_start(self)
 
     threading.Thread.start = start  # type: ignore[method-assign]
@@ -64,7 +67,21 @@ def track_jobs() -> None:
     ThreadPoolExecutor.submit = submit  # type: ignore[method-assign, assignment]
 
 
-def _note(work: threading.Thread | Future[Any]) -> None:
+@functools.cache
+def _track_results(kind: Any) -> None:
+    """Does the same for a ThreadPool of multiprocessing, which makes a result for each job."""
+    plain_init = kind.__init__
+
+    @functools.wraps(plain_init)
+    def init(self: object, *positional: Any, **named: Any) -> None:
+        plain_init(self, *positional, **named)
+        with contextlib.suppress(RuntimeError):  # a forked child
+            _note(self)
+
+    kind.__init__ = init
+
+
+def _note(work: object) -> None:
     threads: ToolThreads | None
     if running.get() is not None:
         threads = current()._port.threads()  # noqa: SLF001  the SDK's own
@@ -75,33 +92,45 @@ def _note(work: threading.Thread | Future[Any]) -> None:
         setattr(work, _ORIGIN, weakref.ref(threads))
 
 
-def watch(tool: str, begun: set[threading.Thread | Future[Any]]) -> None:
+def watch(tool: str, begun: set[object]) -> None:
     """Logs those of a call's threads and jobs that are still at work a second from now."""
     if not begun or not _is_due(tool):
         return
-    busy = {}
+    jobs = _jobs_of(begun)
+    if jobs or any(isinstance(work, Future) and not work.done() for work in begun):
+        sample = functools.partial(_sample, tool, begun, jobs)
+        with contextlib.suppress(RuntimeError):  # the process can't have another thread
+            threading.Thread(target=sample, name="strays", daemon=True).start()
+
+
+def _jobs_of(begun: set[object]) -> dict[threading.Thread, FrameType]:
+    """Finds the threads that work for a call, each with the function that it was given."""
+    wanted = {getattr(work, "_job", work) if _is_pools(work) else work for work in begun}
+    jobs = {}
     for thread in threading.enumerate():
         stack = _stack(thread)
         job = _job(stack)
-        if job and _package(job) != "snakepit" and (_future_of(stack) or thread) in begun:
-            busy[thread] = job
-    if busy:
-        with contextlib.suppress(RuntimeError):  # the process can't have another thread
-            threading.Thread(target=_sample, args=(tool, busy), name="strays", daemon=True).start()
+        if job and _package(job) != "snakepit" and _work_of(thread, stack) in wanted:
+            jobs[thread] = job
+    return jobs
 
 
-def _sample(tool: str, jobs: dict[threading.Thread, FrameType]) -> None:
+def _is_pools(work: object) -> bool:
+    return type(work).__module__ == "multiprocessing.pool"
+
+
+def _sample(tool: str, begun: set[object], jobs: dict[threading.Thread, FrameType]) -> None:
     worked: set[threading.Thread] = set()
-    for _ in range(_SAMPLES):
+    of_pools = {work for work in begun if not isinstance(work, threading.Thread)}
+    for step in range(1, 2 * _SAMPLES):
         time.sleep(_PAUSE)
-        for thread, job in list(jobs.items()):
-            stack = _stack(thread)
-            if job not in stack:  # it has ended, or its pool has given it another call's job
-                del jobs[thread]
-            elif _package(stack[0]) not in _MACHINERY:
-                worked.add(thread)
-        if not jobs:
+        # A thread's next job counts only if a pool shows that it's this call's.
+        jobs = {t: job for t, job in jobs.items() if job in _stack(t)} | _jobs_of(of_pools)
+        worked |= {t for t in jobs if any(_package(f) not in _MACHINERY for f in _stack(t)[:1])}
+        if not jobs and not of_pools:
             return
+        if step >= _SAMPLES and jobs:  # else a pool may be between two jobs
+            break
     left = [_described(thread, job) for thread, job in jobs.items() if thread in worked]
     with _lock:
         if not left or not _is_due(tool):
@@ -139,10 +168,14 @@ def _job(stack: list[FrameType]) -> FrameType | None:
     return next((frame for frame in reversed(stack) if _package(frame) not in _MACHINERY), None)
 
 
-def _future_of(stack: list[FrameType]) -> Future[Any] | None:
-    """Gives the future of the job that a thread of a ThreadPoolExecutor runs."""
-    items = (f.f_locals.get("self") for f in stack if f.f_code.co_qualname == "_WorkItem.run")
-    return getattr(next(items, None), "future", None)
+def _work_of(thread: threading.Thread, stack: list[FrameType]) -> object:
+    """Gives the future or the number of the job that a pool's thread runs; else the thread."""
+    for frame in stack:
+        if frame.f_code.co_qualname == "_WorkItem.run":
+            return getattr(frame.f_locals.get("self"), "future", None)
+        if frame.f_code.co_name == "worker" and _package(frame) == "multiprocessing":
+            return frame.f_locals.get("job")
+    return thread
 
 
 def _package(frame: FrameType | None) -> str:

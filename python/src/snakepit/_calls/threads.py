@@ -7,7 +7,7 @@ import logging
 import threading
 import time
 import weakref
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from typing_extensions import override
 
@@ -16,7 +16,6 @@ from snakepit._calls import interrupt, strays
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from concurrent.futures import Future
 
 _LAST_STEPS: Final = 0.2
 """The seconds that threads get after their tool has returned. A producer that closes its queue in a
@@ -49,7 +48,7 @@ class Threads:
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._own: set[_Thread] = set()
-        self._others: weakref.WeakSet[threading.Thread | Future[Any]] = weakref.WeakSet()
+        self._others: weakref.WeakSet[object] = weakref.WeakSet()
         self._closed = False
         self._ended = False
 
@@ -70,7 +69,7 @@ class Threads:
             self._own.add(thread)
         return thread
 
-    def note(self, work: threading.Thread | Future[Any]) -> None:
+    def note(self, work: object) -> None:
         """Remembers a thread that the tool starts itself, or a job that it gives to a pool."""
         with self._lock:
             if not self._closed:
