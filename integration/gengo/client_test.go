@@ -4,6 +4,8 @@ package gengo_test
 
 import (
 	"flag"
+	"image"
+	"image/color"
 	"os"
 	"strings"
 	"testing"
@@ -60,6 +62,8 @@ func TestEveryHintMakesTheRoundTripThroughAGeneratedClient(t *testing.T) {
 			zeroIsNoDefault(t, c)
 			chunksGoBothWays(t, c)
 			misfitsAreErrors(t, c)
+			otherFormsAreRead(t, c)
+			imagesOfGoArrive(t, c)
 		})
 	}
 }
@@ -121,9 +125,11 @@ func misfitsAreErrors(t *testing.T, c *hints.Client) {
 	refused := func(v any, want string, opts ...snakepit.CallOption) {
 		_, err := c.AsBox(t.Context(), hints.AsBoxArgs{V: v}, opts...)
 		fails(t, err, want)
+		var last error
 		for _, err := range c.AsBoxes(t.Context(), hints.AsBoxesArgs{V: v}, opts...) {
-			fails(t, err, want)
+			last = err
 		}
+		fails(t, last, want)
 	}
 	refused(nil, "got None")
 	refused(map[string]any{"Width": 1, "owner": nil}, "$.width: it's missing")
@@ -139,4 +145,26 @@ func misfitsAreErrors(t *testing.T, c *hints.Client) {
 		_, err = c.Zeros(t.Context(), hints.ZerosArgs{Shape: shape})
 		fails(t, err, "np.ndarray[tuple[int, int], np.dtype[np.float32]]")
 	}
+}
+
+func otherFormsAreRead(t *testing.T, c *hints.Client) {
+	t.Helper()
+	boxes, err := c.Grouped(t.Context())
+	must(t, err)
+	equal(t, boxes, []hints.Box{{Width: 3}})
+	rows, err := c.NoRows(t.Context())
+	must(t, err)
+	equal(t, rows, [][]float32{})
+	_, err = c.AsColours(t.Context(), hints.AsColoursArgs{V: []map[string]string{{"a": "pink"}}})
+	fails(t, err, `$[0].a: "pink" is no value of hints.Colour`)
+}
+
+func imagesOfGoArrive(t *testing.T, c *hints.Client) {
+	t.Helper()
+	whole, deep := image.NewNRGBA(image.Rect(0, 0, 2, 2)), image.NewGray16(image.Rect(0, 0, 1, 1))
+	whole.Set(0, 0, color.NRGBA{200, 100, 50, 9})
+	whole.Set(1, 1, color.NRGBA{1, 2, 3, 255})
+	deep.Set(0, 0, color.Gray16{Y: 300})
+	got := send(t, c.FirstPixels, []any{whole, whole.SubImage(image.Rect(1, 1, 2, 2)), deep, [][]uint16{{7}}, []byte(nil)})
+	equal(t, got, []string{"RGBA (200, 100, 50, 9)", "RGB (1, 2, 3)", "I;16 300", "I;16 7", ""})
 }

@@ -66,6 +66,7 @@ func identity(t *tooltypes.Type) string {
 func (f *file) enum(t *tooltypes.Type, place string) string {
 	return f.declare(t, place, func(name string) string {
 		var constants strings.Builder
+		var literals []string
 		for _, m := range t.Members {
 			value := m.Value
 			if t.Of[0].Kind == tooltypes.Str {
@@ -74,10 +75,22 @@ func (f *file) enum(t *tooltypes.Type, place string) string {
 				continue // Go has no constant for an infinity
 			}
 			fmt.Fprintf(&constants, "%s %s = %s\n", f.names.claim(name+memberName(m.Name)), name, value)
+			literals = append(literals, value)
 		}
 		return classComment(t, name) +
-			fmt.Sprintf("type %s %s\n\n// The values of [%[1]s].\nconst (\n%[3]s)\n", name, f.typeOf(t.Of[0], name), &constants)
+			fmt.Sprintf("type %s %s\n\n// The values of [%[1]s].\nconst (\n%[3]s)\n", name, f.typeOf(t.Of[0], name), &constants) +
+			isMemberCode(t, name, literals)
 	})
+}
+
+// isMemberCode writes the method by which the decoder refuses a value that an enum doesn't have.
+func isMemberCode(t *tooltypes.Type, name string, literals []string) string {
+	if t.Flags || len(literals) == 0 || t.Of[0].Kind == "float" {
+		return ""
+	}
+	slices.Sort(literals)
+	return fmt.Sprintf("\n// IsMember reports whether v is one of the constants.\nfunc (v %s) IsMember() bool {\nswitch v {\ncase %s:\nreturn true\n}\nreturn false\n}\n",
+		name, strings.Join(slices.Compact(literals), ", "))
 }
 
 func memberName(name string) string {
@@ -182,6 +195,12 @@ func isArray(t *tooltypes.Type) bool {
 	return len(options) == 1 && options[0].Kind == tooltypes.Array && len(options[0].Of) == 1 && options[0].Of[0].Kind != "bytes"
 }
 
+// hasImages reports whether a type is an argument's image or a list of images, or that or None.
+func hasImages(t *tooltypes.Type) bool {
+	options, _ := t.Options()
+	return len(options) == 1 && (options[0].Kind == tooltypes.Image || options[0].Kind == tooltypes.List && hasImages(options[0].Of[0]))
+}
+
 func tagOf(owner *tooltypes.Type, field tooltypes.Field, goType string) string {
 	var marks []string
 	if owner.Ordered {
@@ -189,6 +208,9 @@ func tagOf(owner *tooltypes.Type, field tooltypes.Field, goType string) string {
 	}
 	if isArray(field.Type) {
 		marks = append(marks, "array")
+	}
+	if hasImages(field.Type) {
+		marks = append(marks, "image")
 	}
 	if field.Alias != "" {
 		marks = append(marks, "alias="+url.QueryEscape(field.Alias))

@@ -23,7 +23,7 @@ func scalar(kind string) string {
 		"str": "string", "bytes": "[]byte", "float": "float64", "float16": "float32", "float128": "float64", "complex": "complex128",
 		"datetime": "time.Time", "naive_datetime": "values.NaiveTime", "timedelta": "time.Duration", "date": "values.Date",
 		"time": "values.Clock", "decimal": "values.Decimal", "uuid": "values.UUID",
-		"array": "values.Array", "table": "values.Table", "arrow": "values.Arrow",
+		"array": "values.Array", "pixels": "values.Array", "table": "values.Table", "arrow": "values.Arrow",
 	}[kind]
 	if !ok {
 		return anyType

@@ -86,7 +86,9 @@ func (c comparison) option(sent, taken *Type) (found []string) {
 	switch {
 	case sent.Kind == Enum && taken.Kind != Enum:
 		return c.values(sent.Of[0], taken)
-	case sent.Kind == "int" && taken.Kind == "float", sent.Kind == Array && taken.Kind == Array && len(taken.Of) == 0:
+	case !sizesFit(sent.Sizes, taken.Sizes):
+		return c.differ(sent, taken)
+	case isWider(taken, sent):
 		return nil
 	case sent.Kind != taken.Kind, len(sent.Of) != len(taken.Of), max(sent.Rank, 1) != max(taken.Rank, 1):
 		return c.differ(sent, taken)
@@ -99,6 +101,17 @@ func (c comparison) option(sent, taken *Type) (found []string) {
 		found = append(found, at("[]", c.values(sent.Of[i], taken.Of[i]))...)
 	}
 	return append(found, c.members(sent, taken)...)
+}
+
+// isWider reports whether a type takes each value of a type of another kind, or of any dtype.
+func isWider(taken, sent *Type) bool {
+	narrower := map[string][]string{"float": {"int"}, Image: {"bytes"}, Frame: {List, Map}, Array: {Array, "pixels"}}
+	return len(taken.Of) == 0 && slices.Contains(narrower[taken.Kind], sent.Kind)
+}
+
+// sizesFit reports whether two shapes agree in the sizes that both fix.
+func sizesFit(a, b []int) bool {
+	return len(a) == 0 || len(b) == 0 || slices.EqualFunc(a, b, func(m, n int) bool { return m == n || m == 0 || n == 0 })
 }
 
 func (c comparison) members(sent, taken *Type) (found []string) {
@@ -179,7 +192,7 @@ func (t *Type) String() string {
 	if t.Name != "" {
 		return t.Name
 	}
-	if t.Kind == Struct || len(t.Of) == 0 {
+	if t.Kind == Struct || len(t.Of)+len(t.Sizes) == 0 {
 		return t.Kind
 	}
 	var parts []string
@@ -191,6 +204,9 @@ func (t *Type) String() string {
 	}
 	if t.Rank > 0 {
 		parts = append(parts, fmt.Sprint("rank ", t.Rank))
+	}
+	if len(t.Sizes) > 0 {
+		parts = append(parts, fmt.Sprint("sizes ", t.Sizes))
 	}
 	return t.Kind + "[" + strings.Join(parts, ", ") + "]"
 }

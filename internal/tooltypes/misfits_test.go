@@ -12,7 +12,7 @@ const generated = `{
 "result": {"kind":"ref"},
 "structs": [{"kind":"struct","fields":[
 	{"key":"inner","type":{"kind":"list","of":[{"kind":"ref"}]},"default":"empty"},
-	{"key":"vector","type":{"kind":"array","of":[{"kind":"float32"}],"rank":0}},
+	{"key":"vector","type":{"kind":"array","of":[{"kind":"float32"}],"rank":0,"sizes":[384]}},
 	{"key":"label","type":{"kind":"enum","of":[{"kind": "str"}],"members":[{"value":"a"},{"value":"b"}]}}]}]}`
 
 func TestOnlyChangesThatBreakAClientAreMisfits(t *testing.T) {
@@ -22,7 +22,9 @@ func TestOnlyChangesThatBreakAClientAreMisfits(t *testing.T) {
 		{`{"kind":"str"}`, `{"kind":"union","of":[{"kind":"int"},{"kind":"str"}]}`, ""},
 		{`,{"value":"b"}`, ``, ""},
 		{`"rank":0`, `"rank":1`, ""},
-		{`"rank":0`, `"rank":2`, "result.vector: the tool sends array[float32, rank 2]"},
+		{`"rank":0`, `"rank":2`, "result.vector: the tool sends array[float32, rank 2"},
+		{`384`, `768`, "sizes [768]"},
+		{`{"kind":"str"}`, `{"kind":"image"}`, "the tool takes image"},
 		{`float32`, `float64`, "result.vector[]"},
 		{`"b"`, `"c"`, `doesn't know the value "c"`},
 		{`"top"`, `"best"`, "args.top: the tool has no such field"},

@@ -23,6 +23,8 @@ const (
 	Enum   = "enum"
 	Struct = "struct"
 	Ref    = "ref"
+	Image  = "image"
+	Frame  = "frame"
 )
 
 // The values of [Field.Default].
@@ -57,9 +59,11 @@ type Type struct {
 	Kind    string   `json:"kind"`
 	Name    string   `json:"name,omitempty"` // of a class
 	Doc     string   `json:"doc,omitempty"`
-	Of      []*Type  `json:"of,omitempty"`   // the items, the key and the value, or the options
-	Rank    int      `json:"rank,omitempty"` // of an array; 0: the hint has no shape
-	Ref     int      `json:"ref,omitempty"`  // the index in Signature.Structs
+	Of      []*Type  `json:"of,omitempty"`    // the items, the key and the value, or the options
+	Rank    int      `json:"rank,omitempty"`  // of an array; 0: the hint has no shape
+	Sizes   []int    `json:"sizes,omitempty"` // of an array's dimensions; 0: any
+	Flags   bool     `json:"flags,omitempty"` // an enum's members can be combined
+	Ref     int      `json:"ref,omitempty"`   // the index in Signature.Structs
 	Fields  []Field  `json:"fields,omitempty"`
 	Rest    *Type    `json:"rest,omitempty"`    // of a struct's other keys; nil: it has none
 	Ordered bool     `json:"ordered,omitempty"` // the struct may come as a tuple

@@ -1,6 +1,7 @@
 package values
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -31,6 +32,9 @@ func decodeInto(r *reader, out any, rules Rules) error {
 	d := decoder{r, rules}
 	if err := d.value(v.Elem()); err != nil {
 		return final(err)
+	}
+	if rules.Complete {
+		return final(cmp.Or(d.end(), checkMembers(v.Elem(), 0)))
 	}
 	return final(d.end())
 }

@@ -33,6 +33,7 @@ type field struct {
 	omitEmpty bool
 	omitZero  bool
 	quoted    bool   // a number or bool that travels as text
+	image     bool   // an image.Image travels as its pixels
 	array     bool   // slices of numbers that travel as an ndarray
 	tagged    bool   // a tag gives the name
 	needed    bool   // it's required, even as a pointer or an interface
@@ -91,6 +92,7 @@ func newField(sf reflect.StructField, index []int, name string, options []string
 		name: name, index: index, tagged: name != "" || marks.Has("key"),
 		omitEmpty: has("omitempty"), omitZero: has("omitzero"), quoted: has("string") && isQuotable(sf.Type),
 		needed: marks.Has("required"), constant: marks.Get("const"), array: marks.Has("array"), alias: marks.Get("alias"),
+		image: marks.Has("image"),
 	}
 	if !f.tagged {
 		f.name = sf.Name

@@ -29,6 +29,7 @@ type typeForm struct {
 	layout      // of a struct
 	write, read form
 	leaf        bool        // it's one of the types that this package writes
+	enums       bool        // it is an enum, or can hold one
 	fields      []field     // of a struct
 	warned      atomic.Bool // the log has said that the type is hidden
 }
@@ -42,7 +43,7 @@ func formOf(t reflect.Type) *typeForm {
 			return f
 		}
 	}
-	f := &typeForm{write: formWritten(t), read: formRead(t), leaf: isLeaf(t)}
+	f := &typeForm{write: formWritten(t), read: formRead(t), leaf: isLeaf(t), enums: holdsEnums(t, map[reflect.Type]bool{})}
 	if t.Kind() == reflect.Struct {
 		f.fields, f.layout = fieldsOf(t), structLayout(t)
 	}

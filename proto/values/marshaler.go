@@ -145,6 +145,9 @@ func isQuotable(t reflect.Type) bool {
 
 // travelling is the field's value, as text where its tag wants that.
 func (f field) travelling(v reflect.Value) any {
+	if f.image {
+		return asImages(v.Interface(), 0)
+	}
 	if f.array {
 		return packed(v)
 	}

@@ -10,7 +10,8 @@ type Rules struct {
 	Owned  bool // the caller gives the data away, as to [DecodeOwned]
 	Strict bool // an unknown or a missing field is an error, as for [DecodeStrict]
 	// Complete refuses what would leave a variable zero without a value: a missing field, and nil for
-	// a variable that is neither a pointer nor an interface. An array must have the variable's rank.
+	// a variable that is neither a pointer nor an interface. An array must have the variable's rank. A
+	// string or an int with a method IsMember() bool must pass it. A table's named labels count as columns.
 	Complete bool
 }
 
@@ -49,13 +50,15 @@ func checkRank(a Array, t reflect.Type) error {
 	}
 	element = pointedTo(element)
 	mayTakeRows := element.Kind() == reflect.Interface || element.Kind() == reflect.Slice || element == reflect.TypeFor[Array]() || readsItself(element)
-	if rank == len(a.Shape) || mayTakeRows {
+	isEmptyList := len(a.Shape) == 1 && a.Shape[0] == 0 // np.array([]) stands for no rows
+	if rank == len(a.Shape) || isEmptyList || mayTakeRows {
 		return nil
 	}
-	shape := "()"
-	if len(a.Shape) > 0 {
-		shape = "int" + strings.Repeat(", int", min(len(a.Shape), MaxDepth)-1)
+	if len(a.Shape) == 0 {
+		return faultf("a single element doesn't fit into %s; write the hint np.%s, or for a whole batch np.ndarray[tuple[int], np.dtype[np.%[2]s]] or "+
+			"Annotated[torch.Tensor, dtype, tuple[int]], and run `snakepit gen go` again", t, numpyName(element))
 	}
+	shape := "int" + strings.Repeat(", int", min(len(a.Shape), MaxDepth)-1)
 	return faultf("%s doesn't fit into %s; write the shape in the hint, as in np.ndarray[tuple[%[3]s], np.dtype[np.%[4]s]] or "+
 		"Annotated[torch.Tensor, dtype, tuple[%[3]s]] (the array of a whole batch has one more int), and run `snakepit gen go` again",
 		describe(a), t, shape, numpyName(element))

@@ -2,6 +2,7 @@ package values
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -74,6 +75,7 @@ func (d decoder) assignColumn(c Column, v reflect.Value) error {
 // assignRows sets one element for each row: a struct or a map by the columns' names, or a slice of cells.
 func (d decoder) assignRows(t Table, v reflect.Value) error {
 	element := pointedTo(v.Type().Elem())
+	t = d.withLabels(t, element)
 	if element.Kind() != reflect.Struct || isOurs(element) || readsItself(element) {
 		return d.assignAny(t.records(isSequence(reflect.New(element).Elem())), v)
 	}
@@ -107,6 +109,25 @@ func (d decoder) assignRows(t Table, v reflect.Value) error {
 		}
 		return nil
 	})
+}
+
+// withLabels adds the named labels, such as the keys of a groupby, as columns, by the rule Complete. A
+// struct gets those for which it has a field, and a map all.
+func (d decoder) withLabels(t Table, into reflect.Type) Table {
+	if !d.rules.Complete {
+		return t
+	}
+	var labels []Column
+	for _, c := range t.Index {
+		name, _ := c.Name.(string)
+		isWanted := into.Kind() == reflect.Map || d.find(formOf(into).fields, name) >= 0
+		isTaken := slices.ContainsFunc(t.Columns, func(o Column) bool { return o.Name == any(name) })
+		if name != "" && isWanted && !isTaken {
+			labels = append(labels, c)
+		}
+	}
+	t.Columns = slices.Concat(labels, t.Columns)
+	return t
 }
 
 // missingColumn refuses a table without a column for a required field, by the rule Complete.
@@ -154,6 +175,7 @@ func (t Table) records(lists bool) []any {
 
 // assignColumns sets a struct's fields to whole columns.
 func (d decoder) assignColumns(t Table, v reflect.Value) error {
+	t = d.withLabels(t, v.Type())
 	fields := fieldsOf(v.Type())
 	if err := d.missingColumn(t, v.Type(), fields); err != nil {
 		return err
@@ -182,6 +204,7 @@ func (d decoder) assignColumns(t Table, v reflect.Value) error {
 }
 
 func (d decoder) assignColumnMap(t Table, v reflect.Value) error {
+	t = d.withLabels(t, v.Type())
 	v.Set(reflect.MakeMapWithSize(v.Type(), len(t.Columns)))
 	for _, c := range t.Columns {
 		key := reflect.New(v.Type().Key()).Elem()

@@ -377,3 +377,23 @@ def read_byte() -> None:
 @tool(name="3d")
 def three() -> None:
     pass
+
+
+@tool
+def as_colours(v: Any) -> list[dict[str, Colour]]:
+    return v
+
+
+@tool
+def grouped() -> list[Box]:
+    return pd.DataFrame({"width": [3], "owner": [None]}).set_index("width")
+
+
+@tool
+def no_rows() -> Matrix:
+    return np.array([])
+
+
+@tool
+def first_pixels(v: list[Image.Image | None]) -> list[str]:
+    return [f"{image.mode} {image.getpixel((0, 0))}" if image else "" for image in v]

@@ -43,6 +43,11 @@ func (c *Client) AsBoxes(ctx context.Context, args AsBoxesArgs, opts ...snakepit
 	return snakepit.Stream[Box](ctx, c.caller, "as_boxes", args, c.options(opts)...)
 }
 
+// AsColours calls the tool as_colours.
+func (c *Client) AsColours(ctx context.Context, args AsColoursArgs, opts ...snakepit.CallOption) ([]map[string]Colour, error) {
+	return snakepit.Call[[]map[string]Colour](ctx, c.caller, "as_colours", args, c.options(opts)...)
+}
+
 // CheckToolsTool calls the tool check_tools.
 //
 // */
@@ -523,9 +528,24 @@ func (c *Client) Embed(ctx context.Context, args EmbedArgs, opts ...snakepit.Cal
 	return snakepit.Call[[]float32](ctx, c.caller, "embed", args, c.options(opts)...)
 }
 
+// FirstPixels calls the tool first_pixels.
+func (c *Client) FirstPixels(ctx context.Context, args FirstPixelsArgs, opts ...snakepit.CallOption) ([]string, error) {
+	return snakepit.Call[[]string](ctx, c.caller, "first_pixels", args, c.options(opts)...)
+}
+
 // FromText calls the tool from_text.
 func (c *Client) FromText(ctx context.Context, args FromTextArgs, opts ...snakepit.CallOption) (string, error) {
 	return snakepit.Call[string](ctx, c.caller, "from_text", args, c.options(opts)...)
+}
+
+// Grouped calls the tool grouped.
+func (c *Client) Grouped(ctx context.Context, opts ...snakepit.CallOption) ([]Box, error) {
+	return snakepit.Call[[]Box](ctx, c.caller, "grouped", nil, c.options(opts)...)
+}
+
+// NoRows calls the tool no_rows.
+func (c *Client) NoRows(ctx context.Context, opts ...snakepit.CallOption) ([][]float32, error) {
+	return snakepit.Call[[][]float32](ctx, c.caller, "no_rows", nil, c.options(opts)...)
 }
 
 // ReadByteTool calls the tool read_byte.
@@ -570,6 +590,26 @@ type Box struct {
 	Tags  []string `json:"tags,omitzero"`
 }
 
+// Colour is the class Colour.
+//
+// A colour.
+type Colour string
+
+// The values of [Colour].
+const (
+	ColourDarkRed Colour = "dark red"
+	ColourGreen   Colour = "green"
+)
+
+// IsMember reports whether v is one of the constants.
+func (v Colour) IsMember() bool {
+	switch v {
+	case "dark red", "green":
+		return true
+	}
+	return false
+}
+
 // User is the class User.
 type User struct {
 	FullName string      `json:"full_name" snakepit:"alias=fullName"`
@@ -605,17 +645,6 @@ type Endless struct {
 	Again *EndlessIntTuple `json:"again" snakepit:"required"`
 }
 
-// Colour is the class Colour.
-//
-// A colour.
-type Colour string
-
-// The values of [Colour].
-const (
-	ColourDarkRed Colour = "dark red"
-	ColourGreen   Colour = "green"
-)
-
 // Right is the class Right.
 type Right int
 
@@ -632,6 +661,15 @@ type CatKind string
 const (
 	CatKindCat CatKind = "cat"
 )
+
+// IsMember reports whether v is one of the constants.
+func (v CatKind) IsMember() bool {
+	switch v {
+	case "cat":
+		return true
+	}
+	return false
+}
 
 // Cat is the class Cat.
 type Cat struct {
@@ -664,6 +702,15 @@ const (
 	EchoLiteralResult1      EchoLiteralResult = 1
 )
 
+// IsMember reports whether v is one of the constants.
+func (v EchoLiteralResult) IsMember() bool {
+	switch v {
+	case -1, 1:
+		return true
+	}
+	return false
+}
+
 // StrIntTuple is a tuple[str, int].
 type StrIntTuple struct {
 	V0 string `snakepit:"item"`
@@ -683,6 +730,15 @@ type DogKind string
 const (
 	DogKindDog DogKind = "dog"
 )
+
+// IsMember reports whether v is one of the constants.
+func (v DogKind) IsMember() bool {
+	switch v {
+	case "dog":
+		return true
+	}
+	return false
+}
 
 // Dog is the class Dog.
 type Dog struct {
@@ -725,6 +781,15 @@ const (
 	Client2X1stAB2    Client2X1st = "a-b"
 )
 
+// IsMember reports whether v is one of the constants.
+func (v Client2X1st) IsMember() bool {
+	switch v {
+	case "", "*/", "a b", "a-b":
+		return true
+	}
+	return false
+}
+
 // Client2 is the class Client.
 type Client2 struct {
 	X    int         `json:"-" snakepit:"key="`
@@ -762,6 +827,15 @@ const (
 	EventTypeEvent EventType = "Event"
 )
 
+// IsMember reports whether v is one of the constants.
+func (v EventType) IsMember() bool {
+	switch v {
+	case "Event":
+		return true
+	}
+	return false
+}
+
 // Event is the class Event.
 type Event struct {
 	// It needn't be set.
@@ -783,6 +857,15 @@ const (
 	OptionsModeFast OptionsMode = "fast"
 )
 
+// IsMember reports whether v is one of the constants.
+func (v OptionsMode) IsMember() bool {
+	switch v {
+	case "fast":
+		return true
+	}
+	return false
+}
+
 // Options is the class Options.
 type Options struct {
 	Top  int          `json:"top"`
@@ -796,6 +879,11 @@ type AsBoxArgs struct {
 
 // AsBoxesArgs has the arguments of [Client.AsBoxes].
 type AsBoxesArgs struct {
+	V any `json:"v" snakepit:"required"`
+}
+
+// AsColoursArgs has the arguments of [Client.AsColours].
+type AsColoursArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
@@ -1018,7 +1106,7 @@ type EchoHalvesArgs struct {
 // EchoImageArgs has the arguments of [Client.EchoImage].
 type EchoImageArgs struct {
 	// PIL.Image.Image
-	V any `json:"v" snakepit:"required"`
+	V any `json:"v" snakepit:"image&required"`
 }
 
 // ScaledInput is the class Scaled.
@@ -1070,6 +1158,15 @@ const (
 	EchoLiteralVMinus1 EchoLiteralV = -1
 	EchoLiteralV1      EchoLiteralV = 1
 )
+
+// IsMember reports whether v is one of the constants.
+func (v EchoLiteralV) IsMember() bool {
+	switch v {
+	case -1, 1:
+		return true
+	}
+	return false
+}
 
 // EchoLiteralArgs has the arguments of [Client.EchoLiteral].
 type EchoLiteralArgs struct {
@@ -1329,6 +1426,11 @@ type EmbedArgs struct {
 	Text string `json:"text"`
 }
 
+// FirstPixelsArgs has the arguments of [Client.FirstPixels].
+type FirstPixelsArgs struct {
+	V []any `json:"v" snakepit:"image"`
+}
+
 // FromTextArgs has the arguments of [Client.FromText].
 type FromTextArgs struct {
 	// hints.Slug
@@ -1347,6 +1449,15 @@ type UnpackedMode string
 const (
 	UnpackedModeFast UnpackedMode = "fast"
 )
+
+// IsMember reports whether v is one of the constants.
+func (v UnpackedMode) IsMember() bool {
+	switch v {
+	case "fast":
+		return true
+	}
+	return false
+}
 
 // UnpackedArgs has the arguments of [Client.Unpacked].
 type UnpackedArgs struct {
@@ -1368,6 +1479,7 @@ func (c *Client) generatedFrom() []snakepit.Tool {
 		{Name: "3d", Types: `{"args":{"kind":"struct"},"result":{"kind":"none"}}`},
 		{Name: "as_box", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"ref"},"structs":[{"kind":"struct","fields":[{"key":"width","type":{"kind":"int"}},{"key":"owner","type":{"kind":"union","of":[{"kind":"str"},{"kind":"none"}]}},{"key":"height","type":{"kind":"int"},"default":"other"},{"key":"limit","type":{"kind":"union","of":[{"kind":"int"},{"kind":"none"}]},"default":"other"},{"key":"tags","type":{"kind":"list","of":[{"kind":"str"}]},"default":"empty"}]}]}`},
 		{Name: "as_boxes", Stream: true, Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"ref"},"structs":[{"kind":"struct","fields":[{"key":"width","type":{"kind":"int"}},{"key":"owner","type":{"kind":"union","of":[{"kind":"str"},{"kind":"none"}]}},{"key":"height","type":{"kind":"int"},"default":"other"},{"key":"limit","type":{"kind":"union","of":[{"kind":"int"},{"kind":"none"}]},"default":"other"},{"key":"tags","type":{"kind":"list","of":[{"kind":"str"}]},"default":"empty"}]}]}`},
+		{Name: "as_colours", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"list","of":[{"kind":"map","of":[{"kind":"str"},{"kind":"enum","of":[{"kind":"str"}],"members":[{"name":"DARK_RED","value":"dark red"},{"name":"GREEN","value":"green"}]}]}]}}`},
 		{Name: "check_tools", Types: `{"args":{"kind":"struct"},"result":{"kind":"none"}}`},
 		{Name: "defaults", Types: `{"args":{"kind":"struct","fields":[{"key":"top","type":{"kind":"int"},"default":"other"},{"key":"isOn","type":{"kind":"bool"},"default":"other"},{"key":"limit","type":{"kind":"union","of":[{"kind":"int"},{"kind":"none"}]},"default":"other"},{"key":"stop","type":{"kind":"list","of":[{"kind":"str"}]},"default":"other"}],"rest":{"kind":"int"}},"result":{"kind":"str"}}`},
 		{Name: "echo.address", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"str"}}]},"result":{"kind":"str"}}`},
@@ -1400,14 +1512,14 @@ func (c *Client) generatedFrom() []snakepit.Tool {
 		{Name: "echo.enum", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"name":"DARK_RED","value":"dark red"},{"name":"GREEN","value":"green"}]}}]},"result":{"kind":"enum","of":[{"kind":"str"}],"members":[{"name":"DARK_RED","value":"dark red"},{"name":"GREEN","value":"green"}]}}`},
 		{Name: "echo.enum_keys", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"map","of":[{"kind":"enum","of":[{"kind":"str"}],"members":[{"name":"DARK_RED","value":"dark red"},{"name":"GREEN","value":"green"}]},{"kind":"int"}]}}]},"result":{"kind":"map","of":[{"kind":"enum","of":[{"kind":"str"}],"members":[{"name":"DARK_RED","value":"dark red"},{"name":"GREEN","value":"green"}]},{"kind":"int"}]}}`},
 		{Name: "echo.file", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"ref"}}]},"result":{"kind":"ref","ref":1},"structs":[{"kind":"struct","fields":[{"key":"$file","type":{"kind":"str"}},{"key":"content","type":{"kind":"bytes"}}]},{"kind":"struct","fields":[{"key":"$file","type":{"kind":"str"}},{"key":"content","type":{"kind":"bytes"}}]}]}`},
-		{Name: "echo.flag", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"enum","of":[{"kind":"int"}],"members":[{"name":"READ","value":"1"},{"name":"WRITE","value":"2"}]}}]},"result":{"kind":"enum","of":[{"kind":"int"}],"members":[{"name":"READ","value":"1"},{"name":"WRITE","value":"2"}]}}`},
+		{Name: "echo.flag", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"enum","of":[{"kind":"int"}],"flags":true,"members":[{"name":"READ","value":"1"},{"name":"WRITE","value":"2"}]}}]},"result":{"kind":"enum","of":[{"kind":"int"}],"flags":true,"members":[{"name":"READ","value":"1"},{"name":"WRITE","value":"2"}]}}`},
 		{Name: "echo.float", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"float"}}]},"result":{"kind":"float"}}`},
 		{Name: "echo.forward", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"ref"}}]},"result":{"kind":"ref","ref":2},"structs":[{"kind":"struct","fields":[{"key":"cats","type":{"kind":"list","of":[{"kind":"ref","ref":1}]}}]},{"kind":"struct","fields":[{"key":"kind","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"cat"}]},"default":"other"},{"key":"name","type":{"kind":"str"}}]},{"kind":"struct","fields":[{"key":"cats","type":{"kind":"list","of":[{"kind":"ref","ref":3}]}}]},{"kind":"struct","fields":[{"key":"kind","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"cat"}]},"default":"other"},{"key":"name","type":{"kind":"str"}}]}]}`},
 		{Name: "echo.fraction", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"str"}}]},"result":{"kind":"str"}}`},
 		{Name: "echo.frozenset", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"str"}]}}]},"result":{"kind":"list","of":[{"kind":"str"}]}}`},
 		{Name: "echo.generic", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"ref"}}]},"result":{"kind":"ref","ref":2},"structs":[{"kind":"struct","fields":[{"key":"items","type":{"kind":"list","of":[{"kind":"ref","ref":1}]}}]},{"kind":"struct","fields":[{"key":"user_id","type":{"kind":"int"}}]},{"kind":"struct","fields":[{"key":"items","type":{"kind":"list","of":[{"kind":"ref","ref":3}]}}]},{"kind":"struct","fields":[{"key":"user_id","type":{"kind":"int"}}]}]}`},
 		{Name: "echo.halves", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"array","of":[{"kind":"float16"}]}}]},"result":{"kind":"array","of":[{"kind":"float16"}]}}`},
-		{Name: "echo.image", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"array"}}`},
+		{Name: "echo.image", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"image"}}]},"result":{"kind":"pixels"}}`},
 		{Name: "echo.init_var", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"ref"}}]},"result":{"kind":"ref","ref":1},"structs":[{"kind":"struct","fields":[{"key":"factor","type":{"kind":"int"}}]},{"kind":"struct","fields":[{"key":"size","type":{"kind":"int"},"default":"absent"}]}]}`},
 		{Name: "echo.int", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"int"}}]},"result":{"kind":"int"}}`},
 		{Name: "echo.int32", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"int32"}}]},"result":{"kind":"int32"}}`},
@@ -1428,18 +1540,18 @@ func (c *Client) generatedFrom() []snakepit.Tool {
 		{Name: "echo.none", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"none"}}]},"result":{"kind":"none"}}`},
 		{Name: "echo.optional", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"union","of":[{"kind":"list","of":[{"kind":"int"}]},{"kind":"none"}]}}]},"result":{"kind":"union","of":[{"kind":"list","of":[{"kind":"int"}]},{"kind":"none"}]}}`},
 		{Name: "echo.pair", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"tuple","of":[{"kind":"int"},{"kind":"int"}]}}]},"result":{"kind":"tuple","of":[{"kind":"int"},{"kind":"int"}]}}`},
-		{Name: "echo.pandas", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"table"}}`},
+		{Name: "echo.pandas", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"frame"}}]},"result":{"kind":"table"}}`},
 		{Name: "echo.path", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"str"}}]},"result":{"kind":"str"}}`},
 		{Name: "echo.pattern", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"str"}}]},"result":{"kind":"str"}}`},
-		{Name: "echo.pixels", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"array","of":[{"kind":"uint8"}],"rank":3}}]},"result":{"kind":"array","of":[{"kind":"uint8"}],"rank":3}}`},
-		{Name: "echo.polars", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"table"}}`},
+		{Name: "echo.pixels", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"array","of":[{"kind":"uint8"}],"rank":3,"sizes":[0,0,3]}}]},"result":{"kind":"array","of":[{"kind":"uint8"}],"rank":3,"sizes":[0,0,3]}}`},
+		{Name: "echo.polars", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"frame"}}]},"result":{"kind":"table"}}`},
 		{Name: "echo.polars_series", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"any"}}`},
 		{Name: "echo.protocol", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"any"}}`},
 		{Name: "echo.range", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"int"}]}}]},"result":{"kind":"list","of":[{"kind":"int"}]}}`},
 		{Name: "echo.root", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"int"}]}}]},"result":{"kind":"list","of":[{"kind":"int"}]}}`},
 		{Name: "echo.scores", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"tuple","of":[{"kind":"str"},{"kind":"float"}]}]}}]},"result":{"kind":"list","of":[{"kind":"tuple","of":[{"kind":"str"},{"kind":"float"}]}]}}`},
 		{Name: "echo.sequence", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"int"}]}}]},"result":{"kind":"list","of":[{"kind":"int"}]}}`},
-		{Name: "echo.series", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"table"}}`},
+		{Name: "echo.series", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"frame"}}]},"result":{"kind":"table"}}`},
 		{Name: "echo.set", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"int"}]}}]},"result":{"kind":"list","of":[{"kind":"int"}]}}`},
 		{Name: "echo.small", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"uint8"}]}}]},"result":{"kind":"list","of":[{"kind":"uint8"}]}}`},
 		{Name: "echo.sparse", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"struct","fields":[{"key":"shape","type":{"kind":"list","of":[{"kind":"int"}]}},{"key":"coords","type":{"kind":"list","of":[{"kind":"list","of":[{"kind":"int"}]}]}},{"key":"data","type":{"kind":"array"}}]}}]},"result":{"kind":"struct","fields":[{"key":"shape","type":{"kind":"list","of":[{"kind":"int"}]}},{"key":"coords","type":{"kind":"list","of":[{"kind":"list","of":[{"kind":"int"}]}]}},{"key":"data","type":{"kind":"array"}}]}}`},
@@ -1463,7 +1575,10 @@ func (c *Client) generatedFrom() []snakepit.Tool {
 		{Name: "echo.vector", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"array","of":[{"kind":"float32"}]}}]},"result":{"kind":"array","of":[{"kind":"float32"}]}}`},
 		{Name: "echo.zone", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"str"}}]},"result":{"kind":"str"}}`},
 		{Name: "embed", Types: `{"args":{"kind":"struct","fields":[{"key":"text","type":{"kind":"str"}}]},"result":{"kind":"array","of":[{"kind":"float32"}],"rank":1}}`},
+		{Name: "first_pixels", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"union","of":[{"kind":"image"},{"kind":"none"}]}]}}]},"result":{"kind":"list","of":[{"kind":"str"}]}}`},
 		{Name: "from_text", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"str"}}]},"result":{"kind":"str"}}`},
+		{Name: "grouped", Types: `{"args":{"kind":"struct"},"result":{"kind":"list","of":[{"kind":"ref"}]},"structs":[{"kind":"struct","fields":[{"key":"width","type":{"kind":"int"}},{"key":"owner","type":{"kind":"union","of":[{"kind":"str"},{"kind":"none"}]}},{"key":"height","type":{"kind":"int"},"default":"other"},{"key":"limit","type":{"kind":"union","of":[{"kind":"int"},{"kind":"none"}]},"default":"other"},{"key":"tags","type":{"kind":"list","of":[{"kind":"str"}]},"default":"empty"}]}]}`},
+		{Name: "no_rows", Types: `{"args":{"kind":"struct"},"result":{"kind":"array","of":[{"kind":"float32"}],"rank":2}}`},
 		{Name: "read_byte", Types: `{"args":{"kind":"struct"},"result":{"kind":"none"}}`},
 		{Name: "score", Types: `{"args":{"kind":"struct","fields":[{"key":"text","type":{"kind":"str"}}]},"result":{"kind":"float32"}}`},
 		{Name: "unpacked", Types: `{"args":{"kind":"struct","fields":[{"key":"top","type":{"kind":"int"}},{"key":"mode","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"fast"}]},"default":"absent"}]},"result":{"kind":"ref"},"structs":[{"kind":"struct","fields":[{"key":"top","type":{"kind":"int"}},{"key":"mode","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"fast"}]},"default":"absent"}]}]}`},

@@ -15,6 +15,7 @@ from typing_extensions import override
 from snakepit import _values
 from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried, got, type_name
 from snakepit._tools.hints.scalars import KINDS, NON_FINITE, Scalar
+from snakepit._tools.hints.shapes import sizes_of
 from snakepit._tools.hints.unions import OneOf
 from snakepit._values import codes
 from snakepit._values.libraries import imported
@@ -144,11 +145,16 @@ class NumpyArray(Node):
         self._classes = _scalar_classes(scalar)
         self.dtype = _dtype(self._classes[0]) if len(self._classes) == 1 else None
         self._dtypes = [dtype for c in self._classes for dtype in _dtypes(c)]
-        self.rank = rank_of(next(iter(get_args(hint)), None))
+        self.sizes = sizes_of(next(iter(get_args(hint)), None))
         self.casts = bool(self._classes)
         of = "" if self.dtype is None else f" of {self.dtype.name}"
         self.name = type_name(kind or numpy().ndarray)
         self._title = self.name + of
+
+    @property
+    def rank(self) -> int | None:
+        """The number of dimensions, if the hint has a shape."""
+        return None if self.sizes is None else len(self.sizes)
 
     @override
     def convert(self, value: Any, tried: Tried) -> Any:
@@ -165,8 +171,8 @@ class NumpyArray(Node):
         if isinstance(value, memoryview) or type(value).__name__ == "array":
             return np.asarray(value)
         made = self._from_items(value)
-        if self.rank and not made.size:  # an empty list can't show its further dimensions
-            return made.reshape(made.shape + (0,) * (self.rank - made.ndim))
+        if self.sizes and not made.size:  # an empty list can't show its further dimensions
+            return made.reshape(made.shape + self.sizes[made.ndim :])
         return made
 
     @override
@@ -491,14 +497,6 @@ def is_array_like(hint: Any) -> bool:
         return hint is whole
     options = [a for a in get_args(hint) if a is not type(None)]
     return len(options) == len(get_args(whole)) and all(a in get_args(whole) for a in options)
-
-
-def rank_of(shape: Any) -> int | None:
-    """Counts the dimensions of a shape such as ``tuple[int, int]``; None if it doesn't say."""
-    shape = getattr(shape, "__value__", shape)  # of a type statement
-    sizes = get_args(shape)
-    is_open = any(size is ... or str(size).startswith(("*", "typing.Unpack")) for size in sizes)
-    return len(sizes) if get_origin(shape) is tuple and not is_open else None
 
 
 def scalar_of(hint: Any) -> Any:

@@ -82,10 +82,15 @@ class Frame(Node):
             return self._library.from_arrow(value)
         return self.kind(value) if type(value).__module__.startswith("numpy") else None
 
+    def _nullable(self, column: Any) -> Any:
+        numbers = [cell for cell in column if cell is not None]
+        dtype = "Int64" if -(2**63) <= min(numbers) <= max(numbers) < 2**63 else object
+        return self._library.array(column, dtype)
+
     def _make(self, table: Table) -> Any:
         data = [_numbers(column) for column in table.data]
         if self._is_pandas:
-            data = [self._library.array(c) if _would_be_rounded(c) else c for c in data]
+            data = [self._nullable(c) if _would_be_rounded(c) else c for c in data]
         if not self._is_frame:
             if self._is_pandas:
                 return self.kind(data[0], index=table.index)
@@ -128,7 +133,7 @@ def _would_be_rounded(column: Any) -> bool:
     if not isinstance(column, list | tuple) or set(map(type, column)) != {int, type(None)}:
         return False
     numbers: list[int] = [cell for cell in column if cell is not None]
-    return 2**53 < max(map(abs, numbers)) < 2**63
+    return max(map(abs, numbers)) > 2**53
 
 
 def _is_kept(given: Any, kept: Any) -> bool:

@@ -91,6 +91,14 @@ class Image(Node):
             msg = f"the image has {image.width}x{image.height} pixels, more than {most}; {_LIMIT}"
             raise Misfit(msg)
         _PIXELS.spend(image.width * image.height, 2 * most, tried)
+        made = self._upright_colours(image)
+        if getattr(image, "is_animated", False) and made is not image:
+            from snakepit._tools.hints.animation import Animation  # noqa: PLC0415  needs Pillow
+
+            return Animation(image, self._upright_colours)
+        return made
+
+    def _upright_colours(self, image: Any) -> Any:
         image.load()
         made = image
         if image.getexif().get(_ORIENTATION, 1) != 1:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import copy
 from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit._tools.hints.arrays import NumpyArray, numpy, rank_of
+from snakepit._tools.hints.arrays import NumpyArray, numpy
 from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried, got, type_name
+from snakepit._tools.hints.shapes import sizes_of
 from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
@@ -26,13 +28,19 @@ def is_tensor(kind: type) -> bool:
 
 
 def with_dtype(node: Node, metadata: Iterable[Any]) -> Node:
-    """Applies ``Annotated[torch.Tensor, torch.bfloat16, tuple[int, int]]``. Other nodes stay."""
+    """Applies ``Annotated[torch.Tensor, torch.bfloat16, tuple[int, int]]``.
+
+    An array of numpy gets only the shape, and other nodes stay.
+    """
+    sizes = next((found for found in map(sizes_of, metadata) if found is not None), None)
+    if isinstance(node, NumpyArray) and sizes is not None:
+        node = copy.copy(node)
+        node.sizes = sizes
     if not isinstance(node, Tensor):
         return node
     dtypes = [item for item in metadata if isinstance(item, imported("torch").dtype)]
     tensor = Tensor(node.hint, dtypes[-1]) if dtypes else node
-    ranks = (rank for rank in map(rank_of, metadata) if rank is not None)
-    tensor.array.rank = next(ranks, node.array.rank)
+    tensor.array.sizes = node.array.sizes if sizes is None else sizes
     return tensor
 
 

@@ -10,6 +10,7 @@ from decimal import Decimal
 from typing import Any, Final, get_origin
 
 from snakepit._tools.hints import Misfit, Node
+from snakepit._tools.hints.arrays import NumpyArray
 from snakepit._tools.hints.configured import Configured
 from snakepit._tools.hints.constraints import Constrained
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
@@ -17,6 +18,8 @@ from snakepit._tools.hints.models import Validated, misfit_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.reader import Alias
 from snakepit._tools.hints.scalars import Scalar
+from snakepit._tools.hints.shapes import check_shape
+from snakepit._tools.hints.tensors import Tensor
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results import masks, sources
 from snakepit._tools.results.containers import items_of
@@ -84,6 +87,9 @@ class Fitting:
             ):
                 raise got(node.name, value)  # a number would be sent where the schema has a text
             case _:
+                array = node.array if isinstance(node, Tensor) else node
+                if self._is_check and isinstance(array, NumpyArray):
+                    check_shape(array.sizes, value)
                 return _simple(node, value)
 
     def nearest(self, node: OneOf, value: Any) -> tuple[int, Node]:

@@ -93,14 +93,19 @@ def row_of(node: Node) -> Type:
     if whole["kind"] != "array" or "of" not in whole:
         return ANY
     element: Type = whole["of"][0]
+    if "sizes" in whole:
+        whole["sizes"] = whole["sizes"][1:]
     return element if whole["rank"] == 1 else whole | {"rank": max(whole["rank"] - 1, 0)}
 
 
 def _kind_of_class(node: Node, *, output: bool) -> str:
-    if isinstance(node, containers.PlainArray | images.Image) or node.hint is memoryview:
+    if isinstance(node, images.Image):
+        return "pixels" if output else "image"
+    if isinstance(node, containers.PlainArray) or node.hint is memoryview:
         return "array" if output else "any"
     if isinstance(node, frames.Frame):  # an argument may also be rows or columns
-        return "table" if output and node.name != "polars.Series" else "any"
+        kind = "table" if output else "frame"
+        return "any" if node.name == "polars.Series" else kind
     if node.name in ("pyarrow.lib.Table", "pyarrow.lib.RecordBatch"):
         return "arrow"
     return "any"
@@ -119,18 +124,20 @@ def _element(dtype: Any) -> Type:
 def _array(node: arrays.NumpyArray) -> Type:
     if arrays.is_array_like(node.hint):
         return ANY
+    fixed: Type = {"sizes": node.sizes} if any(node.sizes or ()) else {}
     if node.dtype is None:
-        return {"kind": "array"}
+        return {"kind": "array"} | fixed
     if node.rank == 0:
         return _element(node.dtype)
-    return {"kind": "array", "of": [_element(node.dtype)], "rank": node.rank or 0}
+    return {"kind": "array", "of": [_element(node.dtype)], "rank": node.rank or 0} | fixed
 
 
 def _choice(hint: Any) -> Type:
     if isinstance(hint, enum.EnumType):
         members: dict[str, Any] = dict(hint.__members__)
         named = [(name, member.value) for name, member in members.items()]
-        return enum_of(named, name=hint.__name__, doc=own_docstring(hint))
+        found = enum_of(named, name=hint.__name__, doc=own_docstring(hint))
+        return found | {"flags": True} if issubclass(hint, enum.Flag) else found
     values = [v.value if isinstance(v, enum.Enum) else v for v in get_args(hint)]
     found = enum_of([(str(v), v) for v in values if v is not None])
     return {"kind": "union", "of": [found, {"kind": "none"}]} if None in values else found
