@@ -580,8 +580,8 @@ def test_a_kept_dump_is_one_and_a_row_beside_a_dumped_argument_is_not() -> None:
         return KEPT_DUMPS.pop() | {"n": query.n}
 
     @tool
-    def row(query: Inner) -> kind:
-        return {"price": 1250.0, "n": query.model_dump().get("n")}
+    def row(query: Annotated[Inner | None, "a filter"]) -> kind:
+        return {"price": 1250.0, "n": [query.model_dump().get(key) for key in "n"]}
 
     for function in (kept, row):
         with Harness(function, declared=True) as tools:

@@ -24,6 +24,8 @@ def test_a_gif_keeps_its_frames():
     first.save(file, "GIF", save_all=True, append_images=rest)
     image = take(Image.Image, file.getvalue())
     assert (image.mode, image.format, image.n_frames) == ("RGB", "GIF", 3)
+    colours[0] = (9, 9, 9)
+    image.putpixel((0, 0), colours[0])
     assert [frame.getpixel((0, 0)) for frame in ImageSequence.Iterator(image)] == colours
 
 

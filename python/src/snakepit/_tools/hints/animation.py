@@ -17,12 +17,16 @@ class Animation(Image.Image):
     def __init__(self, file: Any, convert: Callable[[Any], Any]) -> None:
         super().__init__()
         self._file, self._convert = file, convert
-        self.seek(0)
+        self._show()
         self.format, self.is_animated, self.n_frames = file.format, True, file.n_frames
 
     @override
     def seek(self, frame: int) -> None:
-        self._file.seek(frame)
+        if frame != self.tell():  # else the tool's changes stay, as in Pillow's own classes
+            self._file.seek(frame)
+            self._show()
+
+    def _show(self) -> None:
         vars(self).update(vars(self._convert(self._file).copy()))
 
     @override

@@ -82,15 +82,10 @@ class Frame(Node):
             return self._library.from_arrow(value)
         return self.kind(value) if type(value).__module__.startswith("numpy") else None
 
-    def _nullable(self, column: Any) -> Any:
-        numbers = [cell for cell in column if cell is not None]
-        dtype = "Int64" if -(2**63) <= min(numbers) <= max(numbers) < 2**63 else object
-        return self._library.array(column, dtype)
-
     def _make(self, table: Table) -> Any:
         data = [_numbers(column) for column in table.data]
         if self._is_pandas:
-            data = [self._nullable(c) if _would_be_rounded(c) else c for c in data]
+            data = [_exact(column, self._library) for column in data]
         if not self._is_frame:
             if self._is_pandas:
                 return self.kind(data[0], index=table.index)
@@ -128,12 +123,17 @@ class Frame(Node):
         return {"type": ["object", "array"], "description": f"{self.name}: {shapes}"}
 
 
-def _would_be_rounded(column: Any) -> bool:
-    """Recognizes big integers beside None, of which pandas makes floats."""
+def _exact(column: Any, pd: Any) -> Any:
+    """Gives big integers beside None a nullable dtype, if one holds them. pandas makes floats."""
     if not isinstance(column, list | tuple) or set(map(type, column)) != {int, type(None)}:
-        return False
+        return column
     numbers: list[int] = [cell for cell in column if cell is not None]
-    return max(map(abs, numbers)) > 2**53
+    most = max(map(abs, numbers))
+    if not 2**53 < most < (2**63 if min(numbers) < 0 else 2**64):
+        return column
+    dtype = "int64" if most < 2**63 else "uint64"
+    exact = pd.Series([cell or 0 for cell in column], dtype=dtype).to_numpy(copy=True)
+    return pd.arrays.IntegerArray(exact, pd.isna(list(column)))
 
 
 def _is_kept(given: Any, kept: Any) -> bool:

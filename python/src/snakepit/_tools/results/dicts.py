@@ -286,16 +286,14 @@ def _doubtful(value: Mapping[Any, Any], made: Any, traits: Traits, touched: set[
         return set()
     once = _changed_by_code(value, made, touched)
     kind: Any = type(made)
-    dumps = bool(once) and dumping.current.get().may_dump(kind)
-    digests = {
-        n: item for n, item in once.items() if dumps and extendeddump.is_digest(value[n], item)
-    }
+    dumped = {name for name in once if dumping.current.get().may_dump(kind, name)}
+    digests = {n: once[n] for n in dumped if extendeddump.is_digest(value[n], once[n])}
     for name in _changed_again(value, made, traits, digests):
         doubts.log_repeated(kind, name, "looks like a digest")  # a secret may look so too
     alike = {
         n: item
         for n, item in once.items()
-        if extendeddump.is_alike(value[n], item, traits, dumps=dumps)
+        if extendeddump.is_alike(value[n], item, traits, dumps=n in dumped)
     }
     return _changed_again(value, made, traits, alike)
 

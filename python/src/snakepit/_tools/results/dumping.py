@@ -6,24 +6,17 @@ import contextvars
 import dis
 import functools
 import itertools
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, get_args
 
 from snakepit._tools.owncode import code_reached
+from snakepit._tools.results.traits import has_part, traits_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from types import CodeType
 
-_DUMPERS: Final = frozenset(
-    {
-        "model_dump",
-        "model_dump_json",
-        "dump_python",
-        "dump_json",
-        "jsonable_encoder",
-        "to_jsonable_python",
-    }
-)
+_DUMPERS: Final = frozenset({"model_dump", "dump_python", "jsonable_encoder", "to_jsonable_python"})
+_TEXT_DUMPERS: Final = frozenset({"model_dump_json", "dump_json"})
 
 
 class ToolCode:
@@ -34,33 +27,44 @@ class ToolCode:
         self._functions = [f for f in functions if hasattr(f, "__code__")]
         self._hints = hints
 
-    def may_dump(self, kind: Any) -> bool:
-        """Reports whether the tool dumps anything but a parameter that is no relative of kind."""
-        return any(not bases or not bases.isdisjoint(kind.__mro__) for bases in self._dumped)
+    def may_dump(self, kind: Any, field: str) -> bool:
+        """Reports whether the tool dumps an unknown object, or one with kind's code for field."""
+        return any(not models or _share_code(models, kind, field) for models in self._dumped)
 
     @functools.cached_property
-    def _dumped(self) -> list[set[type]]:
-        """Has the classes of each dumped object; none if they are unknown."""
-        own = [f.__code__ for f in self._functions]
+    def _dumped(self) -> list[set[Any]]:
+        """Has the classes of each dumped variable that is named as a parameter; else none."""
+        reached = list(code_reached(self._package, self._functions))
+        reads_texts = any("loads" in code.co_names for code in reached)
+        dumpers = _DUMPERS | _TEXT_DUMPERS if reads_texts else _DUMPERS
         return [
-            _models_of(self._hints.get(name) if code in own else None)
-            for code in code_reached(self._package, self._functions)
-            if code.co_name not in _DUMPERS  # an override dumps what its caller names
-            for name in _dumped_variables(code)
+            _models_of(self._hints.get(name))
+            for code in reached
+            if code.co_name not in dumpers  # an override dumps what its caller names
+            for name in _dumped_variables(code, dumpers)
         ]
 
 
-def _models_of(hint: Any) -> set[type]:
-    return {base for base in getattr(hint, "__mro__", ()) if getattr(base, "model_fields", None)}
+def _share_code(models: set[Any], kind: Any, field: str) -> bool:
+    if any(has_part(model, name, kind) for model in models for name in traits_of(model).nested):
+        return True
+    common = map(traits_of, models.intersection(kind.__mro__))
+    return any(field in traits.serialized | traits.validated | traits.parsed for traits in common)
 
 
-def _dumped_variables(code: CodeType) -> Iterator[str]:
+def _models_of(hint: Any) -> set[Any]:
+    own = {base for base in getattr(hint, "__mro__", ()) if getattr(base, "model_fields", None)}
+    return own.union(*map(_models_of, get_args(hint)))
+
+
+def _dumped_variables(code: CodeType, dumpers: frozenset[str]) -> Iterator[str]:
     """Gives the local variable on which each dump is called, or else an empty text."""
     for before, read in itertools.pairwise(dis.get_instructions(code)):
         name = read.argval if read.opcode in dis.hasname and "LOAD" in read.opname else ""
         is_method = read.opname in ("LOAD_ATTR", "LOAD_METHOD")
-        if name in _DUMPERS or (name == "dict" and is_method):  # as in pydantic 1
-            yield before.argrepr.split()[-1] if is_method and "LOAD_FAST" in before.opname else ""
+        if name in dumpers or (name == "dict" and is_method):  # as in pydantic 1
+            is_local = "LOAD_FAST" in before.opname or before.opname == "LOAD_DEREF"
+            yield before.argrepr.split()[-1] if is_method and is_local else ""
 
 
 _NO_TOOL: Final = ToolCode("", (), {})
