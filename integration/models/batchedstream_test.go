@@ -17,7 +17,7 @@ const (
 	streamRounds = 200
 	streamTokens = 4
 	endless      = 900 // tokens for which a caller asks that is going to cancel
-	latePasses   = 20  // may begin while a cancel is on its way
+	latePasses   = 2   // may begin while a cancel is on its way
 )
 
 func TestLanguageModelStreamsToEightCallersOfWhichHalfCancel(t *testing.T) {

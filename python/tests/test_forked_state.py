@@ -202,3 +202,24 @@ points = scipy.stats.qmc.Sobol(1)"""
     first, second, log = seen_by_two(tmp_path, source, "[np.random.random(), random.random()]")
     assert (first[0] == second[0], first[1] == second[1]) == (False, True)
     assert "a Sobol without a seed" in log
+
+
+def test_a_seed_that_is_computed_from_constants_holds(tmp_path):
+    source = "import random, zlib\nrandom.seed(zlib.crc32(b'trial'))"
+    first, second, log = seen_by_two(tmp_path, source, "random.random()")
+    assert (first, log) == (second, "")
+
+
+def test_sqlite_draws_other_numbers_and_a_kept_id_is_logged(tmp_path):
+    source = """import os, sqlite3
+draw = lambda: sqlite3.connect(":memory:").execute("select random()").fetchone()
+first, worker = draw(), os.getenv("SNAKEPIT_WORKER_ID")"""
+    first, second, log = seen_by_two(tmp_path, source, "draw()")
+    assert first != second
+    assert "read SNAKEPIT_WORKER_ID, and all forked workers share that" in log
+
+
+@pytest.mark.arrow
+def test_the_generator_of_arrow_is_logged(tmp_path):
+    source = "import pyarrow.compute as pc\npc.random(1)"
+    assert "pyarrow.compute.random" in seen_by_two(tmp_path, source, "0")[2]

@@ -15,10 +15,11 @@ import traceback
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.owncode import literals_of, names_in_call, own_code
+from snakepit._tools.owncode import is_function, literals_of, names_in_call, names_of, own_code
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
+    from types import CodeType
 
     from snakepit._fork.patches import Patches
 
@@ -28,15 +29,15 @@ _MAX_BYTES: Final = 64
 _NUMPY_BYTES: Final = 16
 _CLOCK_UNITS: Final = (1, 10**3, 10**6, 10**9)
 _USUAL_SEEDS: Final = frozenset({0, 1, 42, 123, 1234, 1337, 12345})
-_SMALLEST_PID: Final = 100  # a smaller one, as in a container, may equal a constant seed
+_SMALL: Final = 100  # a smaller seed is likely a constant, also if it equals a container's pid
 _SETTINGS: Final = (".json", ".yaml", ".yml", ".toml", ".ini", ".cfg", ".env")
 _MAX_SETTINGS: Final = 1 << 20
-_VARYING: Final = re.compile(
-    r"time_ns|(perf_counter|monotonic)(_ns)?|(micro)?second|getpid|urandom"
-)
+_SEEDING: Final = re.compile(r"[sS]eed|SEED|Random|Generator|default_rng")
+_VARYING: Final = re.compile(r"time_ns|(perf_counter|monotonic)(_ns)?|getpid|urandom")
 _SOURCES: Final = re.compile(
     r"time|time_ns|(perf_counter|monotonic)(_ns)?|(utc)?now|today|getpid|urandom|secrets|uuid\d"
     r"|hash|rand(int|range|bytes)?|getrandbits|integers|choice|uniform|SeedSequence|pid"
+    r"|random\.random"
 )
 
 
@@ -70,7 +71,7 @@ class Entropy:
         number: Any = seed
         pid, now = os.getpid(), time.time()
         is_time = any(self._began * unit <= number <= now * unit + pid for unit in _CLOCK_UNITS)
-        is_rare_pid = pid >= _SMALLEST_PID and pid not in _USUAL_SEEDS
+        is_rare_pid = pid >= _SMALL and pid not in _USUAL_SEEDS
         return is_time or number in self._drawn or (number == pid and is_rare_pid)
 
     def observed(self, seed: object) -> object:
@@ -81,9 +82,11 @@ class Entropy:
         if type(seed) not in (int, str):
             return seed
         frames = [frame for frame, _ in traceback.walk_stack(sys._getframe())]  # noqa: SLF001  documented
-        if any(map(_VARYING.fullmatch, names_in_call(frames))):
+        names = names_in_call(frames)
+        reads_clock = names & {"now", "utcnow"} and names & {"second", "microsecond"}
+        if reads_clock or any(map(_VARYING.fullmatch, names)):
             return None
-        if any(seed in literals_of(frame.f_code) for frame in frames):
+        if any(str(seed) in literals_of(frame.f_code) for frame in frames):
             self._written.add(str(seed))
         return seed
 
@@ -95,12 +98,8 @@ class Entropy:
         """
         if self.varies(seed):
             return True
-        parts = seed if isinstance(seed, list | tuple) else [seed]
-        unknown = set(map(str, parts)) - self._written
-        if not unknown or unknown <= self._literals:
+        if self.is_constant(seed, is_global=is_global):
             return False
-        if not is_global and not self._reads_sources and type(seed) is not float:
-            return False  # it comes from a file or a hash
         if name not in self._reported:
             self._reported.add(name)
             logging.getLogger("snakepit").error(
@@ -111,6 +110,18 @@ class Entropy:
             )
         return is_global
 
+    def is_constant(self, seed: Any, *, is_global: bool = False) -> bool:
+        """Reports whether a seed is written somewhere, or the adapter reads nothing that varies."""
+        if self.varies(seed):
+            return False
+        parts = seed if isinstance(seed, list | tuple) else [seed]
+        unknown = set(map(str, parts)) - self._written
+        if not is_global:  # such as default_rng(i) in a loop
+            unknown -= set(map(str, range(_SMALL)))
+        if not unknown or unknown <= self._literals:
+            return True
+        return not self._reads_sources and type(seed) is not float  # from a file or a hash
+
     def of_numpy(self) -> list[int]:
         """Gives the numbers that numpy may have taken for a missing seed."""
         return [
@@ -119,15 +130,20 @@ class Entropy:
 
     @functools.cached_property
     def _reads_sources(self) -> bool:
-        """Whether the adapter names something that differs between processes."""
-        names = (name for code in own_code(self._package) for name in code.co_names)
+        """Whether code that may compute a seed names something that differs between processes."""
+        every = list(own_code(self._package))
+        called = {name for code in every for name in names_of(code)}
+        involved = (code for code in every if code.co_name in called or _may_seed(code))
+        names = (name for code in involved for name in names_of(code))
         return any(map(_SOURCES.fullmatch, names))
 
     @functools.cached_property
     def _literals(self) -> set[str]:
         written = (literal for code in own_code(self._package) for literal in literals_of(code))
-        texts = {*map(str, written), *os.environ.values(), *self._written}
+        texts = {*written, *os.environ.values(), *self._written}
         folders = {Path(), *(Path(code.co_filename).parent for code in own_code(self._package))}
+        names = [text for text in texts if text.lower().startswith(("conf", "cfg", "settings"))]
+        folders |= {folder / name for folder in folders for name in names if name.isalpha()}
         files = (folder / text for text in texts if text.endswith(_SETTINGS) for folder in folders)
         return texts | {seed for file in files for seed in _seeds_in(file)}
 
@@ -138,6 +154,12 @@ class Entropy:
         self.note(int.from_bytes(drawn, "little"))
         for unused_bits in range(8):
             self.note(int.from_bytes(drawn, "big") >> unused_bits)
+
+
+def _may_seed(code: CodeType) -> bool:
+    """Reports whether code names a seed or a generator, or runs without being named."""
+    runs_unnamed = not is_function(code) or code.co_name.endswith(("__", "comp>", "expr>"))
+    return runs_unnamed or any(map(_SEEDING.search, code.co_names))
 
 
 def _seeds_in(file: Path) -> list[str]:

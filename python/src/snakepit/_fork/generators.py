@@ -90,7 +90,7 @@ class _OfNumpy:
         self._patches, self._entropy = patches, entropy
         self._global_seed: object = None
         self._seeds_of_states: dict[int, object] = {}  # by hash
-        self._twisters = Twisters(entropy.varies, unknown=_STORED)
+        self._twisters = Twisters(entropy, unknown=_STORED)
         patches.after_import("numpy.random", self._watch)
 
     def steps(self, instances: Callable[[type], list[Any]]) -> Iterator[Callable[[], object]]:

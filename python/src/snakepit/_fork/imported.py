@@ -33,6 +33,7 @@ class Import:
 
     def __init__(self, package: str, arguments: Mapping[str, str]) -> None:
         """Takes the adapter's package and its adapter_args."""
+        self._package = package
         self._patches = Patches()
         self._libraries = Libraries(self._patches)
         entropy = Entropy(self._patches, package, arguments.values())
@@ -57,7 +58,8 @@ class Import:
         if reason:
             self._files.remove_empty()
             return reason
-        for text in dict.fromkeys([*verdict.shared, *forkcheck.shared_children()]):
+        shared = [*verdict.shared, *self._libraries.shared, *forkcheck.shared_children()]
+        for text in dict.fromkeys([*shared, *forkcheck.shared_identity(self._package)]):
             logging.getLogger("snakepit").error(
                 "the import of the adapter %s, and all forked workers share that; otherwise %s",
                 text,

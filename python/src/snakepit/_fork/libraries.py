@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import functools
 import gc
 import os
@@ -43,6 +44,8 @@ class Libraries:
         self._patches = patches
         self.postponed: list[Callable[[], object]] = []
         """The calls of the import that each worker makes instead."""
+        self.shared: set[str] = set()
+        """As in Verdict."""
         for name in _VARIABLES.keys() - os.environ.keys():
             os.putenv(name, _VARIABLES[name])
         os.environ.setdefault("HF_HUB_DISABLE_XET", "1")  # downloads then use plain HTTP
@@ -52,6 +55,7 @@ class Libraries:
         patches.after_import("polars._plr", self._postpone_polars)
         # Arrow would keep a pipe and a thread for Ctrl-C, which a worker ignores.
         patches.after_import("pyarrow", lambda arrow: arrow.enable_signal_handlers(enable=False))
+        patches.after_import("pyarrow.compute", self._watch_arrow)
 
     def settle(self) -> None:
         """Ends the threads and connections that their libraries start again on demand."""
@@ -61,6 +65,8 @@ class Libraries:
         with contextlib.suppress(Exception):
             _settle_tqdm(sys.modules["tqdm.std"])
         gc.collect()
+        with contextlib.suppress(KeyError, OSError, AttributeError):
+            _reset_sqlite(sys.modules["_sqlite3"])
         if threads.others() and any("openblas" in m.file for m in threads.mappings()):
             _run_fork_handlers()
 
@@ -71,6 +77,10 @@ class Libraries:
         for call in self.postponed:
             call()
 
+    def _watch_arrow(self, compute: Any) -> None:
+        text = "started the generator of pyarrow.compute.random"  # nothing seeds it anew
+        self._patches.observe(compute, "random", lambda *_: self.shared.add(text))
+
     def _postpone_polars(self, module: Any) -> None:
         """Postpones the start of the thread that deletes a query's files; no variable does."""
         start: Any = getattr(module, _POLARS_START, None)
@@ -80,6 +90,11 @@ class Libraries:
 
         if start is not None:
             self._patches.replace(module, _POLARS_START, postpone)
+
+
+def _reset_sqlite(module: Any) -> None:
+    """Makes SQLite seed its generator anew at the next use. Any write has seeded it."""
+    ctypes.CDLL(getattr(module, "__file__", None)).sqlite3_randomness(0, None)
 
 
 def _settle_tqdm(module: Any) -> None:

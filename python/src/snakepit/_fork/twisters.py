@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import operator
 import sys
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
+    from snakepit._fork.entropy import Entropy
     from snakepit._fork.patches import Patches
 
 KEY_LENGTH: Final = 624  # a twister replaces its key after this many draws
@@ -21,8 +21,8 @@ _MAX_SEEDS: Final = 16
 class Twisters:
     """Notes the adapter's own seeds and the varying ones, and repeats their draws."""
 
-    def __init__(self, varies: Callable[[int], bool], unknown: int) -> None:
-        self._varies = varies
+    def __init__(self, entropy: Entropy, unknown: int) -> None:
+        self._entropy = entropy
         self._unknown = unknown
         self._seeds: set[int] = set()
 
@@ -44,14 +44,15 @@ class Twisters:
 
     def _note(self, seed: int, *_: object) -> None:
         caller = sys._getframe(2).f_code.co_filename  # noqa: SLF001  documented
-        is_wanted = "-packages/" not in caller or self._varies(seed)  # a forest seeds each tree
+        # A library may use many seeds, as a forest does for its trees.
+        is_wanted = "-packages/" not in caller or self._entropy.varies(seed)
         if is_wanted and len(self._seeds) < _MAX_SEEDS and 0 <= seed < 2**32:
             self._seeds.add(seed)
 
     @functools.cached_property
     def _by_mark(self) -> dict[bytes, int]:
         found = {}
-        for seed in self._seeds:
+        for seed in itertools.filterfalse(self._entropy.is_constant, self._seeds):
             twin = sys.modules["numpy.random"].RandomState(seed)
             for _ in range(_MAX_KEYS):
                 twin.random_sample(KEY_LENGTH // 2)  # a float takes two draws

@@ -5,6 +5,8 @@ from __future__ import annotations
 import contextlib
 import dis
 import functools
+import inspect
+import itertools
 import os
 import sys
 from importlib.machinery import SourceFileLoader
@@ -64,9 +66,10 @@ def code_reached(package: str, functions: list[Any]) -> Iterator[CodeType]:
 
 
 @functools.lru_cache(maxsize=256)
-def literals_of(code: CodeType) -> set[object]:
+def literals_of(code: CodeType) -> set[str]:
     """Gives the numbers and texts that are written in a function, also as defaults."""
-    return {item for c in code.co_consts for item in (c if type(c) is tuple else (c,))}
+    items = (item for c in code.co_consts for item in (c if type(c) is tuple else (c,)))
+    return {str(item) for item in items if type(item) in (int, float, str, bytes)}
 
 
 def names_in_call(frames: list[FrameType]) -> set[str]:
@@ -95,3 +98,17 @@ def _names_at(code: CodeType, offset: int) -> set[str]:
 def _start_of(instruction: dis.Instruction) -> tuple[int, int]:
     place = instruction.positions or dis.Positions()
     return place.lineno or 0, place.col_offset or 0
+
+
+def names_of(code: CodeType) -> Iterator[str]:
+    """Gives the names that code reads, and each attribute together with the name before it."""
+    for before, read in itertools.pairwise(dis.get_instructions(code)):
+        if read.opcode in dis.hasname and read.opname.startswith(("LOAD", "IMPORT_FROM")):
+            yield read.argval
+        if before.opcode in dis.hasname and read.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+            yield f"{before.argval}.{read.argval}"
+
+
+def is_function(code: CodeType) -> bool:
+    """Tells a function from the body of a module or a class."""
+    return bool(code.co_flags & inspect.CO_OPTIMIZED)
