@@ -116,6 +116,9 @@ func startTime(c *config.Config) time.Duration {
 	all := stopMargin
 	for _, pool := range c.Pools {
 		all += time.Duration(max(pool.Settings.PoolSize, 1)) * pool.Settings.StartTimeout
+		if pool.Settings.Start == "fork" { // for a forkserver that turns out unfit
+			all += pool.Settings.StartTimeout
+		}
 	}
 	return all
 }
