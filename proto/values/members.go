@@ -85,5 +85,8 @@ func checkFieldMembers(v reflect.Value, depth int) error {
 			return within(err, f.name)
 		}
 	}
+	if rest := formOf(v.Type()).rest; rest != nil {
+		return checkMembers(v.FieldByIndex(rest), depth)
+	}
 	return nil
 }

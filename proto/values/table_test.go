@@ -156,3 +156,18 @@ func TestReadersWithoutTablesGetMaps(t *testing.T) {
 		t.Errorf("got %x, %v, want %x", got, err, want)
 	}
 }
+
+func TestLabelsOfASeriesAreAColumnOfRows(t *testing.T) {
+	counts, err := values.ArrayOf([]int64{7})
+	if err != nil {
+		t.Fatal(err)
+	}
+	series := values.Table{Kind: "pandas.Series", Index: []values.Column{{Values: []any{"a"}}}, Columns: []values.Column{{Name: "count", Values: counts}}}
+	var got []struct {
+		Index string
+		Count int
+	}
+	if err := series.Decode(&got); err != nil || len(got) != 1 || got[0].Index != "a" || got[0].Count != 7 {
+		t.Errorf("got %v, %v", got, err)
+	}
+}

@@ -26,6 +26,9 @@ func (d decoder) table(data []byte, v reflect.Value) error {
 }
 
 func (d decoder) assignTable(t Table, v reflect.Value) error {
+	if t.Kind == pandasSeries && d.takesSeriesAsFrame(t, v.Type()) {
+		t.Kind = pandasFrame
+	}
 	switch {
 	case v.Type() == reflect.TypeFor[Table]():
 		v.Set(reflect.ValueOf(t))
@@ -44,6 +47,21 @@ func (d decoder) assignTable(t Table, v reflect.Value) error {
 		return d.assignColumnMap(t, v)
 	}
 	return d.assignAny(t.plain(), v)
+}
+
+// takesSeriesAsFrame reports whether rows or columns have a field with the name of a series of numbers.
+func (d decoder) takesSeriesAsFrame(series Table, t reflect.Type) bool {
+	name, _ := series.Columns[0].Name.(string)
+	if _, isArray := series.Columns[0].Values.(Array); !isArray || !d.rules.Complete || isOurs(t) {
+		return false
+	}
+	if t.Kind() == reflect.Slice {
+		row := pointedTo(t.Elem())
+		return !isOurs(row) && d.find(formOf(row).fields, name) >= 0
+	}
+	fields := formOf(t).fields
+	i := d.find(fields, name)
+	return i >= 0 && t.FieldByIndex(fields[i].index).Type.Kind() == reflect.Slice
 }
 
 // assignAny sets a variable to a value that may hold maps, which [assign] doesn't take apart.
@@ -111,16 +129,19 @@ func (d decoder) assignRows(t Table, v reflect.Value) error {
 	})
 }
 
-// withLabels adds the named labels, such as the keys of a groupby, as columns, by the rule Complete. A
-// struct gets those for which it has a field, and a map all.
+// withLabels adds the labels, such as the keys of a groupby, as columns, by the rule Complete. A
+// struct gets those for which it has a field, and a map of any values all.
 func (d decoder) withLabels(t Table, into reflect.Type) Table {
 	if !d.rules.Complete {
 		return t
 	}
 	var labels []Column
 	for _, c := range t.Index {
+		if a, _ := c.Values.(Array); c.Name == nil && len(t.Index) == 1 && !strings.Contains(a.DType, "i") {
+			c.Name = "index" // as by reset_index; integers are only the places of filtered rows
+		}
 		name, _ := c.Name.(string)
-		isWanted := into.Kind() == reflect.Map || d.find(formOf(into).fields, name) >= 0
+		isWanted := takesAnyCell(into) || d.find(formOf(into).fields, name) >= 0
 		isTaken := slices.ContainsFunc(t.Columns, func(o Column) bool { return o.Name == any(name) })
 		if name != "" && isWanted && !isTaken {
 			labels = append(labels, c)
@@ -128,6 +149,10 @@ func (d decoder) withLabels(t Table, into reflect.Type) Table {
 	}
 	t.Columns = slices.Concat(labels, t.Columns)
 	return t
+}
+
+func takesAnyCell(t reflect.Type) bool {
+	return t == reflect.TypeFor[any]() || t == reflect.TypeFor[map[string]any]() || t == reflect.TypeFor[map[string][]any]()
 }
 
 // missingColumn refuses a table without a column for a required field, by the rule Complete.
