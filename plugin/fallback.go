@@ -33,5 +33,7 @@ func (f *forkserver) reportFallback() {
 		out.mu.Lock()
 		defer out.mu.Unlock()
 		_, _ = io.WriteString(out.to, "snakepit: "+text+": "+f.unfit+"\n") // a failed write can't be reported
+	} else if notices := f.proc.log.notices; notices != nil {
+		notices.Error("snakepit: "+text, "why", f.unfit)
 	}
 }

@@ -128,6 +128,7 @@ func (o *toolOutput) record(line []byte) bool {
 	if !ok {
 		e := parseEntry(line)
 		o.log.logger.Log(e.level, e.message, e.fields...)
+		o.log.notice(e, line)
 		return true
 	}
 	args := append([]any{"logger", clean(module, maxValue)}, fieldsOf(fields)...)

@@ -21,9 +21,10 @@ const (
 // workerLog keeps a worker's standard error: all of it in a bounded file, the last
 // lines in memory for errors, and each as an entry of the host's log.
 type workerLog struct {
-	path   string // empty if there's no file
-	logger hclog.Logger
-	output *toolOutput // gets what the worker prints, in place of logger; if it's nil, logger gets it
+	path    string // empty if there's no file
+	logger  hclog.Logger
+	notices hclog.Logger // see Config.Notices
+	output  *toolOutput  // gets what the worker prints, in place of logger; if it's nil, logger gets it
 
 	mu          sync.Mutex // guards the fields below
 	tail        []string
@@ -46,6 +47,17 @@ func (l *workerLog) line(raw []byte, cut bool) {
 	l.write(raw)
 	if l.output == nil {
 		l.logger.Log(e.level, text, e.fields...)
+		l.notice(e, raw)
+	}
+}
+
+// notice passes an entry on if it's an error of the SDK's own logger.
+func (l *workerLog) notice(e logEntry, raw []byte) {
+	if l.notices == nil || e.level != hclog.Error {
+		return
+	}
+	if fields, _, _ := decodeRecord(raw); fields["@module"] == "snakepit" {
+		l.notices.Error("snakepit: "+e.message, e.fields...)
 	}
 }
 

@@ -39,7 +39,8 @@ type Config struct {
 	// Set holds knobs of all pools as "knob=value". docs/configuration.md lists the
 	// knobs.
 	Set []string
-	// Logger gets the log of the host and of its workers; nil: none.
+	// Logger gets the log of the host and of its workers. Nil: there is no log, and slog's default logger
+	// gets the few errors that no call returns, such as the SDK's about an adapter.
 	Logger hclog.Logger
 	// Slog is Logger for programs that log with log/slog. Only one of the two may be set.
 	Slog *slog.Logger
@@ -81,6 +82,14 @@ type Config struct {
 	OnCall func(where errdefs.Where, took time.Duration, err error)
 	// OnReload is called when Watch has reloaded a pool, or couldn't; may be nil.
 	OnReload func(pool string, err error)
+}
+
+// notices returns the logger for plugin.Config.Notices; nil if the host has a log.
+func (cfg Config) notices() hclog.Logger {
+	if cfg.Logger != nil || cfg.Slog != nil {
+		return nil
+	}
+	return logging.FromSlog(slog.Default())
 }
 
 // logger returns Config.Logger or Config.Slog, filtered by policy. If neither is set, the logger
