@@ -150,11 +150,15 @@ def _report_scrambled(instances: Callable[[type], list[Any]], unseeded: set[Any]
     qmc: Any = sys.modules.get("scipy.stats.qmc")
     for kind in (qmc.Sobol, qmc.Halton) if qmc else ():
         if any(getattr(made.rng, "bit_generator", None) in unseeded for made in instances(kind)):
-            logging.getLogger("snakepit").error(
-                "the import of the adapter made a %s without a seed, and forked workers draw the "
-                "same points; make it in setup, which runs in each worker",
-                kind.__name__,
-            )
+            _log_scrambled(kind)
+
+
+def _log_scrambled(kind: type) -> None:
+    logging.getLogger("snakepit").error(
+        "the import of the adapter made a %s without a seed, and forked workers draw the same "
+        "points; make it in setup, which runs in each worker",
+        kind.__name__,
+    )
 
 
 def _stream_of(bits: Any) -> object:
@@ -186,6 +190,10 @@ class _OfTorch:
         torch: Any = sys.modules.get("torch")
         if not hasattr(torch, "default_generator"):
             return
+        kind = torch.quasirandom.SobolEngine
+        has_scrambled = any(made.scramble and made.seed is None for made in instances(kind))
+        if has_scrambled and self._entropy.varies(torch.initial_seed()):
+            _log_scrambled(kind)
         for generator in {torch.default_generator, *_untracked(torch.Generator, instances(object))}:
             seed = generator.initial_seed()
             if seed == torch.Generator().initial_seed():  # the same in each process

@@ -48,6 +48,8 @@ class Libraries:
         """As in Verdict."""
         for name in _VARIABLES.keys() - os.environ.keys():
             os.putenv(name, _VARIABLES[name])
+        if os.environ.keys().isdisjoint({"OMP_NUM_THREADS", "ORT_INTRA_OP_NUM_THREADS"}):
+            os.unsetenv("ORT_INTRA_OP_NUM_THREADS")  # blas_threads is unlimited
         os.environ.setdefault("HF_HUB_DISABLE_XET", "1")  # downloads then use plain HTTP
         options = os.environ.get(_OF_POLARS, "")  # a parent that has imported polars sets some
         if "background_thread" not in options:
