@@ -185,3 +185,20 @@ def test_generators_of_torch_differ_unless_they_are_seeded(serve):
     first, second = from_each(serve(load, use, pool_size=2, affinity="home"), 2)
     assert first["forked"]
     assert list(map(list.__eq__, first["result"], second["result"])) == [False, False, True]
+
+
+def test_unlimited_threads_reach_onnxruntime(serve):
+    library = next(v for k, v in LIBRARIES.items() if k.startswith("onnxruntime"))
+    use = "__import__('ctypes').CDLL(None).getenv(b'ORT_INTRA_OP_NUM_THREADS')"
+    host = serve(f"limit = {use}\n{library[0]}", "limit", blas_threads="unlimited")
+    assert host.call("use")["result"] == 0
+
+
+def test_a_scrambled_sequence_of_torch_is_logged(tmp_path):
+    file = tmp_path / "tools.py"
+    load = "import torch; points = torch.quasirandom.SobolEngine(1, scramble=True)"
+    file.write_text(ADAPTER.format(load=load, use="0"))
+    knobs = ["--set=start=fork", "--set=start_timeout=10m", f"--set=python={sys.executable}"]
+    command = [ROOT / "bin/snakepit", "call", file, "use", *knobs]
+    done = subprocess.run(command, check=True, capture_output=True, text=True)
+    assert "a SobolEngine without a seed" in done.stderr
