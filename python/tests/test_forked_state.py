@@ -223,3 +223,17 @@ first, worker = draw(), os.getenv("SNAKEPIT_WORKER_ID")"""
 def test_the_generator_of_arrow_is_logged(tmp_path):
     source = "import pyarrow.compute as pc\npc.random(1)"
     assert "pyarrow.compute.random" in seen_by_two(tmp_path, source, "0")[2]
+
+
+def test_generators_that_were_equal_stay_equal_in_each_worker(tmp_path):
+    source = f"""{IMPORTS}seed = int(time.time())
+kinds = random.Random, np.random.default_rng, np.random.RandomState
+pairs = [(kind(seed), kind(seed)) for kind in kinds]"""
+    first, second, log = seen_by_two(tmp_path, source, "[{g.random() for g in p} for p in pairs]")
+    assert (list(map(len, first + second)), log) == ([1] * 6, "")
+    assert len(set().union(*first, *second)) == 6
+
+
+def test_a_drawn_seed_that_looks_like_a_constant_is_logged_with_its_line(tmp_path):
+    source = f"{IMPORTS}seed = random.randint(0, 1)\nmade = np.random.default_rng(seed)"
+    assert re.search(r"may draw the same .*\.py:4", seen_by_two(tmp_path, source, "0")[2])

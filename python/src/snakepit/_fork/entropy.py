@@ -15,6 +15,7 @@ import traceback
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._fork import seedlines
 from snakepit._tools.owncode import is_function, literals_of, names_in_call, names_of, own_code
 
 if TYPE_CHECKING:
@@ -98,17 +99,28 @@ class Entropy:
         """
         if self.varies(seed):
             return True
-        if self.is_constant(seed, is_global=is_global):
-            return False
+        if not self.is_constant(seed, is_global=is_global):
+            self._report(name, "ignore it" if is_global else "draw the same numbers")
+            return is_global
+        if isinstance(seed, numbers.Integral) and seed < _SMALLEST_DRAWN and self._seeding_lines:
+            self._report("a generator", "may draw the same numbers")  # a constant only by chance
+        return False
+
+    def _report(self, name: str, effect: str) -> None:
         if name not in self._reported:
             self._reported.add(name)
             logging.getLogger("snakepit").error(
-                "the import of the adapter gave %s a computed seed, and %s; write the seed as a "
-                "number, leave it out, or seed in setup, which runs in each worker",
+                "the import of the adapter gave %s a computed seed, and forked workers %s; write "
+                "the seed as a number, leave it out, or seed in setup, which runs in each worker%s",
                 name,
-                "forked workers ignore it" if is_global else "forked workers draw the same numbers",
+                effect,
+                "".join(f"; see {line}" for line in self._seeding_lines[:4]),
             )
-        return is_global
+
+    @functools.cached_property
+    def _seeding_lines(self) -> list[str]:
+        files = sorted({code.co_filename for code in own_code(self._package)})
+        return [line for file in files for line in seedlines.lines_in(file)]
 
     def is_constant(self, seed: Any, *, is_global: bool = False) -> bool:
         """Reports whether a seed is written somewhere, or the adapter reads nothing that varies."""

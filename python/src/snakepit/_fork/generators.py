@@ -1,6 +1,7 @@
 """Gives a forked worker's random generators the states that an executed worker's would have.
 
-A generator with a constant seed keeps its state. Any other is seeded anew in each worker.
+A generator with a constant seed keeps its state. Any other is seeded anew in each worker, where
+generators with equal states get equal seeds: they may shuffle features and labels in step.
 """
 
 from __future__ import annotations
@@ -8,6 +9,8 @@ from __future__ import annotations
 import _random
 import functools
 import gc
+import hashlib
+import json
 import logging
 import os
 import random
@@ -50,6 +53,21 @@ class Generators:
         return [step for library in self._libraries for step in library.steps(instances)]
 
 
+def _key_of(state: object) -> str:
+    text = json.dumps(state, default=lambda array: array.tolist())
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+@functools.cache
+def _new_bytes(_old: str, size: int) -> bytes:
+    """Gives the same random bytes for the same old state. Only a worker calls it."""
+    return os.urandom(size)
+
+
+def _new_seed(old: str) -> int:
+    return int.from_bytes(_new_bytes(old, 16))
+
+
 class _OfPython:
     def __init__(self, patches: Patches, entropy: Entropy) -> None:
         self._entropy = entropy
@@ -71,7 +89,9 @@ class _OfPython:
             name = "random" if is_global else "a random.Random"
             if self._entropy.needs_renewal(seed, name, is_global=is_global):
                 generator.gauss_next = None
-                yield functools.partial(_random.Random.seed, generator)
+                yield functools.partial(
+                    _renew_python, generator, _key_of(_random.Random.getstate(generator))
+                )
             elif is_global:  # Python seeds it anew after each fork
                 yield functools.partial(generator.setstate, generator.getstate())
 
@@ -83,6 +103,10 @@ class _OfPython:
 
     def _on_setstate(self, _: None, generator: object, state: Any) -> None:
         self._seeds[id(generator)] = self._seeds_of_states.get(hash(tuple(state)), _STORED)
+
+
+def _renew_python(generator: random.Random, old: str) -> None:
+    _random.Random.seed(generator, _new_seed(old))
 
 
 class _OfNumpy:
@@ -105,7 +129,7 @@ class _OfNumpy:
         streams = functools.cache(self._unseeded_streams)
         every = set(instances(module.BitGenerator)) - {of_global}
         unseeded = {bits for bits in every if self._is_unseeded(bits, streams)}
-        yield from (functools.partial(_renew_bits, bits) for bits in unseeded)
+        yield from (functools.partial(_renew_bits, bits, _key_of(bits.state)) for bits in unseeded)
         _report_scrambled(instances, unseeded)
         for legacy in instances(module.RandomState):
             if legacy._bit_generator in unseeded:  # noqa: SLF001  as above
@@ -113,7 +137,7 @@ class _OfNumpy:
                 legacy.set_state(legacy.get_state(legacy=False) | {"has_gauss": 0})
         if self._entropy.needs_renewal(self._global_seed, "numpy.random", is_global=True):
             module.set_state(module.get_state(legacy=False) | {"has_gauss": 0})
-            yield functools.partial(_renew_bits, of_global)
+            yield functools.partial(_renew_bits, of_global, _key_of(of_global.state))
 
     def _is_unseeded(self, bits: Any, streams: Callable[[Any], set[object]]) -> bool:
         kind, sequence = type(bits), bits._seed_seq  # noqa: SLF001  seed_seq needs numpy 1.25
@@ -168,15 +192,17 @@ def _stream_of(bits: Any) -> object:
 
 
 def _renew_sequence(sequence: Any) -> None:
-    type(sequence).__init__(sequence, **sequence.state | {"entropy": None})
+    type(sequence).__init__(
+        sequence, **sequence.state | {"entropy": _new_seed(repr(sequence.entropy))}
+    )
 
 
-def _renew_bits(bits: Any) -> None:
+def _renew_bits(bits: Any, old: str) -> None:
     if type(bits).__name__ != "MT19937":
-        bits.state = type(bits)().state
+        bits.state = type(bits)(_new_seed(old)).state
         return
     # Any random key is a twister's state. numpy's seeding would cost each worker 200 pages.
-    key = memoryview(os.urandom(4 * KEY_LENGTH)).cast("I")
+    key = memoryview(_new_bytes(old, 4 * KEY_LENGTH)).cast("I")
     bits.state = {"bit_generator": "MT19937", "state": {"key": key, "pos": KEY_LENGTH}}
 
 
@@ -200,13 +226,18 @@ class _OfTorch:
                 continue
             is_drawn = seed >= _LARGE_SEED and seed not in self._constants
             if is_drawn or self._entropy.needs_renewal(seed, "a generator of torch"):
-                yield torch.seed if generator is torch.default_generator else generator.seed
+                owner = torch if generator is torch.default_generator else generator
+                yield functools.partial(_renew_torch, owner, _key_of(generator.get_state()))
 
     def _watch(self, module: Any) -> None:
         self._entropy.note(module.initial_seed())
         self._patches.observe_lastingly(
             module, "manual_seed", lambda made, *_: self._constants.add(made.initial_seed())
         )
+
+
+def _renew_torch(owner: Any, old: str) -> None:
+    owner.manual_seed(_new_seed(old) % 2**63)
 
 
 def _untracked(kind: type, holders: list[Any]) -> Iterator[Any]:
