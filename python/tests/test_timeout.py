@@ -119,3 +119,21 @@ def test_worker_interrupts_and_announces_it(tmp_path: Path) -> None:
             error = host.error("sleep")
             assert (error.reason, error.may_have_run) == ("deadline", True)
             assert host.call("free") is None
+
+
+def test_partial_result_after_a_callers_deadline_is_logged(caplog) -> None:
+    begun = threading.Event()
+
+    @tool(cancel="cooperative")
+    def partial(ctx: Context) -> int:
+        begun.set()
+        while not ctx.cancelled:
+            time.sleep(0.001)
+        return 1
+
+    with Harness(partial, timeout=100) as tools:
+        call = tools.start("partial")
+        begun.wait()
+        tools._dispatcher.expire(time.monotonic() + 200)
+        assert call.result() == 1
+    assert "partial has returned after its caller's deadline" in caplog.text

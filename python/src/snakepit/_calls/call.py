@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import functools
+import logging
 import os
 import threading
 import time
@@ -395,6 +397,9 @@ class Call:
         """Sends the tool's result or its failure to the caller."""
         self.end_threads()
         payload, failure = self.settle(value, self._thread_failure or failure)
+        is_late = self.reason == "deadline" and self.deadline == self.request.deadline
+        if is_late and failure is None and self.tool.cancel == "cooperative":
+            _log_late_result(self.tool.name)
         for asked in tuple(self._host_calls):  # opened by threads that outlive the tool
             asked.abandon()
         if self._scratch is not None:  # before the end is sent: the caller finds it gone
@@ -683,4 +688,14 @@ def _too_large(what: str, size: int, most: int) -> errors.PayloadTooLargeError:
     return errors.PayloadTooLargeError(
         f"{what} has {size} bytes, and the caller takes {most}",
         hint="yield it in chunks, or raise max_payload",
+    )
+
+
+@functools.cache
+def _log_late_result(tool: str) -> None:
+    """Only logs, since a tool may mean to give the best that it has found in the time."""
+    logging.getLogger("snakepit").error(
+        "%s has returned after its caller's deadline, and the caller may take a partial result "
+        "for a whole one; call ctx.check() before it returns",
+        tool,
     )
