@@ -118,15 +118,15 @@ func classesComeBack(t *testing.T, c *hints.Client) {
 	equal(t, send(t, c.Unpacked, 1), hints.Options{Top: 1})
 	echo(t, c.EchoConfigured, hints.Stripped{Text: "a"})
 	echo(t, c.EchoStruct, hints.Event{Type: hints.EventTypeEvent, EventName: "a"})
-	echo(t, c.EchoNamedTuple, hints.Point{X: 1, X2: 2})
+	echo(t, c.EchoNamedTuple, hints.Point{XX1683: 1, XX364b: 2})
 	echo(t, c.EchoFile, values.File{Name: "a", Content: []byte{1}})
-	echo(t, c.EchoNames, hints.Client2{X: 1, X2: 2, AB: new(3), Q: 4, AB2: 5, AB3: 6, Type: 7, X3: 8, X1st: "*/"})
+	echo(t, c.EchoNames, hints.Client2{XX0000: 1, XXb3f8: 2, ABX13df: new(3), Q: 4, ABX39ea: 5, ABX68a5: 6, Type: 7, XXa3e8: 8, X1st: "*/"})
 	echo(t, c.EchoForward, hints.Owner{Cats: []hints.Cat{{Kind: hints.CatKindCat}}})
 	dog := hints.CatOrDog{Dog: &hints.Dog{Kind: hints.DogKindDog, Name: "a"}}
 	equal(t, send(t, c.EchoTagged, []hints.CatOrDog{{Dog: &hints.Dog{Name: "a"}}}), []hints.CatOrDog{dog})
 	echo(t, c.EchoModel, hints.Record{
 		At: noon(), Naive: values.NaiveTime{Time: noon()}, Span: time.Second, Blob: []byte{255}, Seen: []int{1},
-		URL: "https://example.com/", Colour: hints.ColourGreen, Pair: hints.StrIntTuple{V0: "a", V1: 1}, Point: hints.Point{X: 1, X2: 2},
+		URL: "https://example.com/", Colour: hints.ColourGreen, Pair: hints.StrIntTuple{V0: "a", V1: 1}, Point: hints.Point{XX1683: 1, XX364b: 2},
 		Pet: dog, Weights: [][]float32{{1}}, Extra: map[string]any{"AT": "more"},
 	})
 }

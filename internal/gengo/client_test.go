@@ -40,3 +40,9 @@ func TestPoolsGetOwnMethodsOnlyIfTheirToolsDiffer(t *testing.T) {
 	large.OutputSchema = `{"type":"string"}`
 	hasCode(t, []snakepit.Tool{small, large}, ") SmallEmbed(", ") LargeEmbed(", `snakepit.Pool("large")`)
 }
+
+func TestNoNamePassesToAnotherValueFieldOrTool(t *testing.T) {
+	schema := `{"type":"object","properties":{"_x":{},"x":{},"grade":{"type":"string","enum":["A+","A-","A","<=","<"]}}}`
+	tools := []snakepit.Tool{{Name: "pick", InputSchema: schema}, {Name: "a.b"}, {Name: "a_b"}}
+	hasCode(t, tools, `PickGradeA PickGrade = "A"`, `APlus PickGrade = "A+"`, `AMinus PickGrade = "A-"`, `Less PickGrade = "<"`, "XX1683 any", ") ABX")
+}

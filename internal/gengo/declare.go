@@ -66,7 +66,11 @@ func identity(t *tooltypes.Type) string {
 func (f *file) enum(t *tooltypes.Type, place string) string {
 	return f.declare(t, place, func(name string) string {
 		var constants strings.Builder
-		var literals []string
+		var literals, texts []string
+		for _, m := range t.Members {
+			texts = append(texts, m.Name)
+		}
+		members := stableNames(texts, memberName)
 		for _, m := range t.Members {
 			value := m.Value
 			if t.Of[0].Kind == tooltypes.Str {
@@ -74,7 +78,7 @@ func (f *file) enum(t *tooltypes.Type, place string) string {
 			} else if !number.MatchString(value) {
 				continue // Go has no constant for an infinity
 			}
-			fmt.Fprintf(&constants, "%s %s = %s\n", f.names.claim(name+memberName(m.Name)), name, value)
+			fmt.Fprintf(&constants, "%s %s = %s\n", f.names.claim(name+members[m.Name]), name, value)
 			literals = append(literals, value)
 		}
 		return classComment(t, name) +
@@ -100,6 +104,12 @@ func memberName(name string) string {
 	if number.MatchString(name) {
 		name = strings.NewReplacer("-", " minus ", ".", " point ").Replace(name)
 	}
+	if strings.HasSuffix(name, "-") {
+		name += "minus"
+	} else if strings.HasPrefix(name, "-") {
+		name = "minus" + name
+	}
+	name = strings.NewReplacer("+", " plus ", "#", " sharp ", "<", " less ", ">", " greater ", "=", " equal ", "!", " not ", "*", " star ", "%", " percent ").Replace(name)
 	return cmp.Or(camel(name), "Value")
 }
 
@@ -121,12 +131,17 @@ func (f *file) structure(t *tooltypes.Type, place string) string {
 func (f *file) structCode(t *tooltypes.Type, name, place string) string {
 	var fields strings.Builder
 	names, keys := scope{}, map[string]bool{}
+	var texts []string
+	for _, field := range t.Fields {
+		texts = append(texts, cmp.Or(field.Name, field.Key))
+	}
+	stable := stableNames(texts, exported)
 	for _, field := range t.Fields {
 		if keys[field.Key] { // two fields with one alias get the same value
 			continue
 		}
 		keys[field.Key] = true
-		fieldName := names.claim(exported(cmp.Or(field.Name, field.Key)))
+		fieldName := names.claim(stable[cmp.Or(field.Name, field.Key)])
 		goType := f.fieldType(t, field, place+fieldName)
 		fmt.Fprintf(&fields, "%s%s %s `%s`\n", comment(field.Doc+"\n"+noteOn(field, goType)), fieldName, goType, tagOf(t, field, goType))
 	}

@@ -29,7 +29,9 @@ type method struct {
 // pool gets a method.
 func methodsOf(tools []snakepit.Tool, namePool bool) (methods []*method, err error) {
 	all := make([]*method, len(tools))
+	texts := make([]string, len(tools))
 	for i, t := range tools {
+		texts[i] = t.Name
 		all[i], err = newMethod(t)
 		if err != nil {
 			return nil, fmt.Errorf("tool %s: %w", t.Name, err)
@@ -38,9 +40,9 @@ func methodsOf(tools []snakepit.Tool, namePool bool) (methods []*method, err err
 	slices.SortFunc(all, func(a, b *method) int {
 		return cmp.Or(cmp.Compare(a.tool.Name, b.tool.Name), cmp.Compare(a.tool.Pool, b.tool.Pool))
 	})
-	names := scope{}
+	names, stable := scope{}, stableNames(texts, exported)
 	for i, m := range all {
-		name := exported(m.tool.Name)
+		name := stable[m.tool.Name]
 		switch {
 		case slices.ContainsFunc(all, m.clashes):
 			name, m.pool = exported(m.tool.Pool+" "+m.tool.Name), m.tool.Pool

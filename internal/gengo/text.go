@@ -1,6 +1,8 @@
 package gengo
 
 import (
+	"fmt"
+	"hash/crc32"
 	"regexp"
 	"slices"
 	"strconv"
@@ -27,6 +29,22 @@ func (s scope) claim(name string) string {
 	}
 	s[free] = true
 	return free
+}
+
+// stableNames gives each text its identifier. Texts that would share one all get a suffix that follows from
+// the text alone, so that no identifier passes to another text when the client is generated again.
+func stableNames(texts []string, identifier func(string) string) map[string]string {
+	names, uses := map[string]string{}, map[string]int{}
+	for _, text := range slices.Compact(slices.Sorted(slices.Values(texts))) {
+		names[text] = identifier(text)
+		uses[names[text]]++
+	}
+	for text, name := range names {
+		if uses[name] > 1 {
+			names[text] = fmt.Sprintf("%sX%04x", name, crc32.ChecksumIEEE([]byte(text))&0xffff)
+		}
+	}
+	return names
 }
 
 // exported makes an exported identifier of any text.

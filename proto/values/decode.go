@@ -134,6 +134,9 @@ func (d decoder) plain(k kind, v reflect.Value) (done bool, err error) {
 }
 
 func (d decoder) pointer(v reflect.Value) error {
+	if d.rules.Complete && d.skipsGap(v.Type()) {
+		return d.none(v)
+	}
 	if v.IsNil() {
 		v.Set(reflect.New(v.Type().Elem()))
 	}

@@ -1,6 +1,8 @@
 package values
 
 import (
+	"io"
+	"math"
 	"reflect"
 	"strings"
 )
@@ -33,6 +35,20 @@ func (d decoder) none(v reflect.Value) error {
 		v.Set(reflect.New(v.Type().Elem()))
 	}
 	return nil
+}
+
+// skipsGap reads a NaN, as pandas has for a gap, if the pointer's type has no such value.
+func (d decoder) skipsGap(pointer reflect.Type) bool {
+	to := pointedTo(pointer).Kind()
+	if k, err := d.kind(); err != nil || k != kindFloat64 || (to > reflect.Uint64 && to != reflect.String) {
+		return false
+	}
+	start := d.offset()
+	if f, err := d.in.DecodeFloat64(); err == nil && math.IsNaN(f) {
+		return true
+	}
+	_, _ = d.src.Seek(int64(start), io.SeekStart) // it was there before
+	return false
 }
 
 // checkRank refuses an array that has other dimensions than a variable of type t, also an empty array.

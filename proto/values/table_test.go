@@ -3,6 +3,7 @@ package values_test
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -168,6 +169,17 @@ func TestLabelsOfASeriesAreAColumnOfRows(t *testing.T) {
 		Count int
 	}
 	if err := series.Decode(&got); err != nil || len(got) != 1 || got[0].Index != "a" || got[0].Count != 7 {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
+func TestGapOfPandasIsNilForAnOptionalInteger(t *testing.T) {
+	data, err := values.Encode([]any{math.NaN(), 2.0})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []*int
+	if err := (values.Rules{Complete: true}).Decode(data, &got); err != nil || got[0] != nil || *got[1] != 2 {
 		t.Errorf("got %v, %v", got, err)
 	}
 }

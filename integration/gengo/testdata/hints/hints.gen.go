@@ -719,8 +719,8 @@ type StrIntTuple struct {
 
 // Point is the class Point.
 type Point struct {
-	X  float64 `json:"x" snakepit:"ordered"`
-	X2 float64 `json:"X" snakepit:"ordered"`
+	XX1683 float64 `json:"x" snakepit:"ordered"`
+	XX364b float64 `json:"X" snakepit:"ordered"`
 }
 
 // DogKind is named after the place where the tools use it.
@@ -775,10 +775,10 @@ type Client2X1st string
 
 // The values of [Client2X1st].
 const (
-	Client2X1stValue  Client2X1st = ""
-	Client2X1stValue2 Client2X1st = "*/"
-	Client2X1stAB     Client2X1st = "a b"
-	Client2X1stAB2    Client2X1st = "a-b"
+	Client2X1stValue   Client2X1st = ""
+	Client2X1stStar    Client2X1st = "*/"
+	Client2X1stABX5cd3 Client2X1st = "a b"
+	Client2X1stABX229e Client2X1st = "a-b"
 )
 
 // IsMember reports whether v is one of the constants.
@@ -792,16 +792,16 @@ func (v Client2X1st) IsMember() bool {
 
 // Client2 is the class Client.
 type Client2 struct {
-	X    int         `json:"-" snakepit:"key="`
-	X2   int         `json:"-" snakepit:"key=-"`
-	AB   *int        `json:"-" snakepit:"key=a%2Cb&omitzero"`
-	Q    int         `json:"-" snakepit:"key=q%22%60%0A"`
-	AB2  int         `json:"a_b"`
-	AB3  int         `json:"aB"`
-	Type int         `json:"type"`
-	X3   int         `json:"_"`
-	X名   int         `json:"名"`
-	X1st Client2X1st `json:"1st"`
+	XX0000  int         `json:"-" snakepit:"key="`
+	XXb3f8  int         `json:"-" snakepit:"key=-"`
+	ABX13df *int        `json:"-" snakepit:"key=a%2Cb&omitzero"`
+	Q       int         `json:"-" snakepit:"key=q%22%60%0A"`
+	ABX39ea int         `json:"a_b"`
+	ABX68a5 int         `json:"aB"`
+	Type    int         `json:"type"`
+	XXa3e8  int         `json:"_"`
+	X名      int         `json:"名"`
+	X1st    Client2X1st `json:"1st"`
 }
 
 // StrFloatTuple is a tuple[str, float].
