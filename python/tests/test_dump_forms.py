@@ -583,6 +583,18 @@ def test_a_kept_dump_is_one_and_a_row_beside_a_dumped_argument_is_not() -> None:
     def row(query: Annotated[Inner | None, "a filter"]) -> kind:
         return {"price": 1250.0, "n": [query.model_dump().get(key) for key in "n"]}
 
-    for function in (kept, row):
+    @tool
+    def rebound(query: Inner) -> kind:
+        query = kind(price=1250)
+        return query.model_dump() | {"n": 1}
+
+    def render(query):
+        return query.model_dump() | {"n": 1}
+
+    @tool
+    def helped(query: Inner) -> kind:
+        return render(kind(price=1250 * query.n))
+
+    for function in (kept, row, rebound, helped):
         with Harness(function, declared=True) as tools:
             assert tools.call(function.__name__, query={"n": 1}) == {"price": 12.5}

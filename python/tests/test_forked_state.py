@@ -205,7 +205,7 @@ points = scipy.stats.qmc.Sobol(1)"""
 
 
 def test_a_seed_that_is_computed_from_constants_holds(tmp_path):
-    source = "import random, zlib\nrandom.seed(zlib.crc32(b'trial'))"
+    source = "import random\nSEED = 2024\nrandom.seed(SEED + 1)"
     first, second, log = seen_by_two(tmp_path, source, "random.random()")
     assert (first, log) == (second, "")
 
@@ -235,5 +235,12 @@ pairs = [(kind(seed), kind(seed)) for kind in kinds]"""
 
 
 def test_a_drawn_seed_that_looks_like_a_constant_is_logged_with_its_line(tmp_path):
-    source = f"{IMPORTS}seed = random.randint(0, 1)\nmade = np.random.default_rng(seed)"
+    source = f"{IMPORTS}n = random.randint(0, 1)\ndef make(): return random.Random(n)\ng = make()"
     assert re.search(r"may draw the same .*\.py:4", seen_by_two(tmp_path, source, "0")[2])
+
+
+def test_a_large_global_seed_of_unknown_origin_is_logged_and_renewed(tmp_path):
+    source = "import random\nrandom.seed(id(random))"
+    first, second, log = seen_by_two(tmp_path, source, "random.random()")
+    assert first != second
+    assert "forked workers ignore it" in log

@@ -74,7 +74,10 @@ def test_thread_has_ended_when_its_cancelled_call_has(name, room):
         with pytest.raises(errors.CallCancelledError):
             call.result()
         # One that has seen the cancel by itself may still be in the SDK's last lines.
-        assert __file__ not in [frame.f_code.co_filename for frame in strays._stack(thread)]
+        stack = [frame.f_code for frame in strays._stack(thread)]
+        # As by Ctrl-C, the tool may have been interrupted with the queue's lock in its hands.
+        is_locked_out = bool(stack) and stack[0].co_qualname.startswith("Condition._")
+        assert is_locked_out or __file__ not in [code.co_filename for code in stack]
 
 
 class Failing(Adapter):

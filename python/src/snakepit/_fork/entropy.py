@@ -120,7 +120,7 @@ class Entropy:
     @functools.cached_property
     def _seeding_lines(self) -> list[str]:
         files = sorted({code.co_filename for code in own_code(self._package)})
-        return [line for file in files for line in seedlines.lines_in(file)]
+        return [line for file in files for line in dict.fromkeys(seedlines.lines_in(file))]
 
     def is_constant(self, seed: Any, *, is_global: bool = False) -> bool:
         """Reports whether a seed is written somewhere, or the adapter reads nothing that varies."""
@@ -132,6 +132,8 @@ class Entropy:
             unknown -= set(map(str, range(_SMALL)))
         if not unknown or unknown <= self._literals:
             return True
+        if is_global and not (isinstance(seed, numbers.Integral) and seed < _SMALLEST_DRAWN):
+            return False  # it may come from a source that _SOURCES lacks
         return not self._reads_sources and type(seed) is not float  # from a file or a hash
 
     def of_numpy(self) -> list[int]:

@@ -95,7 +95,8 @@ def shared_children() -> Iterator[str]:
 def shared_identity(package: str) -> Iterator[str]:
     """Recognizes a module that keeps the forkserver's id for its worker's."""
     bodies = (code for code in own_code(package) if not is_function(code))
-    if any("SNAKEPIT_WORKER_ID" in code.co_consts for code in bodies):
+    readers = (code for code in bodies if {"environ", "getenv"} & set(code.co_names))
+    if any("SNAKEPIT_WORKER_ID" in code.co_consts for code in readers):
         yield "read SNAKEPIT_WORKER_ID"
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import dis
 import functools
+import gc
 import inspect
 import itertools
 import os
@@ -55,12 +56,13 @@ def code_reached(package: str, functions: list[Any]) -> Iterator[CodeType]:
             by_name.setdefault(code.co_name, []).append(code)
         for name in stores.intersection(code.co_names):
             users.setdefault(name, []).append(code)
-    left = [f.__code__ for f in functions]
+    enclosed = gc.get_referents(*(cell for f in functions for cell in f.__closure__ or ()))
+    left = [f.__code__ for f in (*functions, *filter(inspect.isfunction, enclosed))]
     while left:
         code = left.pop()
         yield code
         left += [inner for inner in code.co_consts if isinstance(inner, CodeType)]
-        for name in (*code.co_names, *code.co_freevars):
+        for name in code.co_names:
             left += by_name.pop(name, ())
             yield from users.pop(name, ())
 

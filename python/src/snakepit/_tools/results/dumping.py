@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from types import CodeType
 
 _DUMPERS: Final = frozenset({"model_dump", "dump_python", "jsonable_encoder", "to_jsonable_python"})
+_PARSERS: Final = frozenset({"load", "loads", "decode", "from_json"})
 _TEXT_DUMPERS: Final = frozenset({"model_dump_json", "dump_json"})
 
 
@@ -24,36 +25,42 @@ class ToolCode:
 
     def __init__(self, module: str, functions: tuple[Any, ...], hints: Mapping[str, Any]) -> None:
         self._package = module.partition(".")[0]
-        self._functions = [f for f in functions if hasattr(f, "__code__")]
+        self._functions = [f for f in functions if hasattr(f, "__closure__")]
         self._hints = hints
 
     def may_dump(self, kind: Any, field: str) -> bool:
-        """Reports whether the tool dumps an unknown object, or one with kind's code for field."""
-        return any(not models or _share_code(models, kind, field) for models in self._dumped)
+        """Reports whether the tool dumps an unknown object, or a model with code for field."""
+        return any(not models or _have_code(models, kind, field) for models in self._dumped)
 
     @functools.cached_property
     def _dumped(self) -> list[set[Any]]:
-        """Has the classes of each dumped variable that is named as a parameter; else none."""
+        """Has the classes of each dumped variable that is an argument of the tool; else none."""
         reached = list(code_reached(self._package, self._functions))
-        reads_texts = any("loads" in code.co_names for code in reached)
+        reads_texts = any(not _PARSERS.isdisjoint(code.co_names) for code in reached)
         dumpers = _DUMPERS | _TEXT_DUMPERS if reads_texts else _DUMPERS
         return [
-            _models_of(self._hints.get(name))
+            _models_of(self._hints.get(name) if self._is_argument(name, code) else None)
             for code in reached
             if code.co_name not in dumpers  # an override dumps what its caller names
             for name in _dumped_variables(code, dumpers)
         ]
 
+    def _is_argument(self, name: str, code: CodeType) -> bool:
+        own = [f.__code__ for f in self._functions]
+        stores = (i for c in own for i in dis.get_instructions(c) if i.opname.startswith("STORE"))
+        is_assigned = any(name in i.argrepr.split(", ") for i in stores)
+        is_inner = name in code.co_freevars and any(code in c.co_consts for c in own)
+        return (code in own or is_inner) and not is_assigned
 
-def _share_code(models: set[Any], kind: Any, field: str) -> bool:
+
+def _have_code(models: set[Any], kind: Any, field: str) -> bool:
     if any(has_part(model, name, kind) for model in models for name in traits_of(model).nested):
         return True
-    common = map(traits_of, models.intersection(kind.__mro__))
-    return any(field in traits.serialized | traits.validated | traits.parsed for traits in common)
+    return any(field in t.serialized | t.validated | t.parsed for t in map(traits_of, models))
 
 
 def _models_of(hint: Any) -> set[Any]:
-    own = {base for base in getattr(hint, "__mro__", ()) if getattr(base, "model_fields", None)}
+    own = {hint} if isinstance(hint, type) and getattr(hint, "model_fields", None) else set()
     return own.union(*map(_models_of, get_args(hint)))
 
 
