@@ -183,3 +183,16 @@ func TestGapOfPandasIsNilForAnOptionalInteger(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
+
+func TestRowsGetGapsAsNilAndLabelsInANamedMap(t *testing.T) {
+	type row map[string]any
+	table := values.Table{Kind: "pandas", Index: []values.Column{{Name: "city", Values: []any{"a"}}}, Columns: []values.Column{{Name: "n", Values: []any{math.NaN()}}}}
+	var typed []struct{ N *int }
+	if err := table.Decode(&typed); err != nil || typed[0].N != nil {
+		t.Errorf("got %v, %v", typed, err)
+	}
+	var named []row
+	if err := table.Decode(&named); err != nil || named[0]["city"] != "a" {
+		t.Errorf("got %v, %v", named, err)
+	}
+}

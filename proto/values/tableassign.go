@@ -68,6 +68,10 @@ func (d decoder) takesSeriesAsFrame(series Table, t reflect.Type) bool {
 func (d decoder) assignAny(value any, v reflect.Value) error {
 	switch value.(type) {
 	case Map, map[string]any, []any, Tuple, Set, FrozenSet:
+	case float64:
+		if !d.rules.Complete || v.Kind() != reflect.Pointer { // else a NaN may be a gap
+			return assign(value, v)
+		}
 	case nil:
 		return d.none(v)
 	default:
@@ -83,7 +87,8 @@ func (d decoder) assignAny(value any, v reflect.Value) error {
 // assignColumn sets a slice to the cells of a column. A missing cell becomes the zero value, as in a
 // row.
 func (d decoder) assignColumn(c Column, v reflect.Value) error {
-	if a, ok := c.Values.(Array); ok && !strings.Contains("mM", a.DType[1:2]) {
+	takesGaps := d.rules.Complete && v.Type().Elem().Kind() == reflect.Pointer
+	if a, ok := c.Values.(Array); ok && !takesGaps && !strings.Contains("mM", a.DType[1:2]) {
 		return assign(a, v)
 	}
 	at := c.at()
@@ -142,7 +147,7 @@ func (d decoder) withLabels(t Table, into reflect.Type) Table {
 		}
 		name, _ := c.Name.(string)
 		isWanted := takesAnyCell(into) || d.find(formOf(into).fields, name) >= 0
-		isTaken := slices.ContainsFunc(t.Columns, func(o Column) bool { return o.Name == any(name) })
+		isTaken := slices.ContainsFunc(t.Columns, func(o Column) bool { return strings.EqualFold(keyText(o.Name), keyText(name)) })
 		if name != "" && isWanted && !isTaken {
 			labels = append(labels, c)
 		}
@@ -152,7 +157,14 @@ func (d decoder) withLabels(t Table, into reflect.Type) Table {
 }
 
 func takesAnyCell(t reflect.Type) bool {
-	return t == reflect.TypeFor[any]() || t == reflect.TypeFor[map[string]any]() || t == reflect.TypeFor[map[string][]any]()
+	if t.Kind() != reflect.Map {
+		return t.Kind() == reflect.Interface
+	}
+	cell := t.Elem()
+	if cell.Kind() == reflect.Slice {
+		cell = cell.Elem()
+	}
+	return cell.Kind() == reflect.Interface
 }
 
 // missingColumn refuses a table without a column for a required field, by the rule Complete.
