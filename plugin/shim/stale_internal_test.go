@@ -23,7 +23,7 @@ func staleOf(path string) *StaleCgroup {
 }
 
 func TestCgroupsOfGuardsThatAreGoneAreSwept(t *testing.T) {
-	t.Parallel()
+	// It runs alone, since any guard that starts on this machine sweeps its cgroup too.
 	root, err := cgroupRoot()
 	if err != nil {
 		t.Skipf("no cgroup v2: %v", err)
