@@ -48,9 +48,14 @@ class ToolCode:
     def _is_argument(self, name: str, code: CodeType) -> bool:
         own = [f.__code__ for f in self._functions]
         stores = (i for c in own for i in dis.get_instructions(c) if i.opname.startswith("STORE"))
-        is_assigned = any(name in i.argrepr.split(", ") for i in stores)
+        is_assigned = any(name in _stored_by(i) for i in stores)
         is_inner = name in code.co_freevars and any(code in c.co_consts for c in own)
         return (code in own or is_inner) and not is_assigned
+
+
+def _stored_by(instruction: dis.Instruction) -> list[str]:
+    """Python 3.13 joins a store with the next store or load."""
+    return instruction.argrepr.split(", ")[: instruction.opname.count("STORE")]
 
 
 def _have_code(models: set[Any], kind: Any, field: str) -> bool:
