@@ -118,8 +118,13 @@ class Entropy:
             )
 
     @functools.cached_property
+    def _code(self) -> list[CodeType]:
+        """The adapter's own code. It's read after the import."""
+        return list(own_code(self._package))
+
+    @functools.cached_property
     def _seeding_lines(self) -> list[str]:
-        files = sorted({code.co_filename for code in own_code(self._package)})
+        files = sorted({code.co_filename for code in self._code})
         return [line for file in files for line in dict.fromkeys(seedlines.lines_in(file))]
 
     def is_constant(self, seed: Any, *, is_global: bool = False) -> bool:
@@ -145,17 +150,16 @@ class Entropy:
     @functools.cached_property
     def _reads_sources(self) -> bool:
         """Whether code that may compute a seed names something that differs between processes."""
-        every = list(own_code(self._package))
-        called = {name for code in every for name in names_of(code)}
-        involved = (code for code in every if code.co_name in called or _may_seed(code))
+        called = {name for code in self._code for name in names_of(code)}
+        involved = (code for code in self._code if code.co_name in called or _may_seed(code))
         names = (name for code in involved for name in names_of(code))
         return any(map(_SOURCES.fullmatch, names))
 
     @functools.cached_property
     def _literals(self) -> set[str]:
-        written = (literal for code in own_code(self._package) for literal in literals_of(code))
+        written = (literal for code in self._code for literal in literals_of(code))
         texts = {*written, *os.environ.values(), *self._written}
-        folders = {Path(), *(Path(code.co_filename).parent for code in own_code(self._package))}
+        folders = {Path(), *(Path(code.co_filename).parent for code in self._code)}
         names = [text for text in texts if text.lower().startswith(("conf", "cfg", "settings"))]
         folders |= {folder / name for folder in folders for name in names if name.isalpha()}
         files = (folder / text for text in texts if text.endswith(_SETTINGS) for folder in folders)
