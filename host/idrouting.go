@@ -107,8 +107,7 @@ func (r *routes) locator() *callids.Locator {
 // of its id keeps it from running twice, so it's sent only while that claim can't have expired.
 func (c *Call) mayRepeatID(err error) bool {
 	h := c.host
-	isLost := outcome.OwnerChanged(err) || errdefs.ReasonOf(err) == errdefs.Draining
-	if !c.isClaimed || !isLost || c.tries.reruns >= maxRepeats || c.isNearResultTTL() || h.gate.stage.Load() != gateOpen {
+	if !c.isClaimed || !outcome.Interrupted(err) || c.tries.reruns >= maxRepeats || c.isNearResultTTL() || h.gate.stage.Load() != gateOpen {
 		return false
 	}
 	c.tries.reruns++

@@ -62,8 +62,8 @@ func (l *lookup) writeClaim(ctx context.Context, replaces uint64) (c claims.Clai
 	if l.inPool {
 		r.Digest |= onWorker
 	}
-	if !l.awaitMajority(ctx) {
-		return c, false, l.noQuorum(ctx)
+	if err := l.awaitMajority(ctx); err != nil {
+		return c, false, err
 	}
 	c, granted, err = l.cfg.Claims.Claim(ctx, r)
 	switch {
@@ -83,21 +83,18 @@ func (t *Table) claimLife(deadline time.Time) time.Duration {
 // AwaitMajority fails with no_quorum if no id can be claimed soon.
 func (t *Table) AwaitMajority(ctx context.Context, r driver.Request, deadline time.Time) error {
 	l := lookup{Table: t, Caller: Caller{Request: r, Deadline: deadline}}
-	if !l.awaitMajority(ctx) {
-		return l.noQuorum(ctx)
-	}
-	return nil
+	return l.awaitMajority(ctx)
 }
 
 // awaitMajority waits for the node's lease, which shows that a majority answers.
-func (l *lookup) awaitMajority(ctx context.Context) bool {
+func (l *lookup) awaitMajority(ctx context.Context) error {
 	for end := time.Now().Add(l.cfg.QuorumWait); l.sessions.LeaseLost(); {
 		isLongGone := l.Request.OtherNodes && l.sessions.WithoutLease() >= l.cfg.QuorumWait
 		if isLongGone || !l.pause(ctx, end) {
-			return false
+			return l.noQuorum(ctx)
 		}
 	}
-	return true
+	return nil
 }
 
 // pause waits before the next look. It reports false at end, and shortly before the caller's deadline.
@@ -117,8 +114,8 @@ func (l *lookup) noQuorum(ctx context.Context) error {
 
 // readClaim returns the id's claim as a majority has it.
 func (l *lookup) readClaim(ctx context.Context) (claims.Claim, error) {
-	if !l.awaitMajority(ctx) {
-		return claims.Claim{}, l.noQuorum(ctx)
+	if err := l.awaitMajority(ctx); err != nil {
+		return claims.Claim{}, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, l.cfg.QuorumWait)
 	defer cancel()

@@ -30,7 +30,7 @@ func (t *Table) collect(ctx context.Context, call results.Call, expiry time.Time
 	if err != nil && !keptresults.IsMissing(t.kept.Find(key)) {
 		return // two workers may have run an idempotent call, and a result counts before an error
 	}
-	isOwnEnd := ctx.Err() == nil && !isInterruption(err)
+	isOwnEnd := ctx.Err() == nil && !outcome.Interrupted(err)
 	if !isOwnEnd || !t.kept.Add(key, kept, time.Until(expiry)) {
 		t.addEnded(call, expiry, worker) //nolint:contextcheck // a later reader fetches it
 	}

@@ -128,10 +128,10 @@ func (r *namedRun) end(result []byte, err error) {
 	switch {
 	case isRefusal(err) && !r.hasBegun:
 		r.free(err)
-	case isInterruption(err) && r.table.engine.Leaving(): // the next host gets the end from the worker
+	case outcome.Interrupted(err) && r.table.engine.Leaving(): // the next host gets the end from the worker
 		r.remove()
 		r.entry.End(nil, err)
-	case isInterruption(err) && r.idempotent:
+	case outcome.Interrupted(err) && r.idempotent:
 		r.free(err)
 	default:
 		r.keep(result, err)
@@ -144,12 +144,6 @@ func isRefusal(err error) bool {
 		return false
 	}
 	return errdefs.Of(err).NotBegun || errors.Is(err, errdefs.ErrUnavailable) || errors.Is(err, errdefs.ErrExhausted) || errors.Is(err, errdefs.ErrFenced)
-}
-
-// isInterruption reports whether a run was ended by what happened to its node. Callers take such an
-// error for a reason to try again.
-func isInterruption(err error) bool {
-	return outcome.OwnerChanged(err) || errdefs.ReasonOf(err) == errdefs.Draining
 }
 
 // free ends a run whose id may be used again.
@@ -180,7 +174,7 @@ func (r *namedRun) keep(result []byte, err error) {
 
 // forRepeats is the error that later callers of an id get for the first call's.
 func forRepeats(err error) error {
-	if isInterruption(err) {
+	if outcome.Interrupted(err) {
 		return unknown("the first call with this id was cut short (%s)", errdefs.Of(err).Message)
 	}
 	return err

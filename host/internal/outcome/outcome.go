@@ -19,6 +19,12 @@ func OwnerChanged(err error) bool {
 	return false
 }
 
+// Interrupted reports whether a run was ended by what happened to its node. Callers take such an
+// error for a reason to try again.
+func Interrupted(err error) bool {
+	return OwnerChanged(err) || errdefs.ReasonOf(err) == errdefs.Draining
+}
+
 // MayBeElsewhere reports whether another node may have the pool or tool that this node lacks.
 func MayBeElsewhere(err error) bool {
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest would be the same there
