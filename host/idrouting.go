@@ -38,7 +38,7 @@ func (r *routes) routeByID(o opening, c *Call) (node string, err error) {
 }
 
 // nodeForID returns the node that has a call's id, or else the node that all nodes choose for the id.
-// It returns "" for this node.
+// It returns "" for this node, also for a quick call.
 func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 	if isHere, err := r.host.callIDs.Has(o.wait, c.id); isHere || err != nil {
 		return "", err
@@ -53,6 +53,10 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 			return node, nil
 		}
 	}
+	_, missing := r.host.resolve(o.wait, c.req)
+	if missing == nil && r.staysHere(c) {
+		return "", nil
+	}
 	offers, err := r.host.catalog.Offers(c.req)
 	if err != nil {
 		return "", err
@@ -62,13 +66,18 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 		nodes = append(nodes, t.Node)
 	}
 	self, _ := r.owners.Self()
-	if _, missing := r.host.resolve(o.wait, c.req); missing == nil || len(nodes) == 0 {
+	if missing == nil || len(nodes) == 0 {
 		nodes = append(nodes, self.Node)
 	}
 	if chosen := callids.Choose(nodes, c.id); chosen != self.Node {
 		return chosen, nil
 	}
 	return "", nil
+}
+
+// staysHere reports whether forwarding a named call would cost more than it gains.
+func (r *routes) staysHere(c *Call) bool {
+	return c.isClaimed && r.host.callIDs.IsQuickHere(c.req) && !r.lacksDisk()
 }
 
 // others lists the other nodes that serve. A node that has just started has ids before it offers tools.

@@ -87,21 +87,32 @@ func TestReleasedClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	s.endBy(unix.SIGTERM, s.nodes...)
 }
 
-// BenchmarkCallsWithIDs has 64 callers on three nodes. Run it with -benchtime 60000x.
+// BenchmarkCallsWithIDs has 64 callers on three nodes. The release's cluster and today's take turns, since
+// a machine's speed drifts. Run it with -benchtime 8x.
 func BenchmarkCallsWithIDs(b *testing.B) {
-	for _, version := range [][2]string{{"release", releasedProgram(b)}, {"today", binary}} {
-		b.Run(version[0], func(b *testing.B) {
-			s := chargeSite(b, "timing=slow")
-			for _, n := range s.nodes {
-				n.install(version[1])
-			}
-			s.start()
-			b.ResetTimer()
-			s.callWithIDs(0, int64(b.N))
-			b.StopTimer()
-			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "calls/s")
-			s.end()
-		})
+	const turn = 5000
+	var sites [2]*site
+	for i, program := range []string{releasedProgram(b), binary} {
+		sites[i] = chargeSite(b, "timing=slow")
+		for _, n := range sites[i].nodes {
+			n.install(program)
+		}
+		sites[i].start()
+	}
+	var took [2]time.Duration
+	var calls int64
+	for b.Loop() {
+		for i, s := range sites {
+			began := time.Now()
+			s.callWithIDs(calls, calls+turn)
+			took[i] += time.Since(began)
+		}
+		calls += turn
+	}
+	b.ReportMetric(float64(calls)/took[1].Seconds(), "calls/s")
+	b.ReportMetric(took[0].Seconds()/took[1].Seconds(), "today/release")
+	for _, s := range sites {
+		s.end()
 	}
 }
 

@@ -73,10 +73,11 @@ func (t *Table) Open(ctx context.Context, c Caller) (Reading, error) {
 func (l *lookup) runOrFollow(ctx context.Context) (Reading, error) {
 	var replaces uint64
 	for {
+		began := time.Now()
 		a, err := l.admit(ctx, replaces)
 		switch {
 		case a.run != nil:
-			return l.start(ctx, a)
+			return l.start(ctx, a, time.Since(began))
 		case !a.held.Exists():
 			return a.reading, err
 		}

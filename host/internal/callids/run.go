@@ -92,8 +92,9 @@ func (r *namedRun) callerIsBack() {
 }
 
 // start blocks until a worker has the call. If its first caller leaves before, the call stays in its
-// queue for the other callers.
-func (l *lookup) start(ctx context.Context, a admission) (Reading, error) {
+// queue for the other callers. claiming is the time that its claim took.
+func (l *lookup) start(ctx context.Context, a admission, claiming time.Duration) (Reading, error) {
+	queued := time.Now()
 	started := make(chan error, 1)
 	reader := a.reading.Running
 	l.engine.Go(func() { //nolint:contextcheck // the run outlives its caller
@@ -109,6 +110,7 @@ func (l *lookup) start(ctx context.Context, a admission) (Reading, error) {
 		a.run.hasBegun = !l.inPool // a host tool may pass on the refusal of a call that it has made
 		started <- nil
 		a.run.end(l.record(a.run.ctx, a.run.entry, run.Recv))
+		l.quick.note(l.Request, claiming, time.Since(queued))
 	})
 	select {
 	case err := <-started:

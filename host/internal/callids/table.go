@@ -47,6 +47,7 @@ type Table struct {
 	locks    sync.Map // by claims.Key: a channel that is closed when the id's lock is free
 	horizon  horizon
 	running  runningCalls
+	quick    quickTools
 
 	settled       chan struct{} // closed when no worker of an earlier host can list further calls
 	callsListed   Signal        // a worker has listed its calls

@@ -177,6 +177,9 @@ func (s *Store) EachOwn(f func(claims.Key, time.Duration)) {
 	}
 }
 
+// Room is the number of bytes that are left for this node's own results.
+func (s *Store) Room() int64 { return s.room.Load() }
+
 // Len is the number of results.
 func (s *Store) Len() int {
 	s.mu.Lock()
