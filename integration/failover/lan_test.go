@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -23,6 +24,9 @@ type lan struct {
 	moved  map[string]int // those that have another network than their place says
 }
 
+// lansMade keeps the names of one process's networks apart.
+var lansMade atomic.Int64
+
 // newLAN makes a router and one namespace a name. Without the right to, or without
 // namespaces, the test is skipped.
 func newLAN(tb testing.TB, names ...string) *lan {
@@ -30,7 +34,7 @@ func newLAN(tb testing.TB, names ...string) *lan {
 	if os.Geteuid() != 0 {
 		tb.Skip("only root may make network namespaces")
 	}
-	l := &lan{t: tb, prefix: "sp" + strconv.Itoa(os.Getpid()) + "-", moved: map[string]int{}}
+	l := &lan{t: tb, prefix: fmt.Sprintf("sp%d-%d-", os.Getpid(), lansMade.Add(1)), moved: map[string]int{}}
 	l.router = l.prefix + "r"
 	if out, err := ip("netns", "add", l.router); err != nil {
 		tb.Skipf("no network namespaces here: %v: %s", err, out)
