@@ -80,7 +80,7 @@ func (g *guardedTransport) pass(rpc raft.RPC) {
 // Consumer implements [raft.Transport].
 func (g *guardedTransport) Consumer() <-chan raft.RPC { return g.passed }
 
-// SetHeartbeatHandler implements [raft.Transport]. Heartbeats don't wait behind other
+// SetHeartbeatHandler implements [raft.Transport]. A follower's heartbeats don't wait behind other
 // messages.
 func (g *guardedTransport) SetHeartbeatHandler(beat func(raft.RPC)) {
 	if beat == nil {
@@ -88,10 +88,22 @@ func (g *guardedTransport) SetHeartbeatHandler(beat func(raft.RPC)) {
 		return
 	}
 	g.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if !g.refuse(rpc) {
+		switch {
+		case g.refuse(rpc):
+		case g.needsMainLoop():
+			g.pass(rpc)
+		default:
 			beat(rpc)
 		}
 	})
+}
+
+// needsMainLoop reports whether a heartbeat must not change Raft's term beside its main loop. A leader
+// that is about to append an entry would give it the next leader's term, and so would never drop it.
+// While the disk hangs, the main loop does too.
+func (g *guardedTransport) needsMainLoop() bool {
+	r := g.raft.Load()
+	return r != nil && r.State() != raft.Follower && !g.hangs()
 }
 
 // Close implements [raft.WithClose].
