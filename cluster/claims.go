@@ -106,5 +106,5 @@ func (r *claimRegistry) Covers(d time.Duration) bool {
 		return false
 	}
 	clock, _ := r.table.Clock()
-	return !clock.Migrated || float64(clock.Now) > d.Seconds()
+	return d == 0 || !clock.Migrated || float64(clock.Now) > d.Seconds()
 }

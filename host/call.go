@@ -136,6 +136,7 @@ func (c *Call) afterError(ctx context.Context, a *attempt, err error) error {
 		a.countError(err)
 		return nil
 	}
+	err = a.distrustRefusal(err)
 	err = c.failure(ctx, c.markFenced(ctx, c.host.resumables.Explain(err)))
 	a.run.Cancel(err)
 	return err

@@ -7,6 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/internal/claims"
 )
 
@@ -128,4 +129,16 @@ func (h *Host) awaitOwnSession(ctx context.Context, r driver.Request) error {
 // newDetached makes a call that goes on without its caller, and stays on this node.
 func (h *Host) newDetached(d callids.Detached) *Call {
 	return &Call{host: h, id: d.Request.CallID, req: d.Request, arrived: h.clock(), deadline: d.Deadline, cancel: d.Cancel, isForwarded: true}
+}
+
+// distrustRefusal keeps a named call's id from being freed by an error that its tool may have returned.
+// A Go worker of release e02d026 sends such an error as if it had refused the call.
+func (a *attempt) distrustRefusal(err error) error {
+	if !a.call.req.Named || a.grant == nil || driver.Keeps(a.grant.Worker()) {
+		return err
+	}
+	if outcome.Refused(err) && !outcome.NeverReached(err) {
+		return outcome.HasBegun(err)
+	}
+	return err
 }

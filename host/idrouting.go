@@ -116,7 +116,7 @@ func (r *routes) locator() *callids.Locator {
 // of its id keeps it from running twice, so it's sent only while that claim can't have expired.
 func (c *Call) mayRepeatID(err error) bool {
 	h := c.host
-	if !c.isClaimed || !outcome.Interrupted(err) || c.tries.reruns >= maxRepeats || c.isNearResultTTL() || h.gate.stage.Load() != gateOpen {
+	if !c.isClaimed || !outcome.Interrupted(err) || c.tries.reruns >= maxRepeats || c.mayOutlastClaim() || h.gate.stage.Load() != gateOpen {
 		return false
 	}
 	c.tries.reruns++
@@ -124,7 +124,10 @@ func (c *Call) mayRepeatID(err error) bool {
 	return true
 }
 
-func (c *Call) isNearResultTTL() bool { return c.host.clock()-c.arrived > c.host.cfg.ResultTTL/2 }
+// mayOutlastClaim reports whether a repeat might find the id free, and run. The rest of a stream is only read.
+func (c *Call) mayOutlastClaim() bool {
+	return c.req.Skip == 0 && c.host.clock()-c.arrived > c.host.cfg.ResultTTL/2
+}
 
 // repeatID sends a named call again after its attempt has failed with err.
 func (c *Call) repeatID(ctx context.Context, a *attempt, err error) error {
@@ -133,4 +136,13 @@ func (c *Call) repeatID(ctx context.Context, a *attempt, err error) error {
 		return c.locate(c.host.resumables.Explain(err))
 	}
 	return nil
+}
+
+// lostWithMajority is the error of a named call that can't be sent again for want of a majority. Clients
+// resume a call that fails so.
+func lostWithMajority() error {
+	e := errdefs.New(errdefs.HostUnreachable, "the call's node was lost, and this node reaches no majority")
+	e.Hint = "repeat the call with the same id, later or at another node; it doesn't run twice"
+	e.MayHaveRun = true
+	return e
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestIDRunsOnceWhileMoreNodesGetItsTool(t *testing.T) {
@@ -60,6 +62,24 @@ func TestHostToolWithAnIDDoesNotWaitForASessionOfAnotherNode(t *testing.T) {
 		n.opened("a", "n1")
 		if took := timed(func() { n.rigs["n2"].must(host.Request{Tool: "charge", Session: "a", CallID: "order", Named: true}) }); took > 0 {
 			n.Errorf("it took %s", took)
+		}
+	})
+}
+
+func TestRefusalThatAToolReturnsIsTheResultOfItsID(t *testing.T) {
+	runs := 0
+	change := func(_ *host.Config, l *hosttest.Launcher) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "charge"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+			runs++
+			return nil, errdefs.New(errdefs.RateLimited, "by the bank")
+		}})
+	}
+	inBubble(t, change, func(r *rig) {
+		for range 2 {
+			r.wantRan(r.fails(host.Request{Tool: "charge", CallID: "order", Named: true}, errdefs.RateLimited), true)
+		}
+		if runs != 1 {
+			r.Errorf("%d runs", runs)
 		}
 	})
 }

@@ -83,7 +83,7 @@ func (r *routes) startSomewhere(o opening, c *Call) error {
 		if !c.mayTryAgain(node, err) {
 			return c.withEarlierRuns(err)
 		}
-		if c.isClaimed && c.tries.reruns > 0 && c.isNearResultTTL() && !c.idempotent() {
+		if c.isClaimed && c.tries.reruns > 0 && c.mayOutlastClaim() && !c.idempotent() {
 			return c.withEarlierRuns(err)
 		}
 		if e := r.withoutLease(c, err); e != nil {
@@ -133,6 +133,9 @@ func noQuorum(last error) error {
 // withEarlierRuns turns the last attempt's error into the call's error, which must say that the
 // call may have run in an earlier attempt.
 func (c *Call) withEarlierRuns(err error) error {
+	if c.isClaimed && c.tries.reruns > 0 && errdefs.ReasonOf(err) == errdefs.NoQuorum {
+		return lostWithMajority()
+	}
 	if c.tries.reruns == 0 || errdefs.MayHaveRun(err) {
 		return err
 	}

@@ -160,6 +160,9 @@ func TestCallsOutliveTheirNodeWhileTheMajorityIsAway(t *testing.T) {
 	for name, option := range map[string]snakepit.CallOption{"plain": snakepit.Session(""), "session": snakepit.Session("s"), "named": snakepit.CallID("a")} {
 		calls = append(calls, r.gated(context.Background(), t, name, 0, option))
 	}
+	p.must(t, "call", "work", "runs=/dev/null", "name=open", "--session", "far", "--host", all[1].Address)
+	forwarder := &restartable{place: p, runs: r.runs, Client: dialed(t, decode[struct{ Socket string }](t, all[0].ready).Socket)}
+	calls = append(calls, forwarder.gated(context.Background(), t, "forwarded", 0, snakepit.Session("far"), snakepit.CallID("b")))
 	all[1].stop(t, syscall.SIGKILL)
 	all[2].stop(t, syscall.SIGKILL)
 	eventually(t, "no_quorum", func() bool {

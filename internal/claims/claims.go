@@ -90,7 +90,8 @@ type Reader interface {
 	Others() []string
 	// Supported is false while a member runs a program that knows no claims.
 	Supported() bool
-	// Covers is false if such a member may have run a call within the given time.
+	// Covers is false if such a member may have run a call within the given time, or if this node
+	// hasn't caught up, and so can't tell.
 	Covers(time.Duration) bool
 	// Find returns the claim of an id, as far as this node has heard.
 	Find(Key) Claim

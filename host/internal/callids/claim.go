@@ -27,6 +27,9 @@ func (t *Table) Claims(ctx context.Context, r driver.Request) bool {
 
 // ClaimsSuffice reports whether the registry knows of every id that another node may have.
 func (t *Table) ClaimsSuffice() bool {
+	if since := t.allClaimSince.Load(); since != nil && time.Since(*since) > t.cfg.ResultTTL {
+		return true // the claims' own clock stands still while there are none
+	}
 	return t.cfg.Claims != nil && t.cfg.Claims.Covers(t.cfg.ResultTTL)
 }
 

@@ -15,6 +15,12 @@ import (
 // startWait is how long a node may take from its start until it answers for its workers' calls.
 const startWait = 5 * time.Second
 
+// The payloads of a node's question for an id. Each is a value in both encodings.
+const (
+	toLocate = "0" // the node only wants to know who has the id
+	toRead   = "1"
+)
+
 // errClaimChanged says that an id was freed or claimed anew while its call was looked for.
 var errClaimChanged = errors.New("the id's claim has changed")
 
@@ -45,6 +51,9 @@ func (l *lookup) follow(ctx context.Context, held claims.Claim) (Reading, error)
 
 // followBegun reads the rest of a stream. It never runs the call, whose first chunks the caller has.
 func (l *lookup) followBegun(ctx context.Context) (Reading, error) {
+	if !l.claimed {
+		return Reading{}, lost(ctx, nil)
+	}
 	held, err := l.readClaim(ctx)
 	if err != nil {
 		return Reading{}, err
@@ -103,7 +112,7 @@ func (l *lookup) search(ctx context.Context, held claims.Claim) (found Reading, 
 func (l *lookup) ask(ctx context.Context, node string, held claims.Claim) (Reading, error) {
 	r := l.Request
 	question := driver.Request{
-		Tool: driver.Result, CallID: r.CallID, Payload: []byte("0"), Named: !l.owns(),
+		Tool: driver.Result, CallID: r.CallID, Payload: []byte(toRead), Named: !l.owns(),
 		Stream: r.Stream, Skip: r.Skip, Resumable: r.Resumable, ResumedTool: r.ResumedTool, ResumedNamed: held.Exists(),
 	}
 	patience, stop := context.WithTimeout(ctx, lookupWait)

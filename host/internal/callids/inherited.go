@@ -25,11 +25,12 @@ func (t *Table) claimInherited(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	for t.sessions.LeaseLost() || !t.cfg.Claims.Supported() || t.claimAll(ctx) != nil {
+	for t.sessions.LeaseLost() || !t.cfg.Claims.Covers(0) || t.claimAll(ctx) != nil {
 		if !pool.Sleep(ctx, lateClaimsRetry) {
 			return
 		}
 	}
+	t.allClaimSince.Store(new(time.Now()))
 }
 
 func (t *Table) claimAll(ctx context.Context) error {

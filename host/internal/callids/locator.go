@@ -58,7 +58,7 @@ func (l Locator) Find(ctx context.Context, id string) string {
 // has asks a node for an id. It asks again while a node that serves can't be reached, because the
 // connection to a restarted node comes a moment after its start.
 func (l Locator) has(ctx context.Context, node, id string) bool {
-	question := driver.Request{Tool: driver.Result, CallID: id, Named: true, Stream: true, Payload: []byte("0")}
+	question := driver.Request{Tool: driver.Result, CallID: id, Named: true, Stream: true, Payload: []byte(toLocate)}
 	for {
 		run, _, err := l.Peers.Open(ctx, node, driver.Forwarded{Request: question, ID: id, From: l.Self})
 		if err == nil {

@@ -59,7 +59,7 @@ func (t *Table) Open(ctx context.Context, c Caller) (Reading, error) {
 	if l.asksForResult() {
 		return l.findResult(ctx)
 	}
-	if c.Request.Skip > 0 && l.claimed {
+	if c.Request.Skip > 0 {
 		return l.followBegun(ctx)
 	}
 	if err := l.refuseUnclaimedRepeat(ctx); err != nil {

@@ -45,7 +45,7 @@ func (r Reading) Context(ctx context.Context) (context.Context, context.CancelFu
 func (l *lookup) readHere() (Reading, error) {
 	reading := Reading{Place: driver.Place{Node: l.cfg.Node, Home: true}}
 	// A call that ends is kept before its entry goes, so this order misses none.
-	if e := l.results.Find(l.Request.CallID); e != nil {
+	if e := l.results.Find(l.Request.CallID); e != nil && !l.hasCopyOf(e) {
 		if err := l.compare(describe(e.Call)); err != nil {
 			return Reading{}, err
 		}
@@ -57,6 +57,11 @@ func (l *lookup) readHere() (Reading, error) {
 		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.Request.Skip)
 	}
 	return reading, nil
+}
+
+// hasCopyOf reports whether a result that was left with its worker, which may be gone, has come from another node.
+func (l *lookup) hasCopyOf(e *results.Entry) bool {
+	return e.Fetch != nil && !keptresults.IsMissing(l.kept.Find(l.key))
 }
 
 // owns reports whether the caller may cancel the call. One that only fetches a named call's result may not.
@@ -95,7 +100,7 @@ func (l *lookup) compare(first *keptresults.Result) error {
 		err.Hint = "read it as one, as with --stream"
 		return err
 	}
-	asksOnlyWhether := l.asksForResult() && l.isSearch() && !r.ResumedNamed // as Locator.Find does
+	asksOnlyWhether := l.asksForResult() && l.isSearch() && string(r.Payload) == toLocate
 	if r.Stream && !first.GetStream() && !asksOnlyWhether && l.engine.Yields(first.GetTool()) {
 		err := errdefs.New(errdefs.Conflict, "the call with this id has gathered its chunks into one list")
 		err.Hint = "read it as a plain call, without --stream"

@@ -2,6 +2,7 @@ package callids
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -65,7 +66,7 @@ func (t *Table) resumeRunning(call results.Call, deadline time.Time, g *pool.Gra
 		resumed.released()
 		return
 	}
-	e, end := t.addRunning(call, detached)
+	e, end := t.addRunning(call, detached, g.Worker())
 	t.engine.Go(func() {
 		run, err := begin(ctx)
 		if err != nil {
@@ -85,8 +86,9 @@ func (t *Table) resumeRunning(call results.Call, deadline time.Time, g *pool.Gra
 
 // addRunning returns the entry of a resumed call, and the function that ends it. If two workers run an
 // idempotent call with the same id, the second run gets an entry that no caller finds.
-func (t *Table) addRunning(call results.Call, d Detached) (_ *results.Entry, end func([]byte, error)) {
+func (t *Table) addRunning(call results.Call, d Detached, w driver.Worker) (_ *results.Entry, end func([]byte, error)) {
 	run := &namedRun{Detached: d, table: t, key: claims.KeyOf(call.ID), hasBegun: true}
+	run.idempotent = slices.ContainsFunc(w.Description().Tools, func(tool driver.Tool) bool { return tool.Name == call.Tool && tool.Idempotent })
 	if call.Named && run.add(call) {
 		run.lostCallers.Add(1) // with the last host
 		return run.entry, run.end

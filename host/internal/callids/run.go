@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"sync/atomic"
 	"time"
@@ -145,7 +144,7 @@ func isRefusal(err error) bool {
 	if err == nil || errdefs.MayHaveRun(err) {
 		return false
 	}
-	return errdefs.Of(err).NotBegun || errors.Is(err, errdefs.ErrUnavailable) || errors.Is(err, errdefs.ErrExhausted) || errors.Is(err, errdefs.ErrFenced)
+	return errdefs.Of(err).NotBegun || outcome.Refused(err)
 }
 
 // free ends a run whose id may be used again.

@@ -49,6 +49,8 @@ type Table struct {
 	running  runningCalls
 	quick    quickTools
 
+	allClaimSince atomic.Pointer[time.Time] // from then on all nodes claim their ids; nil: not known
+
 	settled       chan struct{} // closed when no worker of an earlier host can list further calls
 	callsListed   Signal        // a worker has listed its calls
 	ownersChanged Signal        // this node has got or lost sessions

@@ -12,8 +12,10 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/internal/claims"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -233,6 +235,28 @@ func TestResumedCallGetsNoResultOfAnotherCallWithItsID(t *testing.T) {
 			if errdefs.ReasonOf(err) != c.want {
 				r.Errorf("%+v: %v", c, err)
 			}
+		}
+	})
+}
+
+func TestRestOfAnUnknownStreamRunsNothing(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		r.Settle(r.Context(), nil)
+		rest := charge("a")
+		rest.Stream, rest.Skip = true, 3
+		if _, err := r.call(rest); errdefs.ReasonOf(err) != errdefs.OutcomeUnknown || r.runs > 0 {
+			r.Errorf("%v after %d runs", err, r.runs)
+		}
+	})
+}
+
+func TestCopyOfAResultStandsInForItsReplacedWorker(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		kept := driver.KeptCall{ID: "order", Tool: "charge", Named: true, Until: time.Now().Add(time.Minute)}
+		r.Resume(pool.Kept{Worker: stoppedWorker{}, Calls: []driver.KeptCall{kept}, Grants: []*pool.Grant{nil}})
+		r.Kept().Add(claims.KeyOf("order"), &keptresults.Result{Tool: "charge", Result: []byte("paid"), Copy: true}, time.Minute)
+		if got, err := r.call(driver.Request{Tool: driver.Result, CallID: "order"}); got != "paid" {
+			r.Errorf("%q, %v", got, err)
 		}
 	})
 }

@@ -1,13 +1,23 @@
 // Package outcome reads from the error of an attempt whether its call may be tried again, and where.
 package outcome
 
-import "github.com/snakepit-go/snakepit/proto/errdefs"
+import (
+	"errors"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
 
 // NeverReached reports whether err says that nothing has run, and that the worker takes no calls any
 // more. Then the call may be offered to another worker.
 func NeverReached(err error) bool {
 	r := errdefs.ReasonOf(err)
 	return (r == errdefs.WorkerCrashed || r == errdefs.WorkerHung || r == errdefs.Draining) && !errdefs.MayHaveRun(err)
+}
+
+// Refused reports whether err says that there was no room or no right to run the call, and that it hasn't run.
+func Refused(err error) bool {
+	isOfClass := errors.Is(err, errdefs.ErrUnavailable) || errors.Is(err, errdefs.ErrExhausted) || errors.Is(err, errdefs.ErrFenced)
+	return isOfClass && !errdefs.MayHaveRun(err)
 }
 
 // OwnerChanged reports whether err says that the call's session has moved, or that its node is gone.
