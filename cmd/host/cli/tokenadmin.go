@@ -63,12 +63,7 @@ func (run tokenAction) onHost(ctx context.Context, h backend.Host, args []string
 // directory has the original's host.json, but isn't that host's.
 func (p *program) hostOfDataDir(ctx context.Context, dir string) backend.Host {
 	r, err := discover.ReadRecord(dir)
-	if err != nil || r.Socket == "" {
-		return nil
-	}
-	named, namedErr := os.Stat(dir)
-	recorded, recordedErr := os.Stat(r.DataDir)
-	if namedErr != nil || recordedErr != nil || !os.SameFile(named, recorded) {
+	if err != nil || r.Socket == "" || !isOneFile(dir, r.DataDir) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, tokenHostWait)
