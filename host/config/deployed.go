@@ -18,6 +18,10 @@ func deployKnobs() []Knob {
 		Name: "await_deploy", Kind: Bool, Scope: OfHost, Layer: "host", Effect: ByRestart, Default: "false",
 		Text: "Whether a host by itself may start without any pool, and wait for `snakepit deploy`. A node of a cluster always may.",
 		slot: in(func(s *Settings) *bool { return &s.AwaitDeploy }),
+	}, {
+		Name: "reload_pools", Kind: Bool, Scope: OfHost, Layer: "host", Effect: Live, Default: "false",
+		Text: "Whether `reload --config` and SIGHUP start the pools that are new in the file, and remove those that it lacks. Otherwise they only list them.",
+		slot: in(func(s *Settings) *bool { return &s.ReloadPools }),
 	}}
 }
 

@@ -37,6 +37,7 @@ type Settings struct {
 	ShutdownTimeout time.Duration
 	Isolation       string
 	AwaitDeploy     bool
+	ReloadPools     bool
 	Cgroups         string
 
 	// Of the host: its cluster.

@@ -28,6 +28,13 @@ func (h *Host) reloadPools(ctx context.Context, next settings, out *config.Reloa
 	if len(added)+len(removed) == 0 {
 		return next.pools
 	}
+	if !next.host.ReloadPools {
+		hint := []config.Warning{{Key: poolsKnob, Text: "a reload adds and removes pools only if the file has `reload_pools: true`"}}
+		h.logWarnings(hint)
+		out.Warnings = slices.Concat(out.Warnings, hint)
+		out.Changes = append(out.Changes, poolChanges(added, removed, config.ByRestart)...)
+		return h.keptPools(next)
+	}
 	h.watchAdded(ctx, next.pools)
 	if err := h.changePools(ctx, next.pools); err != nil {
 		h.logger.Error("no pool was added or removed", "error", err)
@@ -36,13 +43,18 @@ func (h *Host) reloadPools(ctx context.Context, next settings, out *config.Reloa
 		out.Failures = append(out.Failures, &failure)
 		return h.keptPools(next)
 	}
-	for _, name := range added {
-		out.Changes = append(out.Changes, config.Change{Pool: name, Knob: poolsKnob, Old: "absent", New: "new", Effect: config.Live})
-	}
-	for _, name := range removed {
-		out.Changes = append(out.Changes, config.Change{Pool: name, Knob: poolsKnob, Old: "there", New: "gone", Effect: config.Live})
-	}
+	out.Changes = append(out.Changes, poolChanges(added, removed, config.Live)...)
 	return next.pools
+}
+
+func poolChanges(added, removed []string, effect config.Effect) (all []config.Change) {
+	for _, name := range removed {
+		all = append(all, config.Change{Pool: name, Knob: poolsKnob, Old: "there", New: "gone", Effect: effect})
+	}
+	for _, name := range added {
+		all = append(all, config.Change{Pool: name, Knob: poolsKnob, Old: "absent", New: "new", Effect: effect})
+	}
+	return all
 }
 
 // poolNames lists the pools that take calls now.

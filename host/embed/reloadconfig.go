@@ -18,7 +18,8 @@ import (
 
 // ReloadConfig reads Config.File again and applies what a running host can change. Most
 // knobs of pools change at once. For a change of what a worker is, ReloadConfig
-// replaces the workers and waits for that. Pools are added and removed as by [host.Host.ChangePools].
+// replaces the workers and waits for that. With the knob reload_pools, pools are added and removed as by
+// [host.Host.ChangePools].
 // Knobs that need a restart are listed among the changes and stay as they are. Deployed pools, and overrides
 // that are set for all hosts, still apply. If a pool needs a new environment, ReloadConfig
 // builds that first, while the old workers serve.

@@ -49,15 +49,16 @@ func TestDeployedPoolWinsOverTheFileUntilItIsRemoved(t *testing.T) {
 	n.want("call version", "exit 0\nown")
 	n.want("deploy --rollback", "exit 0…rolled back version=4")
 	n.want("call version", "exit 0\none")
-	n.want("call count --session s", "exit 0\n2")
+	n.want("call count --session other", "exit 0\n1")
 	n.want("deploy history", "(local)…failed on node n…current")
 }
 
 func TestReloadAddsAndRemovesPools(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
+	knobs := ""
 	pools := func(names ...string) {
-		text := []byte("pools:\n")
+		text := []byte(knobs + "pools:\n")
 		for _, name := range names {
 			text = fmt.Appendf(text, "  %s: {adapter: %[1]s/tools.py}\n", name)
 		}
@@ -69,9 +70,13 @@ func TestReloadAddsAndRemovesPools(t *testing.T) {
 	n.want("call count --session s", "exit 0\n1")
 
 	pools(s.code("broken", "import nothing_like_it"))
+	n.want("reload --config", "exit 0…pools.first: there -> gone (left as it is…reload_pools")
+	n.want("call count --session s", "exit 0\n2")
+	knobs = "reload_pools: true\n"
+	pools("broken")
 	n.want("reload --config", "exit 1…no pool was added or removed…nothing_like_it")
 	pools(s.code("second", ""))
-	n.want("reload --config", "exit 0…pools.second: absent -> new\n…pools.first: there -> gone\n")
+	n.want("reload --config", "exit 0…pools.first: there -> gone\n…pools.second: absent -> new\n")
 	s.has(n.http(token, "GET /v1/tools"), `200…"second"…!"first"`)
 	s.has(n.http(token, "GET /metrics"), `200…"worker_ready",pool="second"} 1…!"first"…!"broken"`)
 	n.want("call count --session s", "pool_not_found")

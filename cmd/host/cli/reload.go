@@ -24,7 +24,8 @@ on.
 
 With --config, the host reads its configuration file again and applies what has changed. SIGHUP does
 the same. Most knobs of pools apply at once. For a new adapter, interpreter, variables or limits,
-the workers are replaced. New pools start, and pools that the file lacks finish their calls and stop.
+the workers are replaced. With the knob reload_pools, new pools start, and pools that the file lacks
+finish their calls and stop.
 The command lists changes that need a restart, but doesn't apply them. If
 the file has an error, nothing changes. If a pool's new workers can't start, its old workers keep
 serving, and the exit code is 1.`,
