@@ -29,7 +29,7 @@ func (h *Host) reloadPools(ctx context.Context, next settings, out *config.Reloa
 		return next.pools
 	}
 	if !next.host.ReloadPools {
-		hint := []config.Warning{{Key: poolsKnob, Text: "a reload adds and removes pools only if the file has `reload_pools: true`"}}
+		hint := []config.Warning{{Origin: config.Origin{Kind: config.FromDefault}, Key: poolsKnob, Text: "a reload adds and removes pools only if the file has `reload_pools: true`"}}
 		h.logWarnings(hint)
 		out.Warnings = slices.Concat(out.Warnings, hint)
 		out.Changes = append(out.Changes, poolChanges(added, removed, config.ByRestart)...)

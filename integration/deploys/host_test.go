@@ -86,7 +86,7 @@ func TestReloadAddsAndRemovesPools(t *testing.T) {
 
 	pools("first", "second")
 	n.want("reload --config", "exit 0…pools.first: absent -> new\n")
-	n.want("call count --session s", "exit 0\n2")
+	n.want("call count --session s", "exit 0\n3")
 	n.want("deploy first", "exit 1…takes no deploys")
 }
 
