@@ -104,7 +104,12 @@ func (s *nodeServer) Renew(ctx context.Context, r *snakepitv1.RenewRequest) (*sn
 
 // Propose implements [snakepitv1.NodeServer].
 func (s *nodeServer) Propose(_ context.Context, r *snakepitv1.ProposeRequest) (*snakepitv1.ProposeResponse, error) {
-	if err := s.m.n.checkEntry(r.GetEntry()); err != nil {
+	isBehind := s.m.n.isReady() != nil // then this node may not have read the level of rules from its log yet
+	err := s.m.n.checkEntry(r.GetEntry())
+	if errdefs.ReasonOf(err) == errdefs.VersionMismatch && isBehind {
+		return nil, proposeError(raft.ErrNotLeader) // the sender tries again
+	}
+	if err != nil {
 		return nil, err
 	}
 	outcomes, index, err := s.m.n.applyHere(r.GetEntry())

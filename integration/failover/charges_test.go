@@ -176,7 +176,7 @@ func faultsOf(one *charge, runs []chargeRun) (faults []string) {
 	for _, err := range one.errs {
 		isTold = isTold || errdefs.MayHaveRun(err)
 		switch errdefs.ReasonOf(err) { //nolint:exhaustive // faults cause the rest
-		case errdefs.Cancelled, errdefs.Conflict, errdefs.Deadline, errdefs.Internal, errdefs.CallNotFound:
+		case errdefs.Cancelled, errdefs.Conflict, errdefs.Deadline, errdefs.Internal, errdefs.CallNotFound, errdefs.VersionMismatch:
 			faults = append(faults, "no fault explains "+err.Error())
 		}
 	}
