@@ -94,7 +94,7 @@ func (s *state) writeNamesake(t access.Token, secret string) (Outcome, error) {
 
 // sameRights is sameToken, but allows for the time that a script with --expires takes from node to node.
 func sameRights(a, b access.Token) bool {
-	if a.Expires.Sub(b.Expires).Abs() < time.Hour {
+	if a.Expires.After(time.Now()) && a.Expires.Sub(b.Expires).Abs() < time.Hour {
 		a.Expires = b.Expires
 	}
 	return sameToken(a, b)

@@ -91,7 +91,7 @@ func (s *Set) Revoke(ctx context.Context, name string) (Outcome, error) {
 	isKnown = s.removeFile(name) == nil || isKnown // a shared token needn't have a file
 	err := s.tables.revoke(ctx, all)
 	switch {
-	case !isKnown:
+	case !isKnown && (err == nil || errdefs.ReasonOf(err) == errdefs.VersionMismatch):
 		e := errdefs.New(errdefs.InvalidArguments, "no token %q in the cluster, or in %s", name, s.cfg.Dir.Folder())
 		e.Hint = "check the name; a node that has its own token of that name revokes it as soon as it hears of this"
 		return Outcome{}, e

@@ -143,7 +143,7 @@ func (d DataDir) post(all revocations) error {
 		}
 	}
 	syncFolder(d.inbox())
-	return nil
+	return d.giveToOwner(d.inbox()) // The host must be able to empty it.
 }
 
 func (d DataDir) posted() revocations {

@@ -316,3 +316,24 @@ func TestRevocationLastsAsLongAsTheLongestLivedCopy(t *testing.T) {
 		}
 	})
 }
+
+func TestCutOffNodeDoesNotDenyANameThatItHasNotHeardOf(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := twoNodes(t)
+		a.link.fault.Store(errdefs.New(errdefs.NoQuorum, "not now"))
+		revoke(t, a, errdefs.NoQuorum)
+	})
+}
+
+func TestExpiredCertificateIsNotTakenForItsRenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := twoNodes(t)
+		for i, want := range []errdefs.Reason{"", errdefs.Exists} {
+			_, err := []*node{a, b}[i].Create(t.Context(), access.Token{Name: "shop", Role: access.Call, Certificate: true, Expires: time.Now().Add(time.Second)})
+			if errdefs.ReasonOf(err) != want {
+				t.Errorf("got %v, want %q", err, want)
+			}
+			time.Sleep(2 * time.Second)
+		}
+	})
+}
