@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -70,6 +71,9 @@ func (r *reader) loadDeployed(d Deployed) (*Config, error) {
 	if len(folder.skipped) > 0 {
 		folder.warn(whole, strings.Join(folder.skipped, ", "), "a deploy doesn't change the host's own knobs: set them in each node's configuration")
 	}
+	if kept := r.knobsThatOutlast(folder); len(kept) > 0 {
+		folder.warn(whole, strings.Join(kept, ", "), "the deployed pools keep the values of the node's own file; to change one, set it here")
+	}
 	c := folder.assemble()
 	if len(c.Pools) == 0 && len(folder.faults) == 0 {
 		folder.fault(whole, "adapter", "the file names no code to run: write a line like `adapter: tools.py`")
@@ -84,4 +88,31 @@ func (r *reader) loadDeployed(d Deployed) (*Config, error) {
 	}
 	folder.override(c)
 	return c, nil
+}
+
+// knobsThatOutlast lists what a deployed folder inherits from a file that has code of its own. That file is
+// often an earlier version of the folder's, whose author takes a deleted line for gone.
+func (r *reader) knobsThatOutlast(folder *reader) []string {
+	if !slices.ContainsFunc(r.entries, func(e entry) bool { return e.origin.Kind == FromFile && e.knob.Name == "adapter" }) {
+		return nil
+	}
+	own := sharedKeys(folder.entries)
+	return slices.DeleteFunc(sharedKeys(folder.inherited), func(key string) bool { return key == "python" || slices.Contains(own, key) })
+}
+
+// sharedKeys lists the knobs that a file sets for all its pools, and of a map of texts each key.
+func sharedKeys(entries []entry) (keys []string) {
+	for _, e := range entries {
+		if e.origin.Kind != FromFile || e.pool != "" || e.knob.Scope != OfPool {
+			continue
+		}
+		texts, isMap := e.value.(map[string]string)
+		if !isMap {
+			keys = append(keys, e.knob.Name)
+		}
+		for _, key := range slices.Sorted(maps.Keys(texts)) {
+			keys = append(keys, e.knob.Name+"."+key)
+		}
+	}
+	return keys
 }

@@ -155,7 +155,11 @@ func (h *Host) loadRelease(ctx context.Context, r deploy.Release) (next settings
 	if r.Dir == "" || r.Dir == now.Dir {
 		return h.buildRelease(ctx, r)
 	}
-	err = now.store.BuildAfresh(r, func() (err error) {
+	build := now.store.BuildAfresh
+	if r.Bundle == now.Bundle { // Its build has failed. The host ran it before, or restored its files at the first try.
+		build = now.store.Build
+	}
+	err = build(r, func() (err error) {
 		next, err = h.buildRelease(ctx, r)
 		return err
 	})

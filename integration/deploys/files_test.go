@@ -69,3 +69,11 @@ func TestDeploySaysWhichKnobsCount(t *testing.T) {
 	n.want("deploy bare", "exit 0…requirements: requirements.txt")
 	n.want("call version", "exit 0\n4.9.0")
 }
+
+func TestDeployNamesKnobsThatStayFromAnEarlierVersionOfItsFile(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write(s.code("a", "")+"/snakepit.yaml", "adapter: tools.py\nqueue_size: 9\nenv: {DRY: x, MODE: a}\n")
+	s.write(s.code("b", "")+"/snakepit.yaml", "adapter: tools.py\nenv: {MODE: b}\n")
+	s.host("n", "a/snakepit.yaml").want("deploy b", "exit 0…queue_size, env.DRY: the deployed pools keep")
+}

@@ -12,7 +12,7 @@ import (
 )
 
 // Restore undoes what has changed in dir since Unpack has written the archive there. It touches no file
-// that is unchanged, and follows no link. Of the paths that the archive lacks, only the spared ones stay.
+// that is unchanged, and follows no link. The spared paths stay as they are.
 func Restore(archive io.ReadSeeker, dir string, spared []string) error {
 	stays := map[string]bool{dir: true}
 	for _, name := range spared {
@@ -20,7 +20,7 @@ func Restore(archive io.ReadSeeker, dir string, spared []string) error {
 	}
 	err := eachEntry(archive, func(h *tar.Header, content io.Reader) error {
 		path := filepath.Join(dir, h.Name) //nolint:gosec // Unpack has accepted this archive, and this pass only reads
-		stays[path] = isUnchanged(path, h, content)
+		stays[path] = stays[path] || isUnchanged(path, h, content)
 		return nil
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -8,24 +9,27 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// BuildAfresh undoes what tools have written to a release's folder, and then calls build. The files that
-// build adds are spared from then on: an editable package needs them, and its environment isn't built again.
+// BuildAfresh undoes what tools have written to a release's folder, and then does as [Store.Build].
 func (s *Store) BuildAfresh(r Release, build func() error) error {
 	if err := s.restore(r); err != nil {
 		return diskError(err)
 	}
+	return s.Build(r, build)
+}
+
+// Build calls build. The files that it adds to the release's folder or changes there are never undone: an
+// editable package needs them, and its environment isn't built again.
+func (s *Store) Build(r Release, build func() error) error {
+	before := stampsIn(r.Dir)
 	buildErr := build() // If it fails, it may still have built the environments of some pools.
-	err := s.noteBuilt(r)
-	if buildErr == nil {
-		return diskError(err)
-	}
-	return buildErr
+	return cmp.Or(buildErr, diskError(s.noteBuilt(r, before)))
 }
 
 func (s *Store) restore(r Release) error {
@@ -36,11 +40,11 @@ func (s *Store) restore(r Release) error {
 		return err
 	}
 	defer func() { _ = archive.Close() }() // it was only read
-	built, err := os.ReadFile(s.inBundles(r.Bundle, builtFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	built, err := s.builtPaths(r)
+	if err != nil {
 		return err
 	}
-	return bundle.Restore(archive, r.Dir, strings.Split(string(built), "\x00"))
+	return bundle.Restore(archive, r.Dir, built)
 }
 
 // openIntact opens an archive that still has its hash.
@@ -63,17 +67,45 @@ func (s *Store) canRestore(hash string) bool {
 	return err == nil && archive.Close() == nil && s.code(hash) != ""
 }
 
-func (s *Store) noteBuilt(r Release) error {
-	var paths []string
-	err := filepath.WalkDir(r.Dir, func(path string, e fs.DirEntry, err error) error {
-		if err == nil && e.IsDir() && e.Name() == "__pycache__" { // It may later get the bytecode of a changed file.
-			return fs.SkipDir
-		}
-		paths = append(paths, strings.TrimPrefix(path, r.Dir))
-		return err
-	})
+func (s *Store) builtPaths(r Release) ([]string, error) {
+	text, err := os.ReadFile(s.inBundles(r.Bundle, builtFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return strings.Split(string(text), "\x00"), err
+}
+
+func (s *Store) noteBuilt(r Release, before map[string]stamp) error {
+	paths, err := s.builtPaths(r)
 	if err != nil {
 		return err
 	}
-	return writeDurably(s.inBundles(r.Bundle, builtFile), []byte(strings.Join(paths, "\x00")))
+	for path, now := range stampsIn(r.Dir) {
+		if was, existed := before[path]; !existed || was != now {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return writeDurably(s.inBundles(r.Bundle, builtFile), []byte(strings.Join(slices.Compact(paths), "\x00")))
+}
+
+// stamp changes when a file is written. A folder's is zero.
+type stamp struct{ size, modified int64 }
+
+// stampsIn leaves out what can't be read.
+func stampsIn(dir string) map[string]stamp {
+	all := map[string]stamp{}
+	_ = filepath.Walk(dir, func(path string, st fs.FileInfo, err error) error {
+		switch name := strings.TrimPrefix(path, dir); {
+		case err != nil:
+		case !st.IsDir():
+			all[name] = stamp{st.Size(), st.ModTime().UnixNano()}
+		case st.Name() == "__pycache__": // It may later get the bytecode of a changed file.
+			return fs.SkipDir
+		default:
+			all[name] = stamp{}
+		}
+		return nil
+	})
+	return all
 }

@@ -20,6 +20,12 @@ func TestBuildAfreshUndoesAllButTheBuild(t *testing.T) {
 	if got := strings.Join(namesIn(r.Dir), " "); got != "built.so snakepit.yaml tools.py" {
 		t.Errorf("the folder has %s", got)
 	}
+	tools := filepath.Join(r.Dir, "tools.py")
+	check(t, s.Build(r, func() error { return os.WriteFile(tools, []byte("generated"), 0o600) }))
+	check(t, s.restore(r))
+	if got, _ := os.ReadFile(tools); string(got) != "generated" {
+		t.Errorf("a file that the build has rewritten has %q", got)
+	}
 	check(t, os.Truncate(s.inBundles(hash, archiveFile), 1024))
 	if s.canRestore(hash) || s.restore(r) == nil {
 		t.Error("a damaged archive is trusted")

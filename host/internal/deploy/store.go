@@ -20,8 +20,8 @@ import (
 const (
 	archiveFile = "bundle.tar"
 	codeFolder  = "code"
-	builtFile   = "built" // the paths in codeFolder after the last build, separated by NUL
-	usesFolder  = "uses"  // an empty file for each environment that the bundle's pools run in
+	builtFile   = "built-paths" // the paths in codeFolder that builds have written, separated by NUL
+	usesFolder  = "uses"        // an empty file for each environment that the bundle's pools run in
 )
 
 // Store is the folder deploy in a node's data directory. The first bundle creates it.
