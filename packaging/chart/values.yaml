@@ -6,7 +6,7 @@ imagePullSecrets: []
 replicas: 3
 
 # Knobs by their full names in docs/configuration.md, and those of one pool under pools.NAME.
-# They override the image's snakepit.yaml.
+# They override the image's snakepit.yaml, but not that of a deployed folder.
 knobs:
   log_level: info
 
@@ -21,6 +21,13 @@ storage:
 
 # Keep it at least 20 s above the knob shutdown_timeout.
 terminationGracePeriodSeconds: 60
+
+# With /readyz, a pool that fails on all pods takes the other pools off the Service too.
+# With /readyz/sessions, a pod stays on it while it has a majority.
+readinessPath: /readyz
+
+# A rolling update stops the last pod even while another one is down. Use OnDelete then.
+updateStrategy: RollingUpdate
 
 # These go into the pod or its container as they are.
 resources:

@@ -14,6 +14,13 @@ func latestRecord(dir string) (embed.Record, error) {
 	return embed.ReadRecord(dir)
 }
 
+func waitsToJoin(dir string) func() bool {
+	return func() bool {
+		_, found := joining.Read(dir)
+		return found
+	}
+}
+
 // explainJoining replaces the error that no host answers, if that host is a node that waits for its cluster.
 func (p *program) explainJoining(unanswered error) error {
 	if errdefs.ReasonOf(unanswered) != errdefs.HostUnreachable || p.namesAddress() != "" {

@@ -116,6 +116,21 @@ func TestASlowStartIsGivenMoreTimeButNotForEver(t *testing.T) {
 	})
 }
 
+func TestANodeIsGivenTimeWhileItWaitsForItsCluster(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var m messages
+		life, joined := m.manager(0).newLife(time.Minute), time.Now().Add(10*time.Minute)
+		life.waits = func() bool { return !time.Now().After(joined) }
+		life.begin()
+		time.Sleep(time.Hour)
+		life.stop()
+		if got := m.take(); len(got) != 66 {
+			t.Errorf("it asked for time %d times", len(got))
+		}
+	})
+}
+
 // mayBeStuck is a host that can cease to answer.
 type mayBeStuck struct {
 	fakeHost

@@ -125,6 +125,7 @@ func (p *program) serve(ctx context.Context, f hostFlags) error {
 func (p *program) runHost(ctx context.Context, l backend.LaunchOptions, c *config.Config, reread <-chan os.Signal) error {
 	m := p.serviceManager()
 	life := m.newLife(startTime(c))
+	life.waits = waitsToJoin(l.DataDir)
 	defer life.stop()
 	l.OnHandOver = m.handOver
 	l.OnTakeOver = life.begin

@@ -13,6 +13,7 @@ import (
 type signsOfLife struct {
 	manager notifier
 	atMost  time.Duration          // how long a start is given more time
+	waits   func() bool            // reports whether the node waits for its cluster, which doesn't count for atMost; may be nil
 	host    chan backend.LocalHost // capacity 1: the host that has started
 	ended   chan struct{}
 	sending sync.WaitGroup
@@ -56,6 +57,9 @@ func (s *signsOfLife) send() {
 	defer tick.Stop()
 	var asked time.Time // when more time was last asked for
 	for {
+		if s.waits != nil && s.waits() {
+			until = time.Now().Add(s.atMost)
+		}
 		if now := time.Now(); now.Before(until) && now.Sub(asked) >= extendEvery {
 			s.manager.tell(extension(extendBy))
 			asked = now

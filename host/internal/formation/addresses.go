@@ -18,6 +18,8 @@ const (
 	lookupWait = 6 * time.Second
 	// briefLookup bounds a lookup that a node can do without.
 	briefLookup = time.Second
+	// interfaceWait bounds the wait for an interface that comes up late in a boot.
+	interfaceWait = time.Minute
 )
 
 // resolved is what the entries of join stand for at one time.
@@ -90,6 +92,17 @@ func machineAddress(ctx context.Context, join resolved, former []netip.Addr) net
 		}
 	}
 	return guessAddress(ctx, own, former)
+}
+
+// lacksListedAddress reports whether join has a former address of this machine, and none of its present ones.
+func lacksListedAddress(join []string, former, own []netip.Addr) bool {
+	isListed := func(a netip.Addr) bool {
+		return !a.IsLoopback() && slices.ContainsFunc(join, func(entry string) bool {
+			host, _ := split(entry)
+			return host == a.String()
+		})
+	}
+	return slices.ContainsFunc(former, isListed) && !slices.ContainsFunc(own, isListed)
 }
 
 // guessAddress picks one of the machine's own addresses while join doesn't resolve: one that the node had

@@ -95,6 +95,7 @@ func (n *Node) self() *profile {
 
 // awaitAddress waits until the machine has an address, which it may lack early in its boot.
 func (n *Node) awaitAddress(ctx context.Context) error {
+	n.awaitListedAddress(ctx)
 	for !n.locate(ctx, n.cfg.Listen, func() resolved { return resolve(ctx, n.cfg.Join, briefLookup) }) {
 		n.log.tell("this node waits for its machine to get an address other than loopback; cluster_advertise can name one")
 		if !pause(ctx, retryEvery) {
@@ -102,6 +103,19 @@ func (n *Node) awaitAddress(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// awaitListedAddress waits a while for the interface with this node's former address, if join names that
+// address by its number. Another interface may come up first, and a member chooses its address only once.
+func (n *Node) awaitListedAddress(ctx context.Context) {
+	if _, chooses := wildcardPort(cmp.Or(n.cfg.Advertise, n.cfg.Listen)); !chooses {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, interfaceWait)
+	defer cancel()
+	for lacksListedAddress(n.cfg.Join, certifiedAddresses(n.cfg.TLSDir), interfaceAddresses()) && pause(ctx, retryEvery) {
+		n.log.tell("this node waits for its machine to get the address that it has in join")
+	}
 }
 
 // locate decides at which address other nodes reach this node, which listens at listen. It reports whether

@@ -8,6 +8,7 @@ spec:
   serviceName: {{ .Release.Name }}-nodes
   # A pod is ready only with a majority, so none may wait for another. Updates still go one by one.
   podManagementPolicy: Parallel
+  updateStrategy: {type: {{ .Values.updateStrategy }}}
   minReadySeconds: 5
   selector:
     matchLabels: {{ include "snakepit.labels" . }}
@@ -57,7 +58,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: health}
+            httpGet: {path: {{ quote .Values.readinessPath }}, port: health}
             periodSeconds: 3
             timeoutSeconds: 3
           lifecycle:
