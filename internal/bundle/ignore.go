@@ -38,12 +38,31 @@ type ignores struct {
 	own      []pattern
 }
 
-func defaultIgnores() ignores {
+// topIgnores returns the patterns that hold in the whole folder root.
+func topIgnores(root, config string) (ignores, error) {
 	quiet := parsePatterns("", clutter)
 	for i := range quiet {
 		quiet[i].quiet = true
 	}
-	return ignores{defaults: slices.Concat(quiet, parsePatterns("", private), parsePatterns("", locks))}
+	docker, err := readIgnoreFile(filepath.Join(root, ".dockerignore"))
+	defaults := slices.Concat(quiet, parsePatterns("", private), hostSecrets(root, config), parsePatterns("", locks))
+	return ignores{git: parsePatterns("", fromDocker(docker)), defaults: defaults}, err
+}
+
+// fromDocker rewrites a .dockerignore, whose patterns all begin at the top, in the syntax of .gitignore.
+func fromDocker(text string) string {
+	var out strings.Builder
+	for line := range strings.Lines(text) {
+		name, keeps := strings.CutPrefix(strings.TrimSpace(line), "!")
+		if name == "" || line[0] == '#' {
+			continue
+		}
+		if keeps {
+			out.WriteString("!")
+		}
+		out.WriteString(path.Join("/", name) + "\n")
+	}
+	return out.String()
 }
 
 // within adds the ignore files of the folder dir, whose entries begin with base in the bundle.
@@ -69,18 +88,23 @@ func (ig ignores) decisive(name string, mode fs.FileMode) *pattern {
 }
 
 func readPatterns(file, base string) ([]pattern, error) {
+	text, err := readIgnoreFile(file)
+	return parsePatterns(base, text), err
+}
+
+func readIgnoreFile(file string) (string, error) {
 	raw, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return "", nil
 	}
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	text, err := userfile.Document(raw)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+		return "", fmt.Errorf("%s: %w", file, err)
 	}
-	return parsePatterns(base, string(text)), nil
+	return string(text), nil
 }
 
 func parsePatterns(base, text string) (all []pattern) {

@@ -58,7 +58,11 @@ func scan(source string) (*Folder, error) {
 	if f.root, err = filepath.EvalSymlinks(dir); err != nil {
 		return nil, err
 	}
-	if err := f.list(visit{dirs: []string{f.root}, ignores: defaultIgnores()}); err != nil {
+	top, err := topIgnores(f.root, config)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.list(visit{dirs: []string{f.root}, ignores: top}); err != nil {
 		return nil, err
 	}
 	if f.config, err = f.readConfig(config); err != nil {
