@@ -133,6 +133,9 @@ func (k Knob) readIn(text string, unit Unit) (any, error) {
 	if !k.isText() && inQuotes(text) { // SNAKEPIT_POOL_SIZE="4" keeps its quotes in a file that no shell reads
 		text = strings.Trim(strings.TrimSpace(text), quotes)
 	}
+	if text == "false" && k.takesOff() { // Helm and other readers of YAML 1.1 turn off into false
+		text = "off"
+	}
 	for _, w := range k.Words {
 		if strings.EqualFold(w.Text, strings.TrimSpace(text)) {
 			return w.Value, nil
@@ -152,6 +155,10 @@ func (k Knob) readIn(text string, unit Unit) (any, error) {
 		return nil, err
 	}
 	return v, k.allow(v, text)
+}
+
+func (k Knob) takesOff() bool {
+	return slices.Contains(k.Choices, "off") || slices.ContainsFunc(k.Words, func(w Word) bool { return w.Text == "off" })
 }
 
 // isText reports whether a value may hold any text, quotes too.

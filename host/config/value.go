@@ -1,6 +1,7 @@
 package config
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
@@ -36,7 +37,7 @@ func parse(kind Kind, text string) (any, error) {
 	case Ints:
 		return parseList(text, parseInt)
 	case Texts:
-		return parseList(text, func(s string) (string, error) { return s, plainText(s) })
+		return parseTexts(text)
 	case Counts:
 		return parseCounts(text)
 	case TextMap:
@@ -143,4 +144,18 @@ func clip(s string) string {
 		return s[:most] + "…"
 	}
 	return s
+}
+
+// parseTexts also reads a JSON list, whose texts may have commas.
+func parseTexts(text string) ([]string, error) {
+	var list []string
+	if json.Unmarshal([]byte(text), &list) != nil || len(list) == 0 {
+		return parseList(text, func(s string) (string, error) { return s, plainText(s) })
+	}
+	for _, s := range list {
+		if err := plainText(s); err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
 }

@@ -23,7 +23,7 @@
 
 {{- define "snakepit.set" }}
 {{- range $name, $value := .knobs }}
-{{- if kindIs "slice" $value }}{{ $value = join "," $value }}{{ end }}
+{{- if kindIs "slice" $value }}{{ $value = ternary (toJson $value) (join "," $value) (contains "," (join "" $value)) }}{{ end }}
 {{- if not (kindIs "string" $value) }}{{ $value = toJson $value }}{{ end }}
 - {{ printf "--set=%s%s=%s" $.prefix $name $value | quote }}
 {{- end }}
