@@ -57,8 +57,8 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 	if missing == nil && r.staysHere(c) {
 		return "", nil
 	}
-	offers, err := r.host.catalog.Offers(c.req)
-	if err != nil {
+	offers, err := r.host.catalog.Offers(c.req) // the other nodes' pools may differ during a deploy
+	if err != nil && (missing != nil || !c.isClaimed) {
 		return "", err
 	}
 	var nodes []string

@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
 	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // deployedPools implements deploy.Pools.
@@ -66,7 +67,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		if err != nil {
 			return warnings, err
 		}
-		warnings = append(warnings, d.sharedTools(next, p.Name, tools)...)
+		warnings = slices.Concat(warnings, d.sharedTools(next, p.Name, tools), d.changedTools(r, p.Name, tools))
 	}
 	return warnings, nil
 }
@@ -93,6 +94,30 @@ func (d *deployedPools) sharedTools(next settings, pool string, tools []driver.T
 		}
 	}
 	return nil
+}
+
+// changedTools warns if a pool loses a tool, or gets one that another pool has now.
+func (d *deployedPools) changedTools(r deploy.Release, pool string, tools []driver.Tool) (warnings []string) {
+	now := d.h.engine.Tools("")
+	var lost, taken []string
+	for _, t := range now {
+		willHave := slices.ContainsFunc(tools, func(next driver.Tool) bool { return next.Name == t.Name })
+		has := slices.ContainsFunc(now, func(own driver.OfferedTool) bool { return own.Name == t.Name && own.Pool == pool })
+		isDeployed := r.Has(t.Pool) || d.h.applied.Load().deployed.Has(t.Pool)
+		switch {
+		case t.Pool == pool && !willHave:
+			lost = append(lost, t.Name)
+		case willHave && !has && isDeployed:
+			taken = append(taken, t.Name)
+		}
+	}
+	if len(lost) > 0 {
+		warnings = append(warnings, fmt.Sprintf("pool %s loses tools, whose calls fail there from now on: %s", pool, names.Cut(strings.Join(lost, ", "))))
+	}
+	if len(taken) > 0 {
+		warnings = append(warnings, fmt.Sprintf("pool %s gets tools of another pool; while both have them, calls must name a pool: %s", pool, names.Cut(strings.Join(taken, ", "))))
+	}
+	return warnings
 }
 
 // Switch implements deploy.Pools. New pools come before the code that may call them. Without new pools,

@@ -43,7 +43,8 @@ func (h *Host) run(forced context.Context) {
 	parts.Go(func() { _ = h.watch(engineCtx) }) // an error means that a watcher couldn't be closed
 	parts.Go(func() { h.pruneWorkerLogs(engineCtx) })
 	parts.Go(func() { h.followOverrides(engineCtx) })
-	parts.Go(func() { h.followDeploys(engineCtx) })
+	var deploying sync.WaitGroup
+	deploying.Go(func() { h.followDeploys(engineCtx) })
 	if h.node != nil {
 		parts.Go(func() { h.node.Run(launching) })
 		parts.Go(func() { h.node.FollowDisk(engineCtx) })
@@ -89,6 +90,7 @@ func (h *Host) run(forced context.Context) {
 	if h.stopping() {
 		h.awaitStartingSuccessor()
 	}
+	deploying.Wait() // A worker on trial must be gone before the launcher leaves the others.
 	if h.handsOver() {
 		err = errors.Join(err, h.launcher.Leave(max(h.set.host.OrphanGrace, successorGrace)))
 	}

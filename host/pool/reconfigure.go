@@ -33,7 +33,7 @@ func (p *Pool) Reconfigure(ctx context.Context, stopped <-chan struct{}, cfg *Co
 	if !c.Reload {
 		return c, nil
 	}
-	c.Err = p.Reload(ctx, stopped, nil)
+	c.Err = p.runReload(ctx, stopped, &reload{isUndone: true}, nil)
 	if c.Err == nil {
 		return c, nil
 	}

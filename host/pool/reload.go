@@ -21,6 +21,7 @@ type ReloadProgress struct {
 type reload struct {
 	todo     []*seat
 	underway int
+	isUndone bool // if it ends early, the former command comes back, and that must not wait for old calls
 	progress ReloadProgress
 	steps    chan ReloadProgress // has room for all steps; closed at the end
 	err      error               // why it ended early; read by others once steps is closed
@@ -33,6 +34,10 @@ type reload struct {
 // If a fresh worker can't start, or ctx ends, the reload stops there: replaced workers
 // stay replaced, and the others serve on.
 func (p *Pool) Reload(ctx context.Context, stopped <-chan struct{}, tell func(ReloadProgress)) error {
+	return p.runReload(ctx, stopped, &reload{}, tell)
+}
+
+func (p *Pool) runReload(ctx context.Context, stopped <-chan struct{}, r *reload, tell func(ReloadProgress)) error {
 	select {
 	case p.reloading <- struct{}{}:
 		defer func() { <-p.reloading }()
@@ -41,7 +46,6 @@ func (p *Pool) Reload(ctx context.Context, stopped <-chan struct{}, tell func(Re
 	case <-ctx.Done():
 		return errdefs.Ended(ctx, "while another reload of pool "+p.name+" was under way")
 	}
-	r := &reload{}
 	if err := p.do(ctx, stopped, func(_ context.Context, rec *reconciler) { rec.beginReload(r) }); err != nil {
 		return err
 	}
@@ -89,12 +93,23 @@ func (rec *reconciler) advance(ctx context.Context) {
 		}
 		rec.replaceOutdated(ctx, r, s)
 	}
-	if len(r.todo) > 0 || r.underway > 0 {
+	if len(r.todo) > 0 || (r.underway > 0 && !rec.abandon(r)) {
 		return
 	}
 	rec.reload = nil
 	rec.report(r)
 	close(r.steps)
+}
+
+// abandon reports whether a reload that is to be undone has ended but for the calls of old workers.
+func (rec *reconciler) abandon(r *reload) bool {
+	if !r.isUndone || r.err == nil || rec.incoming() > 0 {
+		return false
+	}
+	for _, draining := range rec.replacements {
+		draining.abandoned = true
+	}
+	return true
 }
 
 // nextToReload takes a seat off the list; nil: there is none now. Seats that were retired

@@ -14,6 +14,7 @@ type replacement struct {
 	old, fresh *seat
 	grace      time.Duration // how long the old worker's calls may go on
 	tookOver   bool          // the fresh worker is ready, and the old seat is retired
+	abandoned  bool          // its reload has ended early, and the old worker still drains
 	onTakeover func()        // called then; may be nil
 	onEnd      func(error)   // called once, when the old worker is gone or the fresh one couldn't start; may be nil
 }
@@ -107,5 +108,11 @@ func (rec *reconciler) replacementRoom() int {
 
 // surgeRoom is how many replacements may begin at an operator's request. Old and new
 // workers together are never more than twice what the pool wants, however long the old
-// workers' calls go on.
-func (rec *reconciler) surgeRoom() int { return max(rec.pool.wanted(), 1) - len(rec.replacements) }
+// workers' calls go on. There is room for one more to undo a change that has ended early.
+func (rec *reconciler) surgeRoom() int {
+	room := max(rec.pool.wanted(), 1) - len(rec.replacements)
+	if slices.ContainsFunc(rec.replacements, func(r *replacement) bool { return r.abandoned }) {
+		room++
+	}
+	return room
+}

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"net"
 	"net/url"
+	"strings"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cluster/link"
@@ -48,6 +49,9 @@ func DialTLS(ctx context.Context, target, dir string) (Host, error) {
 
 // DialURL connects to a host's HTTP listener with a token. It trusts the system's authorities.
 func DialURL(ctx context.Context, target, token string) (Host, error) {
+	if strings.Contains(target, ",") {
+		return nil, output.Usagef("--host takes only one URL; a list is for the addresses of nodes, as HOST:PORT")
+	}
 	u, err := url.Parse(target)
 	if err != nil || token == "" {
 		return nil, output.Usagef("a host's URL is http://HOST:PORT or https://HOST:PORT, and needs a token in SNAKEPIT_TOKEN")

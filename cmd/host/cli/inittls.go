@@ -89,6 +89,11 @@ func (p *program) initTLS(dir string, client tlsClient) error {
 	if err != nil {
 		return err
 	}
+	if own, _ := p.tlsDir(""); dir == own && !link.HasAuthority(dir) { // a node that joins gets its cluster's authority
+		if err := p.refuseJoining(); err != nil {
+			return err
+		}
+	}
 	made := tlsResult{Dir: dir, Files: []string{}}
 	mayExist := client.name != ""
 	a, err := made.authority(mayExist)

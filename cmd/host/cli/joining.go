@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/joining"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -26,16 +28,18 @@ func (p *program) explainJoining(unanswered error) error {
 	if errdefs.ReasonOf(unanswered) != errdefs.HostUnreachable || p.namesAddress() != "" {
 		return unanswered
 	}
-	dir, err := p.dataDir()
-	if err != nil {
-		return unanswered
-	}
+	return cmp.Or(p.refuseJoining(), unanswered)
+}
+
+// refuseJoining fails if the data directory has a node that waits for its cluster.
+func (p *program) refuseJoining() error {
+	dir, _ := p.dataDir() // without one, no node waits
 	r, found := joining.Read(dir)
 	if !found {
-		return unanswered
+		return nil
 	}
-	if used, err := embed.InUse(dir); err != nil || !used {
-		return unanswered
+	if used, _ := embed.InUse(dir); !used {
+		return nil
 	}
 	e := errdefs.New(errdefs.HostUnreachable, "the node in %s, process %d, waits for its cluster", dir, r.PID)
 	return withHintOf(e, "its log says what it waits for, and `snakepit stop` ends it")

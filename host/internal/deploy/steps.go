@@ -132,7 +132,7 @@ func (r *Reconciler) retryLater(number uint64, err error) {
 }
 
 func (r *Reconciler) switchTo(ctx context.Context, release Release) error {
-	r.report(ctx, fmt.Sprintf("switching to version %d", release.Number))
+	r.report(ctx, fmt.Sprintf("switching to version %d, and letting running calls end", release.Number))
 	r.mixed = true
 	if err := r.cfg.Pools.Switch(ctx, release); err != nil {
 		return err

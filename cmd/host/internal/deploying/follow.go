@@ -24,13 +24,7 @@ func (c Client) Follow(ctx context.Context, begun *rollout.Version) (Result, err
 	for {
 		s, err := c.ask(ctx)
 		if err != nil {
-			e := errdefs.New(errdefs.OutcomeUnknown, "the rollout of version %d goes on without this command: %s", begun.GetNumber(), errdefs.Of(err).Message)
-			e.Hint = "`snakepit deploy history` shows its outcome, and `snakepit deploy --rollback` undoes it"
-			if ctx.Err() != nil {
-				c.sayf("the rollout of version %d goes on; %s", begun.GetNumber(), e.Hint)
-				return Result{}, ctx.Err()
-			}
-			return Result{}, e
+			return Result{}, c.leave(ctx, begun, err)
 		}
 		v := s.Version(begun.GetNumber())
 		c.show(s, v, shown)
@@ -39,6 +33,23 @@ func (c Client) Follow(ctx context.Context, begun *rollout.Version) (Result, err
 		}
 		sleep(ctx)
 	}
+}
+
+// leave says what goes on without the command, and returns its error.
+func (c Client) leave(ctx context.Context, begun *rollout.Version, cause error) error {
+	what := fmt.Sprintf("the rollout of version %d goes on", begun.GetNumber())
+	hint := "`snakepit deploy history` shows its outcome, and `snakepit deploy --rollback` undoes it"
+	if begun.GetOutcome() == rollout.Cancelled {
+		what = fmt.Sprintf("version %d is cancelled, and the nodes switch back", begun.GetNumber())
+		hint = "`snakepit status` shows what each node runs"
+	}
+	if ctx.Err() != nil {
+		c.sayf("%s; %s", what, hint)
+		return ctx.Err()
+	}
+	e := errdefs.New(errdefs.OutcomeUnknown, "%s without this command: %s", what, errdefs.Of(cause).Message)
+	e.Hint = hint
+	return e
 }
 
 // ask reads the state, and waits for a host that restarts or has lost its majority.
