@@ -148,7 +148,13 @@ func (r *reader) wantsOTLP(signal string) bool {
 
 func (r *reader) wantsGRPC(signal string) bool {
 	name := r.variableOf(signal, "PROTOCOL")
-	if !slices.Contains([]string{"", "grpc", "http/protobuf"}, r.word(name)) {
+	switch r.word(name) {
+	case "", "grpc", "http/protobuf":
+	case "http/json": // the exporter of traces reads the variable itself
+		if signal == "metrics" {
+			r.warn(name + " is http/json, but metrics are sent as http/protobuf")
+		}
+	default:
 		r.ignore(name, "grpc or http/protobuf")
 	}
 	return r.word(name) == "grpc"

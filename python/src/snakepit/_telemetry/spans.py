@@ -103,6 +103,9 @@ def _is_scalar(value: object) -> bool:
 
 def _list_of(items: list[Any]) -> list[Any]:
     """Gives the items one type, as OpenTelemetry asks. Texts share the room of a single text."""
+    first = next((item for item in items if item is not None), "")
+    empty = type(first)() if type(first) in {bool, int, float} else ""
+    items = [empty if item is None else item for item in items]  # the wire's lists have no null
     if all(map(_is_scalar, items)):
         types = set(map(type, items))
         if len(types) == 1:
