@@ -34,6 +34,7 @@ type Call struct {
 	arrived            time.Duration // when the call arrived; arrived and began are on the host's clock
 	began              time.Duration // the first start on a worker; zero: none yet
 	span               *tracing.Span // nil: the call isn't sampled
+	borrowsSpan        bool          // span is that of the first caller of this run, who finishes it
 
 	ended      atomic.Bool
 	err        error                           // returned by Recv after the end; accessed by Recv's goroutine alone
@@ -153,7 +154,7 @@ func (c *Call) failure(ctx context.Context, err error) error {
 		err = errdefs.Ended(ctx, "while the tool ran")
 	}
 	e := c.locate(errdefs.WithCause(ctx, err))
-	if errdefs.FromContext(e) {
+	if leavesIDFree := c.req.Named && e.NotBegun; errdefs.FromContext(e) && !leavesIDFree {
 		e.MayHaveRun = true
 	}
 	if c.hasDefaultDeadline && e.Reason == errdefs.Deadline && e.Hint == "" {
@@ -194,7 +195,7 @@ func (c *Call) count(err error) {
 	if c.ended.Swap(true) {
 		return
 	}
-	if c.span != nil {
+	if c.span != nil && !c.borrowsSpan {
 		c.span.Finish(c.where(), err)
 	}
 	if tell := c.host.cfg.OnCall; tell != nil && !c.isForwarded {

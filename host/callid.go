@@ -106,6 +106,7 @@ func (h *Host) readByID(o opening, c *Call) (callids.Reading, error) {
 	start := func(ctx context.Context, d callids.Detached) (callids.Run, error) {
 		run := h.newDetached(d)
 		run.hasDefaultDeadline = c.hasDefaultDeadline
+		run.span, run.borrowsSpan = c.span, true
 		return run.opened(h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, run))
 	}
 	return h.callIDs.Open(o.wait, callids.Caller{Request: c.req, Deadline: c.deadline, Whole: o.whole, FromPeer: c.isForwarded, Digest: c.digest, Start: start})

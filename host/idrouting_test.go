@@ -3,12 +3,14 @@ package host_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -80,6 +82,21 @@ func TestRefusalThatAToolReturnsIsTheResultOfItsID(t *testing.T) {
 		}
 		if runs != 1 {
 			r.Errorf("%d runs", runs)
+		}
+	})
+}
+
+func TestCallWithAnIDHasTheSpansOfAnyCall(t *testing.T) {
+	tracer := tracing.NewTracer(1)
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Tracer = tracer }, func(r *rig) {
+		r.must(host.Request{Tool: "echo", CallID: "order", Named: true})
+		r.settled()
+		var got []string
+		for _, span := range tracer.Take() {
+			got = append(got, span.Name)
+		}
+		if slices.Sort(got); fmt.Sprint(got) != "[echo queue run]" {
+			r.Error(got)
 		}
 	})
 }

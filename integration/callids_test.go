@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -228,4 +229,20 @@ func TestForwardedStreamWithAnIDOutlivesItsNode(t *testing.T) {
 	r.wantOneRunEach(t, 1)
 	owner.stop(t, syscall.SIGTERM)
 	entry.stop(t, syscall.SIGTERM)
+}
+
+func TestDeadlineBeforeTheToolBeginsLeavesTheIDFree(t *testing.T) {
+	t.Parallel()
+	r := newRestartable(t, "lasting.py", "pool_size=1", "prefetch=2")
+	busy := r.gated(t.Context(), t, "busy", 0)
+	err := r.Call(t.Context(), "work", map[string]any{"runs": r.runs, "name": "a"}, nil, snakepit.CallID("a"), snakepit.Timeout(time.Second))
+	if errdefs.ReasonOf(err) != errdefs.Deadline {
+		t.Errorf("behind another call: %v", err)
+	}
+	r.openGate(t)
+	if _, err := busy(); err != nil {
+		t.Error(err)
+	}
+	r.must(t, r.named("work", "a")...)
+	r.host.stop(t, syscall.SIGTERM)
 }

@@ -21,7 +21,7 @@ type Error struct {
 	RetryAfter time.Duration // zero: not known
 	Diagnosis  *Diagnosis    // for Deadline, WorkerHung and WorkerCrashed
 	Horizon    time.Duration // for CallNotFound: a call that was first sent within this time has never run
-	NotBegun   bool          // a worker has refused the arguments; only its host learns that, since ToProto leaves it out
+	NotBegun   bool          // the call ended before its tool began; only its host learns that, since ToProto leaves it out
 
 	class error // set for reasons that this program doesn't know
 	cause error // stays on this side of the wire

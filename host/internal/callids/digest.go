@@ -62,14 +62,23 @@ func (v valueHasher) value(sum *xxhash.Digest, depth int) error {
 	return err
 }
 
-// pairs adds the hashes of a map's pairs up, which gives the same in any order.
+// pairs adds the hashes of a map's pairs up, which gives the same in any order. It fails for a key that
+// comes twice, since the order then decides.
 func (v valueHasher) pairs(sum *xxhash.Digest, depth int) error {
 	n, err := v.decoder.DecodeMapLen()
 	var total uint64
-	pair := xxhash.New()
+	pair, keys := xxhash.New(), map[uint64]bool{}
 	for i := 0; i < n && err == nil; i++ {
 		pair.Reset()
-		err = v.values(pair, 2, depth+1)
+		if err := v.value(pair, depth+1); err != nil {
+			return err
+		}
+		key := pair.Sum64()
+		if keys[key] {
+			return errdefs.New(errdefs.InvalidArguments, "a map has a key twice")
+		}
+		keys[key] = true
+		err = v.value(pair, depth+1)
 		total += pair.Sum64()
 	}
 	_, _ = sum.Write([]byte{msgpcode.Map32})

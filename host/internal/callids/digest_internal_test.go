@@ -23,6 +23,8 @@ func TestOnlyTheOrderOfKeysLeavesADigestTheSame(t *testing.T) {
 		{`{"a":[]}`},
 		{`{"a":null}`},
 		{`{}`},
+		{`{"a":{"x":1,"x":2}}`},
+		{`{"a":{"x":2,"x":1}}`},
 	}
 	for group, same := range groups {
 		for _, text := range same {

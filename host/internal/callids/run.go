@@ -99,7 +99,7 @@ func (l *lookup) start(ctx context.Context, a admission, claiming time.Duration)
 	l.engine.Go(func() { //nolint:contextcheck // the run outlives its caller
 		run, err := l.Start(a.run.ctx, a.run.Detached)
 		if err != nil {
-			a.run.free(err)
+			a.run.free(forWaiters(err))
 			reader.Cancel(err)
 			started <- err
 			return
@@ -178,7 +178,20 @@ func forRepeats(err error) error {
 	if outcome.Interrupted(err) {
 		return unknown("the first call with this id was cut short (%s)", errdefs.Of(err).Message)
 	}
+	if errdefs.ReasonOf(err) == errdefs.Deadline {
+		return forWaiters(err)
+	}
 	return err
+}
+
+// forWaiters is the error that an id's other callers get when the call ends without its tool's answer.
+func forWaiters(err error) error {
+	e := *errdefs.Of(err)
+	e.NotBegun = !e.MayHaveRun
+	if e.Reason == errdefs.Deadline {
+		e.Hint = cmp.Or(e.Hint, "a call with an id has the deadline of its first caller")
+	}
+	return &e
 }
 
 // shorten lets a claim end with its result. Without a ticket, it means the claim of an earlier host.

@@ -48,7 +48,7 @@ type Error struct {
 	Diagnosis *Diagnosis `protobuf:"bytes,11,opt,name=diagnosis,proto3" json:"diagnosis,omitempty"`
 	// For call_not_found: a call that was first sent within so many microseconds has never run.
 	HorizonUs uint64 `protobuf:"varint,12,opt,name=horizon_us,json=horizonUs,proto3" json:"horizon_us,omitempty"`
-	// The worker has refused the arguments, so the tool hasn't begun. Only workers send it.
+	// The worker has refused the arguments or stopped the call before the tool began. Only workers send it.
 	NotBegun      bool `protobuf:"varint,13,opt,name=not_begun,json=notBegun,proto3" json:"not_begun,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

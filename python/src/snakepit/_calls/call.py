@@ -683,6 +683,8 @@ def stopped(
     e = errors.make(known, message, hint=hint)
     e.where = errors.Where(tool=tool, call=call)
     e.may_have_run = ran
+    if not ran:
+        vars(e)[wire.NOT_BEGUN] = True
     return e
 
 

@@ -38,7 +38,7 @@ _SDK_FRAMES: Final = (_SDK, "<frozen importlib", "<frozen runpy")
 
 # Classes that a host retries unless may_have_run is set.
 _RETRIED_CLASSES: Final = frozenset({"exhausted", "unavailable", "not_leader", "fenced"})
-# The attribute of an error with which the arguments were refused before the tool began.
+# The attribute of an error with which a call was refused or stopped before the tool began.
 NOT_BEGUN: Final = "_not_begun"
 
 
