@@ -55,15 +55,15 @@ func deliver(t *testing.T, source string) fs.FS {
 
 func TestBundleLeavesOutWhatNodesDoNotNeed(t *testing.T) {
 	t.Parallel()
-	taken := []string{"uv.lock", "snakepit.ml.lock", "model.pkl", ".env.public", "pkg/build/x", "keep.log", "data/README", "pkg/out", "notes", "b1", "é x", "pkg/creds.json", "ok.json"}
+	taken := []string{"uv.lock", "snakepit.ml.lock", "model.pkl", ".env.public", "pkg/build/x", "keep.log", "data/README", "pkg/out", "notes", "b1", "é x", "pkg/creds.json", "ok.json", "m/a/model", "w/x"}
 	left := []string{
 		".git/HEAD", "pkg/__pycache__/x.pyc", ".env", "env3/pyvenv.cfg", "state/ledger.db", "state/registry/x", "tls/ca-key.pem",
-		"build/x", "pkg/a.log", "other.pkl", "data/big/x", "out/x", "pkg/notes", "tests/x", "a/b/c/z", "bx", "creds.json", "etc/secret",
+		"build/x", "pkg/a.log", "other.pkl", "data/big/x", "out/x", "pkg/notes", "tests/x", "a/b/c/z", "bx", "creds.json", "etc/secret", "etc/k", "m/a/other",
 	}
 	got := deliver(t, folder(t, slices.Concat(taken, left, []string{
 		".gitignore=\ufeff/build\r\n# notes\r\n*.log \r\n!keep.log\r\n*.lock\n*.pkl\ndata/**\n!data/README\nout/\na/**/z\nb[!0-9]",
-		"pkg/.gitignore=/notes", ".snakepitignore=tests/\n!model.pkl\n!.env.public", ".venv->../elsewhere",
-		".dockerignore=./*.json\r\n!ok.json", "snakepit.yaml=cluster_secret_file: ./etc/secret",
+		"pkg/.gitignore=/notes", ".snakepitignore=tests/\n!model.pkl\n!.env.public\n!w", ".venv->../elsewhere",
+		".dockerignore=./*.json\r\n!ok.json\nm\n!m/*/model\nw", "snakepit.yaml=cluster_secret_file: ./etc/secret\nHTTP:\n  tls-key: ${NO_SUCH:-etc/k}",
 	})...))
 	for _, name := range slices.Concat(taken, left) {
 		if _, err := fs.Stat(got, name); (err == nil) != slices.Contains(taken, name) {

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -34,6 +35,7 @@ type pattern struct {
 // ignores are the patterns that hold in a folder. Of all that match a path, the last one counts.
 type ignores struct {
 	git      []pattern
+	docker   dockerIgnore
 	defaults []pattern // after git: that a secret is committed doesn't say that it's meant for the nodes
 	own      []pattern
 }
@@ -44,25 +46,9 @@ func topIgnores(root, config string) (ignores, error) {
 	for i := range quiet {
 		quiet[i].quiet = true
 	}
-	docker, err := readIgnoreFile(filepath.Join(root, ".dockerignore"))
+	docker, err := readDockerIgnore(root)
 	defaults := slices.Concat(quiet, parsePatterns("", private), hostSecrets(root, config), parsePatterns("", locks))
-	return ignores{git: parsePatterns("", fromDocker(docker)), defaults: defaults}, err
-}
-
-// fromDocker rewrites a .dockerignore, whose patterns all begin at the top, in the syntax of .gitignore.
-func fromDocker(text string) string {
-	var out strings.Builder
-	for line := range strings.Lines(text) {
-		name, keeps := strings.CutPrefix(strings.TrimSpace(line), "!")
-		if name == "" || line[0] == '#' {
-			continue
-		}
-		if keeps {
-			out.WriteString("!")
-		}
-		out.WriteString(path.Join("/", name) + "\n")
-	}
-	return out.String()
+	return ignores{docker: docker, defaults: defaults}, err
 }
 
 // within adds the ignore files of the folder dir, whose entries begin with base in the bundle.
@@ -72,16 +58,32 @@ func (ig ignores) within(dir, base string) (ignores, error) {
 		return ig, err
 	}
 	own, err := readPatterns(filepath.Join(dir, IgnoreFile), base)
-	return ignores{git: slices.Concat(ig.git, git), defaults: ig.defaults, own: slices.Concat(ig.own, own)}, err
+	return ignores{git: slices.Concat(ig.git, git), docker: ig.docker, defaults: ig.defaults, own: slices.Concat(ig.own, own)}, err
 }
 
 // decisive returns the pattern that decides about a path; nil: none matches.
 func (ig ignores) decisive(name string, mode fs.FileMode) *pattern {
-	for _, patterns := range [][]pattern{ig.own, ig.defaults, ig.git} {
-		for i, p := range slices.Backward(patterns) {
-			if (mode.IsDir() || !p.onlyFolder) && matches(p.parts, strings.Split(strings.TrimPrefix(name, p.base), "/")) {
-				return &patterns[i]
-			}
+	if p := cmp.Or(lastMatch(ig.own, name, mode), lastMatch(ig.defaults, name, mode)); p != nil {
+		return p
+	}
+	if ig.docker.lists(name, mode) {
+		return &pattern{}
+	}
+	return lastMatch(ig.git, name, mode)
+}
+
+// below returns the patterns for what is in a folder. One that IgnoreFile takes in comes with its content.
+func (ig ignores) below(folder string) ignores {
+	if lastMatch(ig.own, folder, fs.ModeDir) != nil && ig.docker.lists(folder, 0) {
+		ig.docker = dockerIgnore{}
+	}
+	return ig
+}
+
+func lastMatch(patterns []pattern, name string, mode fs.FileMode) *pattern {
+	for i, p := range slices.Backward(patterns) {
+		if (mode.IsDir() || !p.onlyFolder) && matches(p.parts, strings.Split(strings.TrimPrefix(name, p.base), "/")) {
+			return &patterns[i]
 		}
 	}
 	return nil

@@ -138,7 +138,7 @@ func (f *Folder) add(e entry, v visit) (err error) {
 		return err
 	}
 	f.entries = append(f.entries, e)
-	return f.list(visit{dirs: append(slices.Clip(v.dirs), e.source), base: e.name + "/", ignores: v.ignores})
+	return f.list(visit{dirs: append(slices.Clip(v.dirs), e.source), base: e.name + "/", ignores: v.ignores.below(e.name)})
 }
 
 // resolve follows the links in a path, which must stay in the folder.

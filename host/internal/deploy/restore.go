@@ -95,9 +95,9 @@ type stamp struct{ size, modified int64 }
 // stampsIn leaves out what can't be read.
 func stampsIn(dir string) map[string]stamp {
 	all := map[string]stamp{}
-	_ = filepath.Walk(dir, func(path string, st fs.FileInfo, err error) error {
+	_ = filepath.Walk(dir, func(path string, st fs.FileInfo, _ error) error {
 		switch name := strings.TrimPrefix(path, dir); {
-		case err != nil:
+		case st == nil:
 		case !st.IsDir():
 			all[name] = stamp{st.Size(), st.ModTime().UnixNano()}
 		case st.Name() == "__pycache__": // It may later get the bytecode of a changed file.
