@@ -129,7 +129,7 @@ func (c *Call) afterError(ctx context.Context, a *attempt, err error) error {
 		return nil
 	}
 	a.grant.NoteCrash(err)
-	err = a.grant.AttributeKill(err)
+	err = a.distrustRefusal(a.grant.AttributeKill(err))
 	if c.retryStart != nil && c.mayRepeatID(err) {
 		return c.repeatID(ctx, a, err)
 	}
@@ -137,7 +137,6 @@ func (c *Call) afterError(ctx context.Context, a *attempt, err error) error {
 		a.countError(err)
 		return nil
 	}
-	err = a.distrustRefusal(err)
 	err = c.failure(ctx, c.markFenced(ctx, c.host.resumables.Explain(err)))
 	a.run.Cancel(err)
 	return err

@@ -3,12 +3,14 @@ package host
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // newCallIDs makes the host's table of call ids.
@@ -132,13 +134,21 @@ func (h *Host) newDetached(d callids.Detached) *Call {
 	return &Call{host: h, id: d.Request.CallID, req: d.Request, arrived: h.clock(), deadline: d.Deadline, cancel: d.Cancel, isForwarded: true}
 }
 
-// distrustRefusal keeps a named call's id from being freed by an error that its tool may have returned.
-// A Go worker of release e02d026 sends such an error as if it had refused the call.
+// distrustRefusal keeps a named call's id from being freed by an error that its tool may have returned, or
+// that follows an earlier run. A Go worker of release e02d026 sends its tool's error as if it were its own.
 func (a *attempt) distrustRefusal(err error) error {
-	if !a.call.req.Named || a.grant == nil || driver.Keeps(a.grant.Worker()) {
+	c := a.call
+	if !c.req.Named {
 		return err
 	}
-	if outcome.Refused(err) && !outcome.NeverReached(err) {
+	if errdefs.Of(err).NotBegun && (c.target.host != nil || c.tries.reruns > 0) {
+		return outcome.HasBegun(err)
+	}
+	if a.grant == nil || strings.HasPrefix(a.grant.Worker().Description().Runtime, "cpython") {
+		return err
+	}
+	metDeadWorker := outcome.NeverReached(err) && errdefs.ReasonOf(err) != errdefs.Draining
+	if outcome.Refused(err) && !metDeadWorker {
 		return outcome.HasBegun(err)
 	}
 	return err

@@ -69,18 +69,21 @@ func TestHostToolWithAnIDDoesNotWaitForASessionOfAnotherNode(t *testing.T) {
 }
 
 func TestRefusalThatAToolReturnsIsTheResultOfItsID(t *testing.T) {
-	runs := 0
+	runs, reason := 0, errdefs.RateLimited
 	change := func(_ *host.Config, l *hosttest.Launcher) {
 		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "charge"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
 			runs++
-			return nil, errdefs.New(errdefs.RateLimited, "by the bank")
+			return nil, errdefs.New(reason, "by the bank")
 		}})
 	}
 	inBubble(t, change, func(r *rig) {
 		for range 2 {
 			r.wantRan(r.fails(host.Request{Tool: "charge", CallID: "order", Named: true}, errdefs.RateLimited), true)
 		}
-		if runs != 1 {
+		reason = errdefs.Draining
+		r.fails(host.Request{Tool: "charge", CallID: "other", Named: true}, errdefs.Draining)
+		r.fails(host.Request{Tool: "charge", CallID: "other", Named: true}, errdefs.OutcomeUnknown)
+		if runs != 2 {
 			r.Errorf("%d runs", runs)
 		}
 	})

@@ -136,11 +136,11 @@ def test_an_adapters_own_provider_continues_the_trace():
 
 def test_a_librarys_span_keeps_its_scope_and_its_lists():
     in_new_process("""
-        lists = {"a": ("stop",), "b": [1, 2.5], "c": [1, "x"], "d": ["x" * 200] * 99}
+        lists = {"a": ("stop", None), "b": [1, 2.5, None], "c": [1, "x"], "d": ["x" * 200] * 99}
         with call:
             trace.get_tracer("httpx", "1.2").start_span("get", attributes=lists).end()
         [(_, span)] = recorder.take()[0]
         assert (span["scope"], span["scope_version"]) == ("httpx", "1.2")
-        kept = [["stop"], [1.0, 2.5], ["1", "x"], ["x" * 200, "x" * 56]]
+        kept = [["stop", ""], [1.0, 2.5, 0.0], ["1", "x"], ["x" * 200, "x" * 56]]
         assert list(span["attributes"].values()) == kept
     """)
