@@ -165,3 +165,23 @@ func TestFolderWithoutAConfigurationGetsItsPackages(t *testing.T) {
 		}
 	}
 }
+
+func TestLinkBringsInNothingThatIsLeftOut(t *testing.T) {
+	t.Parallel()
+	for _, files := range [][]string{{".env", "a->.env"}, {".ssh/id", "a->.ssh/id"}, {".gitignore=/etc/x", "etc/x", "a->etc"}} {
+		if _, err := bundle.Scan(folder(t, files...)); err == nil || !strings.Contains(err.Error(), "left out") {
+			t.Errorf("%q: %v", files, err)
+		}
+	}
+}
+
+func TestIgnoresAboveTheFolderCountInItsRepository(t *testing.T) {
+	t.Parallel()
+	for marker, want := range map[string]string{"../.git/HEAD": "a b", "../other": ""} {
+		f, err := bundle.Scan(folder(t, marker, "../.gitignore=a\n/app/b\n/c\napp/", "a", "b", "c"))
+		check(t, err)
+		if got := strings.Join(f.LeftOut, " "); got != want {
+			t.Errorf("with %s it leaves out %q", marker, got)
+		}
+	}
+}

@@ -18,7 +18,8 @@ const (
 	// clutter is left out without a word, since nobody misses it.
 	clutter = ".git\n.hg\n.svn\n.jj\n__pycache__\n.mypy_cache\n.pytest_cache\n.ruff_cache\n.ipynb_checkpoints\n.DS_Store\n.#*\n*.swp"
 	// private belongs to one machine, or holds its secrets.
-	private = ".venv\n.tox\n.nox\n.direnv\n.snakepit\n.env\n.env.*\n.envrc\n.netrc\n.ssh\n.aws\n*.key\n*-key.pem"
+	private = ".venv\n.tox\n.nox\n.direnv\n.snakepit\n.env\n.env.*\n.envrc\n.netrc\n.ssh\n.aws\n*.key\n*-key.pem\n" +
+		"*.env\n.pypirc\n.git-credentials\nprivkey.pem\nid_rsa\nid_ecdsa\nid_ed25519"
 	// locks decide which packages the nodes install, so they count even if Git ignores them.
 	locks = "!uv.lock\n!snakepit*.lock\n!*.snakepit.lock\n!*.py.lock"
 )
@@ -26,6 +27,7 @@ const (
 // pattern is one line of an ignore file, in the syntax of .gitignore.
 type pattern struct {
 	base       string   // the folder of its file in the bundle, with a slash at its end; empty: the top
+	above      string   // if its file is above the bundle: the way from there to the top, with a slash at its end
 	parts      []string // one for each element of a path; ** stands for any number of elements
 	keeps      bool     // the line begins with !
 	onlyFolder bool
@@ -48,7 +50,26 @@ func topIgnores(root, config string) (ignores, error) {
 	}
 	docker, err := readDockerIgnore(root)
 	defaults := slices.Concat(quiet, parsePatterns("", private), hostSecrets(root, config), parsePatterns("", locks))
-	return ignores{docker: docker, defaults: defaults}, err
+	return ignores{git: ofRepository(root), docker: docker, defaults: defaults}, err
+}
+
+// ofRepository returns the patterns of the .gitignore files above a folder in its Git repository.
+func ofRepository(dir string) (all []pattern) {
+	for above := ""; ; {
+		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
+			return all
+		}
+		if filepath.Dir(dir) == dir {
+			return nil
+		}
+		above = filepath.Base(dir) + "/" + above
+		dir = filepath.Dir(dir)
+		found, _ := readPatterns(filepath.Join(dir, ".gitignore"), "") // Git goes on without a file that it can't read
+		for i := range found {
+			found[i].above = above
+		}
+		all = slices.Concat(found, all)
+	}
 }
 
 // within adds the ignore files of the folder dir, whose entries begin with base in the bundle.
@@ -82,7 +103,7 @@ func (ig ignores) below(folder string) ignores {
 
 func lastMatch(patterns []pattern, name string, mode fs.FileMode) *pattern {
 	for i, p := range slices.Backward(patterns) {
-		if (mode.IsDir() || !p.onlyFolder) && matches(p.parts, strings.Split(strings.TrimPrefix(name, p.base), "/")) {
+		if (mode.IsDir() || !p.onlyFolder) && matches(p.parts, strings.Split(p.above+strings.TrimPrefix(name, p.base), "/")) {
 			return &patterns[i]
 		}
 	}

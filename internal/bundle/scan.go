@@ -19,6 +19,7 @@ type Folder struct {
 	root    string // absolute, and without links
 	config  []byte
 	entries []entry
+	omitted map[string]bool // the names of all that is left out
 	tally   tally
 }
 
@@ -54,7 +55,7 @@ func scan(source string) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Folder{Files: 1}
+	f := &Folder{Files: 1, omitted: map[string]bool{}}
 	if f.root, err = filepath.EvalSymlinks(dir); err != nil {
 		return nil, err
 	}
@@ -63,6 +64,9 @@ func scan(source string) (*Folder, error) {
 		return nil, err
 	}
 	if err := f.list(visit{dirs: []string{f.root}, ignores: top}); err != nil {
+		return nil, err
+	}
+	if err := f.checkLinks(); err != nil {
 		return nil, err
 	}
 	if f.config, err = f.readConfig(config); err != nil {
@@ -102,6 +106,7 @@ func (f *Folder) leavesOut(e entry, ig ignores) bool {
 	if !ignored && !isMachineState(e) {
 		return false
 	}
+	f.omitted[e.name] = true
 	if !ignored || !p.quiet {
 		f.LeftOut = append(f.LeftOut, e.name)
 	}
@@ -151,6 +156,21 @@ func (f *Folder) resolve(name, source string) (string, error) {
 		return "", refuse(errdefs.InvalidArguments, "the link %q leaves the folder: it leads to %s", name, target)
 	}
 	return target, nil
+}
+
+// checkLinks refuses a link that would bring in what is left out.
+func (f *Folder) checkLinks() error {
+	for _, e := range f.entries {
+		target, _ := filepath.Rel(f.root, e.source) // resolve has checked it
+		for ; target != "."; target = filepath.Dir(target) {
+			if name := filepath.ToSlash(target); f.omitted[name] {
+				err := errdefs.New(errdefs.InvalidArguments, "%q leads by a link to %q, which is left out", e.name, name)
+				err.Hint = "in " + IgnoreFile + ", list the link, or take its target in with a line `!NAME`"
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // scripts lists the Python files at the top of the folder.
