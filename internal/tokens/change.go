@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -118,6 +119,11 @@ func (s *Set) removeFile(name string) error {
 func (s *Set) Import(ctx context.Context, all []string) error {
 	s.readTables()
 	files := s.removeRevokedFiles()
+	for _, name := range all {
+		if err := s.checkImport(name, files); err != nil {
+			return afterImports(nil, err)
+		}
+	}
 	errs := make([]error, len(all))
 	var writes sync.WaitGroup
 	for i, name := range all { // The registry commits concurrent writes together.
@@ -132,7 +138,17 @@ func (s *Set) Import(ctx context.Context, all []string) error {
 	}
 	s.spread(ctx) // The store must have the shared tokens before their files go.
 	errs = append(errs, s.dropFiles(imported))
-	return cmp.Or(errs...)
+	if err := cmp.Or(errs...); err != nil {
+		return afterImports(imported, err)
+	}
+	return nil
+}
+
+// afterImports adds to an error which tokens the cluster has got all the same.
+func afterImports(imported []string, err error) error {
+	e := *errdefs.Of(err)
+	e.Message += "; imported: " + cmp.Or(names.Cut(strings.Join(imported, ", ")), "none")
+	return &e
 }
 
 // dropFiles removes the files of shared tokens without revoking them.
@@ -156,13 +172,19 @@ func (s *Set) dropFiles(all []string) error {
 func (s *Set) shareFile(ctx context.Context, name string, files []access.Token) error {
 	known := s.state.Load()
 	t, hasFile := named(files, name)
-	shared, isShared := known.Shared[name]
+	if _, isShared := known.Shared[name]; isShared || !hasFile {
+		return s.checkImport(name, files)
+	}
+	return s.tables.share(ctx, known.entryFor(t), known)
+}
+
+func (s *Set) checkImport(name string, files []access.Token) error {
+	t, hasFile := named(files, name)
+	shared, isShared := s.state.Load().Shared[name]
 	switch {
 	case !hasFile && !isShared:
 		return errdefs.New(errdefs.InvalidArguments, "no valid token %q in %s", names.Cut(name), s.cfg.Dir.Folder())
-	case !isShared:
-		return s.tables.share(ctx, known.entryFor(t), known)
-	case hasFile && !sameRights(t, shared.Token):
+	case hasFile && isShared && !sameRights(t, shared.Token):
 		e := errdefs.New(errdefs.Exists, "the cluster has a token %s with another secret or other rights than this node's file", name)
 		e.Hint = "remove the file, or rename it if it has a secret of its own"
 		return e

@@ -72,7 +72,7 @@ func (d DataDir) Revoke(_ context.Context, name string) (out Outcome, err error)
 // Import implements [Admin], and always fails.
 func (d DataDir) Import(context.Context, []string) error {
 	e := errdefs.New(errdefs.HostUnreachable, "no host that can share tokens answers in %s", d)
-	e.Hint = "start the node, or upgrade it, and import again"
+	e.Hint = "start the node, let it join, or upgrade it, and import again"
 	return e
 }
 

@@ -164,6 +164,10 @@ func TestImportKeepsSecretAndLogins(t *testing.T) {
 		a, b := twoNodes(t)
 		secret := create(t, a.dir)
 		login, err := a.store.BySecret(t.Context(), secret)
+		if a.Import(t.Context(), []string{"shop", "none"}) == nil {
+			t.Error("an unknown name is imported")
+		}
+		wantRoles(t, secret, "call -", a, b)
 		check(t, errors.Join(err, a.Import(t.Context(), []string{"shop"}), a.Import(t.Context(), []string{"shop"})))
 		wantRoles(t, secret, "call call", a, b)
 		check(t, login.Valid())
