@@ -31,10 +31,11 @@ type Call struct {
 	digest             uint64 // is driver.Forwarded.Digest
 	cancel             context.CancelFunc
 	attempt            atomic.Pointer[attempt]
-	arrived            time.Duration // when the call arrived; arrived and began are on the host's clock
-	began              time.Duration // the first start on a worker; zero: none yet
-	span               *tracing.Span // nil: the call isn't sampled
-	borrowsSpan        bool          // span is that of the first caller of this run, who finishes it
+	arrived            time.Duration             // when the call arrived; arrived and began are on the host's clock
+	began              time.Duration             // the first start on a worker; zero: none yet
+	span               *tracing.Span             // nil: the call isn't sampled
+	borrowsSpan        bool                      // span is that of the first caller of this run, who finishes it
+	poolOfRun          atomic.Pointer[pool.Pool] // set for that first caller
 
 	ended      atomic.Bool
 	err        error                           // returned by Recv after the end; accessed by Recv's goroutine alone
@@ -195,7 +196,7 @@ func (c *Call) count(err error) {
 		return
 	}
 	if c.span != nil && !c.borrowsSpan {
-		c.span.Finish(c.where(), err)
+		c.finishSpan(err)
 	}
 	if tell := c.host.cfg.OnCall; tell != nil && !c.isForwarded {
 		tell(c.where(), c.host.clock()-c.arrived, err)

@@ -109,7 +109,9 @@ func (h *Host) readByID(o opening, c *Call) (callids.Reading, error) {
 		run := h.newDetached(d)
 		run.hasDefaultDeadline = c.hasDefaultDeadline
 		run.span, run.borrowsSpan = c.span, true
-		return run.opened(h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, run))
+		err := h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, run)
+		c.poolOfRun.Store(run.target.pool)
+		return run.opened(err)
 	}
 	return h.callIDs.Open(o.wait, callids.Caller{Request: c.req, Deadline: c.deadline, Whole: o.whole, FromPeer: c.isForwarded, Digest: c.digest, Start: start})
 }

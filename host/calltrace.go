@@ -22,6 +22,14 @@ func (c *Call) startSpan(ctx context.Context) {
 	}
 }
 
+func (c *Call) finishSpan(err error) {
+	where := c.where()
+	if p := c.poolOfRun.Load(); p != nil {
+		where.Pool = p.Name()
+	}
+	c.span.Finish(where, err)
+}
+
 // checkout waits for a worker, under a span of its own.
 func (c *Call) checkout(ctx context.Context, turn *session.Turn, t *pool.Ticket) (*pool.Grant, error) {
 	span := c.span.Child("queue")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -97,6 +98,9 @@ func TestCallWithAnIDHasTheSpansOfAnyCall(t *testing.T) {
 		var got []string
 		for _, span := range tracer.Take() {
 			got = append(got, span.Name)
+			if span.Name == "echo" && !strings.Contains(fmt.Sprint(span.Attributes), "snakepit.pool") {
+				r.Error(span.Attributes)
+			}
 		}
 		if slices.Sort(got); fmt.Sprint(got) != "[echo queue run]" {
 			r.Error(got)
