@@ -42,6 +42,7 @@ func (h *Host) openDeploys(ctx context.Context) error {
 
 // startWith replaces the release in the settings of a host that has no engine yet.
 func (h *Host) startWith(ctx context.Context, r deploy.Release) error {
+	defer h.announceWait()()
 	next, err := h.loadRelease(ctx, r)
 	if err != nil {
 		return err

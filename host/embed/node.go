@@ -21,10 +21,7 @@ func (h *Host) openNode(ctx context.Context) (err error) {
 		e.Hint = "give it one: what it promised the others must be there when it starts again"
 		return e
 	}
-	if h.inherited == nil && len(h.launcher.Survivors()) == 0 { // Workers need an orderly stop, after the start.
-		withdraw := joining.Announce(h.record)
-		defer withdraw()
-	}
+	defer h.announceWait()()
 	if h.node, err = node.Listen(ctx, h.nodeConfig()); err != nil {
 		return err
 	}
@@ -108,4 +105,12 @@ func (h *Host) Leave(ctx context.Context) error {
 		return err
 	}
 	return h.Shutdown(ctx)
+}
+
+// announceWait lets `status` and `stop` find a host that doesn't listen yet.
+func (h *Host) announceWait() (withdraw func()) {
+	if h.inherited != nil || len(h.launcher.Survivors()) > 0 { // Workers need an orderly stop, after the start.
+		return func() {}
+	}
+	return joining.Announce(h.record)
 }

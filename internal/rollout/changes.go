@@ -41,7 +41,10 @@ func (s State) Deploy(bundle string, pools []string) (*Version, error) {
 // RollBack begins the rollout of an earlier version's content. Without a number it undoes the last
 // change: it cancels a rollout, or else returns to the version before the version in force.
 func (s State) RollBack(number uint64) (*Version, error) {
-	if v := s.UnderWay(); v != nil && number == 0 {
+	if v := s.rollingBack(); v != nil && number == 0 {
+		return v, nil
+	}
+	if v := s.UnderWay(); v != nil && (number == 0 || number == s.GetCurrent()) {
 		s.end(Cancelled)
 		return v, nil
 	}
@@ -52,6 +55,22 @@ func (s State) RollBack(number uint64) (*Version, error) {
 	}
 	to := s.Version(number)
 	return s.begin(&Version{Action: "rollback", Bundle: to.GetBundle(), Pools: to.GetPools(), Previous: to.GetPrevious()})
+}
+
+// rollingBack returns the version of a rollback that the nodes haven't finished; nil: there is none. An
+// operator who repeats the command means that rollback.
+func (s State) rollingBack() *Version {
+	v := s.Version(s.Newest())
+	isRolling := v.GetOutcome() == Rolling && v.GetAction() == "rollback"
+	if isRolling || v.GetOutcome() == Cancelled && s.IsSettling() {
+		return v
+	}
+	return nil
+}
+
+// IsSettling reports whether a live node is on its way to the version in force, and hasn't failed at that.
+func (s State) IsSettling() bool {
+	return slices.ContainsFunc(s.Behind(s.GetCurrent()), func(n *Node) bool { return n.GetError() == "" })
 }
 
 func (s State) checkRollBack(number uint64) *errdefs.Error {

@@ -80,6 +80,9 @@ func TestRollbacksWalkBackPastFailedVersions(t *testing.T) {
 		if v, err := s.RollBack(0); err != nil || v.GetBundle() != want {
 			t.Fatalf("%v, %v; want bundle %q", v, err, want)
 		}
+		if v, err := s.RollBack(0); err != nil || v != s.UnderWay() {
+			t.Fatalf("the repeated command gives %v, %v", v, err)
+		}
 		finish(s)
 	}
 	for _, number := range []uint64{0, 2, 99} {

@@ -126,6 +126,7 @@ func (r *Reconciler) act(ctx context.Context, s rollout.State) {
 	switch {
 	case isAwaited && hasTried && r.attempt.failure == "" && s.IsTurnOf(r.record.ID()):
 		r.takeTurn(ctx, s)
+	case isAwaited && hasTried && r.runs.IsWithheld(): // A build of the outgoing version would hold up its turn.
 	case !isSettled && r.retry.isDue(wanted):
 		r.catchUp(ctx, s, wanted)
 	case isAwaited && !hasTried:

@@ -109,7 +109,7 @@ func (r record) catchUp(ctx context.Context) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	e := errdefs.New(errdefs.NoQuorum, "no majority of the nodes is reached, and nothing has changed")
+	e := errdefs.New(errdefs.NoQuorum, "no majority of the nodes is reached")
 	e.Hint = "`snakepit cluster status` says which nodes don't answer, and what to do"
 	return e
 }

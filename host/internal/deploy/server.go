@@ -88,7 +88,9 @@ func (d Server) change(ctx context.Context, apply func(rollout.State) (*rollout.
 		return nil, errNoDeploys()
 	}
 	if err := d.Reconciler.record.catchUp(ctx); err != nil {
-		return nil, err
+		e := *errdefs.Of(err)
+		e.Message += ", and nothing has changed"
+		return nil, &e
 	}
 	err = d.Reconciler.record.update(ctx, func(s rollout.State) (err error) {
 		v, err = apply(s)

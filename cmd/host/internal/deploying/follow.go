@@ -38,7 +38,10 @@ func (c Client) Follow(ctx context.Context, begun *rollout.Version) (Result, err
 // leave says what goes on without the command, and returns its error.
 func (c Client) leave(ctx context.Context, begun *rollout.Version, cause error) error {
 	what := fmt.Sprintf("the rollout of version %d goes on", begun.GetNumber())
-	hint := "`snakepit deploy history` shows its outcome, and `snakepit deploy --rollback` undoes it"
+	hint := "`snakepit deploy history` shows its outcome"
+	if begun.GetAction() != "rollback" {
+		hint += ", and `snakepit deploy --rollback` undoes it"
+	}
 	if begun.GetOutcome() == rollout.Cancelled {
 		what = fmt.Sprintf("version %d is cancelled, and the nodes switch back", begun.GetNumber())
 		hint = "`snakepit status` shows what each node runs"
@@ -76,8 +79,7 @@ func hasEnded(s rollout.State, v *rollout.Version) bool {
 	if v.GetOutcome() == rollout.Rolling {
 		return false
 	}
-	isOnItsWay := func(n *rollout.Node) bool { return n.GetError() == "" }
-	return s.Newest() != v.GetNumber() || !slices.ContainsFunc(s.Behind(s.GetCurrent()), isOnItsWay)
+	return s.Newest() != v.GetNumber() || !s.IsSettling()
 }
 
 // show prints the lines that differ from those in shown, which has the last line about each subject.
