@@ -43,16 +43,21 @@ func Short(hash string) string { return hash[:min(len(hash), 12)] }
 type tally struct {
 	entries int
 	size    int64
+	largest string // the name of the largest file
+	most    int64  // its size
 }
 
 func (t *tally) add(name string, size int64) error {
+	if size > t.most {
+		t.largest, t.most = name, size
+	}
 	switch {
 	case len(name) > maxPath:
 		return refuse(errdefs.InvalidArguments, "the path %.100q… is longer than %d bytes", name, maxPath)
 	case t.entries == MaxEntries:
 		return refuse(errdefs.PayloadTooLarge, "with %q, the bundle has more than %d files and folders", name, MaxEntries)
 	case size > MaxSize-t.size:
-		return refuse(errdefs.PayloadTooLarge, "with %q, the bundle is larger than %d MiB", name, MaxSize>>20)
+		return refuse(errdefs.PayloadTooLarge, "with %q, the bundle is larger than %d MiB", t.largest, MaxSize>>20)
 	}
 	t.entries++
 	t.size += size

@@ -5,6 +5,7 @@ package bundle_test
 import (
 	"archive/tar"
 	"bytes"
+	"encoding/pem"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -183,5 +184,15 @@ func TestIgnoresAboveTheFolderCountInItsRepository(t *testing.T) {
 		if got := strings.Join(f.LeftOut, " "); got != want {
 			t.Errorf("with %s it leaves out %q", marker, got)
 		}
+	}
+}
+
+func TestPrivateKeyIsLeftOutUnderAnyName(t *testing.T) {
+	t.Parallel()
+	key := string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY"}))
+	f, err := bundle.Scan(folder(t, "id="+key, "key.PEM=subject\n"+key, "code.txt=key: "+key, "wanted="+key, "ca.pem", ".snakepitignore=!wanted"))
+	check(t, err)
+	if got := strings.Join(f.LeftOut, " "); got != "id key.PEM" {
+		t.Error(got)
 	}
 }

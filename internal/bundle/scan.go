@@ -103,7 +103,8 @@ func (f *Folder) list(v visit) error {
 func (f *Folder) leavesOut(e entry, ig ignores) bool {
 	p := ig.decisive(e.name, e.mode)
 	ignored := p != nil && !p.keeps
-	if !ignored && !isMachineState(e) {
+	isSecret := !ignored && lastMatch(ig.own, e.name, e.mode) == nil && isPrivateKey(e)
+	if !ignored && !isSecret && !isMachineState(e) {
 		return false
 	}
 	f.omitted[e.name] = true
