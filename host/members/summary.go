@@ -2,6 +2,7 @@ package members
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -47,12 +48,21 @@ func (c *Cluster) failureSummary(v voting) string {
 	switch {
 	case len(v.voters) == 1 && v.answering == 0:
 		text = v.voters[0].Label() + ", which alone votes, doesn't answer"
+	case v.answering >= v.majority() && c.missesLeader():
+		return text + ", but this node reaches no leader, so its sessions have stopped; other nodes hold leases: ask one of them"
 	case v.answering >= v.majority():
 		text += ", and nobody leads them yet"
 	case v.answering == 1:
 		text += "s"
 	}
 	return text + "; " + c.sessionsSummary() + "; sessionless calls go on"
+}
+
+// missesLeader reports whether other nodes seem to have a leader that doesn't answer Self.
+func (c *Cluster) missesLeader() bool {
+	isSilent := func(n Node) bool { return n.Voter && !n.Answers }
+	holdsLease := func(n Node) bool { return n.ID != c.Self && n.Answers && n.LeaseHeld }
+	return !c.Lease.Held && slices.ContainsFunc(c.Nodes, isSilent) && slices.ContainsFunc(c.Nodes, holdsLease)
 }
 
 // recoveryAdvice names the nodes that have to return.
