@@ -77,3 +77,10 @@ func TestDeployNamesKnobsThatStayFromAnEarlierVersionOfItsFile(t *testing.T) {
 	s.write(s.code("b", "")+"/snakepit.yaml", "adapter: tools.py\nenv: {MODE: b}\n")
 	s.host("n", "a/snakepit.yaml").want("deploy b", "exit 0…queue_size, env.DRY: the deployed pools keep")
 }
+
+func TestSetupOfOneFileSaysThatItReadsLessThanADeploy(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("requirements.txt", "six\n")
+	s.has(s.begin(s.command("setup", "tools.py", "--set=python=./none"))(), "requirements.txt isn't read")
+}

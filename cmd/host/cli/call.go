@@ -242,10 +242,10 @@ func (p *program) connectLive(ctx context.Context, f callFlags) (backend.Host, s
 	p.calling = true
 	target, err := p.target()
 	if err != nil {
-		return nil, "", err
+		return nil, "", p.explainJoining(err)
 	}
 	e, err := p.dialTarget(ctx, target)
-	return e, target, unreachable(err, target)
+	return e, target, p.explainJoining(unreachable(err, target))
 }
 
 // invocation reads the tool's arguments by its schema. hidden names the arguments that a flag of the

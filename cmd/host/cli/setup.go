@@ -42,6 +42,7 @@ a .venv of your own.`,
 		if err != nil {
 			return err
 		}
+		p.warnOfUnreadRequirements(args)
 		all, err := embed.Setup(ctx, cfg, upgrade)
 		if err != nil {
 			return err
@@ -54,6 +55,24 @@ a .venv of your own.`,
 	cmd.Flags().BoolVar(&prune, "prune", false, "then remove the environments that no process uses and no pool is set up with")
 	cmd.Flags().BoolVar(&upgrade, "upgrade", false, "take the newest versions, not the locked ones")
 	return cmd
+}
+
+// warnOfUnreadRequirements is for `setup FILE.py`. Without the argument, setup and deploy read the
+// folder's lists of packages, and use the same lock.
+func (p *program) warnOfUnreadRequirements(args []string) {
+	f, err := p.sourceOrUsual(args)
+	if err != nil || f.adapter == "" || f.config != "" {
+		return
+	}
+	c, err := p.configuration("", f)
+	if err != nil || sets(c, "requirements") || sets(c, "project") {
+		return
+	}
+	for _, file := range []string{"requirements.txt", "pyproject.toml"} {
+		if fileExists(file) {
+			_, _ = fmt.Fprintf(p.stderr, "warning: %s isn't read, so the lock won't have its packages; `snakepit setup` without a file reads it\n", file)
+		}
+	}
 }
 
 func fileExists(path string) bool {

@@ -97,13 +97,13 @@ func (l *lookup) compare(first *keptresults.Result) error {
 	}
 	if first.GetStream() && !r.Stream {
 		err := errdefs.New(errdefs.Conflict, "the call with this id is a stream")
-		err.Hint = "read it as one, as with --stream"
+		err.Hint = "read it as one, as with --stream or `Accept: application/x-ndjson`"
 		return err
 	}
 	asksOnlyWhether := l.asksForResult() && l.isSearch() && string(r.Payload) == toLocate
 	if r.Stream && !first.GetStream() && !asksOnlyWhether && l.engine.Yields(first.GetTool()) {
 		err := errdefs.New(errdefs.Conflict, "the call with this id has gathered its chunks into one list")
-		err.Hint = "read it as a plain call, without --stream"
+		err.Hint = "read it as a plain call, without --stream or a header Accept for streams"
 		return err
 	}
 	return nil
