@@ -30,7 +30,7 @@ func Check(path string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close() //nolint:errcheck // nothing was written
+	defer release(f) //nolint:errcheck // nothing was written
 	return verifyShared(f)
 }
 

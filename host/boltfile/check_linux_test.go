@@ -4,9 +4,12 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -72,5 +75,30 @@ func TestPipeIsNotWaitedFor(t *testing.T) {
 	}
 	if err := boltfile.Check(path); err == nil || !strings.Contains(err.Error(), "pipe") {
 		t.Errorf("Check: %v", err)
+	}
+}
+
+func TestReadersLeaveNoLockWithAChildThatIsBeingStarted(t *testing.T) {
+	t.Parallel()
+	path := sample(t, nil)
+	var children sync.WaitGroup
+	t.Cleanup(children.Wait)
+	children.Go(func() {
+		for t.Context().Err() == nil {
+			_ = exec.CommandContext(t.Context(), "true").Run()
+		}
+	})
+	view := func(path string) error { return boltfile.View(path, walk) }
+	for _, read := range slices.Repeat([]func(string) error{boltfile.Check, view}, 50) {
+		if err := read(path); err != nil {
+			t.Fatal(err)
+		}
+		db, _, err := boltfile.Open(path, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := db.Close(); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

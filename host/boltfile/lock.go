@@ -17,8 +17,7 @@ const (
 // timeout.
 const lockPoll = 10 * time.Millisecond
 
-// lock takes the lock that bbolt takes. It waits for at most wait. Closing the file
-// unlocks it.
+// lock takes the lock that bbolt takes. It waits for at most wait. release unlocks it.
 func lock(f *os.File, mode lockMode, wait time.Duration) error {
 	for deadline := time.Now().Add(wait); ; time.Sleep(lockPoll) {
 		held, err := tryLock(f, mode)
@@ -29,4 +28,11 @@ func lock(f *os.File, mode lockMode, wait time.Duration) error {
 			return ErrLocked
 		}
 	}
+}
+
+// release unlocks and closes a file. Closing alone leaves the lock with a child process that another
+// goroutine has forked, until that child has started its program.
+func release(f *os.File) error {
+	unlock(f)
+	return f.Close()
 }

@@ -25,6 +25,10 @@ func tryLock(f *os.File, mode lockMode) (bool, error) {
 	return err == nil, os.NewSyscallError("flock", err)
 }
 
+func unlock(f *os.File) {
+	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // It fails only for a closed file.
+}
+
 // SyncDir makes durable what was made, renamed and removed in a folder.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)

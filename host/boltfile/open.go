@@ -30,7 +30,7 @@ func Open(path string, opts *bolt.Options) (db *bolt.DB, aside string, err error
 		f, aside, err = replace(f, opts)
 	}
 	if err != nil {
-		return nil, aside, errors.Join(fmt.Errorf("%s: %w", path, err), f.Close())
+		return nil, aside, errors.Join(fmt.Errorf("%s: %w", path, err), release(f))
 	}
 	db, err = openChecked(f, *opts)
 	return db, aside, err
@@ -49,7 +49,7 @@ func openLocked(path string, opts *bolt.Options) (*os.File, error) {
 		}
 		switch same, err := stillNamed(f, path); {
 		case err != nil:
-			return nil, errors.Join(err, f.Close())
+			return nil, errors.Join(err, release(f))
 		case same:
 			return f, nil
 		}
@@ -105,7 +105,7 @@ func openChecked(f *os.File, opts bolt.Options) (db *bolt.DB, err error) {
 		return err
 	})
 	if err != nil {
-		_ = f.Close() // bbolt has closed it already, unless it panicked
+		_ = release(f) // bbolt has closed it already, unless it panicked
 		return nil, fmt.Errorf("%s: %w", f.Name(), err)
 	}
 	return db, nil

@@ -20,7 +20,7 @@ func View(path string, fn func(*bolt.Tx) error) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close() //nolint:errcheck // nothing was written
+	defer release(f) //nolint:errcheck // nothing was written
 	if err := verifyShared(f); err != nil {
 		return err
 	}
@@ -31,5 +31,7 @@ func View(path string, fn func(*bolt.Tx) error) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(Guard(func() error { return db.View(fn) }), db.Close())
+	err = Guard(func() error { return db.View(fn) })
+	unlock(f) // bbolt doesn't unlock a file that it only reads.
+	return errors.Join(err, db.Close())
 }
