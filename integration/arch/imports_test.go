@@ -107,10 +107,11 @@ func mayImport() map[string][]string {
 		"host/internal/endedstate":    {"host/driver", "proto/errdefs", "proto/names"},
 		"host/internal/callids":       {"host/driver", "host/internal/callerloss", "host/internal/keptresults", "host/internal/outcome", "host/pool", "host/results", "host/session", "internal/claims", "proto/errdefs"},
 		"host/internal/poolset":       {"host/driver", "host/pool", "proto/errdefs"},
-		"internal/bundle":             {"host/userfile", "proto/errdefs"},
+		"internal/bundle":             {"proto/errdefs"},
+		"internal/bundle/packing":     {"host/userfile", "internal/bundle", "proto/errdefs"},
 		"internal/rollout":            {"internal/records", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"host/internal/deploy":        {"cluster", "cluster/fsm", "host/pool", "internal/bundle", "internal/records", "internal/rollout", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
-		"cmd/host/internal/deploying": {"cmd/host/output", "internal/bundle", "internal/rollout", "proto/errdefs", "proto/snakepit/v1"},
+		"cmd/host/internal/deploying": {"cmd/host/output", "internal/bundle", "internal/bundle/packing", "internal/rollout", "proto/errdefs", "proto/snakepit/v1"},
 		"host/internal/outcome":       {"proto/errdefs"},
 		"host/internal/toolcatalog":   {"host/driver", "host/nearest", "host/pool", "proto/errdefs", "proto/names"},
 

@@ -1,11 +1,11 @@
-// Package bundle packs a folder of code for a deploy, and unpacks it on a node.
+// Package bundle is the archive in which a deploy brings code to the nodes: its limits, and how a node unpacks it.
 //
 // A bundle is a plain tar archive of files and folders, without times, owners or links. So the same
 // content gives the same bytes, whose SHA-256 is the bundle's name.
 //
 // # Errors
 //
-// A folder or an archive that can't be a bundle gives invalid_arguments, or payload_too_large.
+// An archive that can't be a bundle gives invalid_arguments, or payload_too_large.
 package bundle
 
 import (
@@ -39,32 +39,37 @@ func IsHash(text string) bool {
 // Short is the part of a bundle's name that people are shown.
 func Short(hash string) string { return hash[:min(len(hash), 12)] }
 
-// tally counts entries against the limits.
-type tally struct {
+// Tally counts entries against the limits.
+type Tally struct {
 	entries int
 	size    int64
 	largest string // the name of the largest file
 	most    int64  // its size
 }
 
-func (t *tally) add(name string, size int64) error {
+// Size is the number of bytes in all entries.
+func (t *Tally) Size() int64 { return t.size }
+
+// Add counts an entry, or refuses one that exceeds a limit.
+func (t *Tally) Add(name string, size int64) error {
 	if size > t.most {
 		t.largest, t.most = name, size
 	}
 	switch {
 	case len(name) > maxPath:
-		return refuse(errdefs.InvalidArguments, "the path %.100q… is longer than %d bytes", name, maxPath)
+		return Refusef(errdefs.InvalidArguments, "the path %.100q… is longer than %d bytes", name, maxPath)
 	case t.entries == MaxEntries:
-		return refuse(errdefs.PayloadTooLarge, "with %q, the bundle has more than %d files and folders", name, MaxEntries)
+		return Refusef(errdefs.PayloadTooLarge, "with %q, the bundle has more than %d files and folders", name, MaxEntries)
 	case size > MaxSize-t.size:
-		return refuse(errdefs.PayloadTooLarge, "with %q, the bundle is larger than %d MiB", t.largest, MaxSize>>20)
+		return Refusef(errdefs.PayloadTooLarge, "with %q, the bundle is larger than %d MiB", t.largest, MaxSize>>20)
 	}
 	t.entries++
 	t.size += size
 	return nil
 }
 
-func refuse(reason errdefs.Reason, format string, args ...any) error {
+// Refusef makes the error for an entry that a bundle can't have.
+func Refusef(reason errdefs.Reason, format string, args ...any) error {
 	e := errdefs.New(reason, format, args...)
 	e.Hint = "nothing was deployed; the file " + IgnoreFile + " in the folder can list what the nodes don't need"
 	return e

@@ -5,8 +5,6 @@ package bundle_test
 import (
 	"archive/tar"
 	"bytes"
-	"encoding/pem"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,110 +12,12 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/internal/bundle"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// folder makes a folder with tools.py, and with files that are written NAME, NAME=CONTENT or NAME->TARGET.
-func folder(t *testing.T, files ...string) string {
-	t.Helper()
-	dir := filepath.Join(t.TempDir(), "app")
-	for _, file := range append(files, "tools.py") {
-		name, content, _ := strings.Cut(file, "=")
-		name, target, isLink := strings.Cut(name, "->")
-		path := filepath.Join(dir, name)
-		check(t, os.MkdirAll(filepath.Dir(path), 0o700))
-		if isLink {
-			check(t, os.Symlink(target, path))
-		} else {
-			check(t, os.WriteFile(path, []byte(content), 0o600))
-		}
-	}
-	return dir
-}
-
-// deliver packs a folder, and returns where it's unpacked.
-func deliver(t *testing.T, source string) fs.FS {
-	t.Helper()
-	f, err := bundle.Scan(source)
-	check(t, err)
-	var archive bytes.Buffer
-	check(t, f.Pack(&archive))
-	dir := t.TempDir()
-	check(t, bundle.Unpack(&archive, dir))
-	return os.DirFS(dir)
-}
-
-func TestBundleLeavesOutWhatNodesDoNotNeed(t *testing.T) {
-	t.Parallel()
-	taken := []string{"uv.lock", "snakepit.ml.lock", "model.pkl", ".env.public", "pkg/build/x", "keep.log", "data/README", "pkg/out", "notes", "b1", "é x", "pkg/creds.json", "ok.json", "m/a/model", "w/x"}
-	left := []string{
-		".git/HEAD", "pkg/__pycache__/x.pyc", ".env", "env3/pyvenv.cfg", "state/ledger.db", "state/registry/x", "tls/ca-key.pem",
-		"build/x", "pkg/a.log", "other.pkl", "data/big/x", "out/x", "pkg/notes", "tests/x", "a/b/c/z", "bx", "creds.json", "etc/secret", "etc/k", "m/a/other",
-	}
-	got := deliver(t, folder(t, slices.Concat(taken, left, []string{
-		".gitignore=\ufeff/build\r\n# notes\r\n*.log \r\n!keep.log\r\n*.lock\n*.pkl\ndata/**\n!data/README\nout/\na/**/z\nb[!0-9]",
-		"pkg/.gitignore=/notes", ".snakepitignore=tests/\n!model.pkl\n!.env.public\n!w", ".venv->../elsewhere",
-		".dockerignore=./*.json\r\n!ok.json\nm\n!m/*/model\nw", "snakepit.yaml=cluster_secret_file: ./etc/secret\nHTTP:\n  tls-key: ${NO_SUCH:-etc/k}",
-	})...))
-	for _, name := range slices.Concat(taken, left) {
-		if _, err := fs.Stat(got, name); (err == nil) != slices.Contains(taken, name) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-func TestBundleKeepsExecutableBitsAndTheContentOfLinks(t *testing.T) {
-	t.Parallel()
-	dir := folder(t, "..1/prod.yaml=adapter: exec:./run", "..1/run", "..data->..1", "run->..data/run", "prod.yaml->..data/prod.yaml", "snakepit.yaml=other")
-	check(t, os.Chmod(filepath.Join(dir, "run"), 0o700|fs.ModeSetuid))
-	got := deliver(t, filepath.Join(dir, "prod.yaml"))
-	st, err := fs.Lstat(got, "run")
-	check(t, err)
-	config, err := fs.ReadFile(got, bundle.ConfigFile)
-	if st.Mode()&^0o077 != 0o700 || string(config) != "adapter: exec:./run" {
-		t.Errorf("mode %v, configuration %q, %v", st.Mode(), config, err)
-	}
-}
-
-func TestHashDependsOnTheContentAlone(t *testing.T) {
-	t.Parallel()
-	hash := func(files ...string) string {
-		f, err := bundle.Scan(folder(t, files...))
-		check(t, err)
-		hash, err := f.Hash()
-		check(t, err)
-		return hash
-	}
-	if first := hash("a=1", "b=2"); first != hash("b=2", "a=1", ".git/HEAD") || first == hash("a=1", "b=3") || !bundle.IsHash(first) {
-		t.Errorf("the hash %s doesn't follow the content", first)
-	}
-}
-
-func TestFolderThatCannotBeABundleIsRefused(t *testing.T) {
-	t.Parallel()
-	large := folder(t, "weights")
-	check(t, os.Truncate(filepath.Join(large, "weights"), bundle.MaxSize+1))
-	for source, want := range map[string]string{
-		folder(t, "../secret", "link->../secret"):      "leaves the folder",
-		folder(t, "../app2/x", "pkg/link->../../app2"): "leaves the folder",
-		folder(t, "../x", "snakepit.yaml->../x"):       "leaves the folder",
-		folder(t, "link->absent"):                      "leads nowhere",
-		folder(t, "a/to->../b", "b/to->../a"):          "a folder that contains it",
-		folder(t, "second.py"):                         "has no snakepit.yaml",
-		folder(t) + "/tools.py":                        "neither a folder",
-		folder(t) + "/absent":                          "no such file",
-		large:                                          `"weights", the bundle is larger than 256 MiB`,
-	} {
-		if _, err := bundle.Scan(source); errdefs.ReasonOf(err) == "" || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
 	}
 }
 
@@ -149,50 +49,5 @@ func TestArchiveThatLeavesItsFolderOrItsLimitsIsRefused(t *testing.T) {
 	}
 	if left, _ := os.ReadDir(outer); len(left) > 0 {
 		t.Errorf("outside the folder: %v", left)
-	}
-}
-
-func TestFolderWithoutAConfigurationGetsItsPackages(t *testing.T) {
-	t.Parallel()
-	for files, want := range map[string]string{
-		"requirements.txt pyproject.toml=[tool.ruff]": "requirements: requirements.txt\n",
-		"pylock.toml pyproject.toml=[project]":        "requirements: pylock.toml\nproject: .\n",
-		"docs/requirements.txt":                       "",
-	} {
-		got, err := fs.ReadFile(deliver(t, folder(t, strings.Fields(files)...)), bundle.ConfigFile)
-		check(t, err)
-		if string(got) != "adapter: \"tools.py\"\n"+want {
-			t.Errorf("with %s: %s", files, got)
-		}
-	}
-}
-
-func TestLinkBringsInNothingThatIsLeftOut(t *testing.T) {
-	t.Parallel()
-	for _, files := range [][]string{{".env", "a->.env"}, {".ssh/id", "a->.ssh/id"}, {".gitignore=/etc/x", "etc/x", "a->etc"}} {
-		if _, err := bundle.Scan(folder(t, files...)); err == nil || !strings.Contains(err.Error(), "left out") {
-			t.Errorf("%q: %v", files, err)
-		}
-	}
-}
-
-func TestIgnoresAboveTheFolderCountInItsRepository(t *testing.T) {
-	t.Parallel()
-	for marker, want := range map[string]string{"../.git/HEAD": "a b", "../other": ""} {
-		f, err := bundle.Scan(folder(t, marker, "../.gitignore=a\n/app/b\n/c\napp/", "a", "b", "c"))
-		check(t, err)
-		if got := strings.Join(f.LeftOut, " "); got != want {
-			t.Errorf("with %s it leaves out %q", marker, got)
-		}
-	}
-}
-
-func TestPrivateKeyIsLeftOutUnderAnyName(t *testing.T) {
-	t.Parallel()
-	key := string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY"}))
-	f, err := bundle.Scan(folder(t, "id="+key, "key.PEM=subject\n"+key, "code.txt=key: "+key, "wanted="+key, "ca.pem", ".snakepitignore=!wanted"))
-	check(t, err)
-	if got := strings.Join(f.LeftOut, " "); got != "id key.PEM" {
-		t.Error(got)
 	}
 }

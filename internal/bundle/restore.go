@@ -61,7 +61,7 @@ func isUnchanged(path string, h *tar.Header, content io.Reader) bool {
 		return err == nil && st.IsDir()
 	}
 	const owner = 0o700 // The other bits depend on the umask.
-	if !st.Mode().IsRegular() || st.Size() != h.Size || st.Mode()&owner != plainMode(h.FileInfo().Mode())&owner {
+	if !st.Mode().IsRegular() || st.Size() != h.Size || st.Mode()&owner != PlainMode(h.FileInfo().Mode())&owner {
 		return false
 	}
 	file, err := os.Open(path)

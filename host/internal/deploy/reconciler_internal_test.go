@@ -15,7 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/bundle/packing"
 	"github.com/snakepit-go/snakepit/internal/rollout"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -31,7 +31,7 @@ func packed(t *testing.T) (hash string, archive []byte) {
 	t.Helper()
 	dir := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(dir, "tools.py"), nil, 0o600))
-	folder, err := bundle.Scan(dir)
+	folder, err := packing.Scan(dir)
 	check(t, err)
 	var b bytes.Buffer
 	check(t, folder.Pack(&b))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/bundle/packing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -15,7 +16,7 @@ import (
 type ConfigFile string
 
 // ConfigOf returns the file that a deploy of source takes.
-func ConfigOf(source string) ConfigFile { return ConfigFile(bundle.ConfigOf(source)) }
+func ConfigOf(source string) ConfigFile { return ConfigFile(packing.ConfigOf(source)) }
 
 // NameIn gives the file its own name in a node's error. err may be nil.
 func (f ConfigFile) NameIn(err error) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/bundle/packing"
 	"github.com/snakepit-go/snakepit/internal/rollout"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -27,7 +28,7 @@ type Client struct {
 
 // Upload sends a folder, and returns the version that has it.
 func (c Client) Upload(ctx context.Context, source string) (*rollout.Version, error) {
-	folder, err := bundle.Scan(source)
+	folder, err := packing.Scan(source)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +62,7 @@ func explainBodyLimit(err error) error {
 	return e
 }
 
-func (c Client) announce(folder *bundle.Folder, hash string) {
+func (c Client) announce(folder *packing.Folder, hash string) {
 	const most = 12 // paths that are named
 	c.sayf("sending bundle %s: %s, %s", bundle.Short(hash), output.Count(folder.Files, "file", "s"), output.Bytes(uint64(max(folder.Size(), 0))))
 	if len(folder.Assumed) > 0 {

@@ -1,4 +1,4 @@
-package bundle
+package packing
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 )
 
 const (
@@ -78,7 +79,7 @@ func (ig ignores) within(dir, base string) (ignores, error) {
 	if err != nil {
 		return ig, err
 	}
-	own, err := readPatterns(filepath.Join(dir, IgnoreFile), base)
+	own, err := readPatterns(filepath.Join(dir, bundle.IgnoreFile), base)
 	return ignores{git: slices.Concat(ig.git, git), docker: ig.docker, defaults: ig.defaults, own: slices.Concat(ig.own, own)}, err
 }
 

@@ -1,4 +1,4 @@
-package bundle
+package packing
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -41,7 +42,7 @@ func ConfigOf(source string) string {
 }
 
 func configIn(dir string) string {
-	for _, name := range []string{ConfigFile, "snakepit.yml"} {
+	for _, name := range []string{bundle.ConfigFile, "snakepit.yml"} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
 			return name
 		}
@@ -62,7 +63,7 @@ func (f *Folder) readConfig(name string) ([]byte, error) {
 		f.Assumed = append([]string{fmt.Sprintf("adapter: %q", scripts[0])}, f.packageKnobs()...)
 		return []byte(strings.Join(f.Assumed, "\n") + "\n"), nil
 	}
-	e := errdefs.New(errdefs.InvalidArguments, "%s has no %s that says which code to run", f.root, ConfigFile)
+	e := errdefs.New(errdefs.InvalidArguments, "%s has no %s that says which code to run", f.root, bundle.ConfigFile)
 	e.Hint = "write one with a line like `adapter: tools.py`"
 	return nil, e
 }

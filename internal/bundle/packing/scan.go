@@ -1,4 +1,4 @@
-package bundle
+package packing
 
 import (
 	"io/fs"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -20,7 +21,7 @@ type Folder struct {
 	config  []byte
 	entries []entry
 	omitted map[string]bool // the names of all that is left out
-	tally   tally
+	tally   bundle.Tally
 }
 
 // entry is a file or a folder. A link is an entry with the content of its target.
@@ -48,7 +49,7 @@ func Scan(source string) (*Folder, error) {
 }
 
 // Size is the number of bytes in all files.
-func (f *Folder) Size() int64 { return f.tally.size }
+func (f *Folder) Size() int64 { return f.tally.Size() }
 
 func scan(source string) (*Folder, error) {
 	dir, config, err := locate(source)
@@ -72,7 +73,7 @@ func scan(source string) (*Folder, error) {
 	if f.config, err = f.readConfig(config); err != nil {
 		return nil, err
 	}
-	return f, f.tally.add(ConfigFile, int64(len(f.config)))
+	return f, f.tally.Add(bundle.ConfigFile, int64(len(f.config)))
 }
 
 func (f *Folder) list(v visit) error {
@@ -89,7 +90,7 @@ func (f *Folder) list(v visit) error {
 		if st, err := os.Stat(e.source); err == nil { // add reports the error, unless the entry is left out
 			e.mode, e.size = st.Mode(), st.Size()
 		}
-		if e.name == ConfigFile || f.leavesOut(e, v.ignores) {
+		if e.name == bundle.ConfigFile || f.leavesOut(e, v.ignores) {
 			continue
 		}
 		if err := f.add(e, v); err != nil {
@@ -135,12 +136,12 @@ func (f *Folder) add(e entry, v visit) (err error) {
 	if !e.mode.IsDir() {
 		f.Files++
 		f.entries = append(f.entries, e)
-		return f.tally.add(e.name, e.size)
+		return f.tally.Add(e.name, e.size)
 	}
 	if slices.Contains(v.dirs, e.source) {
-		return refuse(errdefs.InvalidArguments, "the link %q leads to a folder that contains it", e.name)
+		return bundle.Refusef(errdefs.InvalidArguments, "the link %q leads to a folder that contains it", e.name)
 	}
-	if err := f.tally.add(e.name, 0); err != nil {
+	if err := f.tally.Add(e.name, 0); err != nil {
 		return err
 	}
 	f.entries = append(f.entries, e)
@@ -151,10 +152,10 @@ func (f *Folder) add(e entry, v visit) (err error) {
 func (f *Folder) resolve(name, source string) (string, error) {
 	target, err := filepath.EvalSymlinks(source)
 	if err != nil {
-		return "", refuse(errdefs.InvalidArguments, "%q can't be read, or is a link that leads nowhere: %v", name, err)
+		return "", bundle.Refusef(errdefs.InvalidArguments, "%q can't be read, or is a link that leads nowhere: %v", name, err)
 	}
 	if inside, err := filepath.Rel(f.root, target); err != nil || !filepath.IsLocal(inside) {
-		return "", refuse(errdefs.InvalidArguments, "the link %q leaves the folder: it leads to %s", name, target)
+		return "", bundle.Refusef(errdefs.InvalidArguments, "the link %q leaves the folder: it leads to %s", name, target)
 	}
 	return target, nil
 }
@@ -166,7 +167,7 @@ func (f *Folder) checkLinks() error {
 		for ; target != "."; target = filepath.Dir(target) {
 			if name := filepath.ToSlash(target); f.omitted[name] {
 				err := errdefs.New(errdefs.InvalidArguments, "%q leads by a link to %q, which is left out", e.name, name)
-				err.Hint = "in " + IgnoreFile + ", list the link, or take its target in with a line `!NAME`"
+				err.Hint = "in " + bundle.IgnoreFile + ", list the link, or take its target in with a line `!NAME`"
 				return err
 			}
 		}
