@@ -30,7 +30,7 @@ the former version stays on all, and the exit code is 1. The rollout goes on aft
 The folder replaces the folder that was deployed before. A deployed pool wins over the pool of the
 same name in a node's configuration, also after a restart, until --remove.
 
-The bundle leaves out .git, caches, Python environments, .env, *.key, and what .gitignore,
+The bundle leaves out .git, caches, Python environments, .env, key files, and what .gitignore,
 .dockerignore and .snakepitignore list. It may have 256 MiB in 20,000 files and folders, and no link
 that leaves the folder. From another machine, a deploy needs an operator's certificate or an
 admin's token.`,
@@ -145,9 +145,9 @@ type deployTarget interface {
 }
 
 func (p *program) withDeploys(ctx context.Context, f func(deploying.Client) error) error {
-	return p.withHost(ctx, func(_ context.Context, e backend.Host) error {
+	return p.readRegistry(ctx, func(_ context.Context, e backend.Host) error {
 		if h, ok := e.(deployTarget); ok {
-			err := f(deploying.Client{DeploysClient: h.Deploys(), Progress: p.progressLines()})
+			err := f(deploying.Client{DeploysClient: h.Deploys(), Progress: p.progressLines(), Warnings: p.stderr})
 			if errdefs.ReasonOf(err) != errdefs.Unimplemented {
 				return err
 			}

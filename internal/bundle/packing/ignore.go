@@ -20,7 +20,7 @@ const (
 	clutter = ".git\n.hg\n.svn\n.jj\n__pycache__\n.mypy_cache\n.pytest_cache\n.ruff_cache\n.ipynb_checkpoints\n.DS_Store\n.#*\n*.swp"
 	// private belongs to one machine, or holds its secrets.
 	private = ".venv\n.tox\n.nox\n.direnv\n.snakepit\n.env\n.env.*\n.envrc\n.netrc\n.ssh\n.aws\n*.key\n*-key.pem\n" +
-		"*.env\n.pypirc\n.git-credentials"
+		"*.env\n.pypirc\n.git-credentials\n*.p12\n*.pfx\n*.ppk"
 	// locks decide which packages the nodes install, so they count even if Git ignores them.
 	locks = "!uv.lock\n!snakepit*.lock\n!*.snakepit.lock\n!*.py.lock"
 )

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -158,10 +159,16 @@ func TestIgnoresAboveTheFolderCountInItsRepository(t *testing.T) {
 
 func TestPrivateKeyIsLeftOutUnderAnyName(t *testing.T) {
 	t.Parallel()
-	key := string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY"}))
-	f, err := packing.Scan(folder(t, "id="+key, "key.PEM=subject\n"+key, "code.txt=key: "+key, "wanted="+key, "ca.pem", ".snakepitignore=!wanted"))
+	key := string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: make([]byte, 99)}))
+	f, err := packing.Scan(folder(t, "id.x="+key, "key.PEM=subject\n"+key, "exported=Bag Attributes\r\n"+key,
+		"chain.crt="+strings.Repeat("certificate\n", 20_000)+key, "wanted="+key, "ca.pem", ".snakepitignore=!wanted",
+		"account.json="+strconv.Quote(key), "pkg/a.py=KEY = '''\n"+key, "run=#!/bin/sh\n"+key, "values.yaml=key: |\n  "+key,
+		"pkg/parse.py=if line == '-----BEGIN PRIVATE KEY-----':"))
 	check(t, err)
-	if got := strings.Join(f.LeftOut, " "); got != "id key.PEM" {
-		t.Error(got)
+	if got := strings.Join(f.LeftOut, " "); got != "chain.crt exported id.x key.PEM" {
+		t.Errorf("left out: %s", got)
+	}
+	if got := strings.Join(f.WithKeys, " "); got != "account.json pkg/a.py run values.yaml" {
+		t.Errorf("with keys: %s", got)
 	}
 }

@@ -13,9 +13,10 @@ import (
 
 // Folder is the list of what a bundle takes from a folder.
 type Folder struct {
-	Files   int
-	Assumed []string // the lines of the ConfigFile that was made for a folder without one
-	LeftOut []string // the paths that the bundle lacks, without caches and the folders of version control
+	Files    int
+	Assumed  []string // the lines of the ConfigFile that was made for a folder without one
+	LeftOut  []string // the paths that the bundle lacks, without caches and the folders of version control
+	WithKeys []string // the files of the bundle that have a private key among other content
 
 	root    string // absolute, and without links
 	config  []byte
@@ -100,12 +101,18 @@ func (f *Folder) list(v visit) error {
 	return nil
 }
 
-// leavesOut decides whether the bundle lacks an entry, and notes that in LeftOut.
+// leavesOut decides whether the bundle lacks an entry, and notes that in LeftOut. It also fills WithKeys.
 func (f *Folder) leavesOut(e entry, ig ignores) bool {
 	p := ig.decisive(e.name, e.mode)
 	ignored := p != nil && !p.keeps
-	isSecret := !ignored && lastMatch(ig.own, e.name, e.mode) == nil && isPrivateKey(e)
-	if !ignored && !isSecret && !isMachineState(e) {
+	key := noKey
+	if !ignored && lastMatch(ig.own, e.name, e.mode) == nil {
+		key = findKey(e)
+	}
+	if key == quotedKey {
+		f.WithKeys = append(f.WithKeys, e.name)
+	}
+	if !ignored && key != keyFile && !isMachineState(e) {
 		return false
 	}
 	f.omitted[e.name] = true

@@ -1,7 +1,6 @@
 package packing
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"os"
@@ -58,18 +57,4 @@ func expand(path string) string {
 		return filepath.Join(userfile.Home(os.Getenv), rest)
 	}
 	return path
-}
-
-// maxKeyFile is above the size of a key with its chain of certificates.
-const maxKeyFile = 64 << 10
-
-// isPrivateKey reports whether a file has a private key in PEM, whatever its name. Code that quotes one doesn't count.
-func isPrivateKey(e entry) bool {
-	if !e.mode.IsRegular() || e.size > maxKeyFile {
-		return false
-	}
-	raw, _ := os.ReadFile(e.source) // Pack reports the error
-	text, _ := userfile.Document(raw)
-	isPEM := bytes.HasPrefix(bytes.TrimSpace(text), []byte("-----BEGIN ")) || strings.EqualFold(filepath.Ext(e.name), ".pem")
-	return isPEM && bytes.Contains(text, []byte(" PRIVATE KEY"))
 }

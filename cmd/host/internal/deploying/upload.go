@@ -23,6 +23,7 @@ type Client struct {
 	snakepitv1.DeploysClient
 
 	Progress io.Writer
+	Warnings io.Writer // also written if no progress is shown
 	Config   ConfigFile
 }
 
@@ -63,17 +64,25 @@ func explainBodyLimit(err error) error {
 }
 
 func (c Client) announce(folder *packing.Folder, hash string) {
-	const most = 12 // paths that are named
 	c.sayf("sending bundle %s: %s, %s", bundle.Short(hash), output.Count(folder.Files, "file", "s"), output.Bytes(uint64(max(folder.Size(), 0))))
 	if len(folder.Assumed) > 0 {
 		c.sayf("the folder has no %s, so it runs with {%s}", bundle.ConfigFile, strings.Join(folder.Assumed, ", "))
 	}
-	switch left := folder.LeftOut; {
-	case len(left) > most:
-		c.sayf("left out: %s, and %d more", strings.Join(left[:most], ", "), len(left)-most)
-	case len(left) > 0:
-		c.sayf("left out: %s", strings.Join(left, ", "))
+	if len(folder.LeftOut) > 0 {
+		c.sayf("left out: %s", listPaths(folder.LeftOut))
 	}
+	if len(folder.WithKeys) > 0 {
+		const warning = "warning: all nodes get the private keys in %s; in %s, a line `NAME` leaves a file out, and `!NAME` ends this warning\n"
+		_, _ = fmt.Fprintf(c.Warnings, warning, output.Cell(listPaths(folder.WithKeys)), bundle.IgnoreFile) // a failed write can't be reported
+	}
+}
+
+func listPaths(paths []string) string {
+	const most = 100
+	if len(paths) > most {
+		return fmt.Sprintf("%s, and %d more", strings.Join(paths[:most], ", "), len(paths)-most)
+	}
+	return strings.Join(paths, ", ")
 }
 
 func (c Client) sayf(format string, args ...any) {
