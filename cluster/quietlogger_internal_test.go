@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -36,4 +38,20 @@ func TestOnlyWhatThisNodeCantDoIsAnErrorOfRafts(t *testing.T) {
 			t.Errorf("%s %v: %q, want %s", tt.msg, tt.args, out.String(), tt.want)
 		}
 	}
+}
+
+func TestRaftWarnsOfEachPeerOnceAMinute(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		log := quietLog(hclog.New(&hclog.LoggerOptions{Output: &out}))
+		for term := range 90 {
+			log.Error("no vote", "target", "n2", "term", term)
+			log.With("node", "n1").Error("no vote", "target", "n3", "term", term)
+			time.Sleep(time.Second)
+		}
+		if strings.Count(out.String(), "n2") != 2 || strings.Count(out.String(), "n3") != 2 {
+			t.Error(out.String())
+		}
+	})
 }
