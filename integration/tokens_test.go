@@ -43,7 +43,9 @@ func TestTokensHoldOnAllNodesAndThroughARestartWithoutAMajority(t *testing.T) {
 	d3.awaitAnswer(t, own, "200")
 
 	n3.stop(t, syscall.SIGTERM) // Its last snapshot has the token that is revoked next.
-	p.must(t, "token", "revoke", "own", on("n2"))
+	if o := p.run(t, "token", "revoke", "own", on("n2")); o.code != 0 || !strings.Contains(o.stderr, "n3") {
+		t.Errorf("a revocation while n3 is down: %+v", o)
+	}
 	n3, d3 = start("n3", n1)
 	d3.awaitAnswer(t, own, "401")
 	shop := d2.token(t, "shop", "--host", n2.Address)
@@ -61,6 +63,11 @@ func TestTokensHoldOnAllNodesAndThroughARestartWithoutAMajority(t *testing.T) {
 	d3.want(t, shop, "GET /v1/whoami", "", "200")
 	if o := p.run(t, "status", on("n3")); !strings.Contains(o.stdout+o.stderr, "tokens that it last knew") {
 		t.Errorf("status: %+v", o)
+	}
+	for _, words := range [][]string{{"token", "list", on("n1")}, {"token", "list", on("n3")}, {"deploy", "history", on("n3")}} {
+		if o := p.run(t, words...); !strings.Contains(o.stderr, "shows what it last knew") {
+			t.Errorf("%s: %+v", words, o)
+		}
 	}
 	if o := p.run(t, "token", "revoke", "shop", on("n3")); o.code == 0 || !strings.Contains(o.stderr, "no_quorum") {
 		t.Errorf("a revocation without a majority: %+v", o)

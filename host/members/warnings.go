@@ -61,6 +61,9 @@ func (c *Cluster) aboutNode(n Node) []Warning {
 	switch {
 	case !n.Member:
 		return all
+	case n.Status == "down" && n.Answers:
+		warn(NodeDown, "is down"+voteNote(n), "it runs, and gets no lease: look at the network between it and the leader, and at its log")
+		return all
 	case n.Status == "down":
 		warn(NodeDown, "is down"+voteNote(n), "start it again; when it's lost for good: `snakepit cluster remove "+c.Reference(n)+"`")
 		return all

@@ -61,13 +61,17 @@ func (p *program) withNode(ctx context.Context, f func(ctx context.Context, h ba
 
 // withHostAs runs f on the running host. It fails with the text cannot if the host isn't a T.
 func withHostAs[T any](ctx context.Context, p *program, cannot string, f func(ctx context.Context, h T) error) error {
-	return p.withHost(ctx, func(ctx context.Context, e backend.Host) error {
+	return p.withHost(ctx, hostAs(cannot, f))
+}
+
+func hostAs[T any](cannot string, f func(ctx context.Context, h T) error) func(context.Context, backend.Host) error {
+	return func(ctx context.Context, e backend.Host) error {
 		h, ok := e.(T)
 		if !ok {
 			return errdefs.New(errdefs.Conflict, "%s", cannot)
 		}
 		return withHint(f(ctx, h))
-	})
+	}
 }
 
 // withHint adds what to do to errors that every command of a cluster can return.

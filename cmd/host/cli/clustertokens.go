@@ -25,7 +25,7 @@ secrets aren't shown. The column ID is what snakepit cluster token revoke takes.
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, _ []string) error {
-		return withHostAs(ctx, p, noTokens, func(ctx context.Context, h backend.TokenRegistry) error {
+		return p.readRegistry(ctx, hostAs(noTokens, func(ctx context.Context, h backend.TokenRegistry) error {
 			list, err := h.JoinTokens(ctx)
 			if err != nil {
 				return err
@@ -38,7 +38,7 @@ secrets aren't shown. The column ID is what snakepit cluster token revoke takes.
 				rows = append(rows, []string{t.ID, fmt.Sprintf("%d of %d", len(t.Joined), t.Uses), leftText(t.Left), t.Label})
 			}
 			return output.Table(p.stdout, rows)
-		})
+		}))
 	})
 }
 

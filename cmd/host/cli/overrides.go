@@ -84,12 +84,16 @@ host that you talk to.
   snakepit pools overrides -o json`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
-	}, func(ctx context.Context, _ []string) error { return p.withOverrides(ctx, p.poolsOverrides) })
+	}, func(ctx context.Context, _ []string) error {
+		return p.readRegistry(ctx, hostAs(noOverrides, p.poolsOverrides))
+	})
 }
+
+const noOverrides = "this host has no registry in which knobs could be set"
 
 // withOverrides runs f on the running host.
 func (p *program) withOverrides(ctx context.Context, f func(ctx context.Context, h backend.OverrideStore) error) error {
-	return withHostAs(ctx, p, "this host has no registry in which knobs could be set", f)
+	return withHostAs(ctx, p, noOverrides, f)
 }
 
 // parseKnobs reads KNOB=VALUE words; the host knows what they may be.

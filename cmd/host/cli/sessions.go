@@ -24,7 +24,7 @@ expires, so EXPIRES is "-" for the sessions of other nodes. snakepit sessions sh
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, _ []string) error {
-		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.sessions(ctx, e, pool) })
+		return p.readRegistry(ctx, func(ctx context.Context, e backend.Host) error { return p.sessions(ctx, e, pool) })
 	})
 	cmd.AddCommand(p.sessionsShowCommand(), p.sessionsCloseCommand(), p.sessionsMoveCommand(), p.sessionsRestoreCommand())
 	cmd.Flags().StringVar(&pool, "pool", "", "only the sessions of pool `P`")

@@ -30,7 +30,7 @@ has them in full. If you connect with a certificate, it must be an operator's.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: p.completeSession,
 	}, func(ctx context.Context, args []string) error {
-		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.showSession(ctx, e, args[0]) })
+		return p.readRegistry(ctx, func(ctx context.Context, e backend.Host) error { return p.showSession(ctx, e, args[0]) })
 	})
 }
 

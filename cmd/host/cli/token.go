@@ -55,6 +55,11 @@ logins, MCP sessions and streams of events end. Calls that are already running g
 		if err != nil {
 			return err
 		}
+		if out.Shared && out.Warning == "" {
+			if away := nodesAway(ctx, admin); len(away) > 0 {
+				out.Warning = "these nodes are down or cut off, and may accept the token until they are back: " + strings.Join(away, ", ")
+			}
+		}
 		if p.json() {
 			return output.JSON(p.stdout, revokedToken{args[0], out.Shared, out.Warning})
 		}
@@ -120,11 +125,11 @@ host. docs/security.md describes the roles.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, p.withTokens(func(ctx context.Context, admin tokens.Admin, _ []string) error {
 		all, err := admin.List(ctx)
-		_, isRemote := admin.(tokens.Remote)
-		switch {
-		case isRemote && all == nil:
+		if _, isRemote := admin.(hostTokens); isRemote && all == nil {
 			return err
-		case p.json():
+		}
+		defer p.warnIfTokensOutdated(ctx, admin)
+		if p.json() {
 			return cmp.Or(output.JSON(p.stdout, output.Filled(all)), err)
 		}
 		return cmp.Or(output.Table(p.stdout, accessTokenRows(all)), err)

@@ -45,13 +45,47 @@ func (p *program) withTokens(run tokenAction) func(context.Context, []string) er
 	}
 }
 
+// hostTokens are the tokens of a running host.
+type hostTokens struct {
+	tokens.Remote
+
+	host backend.Host
+}
+
+// warnIfTokensOutdated warns if a node can't know which tokens the cluster has now.
+func (p *program) warnIfTokensOutdated(ctx context.Context, admin tokens.Admin) {
+	switch admin := admin.(type) {
+	case hostTokens:
+		p.warnIfCutOff(ctx, admin.host)
+	case tokens.DataDir:
+		if p.isOfNode(string(admin)) {
+			p.warnOfOutdated("doesn't answer")
+		}
+	}
+}
+
+// nodesAway names the members that may not have learned of a change.
+func nodesAway(ctx context.Context, admin tokens.Admin) (labels []string) {
+	remote, isRemote := admin.(hostTokens)
+	if !isRemote {
+		return nil
+	}
+	c, _ := several(ctx, remote.host)
+	for _, n := range c.Nodes {
+		if n.Member && !n.LeaseHeld {
+			labels = append(labels, n.Label())
+		}
+	}
+	return labels
+}
+
 type hostWithTokens interface {
 	Access() snakepitv1.AccessClient
 }
 
 func (run tokenAction) onHost(ctx context.Context, h backend.Host, args []string) error {
-	if h, ok := h.(hostWithTokens); ok {
-		if err := run(ctx, tokens.Remote{API: h.Access()}, args); errdefs.ReasonOf(err) != errdefs.Unimplemented {
+	if api, ok := h.(hostWithTokens); ok {
+		if err := run(ctx, hostTokens{tokens.Remote{API: api.Access()}, h}, args); errdefs.ReasonOf(err) != errdefs.Unimplemented {
 			return err
 		}
 	}
