@@ -43,7 +43,7 @@ func TestTokensHoldOnAllNodesAndThroughARestartWithoutAMajority(t *testing.T) {
 	d3.awaitAnswer(t, own, "200")
 
 	n3.stop(t, syscall.SIGTERM) // Its last snapshot has the token that is revoked next.
-	if o := p.run(t, "token", "revoke", "own", on("n2")); o.code != 0 || !strings.Contains(o.stderr, "n3") {
+	if o := p.run(t, "token", "revoke", "own", on("n2")); o.code != 0 || !strings.Contains(o.stderr, n3.Address) {
 		t.Errorf("a revocation while n3 is down: %+v", o)
 	}
 	n3, d3 = start("n3", n1)

@@ -83,6 +83,12 @@ func (d DataDir) List(context.Context) ([]Listed, error) {
 	return s.list(files), errors.Join(loadErr, err)
 }
 
+// IsNode reports whether the directory has served in a cluster.
+func (d DataDir) IsNode() bool {
+	s, _ := d.load() // List reports the error.
+	return s.IsNode
+}
+
 func (d DataDir) statePath() string { return filepath.Join(string(d), "cluster-tokens.json") }
 
 // load reads the state. After an error it returns a state without what the file held.

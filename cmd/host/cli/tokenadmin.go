@@ -58,7 +58,7 @@ func (p *program) warnIfTokensOutdated(ctx context.Context, admin tokens.Admin) 
 	case hostTokens:
 		p.warnIfCutOff(ctx, admin.host)
 	case tokens.DataDir:
-		if p.isOfNode(string(admin)) {
+		if admin.IsNode() {
 			p.warnOfOutdated("doesn't answer")
 		}
 	}
