@@ -2,7 +2,6 @@ package packing
 
 import (
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 // dockerIgnore is a folder's .dockerignore, whose rules differ from Git's. The zero value lists nothing.
 type dockerIgnore struct {
+	lines   []string
 	matcher *patternmatcher.PatternMatcher
 }
 
@@ -23,28 +23,43 @@ func readDockerIgnore(root string) (d dockerIgnore, err error) {
 		return d, err
 	}
 	lines, err := ignorefile.ReadAll(strings.NewReader(text))
-	if err == nil {
-		d.matcher, err = patternmatcher.New(lines)
-	}
 	if err != nil {
 		return d, fmt.Errorf("%s: %w", file, err)
 	}
-	return d, nil
+	for _, line := range lines { // The matcher finds some faults only when it uses a line.
+		if _, err := patternmatcher.MatchesOrParentMatches("any", []string{strings.TrimPrefix(line, "!")}); err != nil || line == "!" {
+			return d, fmt.Errorf("%s: the line %q is no valid pattern; folders are separated by /", file, line)
+		}
+	}
+	return newDockerIgnore(lines), nil
 }
 
-// lists is false for a folder from which a line may take something in again.
-func (d dockerIgnore) lists(name string, mode fs.FileMode) bool {
+func newDockerIgnore(lines []string) dockerIgnore {
+	matcher, _ := patternmatcher.New(lines) // readDockerIgnore has checked the lines
+	return dockerIgnore{lines: lines, matcher: matcher}
+}
+
+// lists reports whether a path is left out, by its own name or by that of a folder above it.
+func (d dockerIgnore) lists(name string) bool {
 	if d.matcher == nil {
 		return false
 	}
-	reachesBelow := func(p *patternmatcher.Pattern) bool {
-		return p.Exclusion() && mayMatchBelow(strings.Split(filepath.ToSlash(p.String()), "/"), strings.Split(name, "/"))
-	}
-	if mode.IsDir() && slices.ContainsFunc(d.matcher.Patterns(), reachesBelow) {
-		return false
-	}
-	listed, _ := d.matcher.MatchesOrParentMatches(name) // New has checked the patterns
+	listed, _ := d.matcher.MatchesOrParentMatches(name) // readDockerIgnore has checked the lines
 	return listed
+}
+
+// mayKeepBelow reports whether a line may take something in again from a listed folder.
+func (d dockerIgnore) mayKeepBelow(folder string) bool {
+	return slices.ContainsFunc(d.lines, func(line string) bool {
+		kept, keeps := strings.CutPrefix(line, "!")
+		return keeps && mayMatchBelow(strings.Split(kept, "/"), strings.Split(folder, "/"))
+	})
+}
+
+// without returns the lines that don't list a folder as a whole.
+func (d dockerIgnore) without(folder string) dockerIgnore {
+	listsFolder := func(line string) bool { return newDockerIgnore([]string{line}).lists(folder) }
+	return newDockerIgnore(slices.DeleteFunc(slices.Clone(d.lines), listsFolder))
 }
 
 func mayMatchBelow(parts, folder []string) bool {

@@ -35,6 +35,10 @@ type pattern struct {
 	quiet      bool
 }
 
+func (p pattern) matches(name string, mode fs.FileMode) bool {
+	return (mode.IsDir() || !p.onlyFolder) && matches(p.parts, strings.Split(p.above+strings.TrimPrefix(name, p.base), "/"))
+}
+
 // ignores are the patterns that hold in a folder. Of all that match a path, the last one counts.
 type ignores struct {
 	git      []pattern
@@ -69,7 +73,9 @@ func ofRepository(dir string) (all []pattern) {
 		for i := range found {
 			found[i].above = above
 		}
-		all = slices.Concat(found, all)
+		// A line like dist/* says that the folder isn't committed, and nothing about its single files.
+		matchesAll := func(p pattern) bool { return p.parts[len(p.parts)-1] == "*" && p.matches("any", 0) }
+		all = slices.Concat(slices.DeleteFunc(found, matchesAll), all)
 	}
 }
 
@@ -84,27 +90,35 @@ func (ig ignores) within(dir, base string) (ignores, error) {
 }
 
 // decisive returns the pattern that decides about a path; nil: none matches.
-func (ig ignores) decisive(name string, mode fs.FileMode) *pattern {
-	if p := cmp.Or(lastMatch(ig.own, name, mode), lastMatch(ig.defaults, name, mode)); p != nil {
+func (ig ignores) decisive(e entry) *pattern {
+	if p := cmp.Or(lastMatch(ig.own, e.name, e.mode), lastMatch(ig.defaults, e.name, e.mode)); p != nil {
 		return p
 	}
-	if ig.docker.lists(name, mode) {
+	mayHaveKeptFiles := e.mode.IsDir() && !e.isLink && ig.docker.mayKeepBelow(e.name)
+	if ig.docker.lists(e.name) && !mayHaveKeptFiles {
 		return &pattern{}
 	}
-	return lastMatch(ig.git, name, mode)
+	return lastMatch(ig.git, e.name, e.mode)
+}
+
+// names reports whether a line of an IgnoreFile has an entry's name, without wildcards.
+func (ig ignores) names(e entry) bool {
+	return slices.ContainsFunc(ig.own, func(p pattern) bool {
+		return p.keeps && p.parts[len(p.parts)-1] == path.Base(e.name) && p.matches(e.name, e.mode)
+	})
 }
 
 // below returns the patterns for what is in a folder. One that IgnoreFile takes in comes with its content.
 func (ig ignores) below(folder string) ignores {
-	if lastMatch(ig.own, folder, fs.ModeDir) != nil && ig.docker.lists(folder, 0) {
-		ig.docker = dockerIgnore{}
+	if lastMatch(ig.own, folder, fs.ModeDir) != nil && ig.docker.lists(folder) {
+		ig.docker = ig.docker.without(folder)
 	}
 	return ig
 }
 
 func lastMatch(patterns []pattern, name string, mode fs.FileMode) *pattern {
 	for i, p := range slices.Backward(patterns) {
-		if (mode.IsDir() || !p.onlyFolder) && matches(p.parts, strings.Split(p.above+strings.TrimPrefix(name, p.base), "/")) {
+		if p.matches(name, mode) {
 			return &patterns[i]
 		}
 	}

@@ -5,6 +5,7 @@ package packing_test
 import (
 	"bytes"
 	"encoding/pem"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -111,6 +112,7 @@ func TestFolderThatCannotBeABundleIsRefused(t *testing.T) {
 		folder(t, "../x", "snakepit.yaml->../x"):       "leaves the folder",
 		folder(t, "link->absent"):                      "leads nowhere",
 		folder(t, "a/to->../b", "b/to->../a"):          "a folder that contains it",
+		folder(t, `.dockerignore=logs\old`):            "no valid pattern",
 		folder(t, "second.py"):                         "has no snakepit.yaml",
 		folder(t) + "/tools.py":                        "neither a folder",
 		folder(t) + "/absent":                          "no such file",
@@ -170,5 +172,22 @@ func TestPrivateKeyIsLeftOutUnderAnyName(t *testing.T) {
 	}
 	if got := strings.Join(f.WithKeys, " "); got != "account.json pkg/a.py run values.yaml" {
 		t.Errorf("with keys: %s", got)
+	}
+}
+
+func TestIgnoreFilesWorkTogether(t *testing.T) {
+	t.Parallel()
+	key := string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: make([]byte, 99)}))
+	for want, files := range map[string][]string{
+		"[m/creds] []": {"m/creds", "m/model", ".dockerignore=m\n**/creds", ".snakepitignore=!m"},
+		"[data n] []":  {"../other/x", "data->../other", "n/a/b/c", ".dockerignore=data\nn\n!**/*.md"},
+		"[a.log] []":   {"../.git/HEAD", "../.gitignore=*\napp/*\napp/**\n*.log", "a.log"},
+		"[] [c/id]":    {"c/id=" + key, "c/meant=" + key, ".snakepitignore=!meant\n!c/**"},
+	} {
+		f, err := packing.Scan(folder(t, files...))
+		check(t, err)
+		if got := fmt.Sprint(f.LeftOut, f.WithKeys); got != want {
+			t.Errorf("left out, and with keys: %s, want %s", got, want)
+		}
 	}
 }

@@ -16,7 +16,7 @@ type Folder struct {
 	Files    int
 	Assumed  []string // the lines of the ConfigFile that was made for a folder without one
 	LeftOut  []string // the paths that the bundle lacks, without caches and the folders of version control
-	WithKeys []string // the files of the bundle that have a private key among other content
+	WithKeys []string // the files of the bundle that have a private key, and that no IgnoreFile names
 
 	root    string // absolute, and without links
 	config  []byte
@@ -31,6 +31,7 @@ type entry struct {
 	source string // on disk
 	mode   fs.FileMode
 	size   int64
+	isLink bool
 }
 
 // visit is a folder that is being listed.
@@ -87,7 +88,7 @@ func (f *Folder) list(v visit) error {
 		return err
 	}
 	for _, child := range children {
-		e := entry{name: v.base + child.Name(), source: filepath.Join(dir, child.Name())}
+		e := entry{name: v.base + child.Name(), source: filepath.Join(dir, child.Name()), isLink: child.Type() == fs.ModeSymlink}
 		if st, err := os.Stat(e.source); err == nil { // add reports the error, unless the entry is left out
 			e.mode, e.size = st.Mode(), st.Size()
 		}
@@ -103,16 +104,17 @@ func (f *Folder) list(v visit) error {
 
 // leavesOut decides whether the bundle lacks an entry, and notes that in LeftOut. It also fills WithKeys.
 func (f *Folder) leavesOut(e entry, ig ignores) bool {
-	p := ig.decisive(e.name, e.mode)
+	p := ig.decisive(e)
 	ignored := p != nil && !p.keeps
 	key := noKey
-	if !ignored && lastMatch(ig.own, e.name, e.mode) == nil {
+	if !ignored && !ig.names(e) {
 		key = findKey(e)
 	}
-	if key == quotedKey {
+	isSecret := key == keyFile && lastMatch(ig.own, e.name, e.mode) == nil
+	if key != noKey && !isSecret {
 		f.WithKeys = append(f.WithKeys, e.name)
 	}
-	if !ignored && key != keyFile && !isMachineState(e) {
+	if !ignored && !isSecret && !isMachineState(e) {
 		return false
 	}
 	f.omitted[e.name] = true
@@ -148,11 +150,24 @@ func (f *Folder) add(e entry, v visit) (err error) {
 	if slices.Contains(v.dirs, e.source) {
 		return bundle.Refusef(errdefs.InvalidArguments, "the link %q leads to a folder that contains it", e.name)
 	}
+	return f.addFolder(e, visit{dirs: append(slices.Clip(v.dirs), e.source), base: e.name + "/", ignores: v.ignores.below(e.name)})
+}
+
+// addFolder adds a folder with its content. One that .dockerignore lists stays only if some file in it is kept.
+func (f *Folder) addFolder(e entry, inside visit) error {
+	entries, leftOut, tally := f.entries, f.LeftOut, f.tally
 	if err := f.tally.Add(e.name, 0); err != nil {
 		return err
 	}
 	f.entries = append(f.entries, e)
-	return f.list(visit{dirs: append(slices.Clip(v.dirs), e.source), base: e.name + "/", ignores: v.ignores.below(e.name)})
+	if err := f.list(inside); err != nil {
+		return err
+	}
+	if isEmpty := len(f.entries) == len(entries)+1; isEmpty && inside.ignores.docker.lists(e.name) {
+		f.entries, f.LeftOut, f.tally = entries, leftOut, tally
+		f.LeftOut = append(f.LeftOut, e.name)
+	}
+	return nil
 }
 
 // resolve follows the links in a path, which must stay in the folder.
