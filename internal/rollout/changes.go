@@ -62,7 +62,10 @@ func (s State) RollBack(number uint64) (*Version, error) {
 func (s State) rollingBack() *Version {
 	v := s.Version(s.Newest())
 	isRolling := v.GetOutcome() == Rolling && v.GetAction() == "rollback"
-	if isRolling || v.GetOutcome() == Cancelled && s.IsSettling() {
+	isReturning := func(n *Node) bool {
+		return n.GetError() == "" && (n.GetRuns() == v.GetNumber() || n.GetPrepared() == v.GetNumber())
+	}
+	if isRolling || v.GetOutcome() == Cancelled && slices.ContainsFunc(s.Behind(s.GetCurrent()), isReturning) {
 		return v
 	}
 	return nil
@@ -144,7 +147,10 @@ func (s State) checkIdle() error {
 		return nil
 	}
 	e := errdefs.New(errdefs.Conflict, "version %d, by %s, is being rolled out, so this request has changed nothing", v.GetNumber(), v.GetBy())
-	e.Hint = "try again when `snakepit deploy history` shows its end, or cancel it with `snakepit deploy --rollback`"
+	e.Hint = "try again when `snakepit deploy history` shows its end"
+	if v.GetAction() != "rollback" {
+		e.Hint += ", or cancel it with `snakepit deploy --rollback`"
+	}
 	return e
 }
 

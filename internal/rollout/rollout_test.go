@@ -108,3 +108,18 @@ func TestHistoryFitsItsRecordAndKeepsWhatARollbackNeeds(t *testing.T) {
 		t.Errorf("%d bytes, and the bundles %v", size, s.Kept())
 	}
 }
+
+func TestRollbackFollowsACancelOnlyWhileNodesReturnFromIt(t *testing.T) {
+	t.Parallel()
+	for runs, want := range map[uint64]string{3: "c", 0: "a"} {
+		s := rollout.State{DeployState: &snakepitv1.DeployState{Current: 2, Nodes: []*rollout.Node{{Id: "n", Runs: runs}}}}
+		s.Versions = []*rollout.Version{
+			{Number: 1, Bundle: "a", Outcome: rollout.Done},
+			{Number: 2, Bundle: "b", Outcome: rollout.Done, Previous: 1},
+			{Number: 3, Bundle: "c", Outcome: rollout.Cancelled},
+		}
+		if v, err := s.RollBack(0); err != nil || v.GetBundle() != want {
+			t.Errorf("with a node on version %d: %v, %v", runs, v, err)
+		}
+	}
+}

@@ -52,7 +52,7 @@ admin's token.`,
 		}
 		return p.deployFolder(ctx, args)
 	})
-	cmd.Flags().BoolVar(&rollback, "rollback", false, "return to the version before, or to VERSION; during a rollout, cancel that")
+	cmd.Flags().BoolVar(&rollback, "rollback", false, "return to the version before, or to VERSION; cancel a deploy or removal under way")
 	cmd.Flags().BoolVar(&remove, "remove", false, "remove the named deployed pools, or all; each node's configuration counts again")
 	cmd.AddCommand(p.findsOnlyHost(p.deployHistoryCommand()))
 	return cmd
