@@ -28,7 +28,8 @@ type Call struct {
 	isForwarded        bool   // another node has forwarded the call, so it isn't forwarded again
 	spilled            bool   // it was offered to another node because too many calls wait here
 	isClaimed          bool   // its id is claimed before it runs, so this node may send it again
-	digest             uint64 // is driver.Forwarded.Digest
+	digest             uint64 // is driver.Forwarded.Digest, or that of a named call's own run
+	runNumber          uint64 // is driver.Place.Run, for that run
 	cancel             context.CancelFunc
 	attempt            atomic.Pointer[attempt]
 	arrived            time.Duration             // when the call arrived; arrived and began are on the host's clock

@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/claims"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -133,7 +134,10 @@ func (h *Host) awaitOwnSession(ctx context.Context, r driver.Request) error {
 
 // newDetached makes a call that goes on without its caller, and stays on this node.
 func (h *Host) newDetached(d callids.Detached) *Call {
-	return &Call{host: h, id: d.Request.CallID, req: d.Request, arrived: h.clock(), deadline: d.Deadline, cancel: d.Cancel, isForwarded: true}
+	return &Call{
+		host: h, id: d.Request.CallID, req: d.Request, arrived: h.clock(), deadline: d.Deadline, cancel: d.Cancel, isForwarded: true,
+		digest: d.Digest, runNumber: d.Number,
+	}
 }
 
 // distrustRefusal keeps a named call's id from being freed by an error that its tool may have returned, or
@@ -146,12 +150,17 @@ func (a *attempt) distrustRefusal(err error) error {
 	if errdefs.Of(err).NotBegun && (c.target.host != nil || c.tries.reruns > 0) {
 		return outcome.HasBegun(err)
 	}
-	if a.grant == nil || strings.HasPrefix(a.grant.Worker().Description().Runtime, "cpython") {
+	if a.grant == nil || marksRuns(a.grant.Worker().Description()) {
 		return err
 	}
-	metDeadWorker := outcome.NeverReached(err) && errdefs.ReasonOf(err) != errdefs.Draining
+	metDeadWorker := outcome.NeverReached(err) && errdefs.ReasonOf(err) != errdefs.Draining && pool.IsDone(a.grant.Worker().Done())
 	if outcome.Refused(err) && !metDeadWorker {
 		return outcome.HasBegun(err)
 	}
 	return err
+}
+
+// marksRuns reports whether a worker marks its tools' errors as having run. Every Python SDK does.
+func marksRuns(d driver.Description) bool {
+	return strings.HasPrefix(d.Runtime, "cpython") || slices.Contains(d.Capabilities, "marks_runs")
 }

@@ -46,7 +46,7 @@ func (c *Call) Place() driver.Place {
 	if a.place != nil {
 		return *a.place
 	}
-	p := driver.Place{Node: c.host.cfg.Node, Worker: c.Worker(), Home: a.atHome}
+	p := driver.Place{Node: c.host.cfg.Node, Worker: c.Worker(), Home: a.atHome, Run: c.runNumber}
 	if a.turn != nil {
 		p.Epoch = a.turn.CurrentEpoch()
 	}

@@ -131,9 +131,14 @@ func (c *Call) mayOutlastClaim() bool {
 
 // repeatID sends a named call again after its attempt has failed with err.
 func (c *Call) repeatID(ctx context.Context, a *attempt, err error) error {
+	former := c.Place().Run
 	a.run.Cancel(err)
 	if err := c.retryStart(ctx); err != nil {
 		return c.locate(c.host.resumables.Explain(err))
+	}
+	if other := outcome.CheckSameRun(former, c.Place().Run); other != nil && c.req.Skip > 0 {
+		c.attempt.Load().run.Cancel(err)
+		return c.locate(other)
 	}
 	return nil
 }

@@ -84,7 +84,11 @@ func TestRefusalThatAToolReturnsIsTheResultOfItsID(t *testing.T) {
 		reason = errdefs.Draining
 		r.fails(host.Request{Tool: "charge", CallID: "other", Named: true}, errdefs.Draining)
 		r.fails(host.Request{Tool: "charge", CallID: "other", Named: true}, errdefs.OutcomeUnknown)
-		if runs != 2 {
+		reason = errdefs.WorkerHung
+		for range 2 {
+			r.fails(host.Request{Tool: "charge", CallID: "third", Named: true}, errdefs.WorkerHung)
+		}
+		if runs != 3 {
 			r.Errorf("%d runs", runs)
 		}
 	})

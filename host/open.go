@@ -295,6 +295,9 @@ func (c *Call) invocation(g *pool.Grant, turn *session.Turn, atHome bool) driver
 		inv.Away = !atHome
 	}
 	inv.Keep = c.keep(g)
+	if inv.Keep == driver.KeepNamed {
+		inv.Digest, inv.Run = c.digest, c.runNumber
+	}
 	if inv.Keep != 0 {
 		g.MayOutliveHost()
 	}

@@ -4,7 +4,9 @@ package integration_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"iter"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -244,5 +246,45 @@ func TestDeadlineBeforeTheToolBeginsLeavesTheIDFree(t *testing.T) {
 		t.Error(err)
 	}
 	r.must(t, r.named("work", "a")...)
+	r.host.stop(t, syscall.SIGTERM)
+}
+
+func TestIDInMemoryKnowsItsArgumentsAfterACrash(t *testing.T) {
+	t.Parallel()
+	r := newRestartable(t, "lasting.py", "pool_size=1", "call_ids=memory")
+	calls := [][]string{r.named("work", "a"), r.named("count", "b", "n=1", "--stream")}
+	for _, call := range calls {
+		r.must(t, append(call, "seconds=0")...)
+	}
+	r.crash(t)
+	for _, call := range calls {
+		r.wantRefusal(t, errdefs.Conflict, append(call, "seconds=0.1"))
+		r.must(t, append(call, "seconds=0")...)
+	}
+	r.wantOneRunEach(t, 2)
+	r.host.stop(t, syscall.SIGTERM)
+}
+
+func TestStreamIsNeverContinuedByAnotherRun(t *testing.T) {
+	t.Parallel()
+	r := newRestartable(t, "lasting.py", "pool_size=1")
+	next, stop := iter.Pull2(r.Stream(t.Context(), "pids", map[string]any{"runs": r.runs, "name": "a"}, snakepit.CallID("a")))
+	defer stop()
+	chunk, err, _ := next()
+	var worker int
+	if err := errors.Join(err, chunk.Decode(&worker)); err != nil {
+		t.Fatal(err)
+	}
+	r.host.stop(t, syscall.SIGKILL)
+	if err := syscall.Kill(worker, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	r.openGate(t)
+	r.start(t)
+	r.must(t, r.named("pids", "a", "--stream")...)
+	r.crash(t) // Now only the worker knows which run it has.
+	if _, err, _ := next(); errdefs.ReasonOf(err) != errdefs.OutcomeUnknown || !strings.Contains(err.Error(), "has run again") {
+		t.Errorf("the second chunk: %v", err)
+	}
 	r.host.stop(t, syscall.SIGTERM)
 }

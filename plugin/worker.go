@@ -377,6 +377,11 @@ func (w *worker) explain(ctx context.Context, err error) error {
 	if !errors.As(err, &e) || e.Reason != errdefs.WorkerCrashed {
 		return err
 	}
+	if w.lane.Err() == nil { // The tool has passed on the crash of another worker.
+		passed := *e
+		passed.MayHaveRun = true
+		return &passed
+	}
 	select {
 	case <-w.done:
 	case <-ctx.Done():

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/input"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -139,6 +141,10 @@ func (c *Client) streamOnce(ctx context.Context, r *callRequest, yield func([]by
 		if err != nil {
 			return err
 		}
+		if err := outcome.CheckSameRun(r.run, m.GetRun()); err != nil {
+			return err
+		}
+		r.run = cmp.Or(r.run, m.GetRun())
 		if last, ok := m.GetKind().(*snakepitv1.HostStreamResponse_Result); ok {
 			if len(last.Result) > 0 {
 				yield(last.Result, nil)

@@ -54,6 +54,7 @@ type callRequest struct {
 	id        string
 	resumable bool
 	chunks    uint64 // how many chunks the caller has got
+	run       uint64 // the run that has given them; zero: not known
 
 	sent      time.Time // when the last request that may have begun the call was sent
 	lost      error     // the error of that request; nil: no host has the call

@@ -29,13 +29,14 @@ func Keeps(w Worker) bool {
 
 // KeptCall is a call of an earlier host. An Invocation with Resume goes on with it.
 type KeptCall struct {
-	ID, Tool   string
-	Session    SessionID
-	Stream     bool
-	Named      bool
-	Running    bool      // it has a slot
-	Until      time.Time // its deadline if it runs, else when its result expires
-	FirstChunk uint64    // how many of its first chunks are gone
+	ID, Tool    string
+	Session     SessionID
+	Stream      bool
+	Named       bool
+	Running     bool      // it has a slot
+	Until       time.Time // its deadline if it runs, else when its result expires
+	FirstChunk  uint64    // how many of its first chunks are gone
+	Digest, Run uint64    // as in its Invocation; zero: not known
 }
 
 // A LossRecorder is a launcher that knows, across hosts, when a worker last took its calls with it.

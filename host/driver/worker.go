@@ -197,6 +197,7 @@ type Invocation struct {
 	Revocable   bool      // a [Revoker] may end the call with ErrRevoked
 	Keep        Keep      // for a [Keeper] alone, as is Resume
 	Resume      bool      // nothing is run: the worker goes on with the kept call of this ID
+	Digest, Run uint64    // with KeepNamed: the worker keeps them for the next host
 	Metadata    map[string]string
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/internal/pixels"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -22,6 +23,9 @@ func (s *server) call(ctx context.Context, t driver.OfferedTool, r *mcp.CallTool
 	defer s.calls.Add(-1)
 	if s.principal != nil && running > s.principal.MaxRequests {
 		err = errdefs.New(errdefs.RateLimited, "the token may have %d calls at once", s.principal.MaxRequests)
+	}
+	if req.Named { // The SDK ends ctx alike for a cancel and for a lost connection.
+		ctx = callerloss.With(ctx, func() bool { return true })
 	}
 	if err == nil {
 		err = s.Host.Run(access.With(ctx, s.principal), req, func(m driver.Message) (err error) {
@@ -71,8 +75,27 @@ func (s *server) requestOf(t driver.OfferedTool, r *mcp.CallToolRequest) (req dr
 	if parent, ok := r.Params.Meta["traceparent"].(string); ok {
 		req.Metadata = map[string]string{"traceparent": parent}
 	}
+	if req.CallID, err = keyOf(r); err != nil {
+		return req, err
+	}
+	req.Named = req.CallID != ""
 	req.Payload, err = jsontool.Arguments(text)
 	return req, err
+}
+
+// keyOf returns a call's idempotency key; empty: it has none.
+func keyOf(r *mcp.CallToolRequest) (string, error) {
+	const field = "snakepit/idempotency-key"
+	switch key := r.Params.Meta[field].(type) {
+	case string:
+		return key, nil
+	case nil:
+		if r.Extra == nil {
+			return "", nil
+		}
+		return strings.Trim(r.Extra.Header.Get("Idempotency-Key"), `"`), nil
+	}
+	return "", errdefs.New(errdefs.InvalidArguments, "%s in _meta must be text", field)
 }
 
 func resultOf(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {

@@ -123,3 +123,17 @@ func TestNamedSessionAndTraceReachTheHostApartFromTheArguments(t *testing.T) {
 		}
 	})
 }
+
+func TestIdempotencyKeyNamesTheCall(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(w way) {
+		c := w.connect()
+		for _, key := range []any{"order", 17} {
+			got, err := c.CallTool(w.t.Context(), &mcp.CallToolParams{Name: "echo", Meta: mcp.Meta{"snakepit/idempotency-key": key}})
+			r := w.host.lastRequest()
+			if err != nil || got.IsError != (key == 17) || !r.Named || strings.TrimPrefix(r.CallID, "agent/") != "order" {
+				w.t.Errorf("with %v: %+v, %v, for %+v", key, got, err, r)
+			}
+		}
+	})
+}

@@ -26,6 +26,7 @@ type Call struct {
 	Stream     bool
 	Named      bool
 	Digest     uint64        // of its pool and arguments; zero: not known
+	Run        uint64        // is driver.Place.Run
 	FirstChunk uint64        // the number of the first chunk that its writer gives
 	TTL        time.Duration // for how long its end is kept
 	// Cancel stops it when its last caller has left; nil: nothing runs.

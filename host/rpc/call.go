@@ -113,13 +113,13 @@ func (a *api) Stream(ss hostStream) error {
 	if err != nil {
 		return err
 	}
-	return a.relay(ss, call, codec, r.Input)
+	return a.relay(ss, call, codec, r)
 }
 
 // relay passes messages both ways until the call ends.
-func (a *api) relay(ss hostStream, call *host.Call, codec codec, input bool) error {
+func (a *api) relay(ss hostStream, call *host.Call, codec codec, r host.Request) error {
 	var inputErr inputFailure
-	if input {
+	if r.Input {
 		a.readers.Go(func() { relayInput(ss, call, codec, &inputErr) })
 	}
 	defer call.Close()
@@ -127,6 +127,9 @@ func (a *api) relay(ss hostStream, call *host.Call, codec codec, input bool) err
 		resp, err := responseOf(m, codec)
 		if err != nil {
 			return err
+		}
+		if r.Named || r.ResumedNamed {
+			resp.Run = call.Place().Run
 		}
 		return ss.Send(resp)
 	})

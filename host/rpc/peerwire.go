@@ -30,11 +30,11 @@ func forwardedOf(w *snakepitv1.PeerCall, payload []byte) driver.Forwarded {
 }
 
 func peerPlaceOf(p driver.Place) *snakepitv1.PeerPlace {
-	return &snakepitv1.PeerPlace{Node: p.Node, Worker: string(p.Worker), Epoch: p.Epoch, Home: p.Home}
+	return &snakepitv1.PeerPlace{Node: p.Node, Worker: string(p.Worker), Epoch: p.Epoch, Home: p.Home, Run: p.Run}
 }
 
 func placeOf(w *snakepitv1.PeerPlace) driver.Place {
-	return driver.Place{Node: w.GetNode(), Worker: driver.WorkerID(w.GetWorker()), Epoch: w.GetEpoch(), Home: w.GetHome()}
+	return driver.Place{Node: w.GetNode(), Worker: driver.WorkerID(w.GetWorker()), Epoch: w.GetEpoch(), Home: w.GetHome(), Run: w.GetRun()}
 }
 
 // peerInvocationOf is a host tool's call; ctx has the calls that it's nested in.

@@ -47,3 +47,12 @@ def gated(ctx: Context, runs: str, name: str, size: int = 0) -> str:
 def regret(runs: str, name: str) -> None:
     begin(runs, name)
     raise errors.InvalidArgumentsError(name)
+
+
+@tool(idempotent=True)
+def pids(runs: str, name: str) -> Iterator[int]:
+    begin(runs, name)
+    yield os.getpid()
+    while not Path(runs + ".open").exists():
+        time.sleep(0.01)
+    yield os.getpid()

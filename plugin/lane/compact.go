@@ -11,7 +11,7 @@ import (
 // results. Python reads a whole batch of them in the time that it needs for one protobuf frame.
 const (
 	featureCompact = "compact"
-	// featureDeclared says that a worker reads the field declared of a compact call.
+	// featureDeclared says that a worker reads the fields declared and digest of a compact call.
 	featureDeclared = "declared"
 	compactMark     = 1 << 31 // is added to the length
 	loanMark        = 1 << 63 // is added to the number of a call whose result is a loan
@@ -80,7 +80,7 @@ func appendCallsHead(out []byte, length int, first uint64, cost int64, count int
 }
 
 func appendCall(out []byte, c *snakepitv1.Call) []byte {
-	const usual, all = 6, 11 // how many fields the array has, not counting keep and declared
+	const usual, all = 6, 11 // how many fields the array has, up to loan
 	start := len(out)
 	out = append(out, msgFixArray+usual)
 	out = appendText(out, c.GetTool())
@@ -110,12 +110,22 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 		out = append(out, msgNil)
 	}
 	if hasLast {
-		out[start]++
-		out = append(out, byte(c.GetKeep())) //nolint:gosec // 0 to 2
+		return appendLastFields(out, start, c)
 	}
-	if c.GetDeclared() {
+	return out
+}
+
+// appendLastFields adds keep, and the later fields that are set, to the array at start.
+func appendLastFields(out []byte, start int, c *snakepitv1.Call) []byte {
+	out[start]++
+	out = append(out, byte(c.GetKeep())) //nolint:gosec // 0 to 2
+	if c.GetDeclared() || c.GetDigest() != 0 {
 		out[start]++
-		out = append(out, msgTrue)
+		out = append(out, boolCode(c.GetDeclared()))
+	}
+	if c.GetDigest() != 0 {
+		out[start]++
+		out = appendUint(out, c.GetDigest())
 	}
 	return out
 }

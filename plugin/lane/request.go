@@ -33,11 +33,12 @@ type Request struct {
 	InPlace bool
 	// Revocable lets the lane take the call back while it waits in the worker behind others: after
 	// Config.RevokeAfter, and when the lane ends. It has no effect on a call of several frames.
-	Revocable bool
-	Keep      snakepitv1.Keep // why the call outlives the lane; zero: it doesn't
-	Resume    bool            // the worker goes on with the kept call of this ID
-	Began     time.Time       // for OpenCalls
-	Parent    uint64          // the other side's call, by its number, during which this one is made; zero: none
+	Revocable   bool
+	Keep        snakepitv1.Keep // why the call outlives the lane; zero: it doesn't
+	Digest, Run uint64          // the worker keeps them with a named call
+	Resume      bool            // the worker goes on with the kept call of this ID
+	Began       time.Time       // for OpenCalls
+	Parent      uint64          // the other side's call, by its number, during which this one is made; zero: none
 }
 
 // Message is a chunk, a progress report, or the result of a call.

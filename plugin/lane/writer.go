@@ -336,8 +336,10 @@ func (l *Lane) composeCall(s *stream, part []byte, more, first bool, now time.Ti
 	open := l.writer.batch.openCall(s.id, req, req.timeout(now), part, more)
 	open.Loan, open.Revocable = c.loan, c.revocable
 	open.Keep, open.Resume = 0, false
+	open.Digest, open.Run = 0, 0
 	if req != nil {
 		open.Keep, open.Resume = req.Keep, req.Resume
+		open.Digest, open.Run = req.Digest, req.Run
 		req.recycle()
 	}
 }

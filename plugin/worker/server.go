@@ -54,6 +54,7 @@ func (s *workerServer) Describe(ctx context.Context, _ *snakepitv1.DescribeReque
 		capabilities = append(capabilities, "lane/local")
 	}
 	capabilities = append(capabilities, s.capabilities...)
+	capabilities = append(capabilities, "marks_runs")
 	return &snakepitv1.DescribeResponse{
 		Adapter: s.name, Tools: described(s.tools), SdkVersion: version(), Runtime: "go",
 		RuntimeVersion: strings.TrimPrefix(runtime.Version(), "go"), Slots: uint32(s.slots), //nolint:gosec // at most 1024

@@ -43,6 +43,8 @@ type Run interface {
 type Detached struct {
 	Request  driver.Request
 	Deadline time.Time
+	// Digest and Number go to the worker of a named call, for the next host. Number is driver.Place.Run.
+	Digest, Number uint64
 	// Cancel ends the call's context. The engine calls it when the call has ended.
 	Cancel context.CancelFunc
 }

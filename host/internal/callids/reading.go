@@ -50,11 +50,13 @@ func (l *lookup) readHere() (Reading, error) {
 			return Reading{}, err
 		}
 		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.Request.Skip, l.owns()))
+		reading.Place.Run = e.Run
 	} else if kept := l.kept.Find(l.key); kept != nil {
 		if err := l.compare(kept); err != nil {
 			return Reading{}, err
 		}
 		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.Request.Skip)
+		reading.Place.Run = kept.GetRun()
 	}
 	return reading, nil
 }
@@ -81,13 +83,13 @@ func (l *lookup) meantTool() string {
 }
 
 func describe(c results.Call) *keptresults.Result {
-	return &keptresults.Result{Tool: c.Tool, Session: sessionDigest(c.Session), Digest: c.Digest, Stream: c.Stream}
+	return &keptresults.Result{Tool: c.Tool, Session: sessionDigest(c.Session), Digest: c.Digest, Stream: c.Stream, Run: c.Run}
 }
 
 // compare refuses a request that means another call than the first with its id.
 func (l *lookup) compare(first *keptresults.Result) error {
 	r, sum := l.Request, first.GetDigest()
-	if sum == 0 { // a worker has kept the call, without its arguments
+	if sum == 0 { // the call is from an earlier host or SDK, whose worker keeps no digest
 		sum = l.knownClaim(l.key).Digest
 	}
 	isOtherTool := l.meantTool() != "" && l.meantTool() != first.GetTool()

@@ -36,7 +36,7 @@ func (t *Table) Resume(kept pool.Kept) {
 	var collecting errgroup.Group
 	collecting.SetLimit(maxFetches)
 	for i, k := range kept.Calls {
-		call := results.Call{ID: k.ID, Tool: k.Tool, Session: k.Session, Stream: k.Stream, Named: k.Named, FirstChunk: k.FirstChunk}
+		call := results.Call{ID: k.ID, Tool: k.Tool, Session: k.Session, Stream: k.Stream, Named: k.Named, FirstChunk: k.FirstChunk, Digest: k.Digest, Run: k.Run}
 		switch g := kept.Grants[i]; {
 		case g != nil:
 			t.resumeRunning(call, k.Until, g)

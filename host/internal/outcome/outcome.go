@@ -62,3 +62,14 @@ func HasBegun(err error) error {
 	e.MayHaveRun = true
 	return &e
 }
+
+// CheckSameRun refuses to continue a stream with the chunks of another run. Zero is a run that isn't known.
+func CheckSameRun(former, now uint64) error {
+	if former == now || former == 0 || now == 0 {
+		return nil
+	}
+	e := errdefs.New(errdefs.OutcomeUnknown, "the rest of this stream was lost, and its id has run again for another caller")
+	e.MayHaveRun = true
+	e.Hint = "discard the chunks so far, and repeat the id to read the new run from its beginning"
+	return e
+}

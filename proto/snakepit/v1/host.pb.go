@@ -567,7 +567,10 @@ type HostStreamResponse struct {
 	//	*HostStreamResponse_Chunk
 	//	*HostStreamResponse_Progress
 	//	*HostStreamResponse_Result
-	Kind          isHostStreamResponse_Kind `protobuf_oneof:"kind"`
+	Kind isHostStreamResponse_Kind `protobuf_oneof:"kind"`
+	// For a stream with an idempotency key: a random number of the run that gives it; 0: not known. An
+	// idempotent call can run again under its id, so a client that skips chunks compares this.
+	Run           uint64 `protobuf:"fixed64,4,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -634,6 +637,13 @@ func (x *HostStreamResponse) GetResult() []byte {
 		}
 	}
 	return nil
+}
+
+func (x *HostStreamResponse) GetRun() uint64 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
 }
 
 type isHostStreamResponse_Kind interface {
@@ -4169,11 +4179,12 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"invocation\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x14\n" +
 	"\x05input\x18\x03 \x01(\bR\x05input\x12\x16\n" +
-	"\x06gather\x18\x04 \x01(\bR\x06gather\"\x83\x01\n" +
+	"\x06gather\x18\x04 \x01(\bR\x06gather\"\x95\x01\n" +
 	"\x12HostStreamResponse\x12\x16\n" +
 	"\x05chunk\x18\x01 \x01(\fH\x00R\x05chunk\x123\n" +
 	"\bprogress\x18\x02 \x01(\v2\x15.snakepit.v1.ProgressH\x00R\bprogress\x12\x18\n" +
-	"\x06result\x18\x03 \x01(\fH\x00R\x06resultB\x06\n" +
+	"\x06result\x18\x03 \x01(\fH\x00R\x06result\x12\x10\n" +
+	"\x03run\x18\x04 \x01(\x06R\x03runB\x06\n" +
 	"\x04kind\"\x97\x01\n" +
 	"\fServeRequest\x12-\n" +
 	"\x05offer\x18\x01 \x01(\v2\x15.snakepit.v1.HostToolH\x00R\x05offer\x122\n" +

@@ -554,7 +554,11 @@ type Call struct {
 	// Nothing is run: the worker sends what it keeps under the id, and what that call still gives.
 	Resume bool `protobuf:"varint,16,opt,name=resume,proto3" json:"resume,omitempty"`
 	// The result and the chunks are to be what the tool's output schema says, with no other fields.
-	Declared      bool `protobuf:"varint,17,opt,name=declared,proto3" json:"declared,omitempty"`
+	Declared bool `protobuf:"varint,17,opt,name=declared,proto3" json:"declared,omitempty"`
+	// With KEEP_NAMED: the host's hash of the call. The worker only keeps it for the next host.
+	Digest uint64 `protobuf:"fixed64,18,opt,name=digest,proto3" json:"digest,omitempty"`
+	// With KEEP_NAMED and stream: the host's number for this run, which is kept in the same way.
+	Run           uint64 `protobuf:"fixed64,19,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -706,6 +710,20 @@ func (x *Call) GetDeclared() bool {
 		return x.Declared
 	}
 	return false
+}
+
+func (x *Call) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *Call) GetRun() uint64 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
 }
 
 // Loan is the place of a message in its sender's arena.
@@ -1357,7 +1375,7 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x05token\x18\t \x01(\fR\x05token\x12\x14\n" +
 	"\x05agent\x18\n" +
 	" \x01(\tR\x05agent\x12%\n" +
-	"\x0eloan_threshold\x18\v \x01(\x04R\rloanThreshold\"\x9f\x04\n" +
+	"\x0eloan_threshold\x18\v \x01(\x04R\rloanThreshold\"\xc9\x04\n" +
 	"\x04Call\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x18\n" +
@@ -1377,7 +1395,9 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\trevocable\x18\x0e \x01(\bR\trevocable\x12%\n" +
 	"\x04keep\x18\x0f \x01(\x0e2\x11.snakepit.v1.KeepR\x04keep\x12\x16\n" +
 	"\x06resume\x18\x10 \x01(\bR\x06resume\x12\x1a\n" +
-	"\bdeclared\x18\x11 \x01(\bR\bdeclared\x1a;\n" +
+	"\bdeclared\x18\x11 \x01(\bR\bdeclared\x12\x16\n" +
+	"\x06digest\x18\x12 \x01(\x06R\x06digest\x12\x10\n" +
+	"\x03run\x18\x13 \x01(\x06R\x03run\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"6\n" +

@@ -500,7 +500,9 @@ type PeerPlace struct {
 	// The epoch of the call's session; 0: none.
 	Epoch uint64 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// The worker is the session's home.
-	Home          bool `protobuf:"varint,4,opt,name=home,proto3" json:"home,omitempty"`
+	Home bool `protobuf:"varint,4,opt,name=home,proto3" json:"home,omitempty"`
+	// As in HostStreamResponse.
+	Run           uint64 `protobuf:"fixed64,5,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -561,6 +563,13 @@ func (x *PeerPlace) GetHome() bool {
 		return x.Home
 	}
 	return false
+}
+
+func (x *PeerPlace) GetRun() uint64 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
 }
 
 // PeerServeToolRequest is an invocation of a host tool.
@@ -1345,12 +1354,13 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x04kind\"\v\n" +
 	"\tPeerChunk\"\f\n" +
 	"\n" +
-	"PeerResult\"a\n" +
+	"PeerResult\"s\n" +
 	"\tPeerPlace\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
 	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\x12\x12\n" +
-	"\x04home\x18\x04 \x01(\bR\x04home\"\x81\x01\n" +
+	"\x04home\x18\x04 \x01(\bR\x04home\x12\x10\n" +
+	"\x03run\x18\x05 \x01(\x06R\x03run\"\x81\x01\n" +
 	"\x14PeerServeToolRequest\x12;\n" +
 	"\n" +
 	"invocation\x18\x01 \x01(\v2\x1b.snakepit.v1.PeerInvocationR\n" +

@@ -130,7 +130,9 @@ type KeptResult struct {
 	// Chunks, result and error didn't fit into memory.
 	Dropped bool `protobuf:"varint,11,opt,name=dropped,proto3" json:"dropped,omitempty"`
 	// Another node has run the call, and has sent this in case that it crashes.
-	Copy          bool `protobuf:"varint,12,opt,name=copy,proto3" json:"copy,omitempty"`
+	Copy bool `protobuf:"varint,12,opt,name=copy,proto3" json:"copy,omitempty"`
+	// As in HostStreamResponse.
+	Run           uint64 `protobuf:"fixed64,13,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -249,6 +251,13 @@ func (x *KeptResult) GetCopy() bool {
 	return false
 }
 
+func (x *KeptResult) GetRun() uint64 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
+}
+
 var File_snakepit_v1_results_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_results_proto_rawDesc = "" +
@@ -256,7 +265,7 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	"\x19snakepit/v1/results.proto\x12\vsnakepit.v1\x1a\x17snakepit/v1/error.proto\"(\n" +
 	"\x12ResultsTakeRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"\x15\n" +
-	"\x13ResultsTakeResponse\"\xbe\x02\n" +
+	"\x13ResultsTakeResponse\"\xd0\x02\n" +
 	"\n" +
 	"KeptResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x17\n" +
@@ -272,7 +281,8 @@ const file_snakepit_v1_results_proto_rawDesc = "" +
 	"\x05error\x18\n" +
 	" \x01(\v2\x12.snakepit.v1.ErrorR\x05error\x12\x18\n" +
 	"\adropped\x18\v \x01(\bR\adropped\x12\x12\n" +
-	"\x04copy\x18\f \x01(\bR\x04copy2V\n" +
+	"\x04copy\x18\f \x01(\bR\x04copy\x12\x10\n" +
+	"\x03run\x18\r \x01(\x06R\x03run2V\n" +
 	"\aResults\x12K\n" +
 	"\x04Take\x12\x1f.snakepit.v1.ResultsTakeRequest\x1a .snakepit.v1.ResultsTakeResponse(\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 

@@ -85,7 +85,8 @@ type DescribeResponse struct {
 	Slots uint32 `protobuf:"varint,6,opt,name=slots,proto3" json:"slots,omitempty"`
 	// What it can do beyond the tools: "lane/local", "lane/grpc", and the hooks of sessions
 	// that it has: "session_open", "session_restore", "session_save", "session_close". Also the
-	// affinity that its adapter asks for: "affinity_home".
+	// affinity that its adapter asks for: "affinity_home". With "marks_runs", an error that a tool
+	// returns never looks like the worker's own refusal.
 	Capabilities []string `protobuf:"bytes,7,rep,name=capabilities,proto3" json:"capabilities,omitempty"`
 	// Its process.
 	Pid int32 `protobuf:"varint,8,opt,name=pid,proto3" json:"pid,omitempty"`
@@ -646,7 +647,11 @@ type KeptCall struct {
 	// Until its deadline if it runs, else until its result expires.
 	Left *durationpb.Duration `protobuf:"bytes,7,opt,name=left,proto3" json:"left,omitempty"`
 	// How many of its first chunks the worker doesn't have any more.
-	FirstChunk    uint64 `protobuf:"varint,8,opt,name=first_chunk,json=firstChunk,proto3" json:"first_chunk,omitempty"`
+	FirstChunk uint64 `protobuf:"varint,8,opt,name=first_chunk,json=firstChunk,proto3" json:"first_chunk,omitempty"`
+	// As in its Call.
+	Digest uint64 `protobuf:"fixed64,9,opt,name=digest,proto3" json:"digest,omitempty"`
+	// As in its Call.
+	Run           uint64 `protobuf:"fixed64,10,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -733,6 +738,20 @@ func (x *KeptCall) GetLeft() *durationpb.Duration {
 func (x *KeptCall) GetFirstChunk() uint64 {
 	if x != nil {
 		return x.FirstChunk
+	}
+	return 0
+}
+
+func (x *KeptCall) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *KeptCall) GetRun() uint64 {
+	if x != nil {
+		return x.Run
 	}
 	return 0
 }
@@ -1218,7 +1237,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x06stacks\x18\x04 \x01(\bR\x06stacks\"m\n" +
 	"\tKeptCalls\x12+\n" +
 	"\x05calls\x18\x01 \x03(\v2\x15.snakepit.v1.KeptCallR\x05calls\x123\n" +
-	"\ahorizon\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ahorizon\"\xf1\x01\n" +
+	"\ahorizon\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ahorizon\"\x9b\x02\n" +
 	"\bKeptCall\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -1228,7 +1247,10 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\arunning\x18\x06 \x01(\bR\arunning\x12-\n" +
 	"\x04left\x18\a \x01(\v2\x19.google.protobuf.DurationR\x04left\x12\x1f\n" +
 	"\vfirst_chunk\x18\b \x01(\x04R\n" +
-	"firstChunk\"\x85\x02\n" +
+	"firstChunk\x12\x16\n" +
+	"\x06digest\x18\t \x01(\x06R\x06digest\x12\x10\n" +
+	"\x03run\x18\n" +
+	" \x01(\x06R\x03run\"\x85\x02\n" +
 	"\x11WorkerCallRequest\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12!\n" +

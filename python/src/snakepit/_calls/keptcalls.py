@@ -36,6 +36,7 @@ class Asked(Protocol):
     tool: str
     session: str
     keep: int
+    digest: int
 
 
 class _Records:
@@ -99,6 +100,7 @@ class KeptCalls:
         """Keeps a result that the fast path has sent."""
         size = len(result) if isinstance(result, bytes) else sum(map(len, result))
         record = Record(asked.id, asked.tool, asked.session, asked.keep, None, monotonic())
+        record.digest = asked.digest
         if size <= _MAX_SENT:
             record.result, record.size = _values.joined(result), size
         with self._lock:
@@ -190,4 +192,6 @@ def _listed(record: Record, left: float) -> worker_pb2.KeptCall:
         keep=cast("lane_pb2.Keep", record.keep),
         left=timedelta(seconds=min(left, _YEAR)),
         first_chunk=record.first_chunk,
+        digest=record.digest,
+        run=record.run,
     )

@@ -43,6 +43,8 @@ class Record(msgspec.Struct, gc=False):
     chunks: deque[bytes] | None = None
     """None if the caller takes no chunks."""
     first_chunk: int = 0
+    digest: int = 0
+    run: int = 0
 
     def replay(self, link: Link) -> None:
         """Sends the chunks and the end of a call that has ended."""
@@ -67,6 +69,7 @@ class KeptLink(Link):
         """Takes the place of the call's link. on_end is called before the end is sent."""
         r = call.request
         self.record = Record(r.id, r.tool, r.session, r.keep, chunks=deque() if r.stream else None)
+        self.record.digest, self.record.run = r.digest, r.run
         self.call = call
         self.closed = False
         self._on_end = on_end

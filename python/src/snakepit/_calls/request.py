@@ -45,6 +45,9 @@ class Request:
     """
     keep: int = 0
     """Why the call outlives its lane, as a lane_pb2.Keep; 0: it doesn't."""
+    digest: int = 0
+    run: int = 0
+    """With digest, what the next host needs to know a kept call from others with its id."""
     resume: bool = False
     """The caller asks for the kept call with this id, not for a new run."""
     group: tuple[str, bytes] | None = None

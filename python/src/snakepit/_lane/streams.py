@@ -327,6 +327,8 @@ def request_of(opened: lane_pb2.Call) -> Request:
         codec=TABLES if opened.tables else MSGPACK,
         declared=opened.declared,
         keep=0 if opened.input else opened.keep,
+        digest=opened.digest,
+        run=opened.run,
         resume=opened.resume,
     )
 

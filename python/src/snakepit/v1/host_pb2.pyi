@@ -109,14 +109,16 @@ class HostStreamOpen(_message.Message):
     def __init__(self, invocation: _Optional[_Union[Invocation, _Mapping]] = ..., payload: _Optional[bytes] = ..., input: _Optional[bool] = ..., gather: _Optional[bool] = ...) -> None: ...
 
 class HostStreamResponse(_message.Message):
-    __slots__ = ("chunk", "progress", "result")
+    __slots__ = ("chunk", "progress", "result", "run")
     CHUNK_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
     RESULT_FIELD_NUMBER: _ClassVar[int]
+    RUN_FIELD_NUMBER: _ClassVar[int]
     chunk: bytes
     progress: _lane_pb2.Progress
     result: bytes
-    def __init__(self, chunk: _Optional[bytes] = ..., progress: _Optional[_Union[_lane_pb2.Progress, _Mapping]] = ..., result: _Optional[bytes] = ...) -> None: ...
+    run: int
+    def __init__(self, chunk: _Optional[bytes] = ..., progress: _Optional[_Union[_lane_pb2.Progress, _Mapping]] = ..., result: _Optional[bytes] = ..., run: _Optional[int] = ...) -> None: ...
 
 class ServeRequest(_message.Message):
     __slots__ = ("offer", "result", "withdraw")

@@ -76,16 +76,18 @@ class PeerResult(_message.Message):
     def __init__(self) -> None: ...
 
 class PeerPlace(_message.Message):
-    __slots__ = ("node", "worker", "epoch", "home")
+    __slots__ = ("node", "worker", "epoch", "home", "run")
     NODE_FIELD_NUMBER: _ClassVar[int]
     WORKER_FIELD_NUMBER: _ClassVar[int]
     EPOCH_FIELD_NUMBER: _ClassVar[int]
     HOME_FIELD_NUMBER: _ClassVar[int]
+    RUN_FIELD_NUMBER: _ClassVar[int]
     node: str
     worker: str
     epoch: int
     home: bool
-    def __init__(self, node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., home: _Optional[bool] = ...) -> None: ...
+    run: int
+    def __init__(self, node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., home: _Optional[bool] = ..., run: _Optional[int] = ...) -> None: ...
 
 class PeerServeToolRequest(_message.Message):
     __slots__ = ("invocation", "payload", "more")
