@@ -92,6 +92,16 @@ func (r *claimRegistry) Others() (ids []string) {
 	return ids
 }
 
+// Label implements claims.Reader.
+func (r *claimRegistry) Label(id string) string {
+	for _, m := range r.node.machine.Members() {
+		if m.ID == id && m.Name != "" {
+			return m.Name
+		}
+	}
+	return id
+}
+
 // Supported implements claims.Reader. A node that hasn't caught up doesn't know the level, and must
 // not run an id without a claim.
 func (r *claimRegistry) Supported() bool {

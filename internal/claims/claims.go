@@ -88,6 +88,8 @@ type Reader interface {
 	Self() Holder
 	// Others lists the other members, also those that are down.
 	Others() []string
+	// Label is a member's name for people.
+	Label(id string) string
 	// Supported is false while a member runs a program that knows no claims.
 	Supported() bool
 	// Covers is false if such a member may have run a call within the given time, or if this node

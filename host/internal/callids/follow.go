@@ -43,7 +43,7 @@ func (l *lookup) follow(ctx context.Context, held claims.Claim) (Reading, error)
 			return Reading{}, errClaimChanged
 		}
 		if expiredMeanwhile || !l.isWorthWaiting(held, away) || !l.pause(ctx, end) {
-			return Reading{}, lost(ctx, away)
+			return Reading{}, l.lost(ctx, away)
 		}
 		held = now
 	}
@@ -52,7 +52,7 @@ func (l *lookup) follow(ctx context.Context, held claims.Claim) (Reading, error)
 // followBegun reads the rest of a stream. It never runs the call, whose first chunks the caller has.
 func (l *lookup) followBegun(ctx context.Context) (Reading, error) {
 	if !l.claimed {
-		return Reading{}, lost(ctx, nil)
+		return Reading{}, l.lost(ctx, nil)
 	}
 	held, err := l.readClaim(ctx)
 	if err != nil {
@@ -60,7 +60,7 @@ func (l *lookup) followBegun(ctx context.Context) (Reading, error) {
 	}
 	reading, err := l.follow(ctx, held)
 	if errors.Is(err, errClaimChanged) {
-		err = lost(ctx, nil)
+		err = l.lost(ctx, nil)
 	}
 	return reading, err
 }
@@ -73,16 +73,23 @@ func (l *lookup) isWorthWaiting(held claims.Claim, away []string) bool {
 	return len(away) > 0
 }
 
-func lost(ctx context.Context, away []string) error {
+func (l *lookup) lost(ctx context.Context, away []string) error {
 	if ctx.Err() != nil {
 		return outcome.HasBegun(errdefs.Ended(ctx, "while the first call with this id was looked for"))
 	}
 	if len(away) == 0 {
 		return unknown("a call with this id was accepted before, and its result was lost with a host or a worker")
 	}
-	e := unknown("a call with this id was accepted before, and node %s, which may have its result, doesn't answer", away[0])
+	e := unknown("a call with this id was accepted before, and node %s, which may have its result, doesn't answer", l.label(away[0]))
 	e.Hint = "repeat the id when that node is back; it doesn't run again within result_ttl"
 	return e
+}
+
+func (l *lookup) label(node string) string {
+	if l.cfg.Claims == nil {
+		return node
+	}
+	return l.cfg.Claims.Label(node)
 }
 
 // search looks for the call here, at the holder of its claim, and then at the other nodes, which may have
@@ -167,7 +174,7 @@ func (l *lookup) findUnclaimed(ctx context.Context) (Reading, error) {
 	case reading.Running != nil || err != nil:
 		return reading, err
 	case len(away) > 0 && r.ResumedTool != "": // the client asks again
-		return Reading{}, errdefs.New(errdefs.HostUnreachable, "node %s, which may have the call, doesn't answer", away[0])
+		return Reading{}, errdefs.New(errdefs.HostUnreachable, "node %s, which may have the call, doesn't answer", l.label(away[0]))
 	}
 	return Reading{}, l.notFound(ctx, r)
 }

@@ -135,7 +135,7 @@ func (l *lookup) refuseUnclaimedRepeat(ctx context.Context) error {
 	if claim, err := l.readClaim(ctx); claim.Exists() || err != nil {
 		return err
 	}
-	e := unknown("node %s has a call with this id from before the cluster's upgrade", node)
+	e := unknown("node %s has a call with this id from before the cluster's upgrade", l.label(node))
 	e.Hint = "`snakepit result ID` fetches that call's result"
 	return e
 }
