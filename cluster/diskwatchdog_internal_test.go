@@ -144,6 +144,40 @@ func TestFollowerWhoseDiskHangsHoldsNobodyUp(t *testing.T) {
 	})
 }
 
+func TestLeaderWhoseMajorityCannotAppendStepsDown(t *testing.T) {
+	t.Parallel()
+	inStallableBubble(t, func(r *rig, disks map[string]*stalling) {
+		r.voters(3)
+		leader := r.leader()
+		node, others := r.nodes[leader], r.others(leader)
+		r.kill(others[0])
+		disk, term := disks[others[1]], node.Overview().Term
+		disk.slow(3 * time.Second)
+		r.open(leader, "slow")
+		time.Sleep(20 * time.Second)
+		disk.slow(0)
+		time.Sleep(10 * time.Second)
+		if node.Overview().Term != term || node.LeaseLeft() == 0 {
+			r.Error("a follower that is only slow has cost the leadership or the lease")
+		}
+		disk.stall()
+		for _, want := range []errdefs.Reason{errdefs.OutcomeUnknown, errdefs.NoQuorum} {
+			ctx, cancel := context.WithTimeout(r.Context(), 7*time.Second)
+			_, err := node.ClaimProcess(ctx, driver.ProcessRecord{Worker: "w", Pool: "ml", Node: "x"})
+			cancel()
+			if errdefs.ReasonOf(err) != want {
+				r.Errorf("a write gives %v, want %s", err, want)
+			}
+		}
+		if node.LeaseLeft() > 0 {
+			r.Error("the lease lasts")
+		}
+		disk.goOn()
+		r.eventually(10*time.Second, "it has a lease again", func() bool { return node.LeaseLeft() > 0 })
+		r.open(leader, "later")
+	})
+}
+
 // A leader that gives up to leave, since its disk was slow, goes on to admit nodes.
 func TestLeaderThatCouldNotLeaveAdmitsNodes(t *testing.T) {
 	t.Parallel()

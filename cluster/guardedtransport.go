@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// guardedTransport carries Raft's messages to and from other nodes, with two guards.
+// guardedTransport carries Raft's messages to and from other nodes, with three guards.
 //
 // Messages of another cluster are refused. Raft obeys any sender of a higher term, also the leader of
 // a cluster that this cluster was recovered from. So each message carries its sender's cluster behind
@@ -22,12 +22,16 @@ import (
 //
 // While the disk hangs, nothing is sent. A leader's heartbeats need no disk: the other
 // nodes would go on to follow a leader that can't write.
+//
+// A stuck follower's answers to heartbeats don't count. A leader that needs such a follower for its
+// majority steps down, so that writes fail and leases end as they do without a majority.
 type guardedTransport struct {
 	*raft.NetworkTransport
 
 	cluster   func() string // empty: none yet
 	hangs     func() bool
 	heard     *heardFollowers
+	stuck     *stuckFollowers
 	raft      atomic.Pointer[raft.Raft] // nil: Raft hasn't started
 	passed    chan raft.RPC
 	commits   chan commitNotice
@@ -42,9 +46,10 @@ const resendWait = 50 * time.Millisecond
 // errDiskHangs refuses to send, and to renew the lease, while the disk hangs.
 var errDiskHangs = errors.New("this node's disk hangs, and so it leads nobody and owns nothing")
 
-func newGuardedTransport(t *raft.NetworkTransport, cluster func() string, hangs func() bool) *guardedTransport {
+func newGuardedTransport(t *raft.NetworkTransport, cluster func() string, hangs func() bool, profile timing) *guardedTransport {
 	g := &guardedTransport{NetworkTransport: t, cluster: cluster, hangs: hangs, heard: newHeardFollowers(), passed: make(chan raft.RPC), closed: make(chan struct{})}
 	g.commits = make(chan commitNotice, 4)
+	g.stuck = newStuckFollowers(profile.scale(raftTimeout))
 	g.filtering.Go(g.filter)
 	return g
 }
@@ -171,7 +176,14 @@ func (g *guardedTransport) appendOnce(id raft.ServerID, to raft.ServerAddress, r
 	if g.hangs() {
 		return errDiskHangs
 	}
-	return g.NetworkTransport.AppendEntries(id, to, r, out)
+	err := g.NetworkTransport.AppendEntries(id, to, r, out)
+	switch {
+	case !isHeartbeat(r):
+		g.stuck.noteTry(id, r.Term, err == nil && out.Success)
+	case err == nil && g.stuck.has(id, r.Term):
+		return errFollowerStuck
+	}
+	return err
 }
 
 // isHeartbeat reports whether a message has nothing but its term.
@@ -209,5 +221,7 @@ func (g *guardedTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddre
 	if g.hangs() {
 		return errDiskHangs
 	}
-	return g.NetworkTransport.InstallSnapshot(id, to, r, out, data)
+	err := g.NetworkTransport.InstallSnapshot(id, to, r, out, data)
+	g.stuck.noteTry(id, r.Term, err == nil && out.Success)
+	return err
 }

@@ -63,7 +63,7 @@ func (n *Node) openTransport() raft.ServerAddress {
 		n.trans = alone
 		return address
 	}
-	n.trans = newGuardedTransport(n.raftTransport(n.membership.addresses), n.membership.cluster, n.disk.watchdog.hangs)
+	n.trans = newGuardedTransport(n.raftTransport(n.membership.addresses), n.membership.cluster, n.disk.watchdog.hangs, n.timing)
 	return n.trans.LocalAddr()
 }
 
