@@ -39,7 +39,7 @@ const (
 	OK       State = "ok"
 	Degraded State = "degraded"  // it works, and Warnings say what is wrong
 	NoLeader State = "no_leader" // a majority answers, and has no leader yet
-	NoQuorum State = "no_quorum" // no majority of the voters answers
+	NoQuorum State = "no_quorum" // no majority of the voters answers and can write
 )
 
 // Lease is a node's right to own sessions.
@@ -112,6 +112,12 @@ func (c *Cluster) Reference(n Node) string {
 // serves reports whether the node may own sessions, according to the registry.
 func (n Node) serves() bool {
 	return n.Status == "up" || n.Status == "draining" || n.Status == "pausing"
+}
+
+// cannotWrite reports whether the node answers, and its disk is full or hangs. Under each timing, a
+// disk hangs when a write outlasts a lease.
+func (n Node) cannotWrite() bool {
+	return n.Answers && (n.Disk.isFull() || n.Disk.Write > max(n.LeaseLength, time.Second))
 }
 
 // Node finds a node by its id.

@@ -23,6 +23,11 @@ func (c *Cluster) Judge() {
 		c.Advice = c.recoveryAdvice(v)
 		// Advice already says what these warnings would say.
 		c.Warnings = slices.DeleteFunc(c.Warnings, func(w Warning) bool { return w.Kind == NoSpare || v.lost(w.Node) })
+	case v.spare() < 0 && !c.grantsLeases():
+		c.State = NoQuorum
+		c.Summary = "NO QUORUM: " + c.unwritableSummary(v)
+		c.Advice = unwritableAdvice(v)
+		c.Warnings = slices.DeleteFunc(c.Warnings, func(w Warning) bool { return w.Kind == NoSpare })
 	case !c.hasLeader():
 		c.State = NoLeader
 		c.Summary = "NO LEADER: " + c.failureSummary(v)
@@ -47,14 +52,15 @@ func rank(n Node) int {
 
 // voting are the voters, and how many of them answer.
 type voting struct {
-	voters    []Node
-	answering int
+	voters     []Node
+	answering  int
+	unwritable []string // the labels of those that answer, and whose disks are full or hang
 }
 
 func (v voting) majority() int { return len(v.voters)/2 + 1 }
 
-// spare is how many of the voters that answer the cluster can lose.
-func (v voting) spare() int { return v.answering - v.majority() }
+// spare is how many of the voters that answer and can write the cluster can lose.
+func (v voting) spare() int { return v.answering - len(v.unwritable) - v.majority() }
 
 // lost reports whether a node is a voter that doesn't answer.
 func (v voting) lost(id string) bool {
@@ -71,6 +77,9 @@ func (c *Cluster) voting() voting {
 		if n.Answers {
 			v.answering++
 		}
+		if n.cannotWrite() {
+			v.unwritable = append(v.unwritable, n.Label())
+		}
 	}
 	return v
 }
@@ -79,6 +88,13 @@ func (c *Cluster) voting() voting {
 func (c *Cluster) hasLeader() bool {
 	leader, known := c.Node(c.Leader)
 	return known && leader.Answers
+}
+
+// grantsLeases reports whether the leader has a majority. A full disk takes entries while the log's
+// reserve lasts, and a leader whose disk hangs doesn't notice that it's deposed.
+func (c *Cluster) grantsLeases() bool {
+	leader, _ := c.Node(c.Leader)
+	return leader.Answers && leader.LeaseHeld
 }
 
 // members are the nodes that haven't left.

@@ -91,6 +91,14 @@ func scenes() []scene {
 			c.Nodes[1].Status = "pausing"
 		}},
 		{"disks", 3, func(c *members.Cluster) { c.Nodes[1].Disk.Free, c.Nodes[2].Disk.Write = 12<<20, 3*time.Second }},
+		{"one is down with a full disk", 3, func(c *members.Cluster) {
+			c.Nodes[2].Status, c.Nodes[2].Disk.Free, c.Nodes[2].Unverified = "down", 0, 1
+		}},
+		{"one is gone, and the disk of another hangs", 3, func(c *members.Cluster) {
+			gone(c, false, 2)
+			c.Nodes[2].Status, c.Nodes[2].Disk.Write = "down", time.Minute
+			c.Leader, c.Lease = "", members.Lease{}
+		}},
 		{"all on one machine", 3, func(c *members.Cluster) {
 			for i := range c.Nodes {
 				c.Nodes[i].Machine = "m"

@@ -58,6 +58,20 @@ func (c *Cluster) failureSummary(v voting) string {
 	return text + "; " + c.sessionsSummary() + "; sessionless calls go on"
 }
 
+// unwritableSummary is the summary of a cluster whose majority answers, and can't write.
+func (c *Cluster) unwritableSummary(v voting) string {
+	return fmt.Sprintf("%d of %s answer, but %s can't write to disk, so nothing can be written; %s; sessionless calls go on",
+		v.answering, plural(len(v.voters), "voter"), list(v.unwritable, "and"), c.sessionsSummary())
+}
+
+func unwritableAdvice(v voting) string {
+	advice := "make room on the disk of " + list(v.unwritable, "and") + ", or repair it"
+	if v.answering < len(v.voters) {
+		advice += "; or bring back the voters that don't answer"
+	}
+	return advice
+}
+
 // missesLeader reports whether other nodes seem to have a leader that doesn't answer Self.
 func (c *Cluster) missesLeader() bool {
 	isSilent := func(n Node) bool { return n.Voter && !n.Answers }

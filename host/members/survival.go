@@ -6,9 +6,9 @@ import "slices"
 const noContact = "no_contact"
 
 // losses is how many of the voters that answer may be lost, whichever they are. The voters that remain
-// must have a majority in which all reach each other.
+// must have a majority in which all can write and reach each other.
 func (c *Cluster) losses(v voting) int {
-	alive := slices.DeleteFunc(slices.Clone(v.voters), func(n Node) bool { return !n.Answers })
+	alive := slices.DeleteFunc(slices.Clone(v.voters), func(n Node) bool { return !n.Answers || n.Status == "down" || n.cannotWrite() })
 	lost := 0
 	for lost < v.spare() && c.survivesLoss(alive, lost+1, v.majority()) {
 		lost++

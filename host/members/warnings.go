@@ -49,21 +49,24 @@ func (c *Cluster) warnings(v voting) []Warning {
 	return append(all, c.aboutMachines(v)...)
 }
 
-// aboutNode lists what is wrong with one node. For a node that is down it lists nothing
-// else.
+// aboutNode lists what is wrong with one node. For a node that is down it lists only
+// what may be the cause.
 func (c *Cluster) aboutNode(n Node) []Warning {
 	var all []Warning
 	warn := func(kind, text, hint string) { all = append(all, Warning{kind, n.ID, n.Label() + " " + text, hint}) }
-	if n.Unverified > 0 {
+	if n.Unverified > 0 && !n.Answers { // A node that runs sees to its own processes.
 		warn(Unverified, "has left "+processes(n.Unverified)+" that nobody has seen end",
 			"start a host on its machine, which ends them; or, once that machine is off for certain: `snakepit cluster forget "+c.Reference(n)+"`")
 	}
 	switch {
 	case !n.Member:
 		return all
+	case n.Status == "down" && n.cannotWrite():
+		warn(NodeDown, "is down, since it can't write to its disk"+voteNote(n), "make room on that disk, or repair it: then the node takes part again by itself")
+		return append(all, aboutDisk(n)...)
 	case n.Status == "down" && n.Answers:
 		warn(NodeDown, "is down"+voteNote(n), "it runs, and gets no lease: look at the network between it and the leader, and at its log")
-		return all
+		return append(all, aboutDisk(n)...)
 	case n.Status == "down":
 		warn(NodeDown, "is down"+voteNote(n), "start it again; when it's lost for good: `snakepit cluster remove "+c.Reference(n)+"`")
 		return all
@@ -76,7 +79,7 @@ func (c *Cluster) aboutNode(n Node) []Warning {
 	case n.Status == "draining":
 		warn(Draining, "drains: it gets no new sessions", drainHint(n))
 	}
-	if !n.LeaseHeld && c.hasLeader() {
+	if !n.LeaseHeld && c.hasLeader() && !n.cannotWrite() {
 		warn(NoLease, "has no lease, and serves no session", "it gets one when it reaches "+c.label(c.Leader)+"; if it stays so, look at the network between them and at its log")
 	}
 	if lag := c.Lag(n); lag > maxLag {
@@ -119,6 +122,8 @@ func (c *Cluster) aboutVoters(v voting) []Warning {
 		return []Warning{{TwoNodes, "", "two nodes can't outvote each other: one of them votes, and must not be lost", "add a third: `snakepit cluster token`, then `snakepit serve --join` there"}}
 	case len(v.voters) > 0 && len(v.voters)%2 == 0:
 		return []Warning{{EvenVoters, "", fmt.Sprintf("%d nodes vote, and survive the loss of no more than %d would", len(v.voters), len(v.voters)-1), "nothing for a minute: the leader makes them an odd number; else a node that isn't well keeps it from that"}}
+	case len(v.voters) > 1 && v.spare() <= 0 && len(v.unwritable) > 0:
+		return []Warning{{NoSpare, "", "every voter that can write is needed: the loss of another one stops all sessions", unwritableAdvice(v)}}
 	case len(v.voters) > 1 && v.spare() == 0:
 		return []Warning{{NoSpare, "", "every voter that answers is needed: the loss of another one stops all sessions", "bring a node back, or add one, before anything else"}}
 	}
