@@ -4,6 +4,7 @@ package deploys_test
 
 import (
 	"fmt"
+	"os"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
@@ -34,6 +35,32 @@ def spoil() -> str:
 	if len(s.glob("outside/data")) != 1 || len(s.glob("n/deploy/bundles/*/code/moved")) != 0 {
 		t.Error("a link was followed, or the rollback has kept a tool's folder")
 	}
+}
+
+func TestMissingFilesComeBackAndChangedFilesAreNamed(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	first := s.member("n1", nil)
+	second := s.member("n2", first)
+	s.write(s.code("a", "")+"/data.txt", "good")
+	first.want("deploy a", "exit 0")
+	stored := s.glob("n2/deploy/bundles/*")[0]
+
+	s.check(os.WriteFile(stored+"/code/data.txt", []byte("evil"), 0o600))
+	first.want("deploy a", "exit 0…unchanged version=1…on node n2 have changed: data.txt;…!on node n1")
+
+	s.check(os.Remove(stored + "/code/data.txt"))
+	s.check(os.Remove(stored + "/bundle.tar"))
+	first.want("deploy a", "exit 0…unchanged version=1…!warning")
+
+	second.stop()
+	s.check(os.Remove(stored + "/code/tools.py"))
+	second.start()
+	for _, name := range []string{"data.txt", "tools.py"} {
+		_, err := os.Stat(stored + "/code/" + name)
+		s.check(err)
+	}
+	s.has(settled(first, second), "a")
 }
 
 func TestDeployReplacesWorkersWhoseProgramIsNotBundled(t *testing.T) {

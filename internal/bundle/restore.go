@@ -14,10 +14,7 @@ import (
 // Restore undoes what has changed in dir since Unpack has written the archive there. It touches no file
 // that is unchanged, and follows no link. The spared paths stay as they are.
 func Restore(archive io.ReadSeeker, dir string, spared []string) error {
-	stays := map[string]bool{dir: true}
-	for _, name := range spared {
-		stays[filepath.Join(dir, name)] = true
-	}
+	stays := pathSet(dir, spared)
 	err := eachEntry(archive, func(h *tar.Header, content io.Reader) error {
 		path := filepath.Join(dir, h.Name) //nolint:gosec // Unpack has accepted this archive, and this pass only reads
 		stays[path] = stays[path] || isUnchanged(path, h, content)

@@ -66,6 +66,11 @@ func (r *Reconciler) fetch(ctx context.Context, s rollout.State, v *rollout.Vers
 	if v.GetBundle() == "" || runsIt || store.canRestore(v.GetBundle()) || store.unpackAgain(v.GetBundle()) == nil {
 		return store.release(v), nil
 	}
+	return r.fetchFromPeers(ctx, s, v)
+}
+
+func (r *Reconciler) fetchFromPeers(ctx context.Context, s rollout.State, v *rollout.Version) (Release, error) {
+	store := r.cfg.Store
 	answers := []string{"this node lacks it"}
 	for _, n := range r.peers(s) {
 		err := errdefs.FromStatus(r.fetchFrom(ctx, n.GetId(), v.GetBundle()))

@@ -124,6 +124,8 @@ func (r *Reconciler) act(ctx context.Context, s rollout.State) {
 		r.retry = retry{}
 	}
 	switch {
+	case s.Node(r.record.ID()).GetStep() == checkStep:
+		r.answerCheck(ctx, s)
 	case isAwaited && hasTried && r.attempt.failure == "" && s.IsTurnOf(r.record.ID()):
 		r.takeTurn(ctx, s)
 	case isAwaited && hasTried && r.runs.IsWithheld(): // A build of the outgoing version would hold up its turn.

@@ -42,6 +42,7 @@ func (r Release) is(v *rollout.Version) bool {
 
 // Running returns the release that the node has switched to last. The node starts with it, since the
 // registry tells nothing before a majority is reached, or while the old process of an upgrade runs.
+// Running puts back the files that the release's folder lacks.
 func (s *Store) Running() (Release, error) {
 	path := filepath.Join(s.dir, runningFile)
 	text, err := os.ReadFile(path)
@@ -55,6 +56,7 @@ func (s *Store) Running() (Release, error) {
 	if err != nil {
 		return Release{}, fmt.Errorf("read %s: %w", path, err)
 	}
+	_ = s.restoreMissing(r) // The folder may be whole without its archive. The next deploy tries again, and reports the error.
 	r.Dir = s.code(r.Bundle)
 	return r, nil
 }

@@ -32,7 +32,10 @@ func (r *Reconciler) report(ctx context.Context, step string) {
 			return nil
 		}
 		self.Runs, self.Prepared = r.runs.Number, r.attempt.number
-		self.Step, self.Error = step, names.Line(r.retry.why, maxRemark)
+		self.Error = names.Line(r.retry.why, maxRemark)
+		if self.GetStep() != checkStep { // Only answerCheck ends that step.
+			self.Step = step
+		}
 		if r.runs.IsWithheld() {
 			self.Runs = 0
 		}

@@ -16,23 +16,40 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// BuildAfresh undoes what tools have written to a release's folder, and then does as [Store.Build].
+// BuildAfresh undoes what tools have written to a release's folder, and then builds as [Store.Build] does.
 func (s *Store) BuildAfresh(r Release, build func() error) error {
 	if err := s.restore(r); err != nil {
 		return diskError(err)
 	}
-	return s.Build(r, build)
+	return s.runBuild(r, build)
 }
 
-// Build calls build. The files that it adds to the release's folder or changes there are never undone: an
-// editable package needs them, and its environment isn't built again.
+// Build puts missing files back, and calls build. The files that build adds to the release's folder or changes
+// there are never undone: an editable package needs them, and its environment isn't built again.
 func (s *Store) Build(r Release, build func() error) error {
+	if err := s.restoreMissing(r); err != nil {
+		return err
+	}
+	return s.runBuild(r, build)
+}
+
+func (s *Store) runBuild(r Release, build func() error) error {
 	before := stampsIn(r.Dir)
 	buildErr := build() // If it fails, it may still have built the environments of some pools.
 	return cmp.Or(buildErr, diskError(s.noteBuilt(r, before)))
 }
 
-func (s *Store) restore(r Release) error {
+// restoreMissing puts back the files that a release's folder lacks, and leaves all others alone.
+func (s *Store) restoreMissing(r Release) error {
+	return diskError(s.withArchive(r, func(archive io.ReadSeeker, dir string, _ []string) error {
+		return bundle.RestoreMissing(archive, dir)
+	}))
+}
+
+func (s *Store) restore(r Release) error { return s.withArchive(r, bundle.Restore) }
+
+// withArchive passes do a release's intact archive, its folder, and the paths that builds have written.
+func (s *Store) withArchive(r Release, do func(archive io.ReadSeeker, dir string, built []string) error) error {
 	s.installing.Lock()
 	defer s.installing.Unlock()
 	archive, err := s.openIntact(r.Bundle)
@@ -44,7 +61,7 @@ func (s *Store) restore(r Release) error {
 	if err != nil {
 		return err
 	}
-	return bundle.Restore(archive, r.Dir, built)
+	return do(archive, s.inBundles(r.Bundle, codeFolder), built)
 }
 
 // openIntact opens an archive that still has its hash.

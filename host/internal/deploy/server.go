@@ -41,7 +41,7 @@ func (d Server) Deploy(stream snakepitv1.Deploys_DeployServer) error {
 	if err != nil {
 		return errdefs.FromStatus(err)
 	}
-	v, err := d.change(stream.Context(), func(s rollout.State) (*rollout.Version, error) { return s.Deploy(hash, pools) })
+	v, err := d.change(stream.Context(), func(s rollout.State) (*rollout.Version, error) { return deployOrCheck(s, hash, pools) })
 	if err != nil {
 		return err
 	}

@@ -47,16 +47,17 @@ func (r *Reconciler) prepare(ctx context.Context, s rollout.State) {
 	if r.cfg.Store.release(v).IsWithheld() {
 		r.report(ctx, "fetching the bundle")
 	}
-	var warnings []string
+	var drift, warnings []string
 	release, err := r.fetchPatiently(bounded, s, v)
 	if err == nil {
+		drift = r.checkFiles(bounded, s, v)
 		warnings, err = r.cfg.Pools.Prepare(bounded, release, func(step string) { r.report(ctx, step) })
 	}
 	if bounded.Err() != nil {
 		err = fmt.Errorf("the version wasn't built and tried within %s", prepareWait)
 	}
 	if ctx.Err() == nil {
-		r.attempt = attempt{number: v.GetNumber(), warnings: warnings}
+		r.attempt = attempt{number: v.GetNumber(), warnings: slices.Concat(drift, warnings)}
 		r.failRollout(release, err)
 	}
 }

@@ -1,0 +1,54 @@
+package bundle
+
+import (
+	"archive/tar"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// RestoreMissing unpacks the entries of the archive that dir lacks. It changes nothing that is there, and
+// follows no link, so workers may be running in dir.
+func RestoreMissing(archive io.ReadSeeker, dir string) error {
+	isFolder := map[string]bool{filepath.Clean(dir): true}
+	return eachEntry(archive, func(h *tar.Header, content io.Reader) error {
+		path := filepath.Join(dir, h.Name) //nolint:gosec // Unpack has accepted this archive
+		if !isFolder[filepath.Dir(path)] {
+			return nil
+		}
+		if st, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+			isFolder[path] = err == nil && st.IsDir()
+			return nil
+		}
+		if err := unpack(content, h, dir); err != nil && !errors.Is(err, fs.ErrExist) {
+			_ = os.Remove(path) // a part of the file would pass for a tool's change
+			return err
+		}
+		isFolder[path] = h.Typeflag == tar.TypeDir
+		return nil
+	})
+}
+
+// Changed lists the entries of the archive that differ in dir, except for the spared paths.
+func Changed(archive io.ReadSeeker, dir string, spared []string) (changed []string, err error) {
+	isSpared := pathSet(dir, spared)
+	err = eachEntry(archive, func(h *tar.Header, content io.Reader) error {
+		path := filepath.Join(dir, h.Name) //nolint:gosec // Unpack has accepted this archive, and this only reads
+		if !isSpared[path] && !isUnchanged(path, h, content) {
+			changed = append(changed, h.Name)
+		}
+		return nil
+	})
+	return changed, err
+}
+
+// pathSet has dir, and the paths of names in it.
+func pathSet(dir string, names []string) map[string]bool {
+	all := map[string]bool{dir: true}
+	for _, name := range names {
+		all[filepath.Join(dir, name)] = true
+	}
+	return all
+}
