@@ -104,7 +104,7 @@ func (h *Host) awaitDeployedPool(ctx context.Context, name string) error {
 // checkDeployed fails while the host lacks the pools that are deployed.
 func (h *Host) checkDeployed() error {
 	if d := h.applied.Load().deployed; d.IsWithheld() {
-		return errdefs.New(errdefs.NoWorkers, "this node can't run the deployed version %d: `snakepit status` says why", d.Number)
+		return errdefs.New(errdefs.NoWorkers, "this node doesn't run the deployed version %d yet: `snakepit status` says why", d.Number)
 	}
 	return nil
 }

@@ -83,6 +83,12 @@ func (r *Reconciler) failRollout(release Release, err error) {
 
 // catchUp switches to a version whose rollout the node has missed, or returns to it after a failed rollout.
 func (r *Reconciler) catchUp(ctx context.Context, s rollout.State, v *rollout.Version) {
+	hasMissed := r.runs.Number < v.GetNumber()
+	if hasMissed && r.shouldWithhold(s, v) {
+		if err := r.withholdUntilBuilt(ctx, r.cfg.Store.release(v)); err != nil {
+			r.cfg.Logger.Warn("this node answers with an earlier version while it catches up", "version", v.GetNumber(), "error", err)
+		}
+	}
 	release, err := r.reach(ctx, s, v, r.switchTo)
 	switch {
 	case err == nil:
@@ -94,6 +100,17 @@ func (r *Reconciler) catchUp(ctx context.Context, s rollout.State, v *rollout.Ve
 		}
 		r.retryLater(v.GetNumber(), err)
 	}
+}
+
+// withholdUntilBuilt leaves the calls of a release's pools to other nodes. It restores the release's
+// files first, since the host keeps the files of a bundle that it has switched to.
+func (r *Reconciler) withholdUntilBuilt(ctx context.Context, release Release) error {
+	if release.Dir != "" {
+		if err := r.cfg.Store.restore(release); err != nil {
+			return err
+		}
+	}
+	return r.switchTo(ctx, release.Withheld())
 }
 
 // reach fetches a version and passes it to run. It's bounded, since a build may hang, and the rollout

@@ -115,3 +115,24 @@ func TestNodeThatCannotCatchUpStopsAnsweringWithOtherCode(t *testing.T) {
 		})
 	}
 }
+
+func TestNodeThatHasMissedADeployForwardsWhileItBuilds(t *testing.T) {
+	t.Parallel()
+	for runs, want := range map[uint64]bool{0: true, 2: false} { // Version 2 is that of a failed rollout.
+		synctest.Test(t, func(t *testing.T) {
+			var r *Reconciler
+			forwards := false
+			r = lateNode(t, cluster.Member{ID: "peer", Status: fsm.StatusUp}, func(context.Context) error {
+				forwards = r.runs.IsWithheld()
+				return nil
+			})
+			r.runs.Number = runs
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			r.Run(ctx)
+			if forwards != want || r.runs.Dir == "" {
+				t.Errorf("from version %d: it forwards during the build: %t; then it runs %+v", runs, forwards, r.runs)
+			}
+		})
+	}
+}
