@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -99,7 +100,11 @@ func (r *reading) add(path string, before *reading) error {
 	if known && isRefusal(err) {
 		r.files[name] = tokenFile{token: old.token, unreadable: true}
 	}
-	return fmt.Errorf("%s: %w", path, err)
+	if isRefusal(err) {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return fmt.Errorf("%s: %w; this host refuses that token: repair the file, or run `snakepit token revoke %s` and create the token again",
+		path, err, strings.TrimSuffix(name, ".json"))
 }
 
 // isRefusal reports whether the system couldn't read a path that may exist.

@@ -138,6 +138,9 @@ func read(path string) (t Token, err error) {
 	if err != nil {
 		return t, err
 	}
+	if len(bytes.TrimSpace(text)) == 0 {
+		return t, errors.New("the file is empty")
+	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&t); err != nil {

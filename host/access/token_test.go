@@ -155,6 +155,7 @@ func TestListNamesWrongFilesAndReturnsTheOthers(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir, "copied.json", "\ufeff"+`{"name": "original", "role": "read"}`)
 	writeFile(t, dir, "misspelled.json", `{"role": "call", "pool": ["ml"]}`)
+	writeFile(t, dir, "emptied.json", "")
 	writeFile(t, dir, "king.json", `{"role": "king"}`)
 	writeFile(t, dir, "notes.txt", "no token")
 
@@ -162,7 +163,7 @@ func TestListNamesWrongFilesAndReturnsTheOthers(t *testing.T) {
 	if diff := cmp.Diff([]access.Token{{Name: "copied", Role: access.Read}}, all); diff != "" {
 		t.Error(diff)
 	}
-	for name, want := range map[string]bool{"misspelled.json": true, "king.json": true, "notes.txt": false} {
+	for name, want := range map[string]bool{"misspelled.json": true, "king.json": true, "is empty": true, "token revoke emptied": true, "notes.txt": false} {
 		if err == nil || strings.Contains(err.Error(), name) != want {
 			t.Errorf("%s in %v", name, err)
 		}
