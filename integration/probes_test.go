@@ -39,6 +39,9 @@ func TestNodeThatWaitsToJoinIsLiveAndNotReady(t *testing.T) {
 	d.want(t, "", "GET /readyz/pools", "", "503…starting")
 	d.want(t, "", "GET /metrics", "", "404…health_metrics")
 	eventually(t, "status says that the node waits", func() bool { return strings.Contains(p.run(t, "status").stderr, "waits for its cluster") })
+	if got := p.run(t, "status", "--wait", "300ms").stderr; !strings.Contains(got, "its log says what it waits for") {
+		t.Errorf("status --wait says %q", got)
+	}
 	if out := p.must(t, "stop"); !strings.HasPrefix(out, "stopped pid=") {
 		t.Errorf("stop: %s", out)
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -20,31 +21,45 @@ func (p *program) waitReady(ctx context.Context, limit time.Duration) error {
 	defer cancel()
 	looks := time.NewTicker(lookEvery)
 	defer looks.Stop()
-	why := "no look at it was finished"
+	why := noHost("no look at it was finished")
+	answered := false
 	for {
-		err := p.withHost(limited, wantReady)
+		err := p.withHost(limited, func(ctx context.Context, h backend.Host) error {
+			st, err := h.Status(ctx)
+			if err != nil {
+				return err
+			}
+			answered = true
+			return wantReady(st)
+		})
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
 		if e := errdefs.Of(err); e.Reason == errdefs.HostUnreachable {
-			why = e.Message
+			why = e
 		} else if limited.Err() == nil {
 			return err
 		}
 		select {
 		case <-looks.C:
 		case <-limited.Done():
-			return noHost("no host is ready after %s: %s", limit, why)
+			return notReadyAfter(limit, why, answered)
 		}
 	}
 }
 
-// wantReady fails with host_unreachable for a host that isn't ready yet, or lacks workers.
-func wantReady(ctx context.Context, h backend.Host) error {
-	st, err := h.Status(ctx)
-	if err != nil {
-		return err
+// notReadyAfter keeps the hint of the last look, unless the host has answered: then it needn't be started.
+func notReadyAfter(limit time.Duration, last *errdefs.Error, answered bool) error {
+	e := noHost("no host is ready after %s: %s", limit, last.Message)
+	e.Hint = cmp.Or(last.Hint, e.Hint)
+	if answered {
+		e.Hint = "`snakepit status` and the host's log say what it waits for"
 	}
+	return e
+}
+
+// wantReady fails with host_unreachable for a host that isn't ready yet, or lacks workers.
+func wantReady(st backend.Status) error {
 	text := stateText(st)
 	lacksWorkers := text != st.State // stateText then adds their count
 	if st.State == string(host.StateStarting) || lacksWorkers {
