@@ -158,7 +158,7 @@ func UnknownNode(id string) *errdefs.Error {
 // NodeRemoved refuses a node that has left the cluster for good.
 func NodeRemoved(id string) *errdefs.Error {
 	e := errdefs.New(errdefs.NodeRemoved, "node %q was removed from the cluster", names.Cut(id))
-	e.Hint = "move its directory away, and let it join as a new one"
+	e.Hint = "move its directory away, and let it join as a new one; if a new node of the same name has replaced it, give it another name too"
 	return e
 }
 

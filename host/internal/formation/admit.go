@@ -51,7 +51,7 @@ func (n *Node) checkApplicant(registry *cluster.Node, p *profile) error {
 		return errdefs.New(errdefs.WrongCluster, "node %s is of another cluster", p.GetName())
 	case registry.Removed(p.GetId()):
 		e := errdefs.New(errdefs.NodeRemoved, "node %s was removed from the cluster", p.GetName())
-		e.Hint = "start it with an empty data directory"
+		e.Hint = "start it with an empty data directory; if a new node of the same name has replaced it, give it another name too"
 		return e
 	}
 	return nil
