@@ -38,7 +38,7 @@ func (l quietLogger) Error(msg string, args ...any) {
 // Warn implements hclog.Logger. Raft repeats a warning several times a second while a node is away, so
 // repeats are logged for debugging only.
 func (l quietLogger) Warn(msg string, args ...any) {
-	if l.recent.add(fmt.Sprint(msg, peerIn(args))) {
+	if l.recent.noteWarning(fmt.Sprint(msg, peerIn(args))) {
 		l.Logger.Warn(msg, args...)
 		return
 	}
@@ -89,8 +89,8 @@ type recentWarnings struct {
 	seen  map[string]bool
 }
 
-// add reports whether a warning is new.
-func (r *recentWarnings) add(key string) bool {
+// noteWarning reports whether a warning is new.
+func (r *recentWarnings) noteWarning(key string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if time.Since(r.since) >= time.Minute {

@@ -12,7 +12,7 @@ import (
 
 // monotonic lists the functions that ask for the time only to measure how long
 // something takes, for which Go has a clock that isn't set.
-var monotonic = []string{"firstTime", "applyWithRetry", "begin", "newClock", "Place", "timeWrite", "AppendEntries", "verifyLeadership", "yieldWithSlowDisk", "newContact", "noteTry"}
+var monotonic = []string{"firstTime", "applyWithRetry", "begin", "newClock", "Place", "timeWrite", "AppendEntries", "verifyLeadership", "yieldWithSlowDisk", "newContact", "noteTry", "noteWarning"}
 
 // TestNoWallClockTakesPartInADecision looks for whatever could let one.
 func TestNoWallClockTakesPartInADecision(t *testing.T) {
