@@ -178,6 +178,27 @@ func TestLeaderWhoseMajorityCannotAppendStepsDown(t *testing.T) {
 	})
 }
 
+func TestFollowerThatWasOnlyAwayCountsAtOnce(t *testing.T) {
+	t.Parallel()
+	inStallableBubble(t, func(r *rig, disks map[string]*stalling) {
+		r.voters(3)
+		leader := r.leader()
+		node, others := r.nodes[leader], r.others(leader)
+		term := node.Overview().Term
+		r.net.isolate(others[0], r.names, true)
+		r.open(leader, "a")
+		time.Sleep(7 * time.Second)
+		disks[others[0]].slow(600 * time.Millisecond)
+		r.net.isolate(others[0], r.names, false)
+		time.Sleep(250 * time.Millisecond)
+		r.kill(others[1])
+		time.Sleep(15 * time.Second)
+		if node.Overview().Term != term || node.LeaseLeft() == 0 {
+			r.Error("the leadership or the lease was lost")
+		}
+	})
+}
+
 // A leader that gives up to leave, since its disk was slow, goes on to admit nodes.
 func TestLeaderThatCouldNotLeaveAdmitsNodes(t *testing.T) {
 	t.Parallel()

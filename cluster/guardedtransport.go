@@ -180,7 +180,9 @@ func (g *guardedTransport) appendOnce(id raft.ServerID, to raft.ServerAddress, r
 	switch {
 	case !isHeartbeat(r):
 		g.stuck.noteTry(id, r.Term, err == nil && out.Success)
-	case err == nil && g.stuck.has(id, r.Term):
+	case err != nil: // The follower is away, which says nothing about its disk.
+		g.stuck.forget(id)
+	case g.stuck.has(id, r.Term):
 		return errFollowerStuck
 	}
 	return err

@@ -49,6 +49,12 @@ func (s *stuckFollowers) noteTry(id raft.ServerID, term uint64, stored bool) {
 	}
 }
 
+func (s *stuckFollowers) forget(id raft.ServerID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.failing, id)
+}
+
 func (s *stuckFollowers) has(id raft.ServerID, term uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
