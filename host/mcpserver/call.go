@@ -24,7 +24,7 @@ func (s *server) call(ctx context.Context, t driver.OfferedTool, r *mcp.CallTool
 	if s.principal != nil && running > s.principal.MaxRequests {
 		err = errdefs.New(errdefs.RateLimited, "the token may have %d calls at once", s.principal.MaxRequests)
 	}
-	if req.Named { // The SDK ends ctx alike for a cancel and for a lost connection.
+	if req.Named && s.principal != nil { // Over HTTP, the SDK ends ctx alike for a cancel and for a lost connection.
 		ctx = callerloss.With(ctx, func() bool { return true })
 	}
 	if err == nil {
