@@ -51,6 +51,9 @@ func TestMissingFilesComeBackAndChangedFilesAreNamed(t *testing.T) {
 
 	s.check(os.Remove(stored + "/code/data.txt"))
 	s.check(os.Remove(stored + "/bundle.tar"))
+	first.want("deploy a", "exit 0…unchanged version=1…on node n2 have changed: data.txt;") // A tool may have used it up.
+
+	s.check(os.WriteFile(stored+"/code/data.txt", []byte("good"), 0o600))
 	first.want("deploy a", "exit 0…unchanged version=1…!warning")
 
 	second.stop()

@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 )
 
-// RestoreMissing unpacks the entries of the archive that dir lacks. It changes nothing that is there, and
+// RestoreMissing unpacks the archive's code and folders that dir lacks. It changes nothing that is there, and
 // follows no link, so workers may be running in dir.
 func RestoreMissing(archive io.ReadSeeker, dir string) error {
 	isFolder := map[string]bool{filepath.Clean(dir): true}
 	return eachEntry(archive, func(h *tar.Header, content io.Reader) error {
 		path := filepath.Join(dir, h.Name) //nolint:gosec // Unpack has accepted this archive
-		if !isFolder[filepath.Dir(path)] {
+		if !isFolder[filepath.Dir(path)] || isData(h) {
 			return nil
 		}
 		if st, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
@@ -29,6 +29,13 @@ func RestoreMissing(archive io.ReadSeeker, dir string) error {
 		isFolder[path] = h.Typeflag == tar.TypeDir
 		return nil
 	})
+}
+
+// isData reports whether a tool may have removed an entry on purpose, as a database does with its journal.
+func isData(h *tar.Header) bool {
+	extension := filepath.Ext(h.Name)
+	isCode := extension == ".py" || extension == ".so" || h.Mode&0o100 != 0 || h.Name == ConfigFile
+	return h.Typeflag == tar.TypeReg && !isCode
 }
 
 // Changed lists the entries of the archive that differ in dir, except for the spared paths.

@@ -14,6 +14,7 @@ import (
 
 const (
 	// checkStep in a node's report asks that node to check its files. Clients wait until no node has a step.
+	// Nodes compare the text, so it must not change.
 	checkStep = "checking its files"
 	// filesWarning begins each warning that a check gives.
 	filesWarning = "the bundle's files on node "
@@ -57,7 +58,7 @@ func (r *Reconciler) answerCheck(ctx context.Context, s rollout.State) {
 	})
 }
 
-// checkFiles puts back the missing files of v's bundle, if the node runs it, and warns of changed files.
+// checkFiles puts back the missing code of v's bundle, if the node runs it, and warns of changed files.
 // Those stay, since a worker may have them open.
 func (r *Reconciler) checkFiles(ctx context.Context, s rollout.State, v *rollout.Version) (warnings []string) {
 	if v.GetBundle() == "" || v.GetBundle() != r.runs.Bundle {
@@ -77,7 +78,7 @@ func (r *Reconciler) checkFiles(ctx context.Context, s rollout.State, v *rollout
 	return []string{names.Line(text, maxRemark)}
 }
 
-// changedFiles lists the files that differ once the missing ones are back.
+// changedFiles lists the files that differ once the missing code is back.
 func (r *Reconciler) changedFiles(ctx context.Context, s rollout.State, v *rollout.Version) (changed []string, err error) {
 	compare := func(archive io.ReadSeeker, dir string, built []string) (err error) {
 		if err := bundle.RestoreMissing(archive, dir); err != nil {

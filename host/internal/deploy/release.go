@@ -42,7 +42,7 @@ func (r Release) is(v *rollout.Version) bool {
 
 // Running returns the release that the node has switched to last. The node starts with it, since the
 // registry tells nothing before a majority is reached, or while the old process of an upgrade runs.
-// Running puts back the files that the release's folder lacks.
+// Running puts back the code that the release's folder lacks.
 func (s *Store) Running() (Release, error) {
 	path := filepath.Join(s.dir, runningFile)
 	text, err := os.ReadFile(path)

@@ -24,7 +24,7 @@ func (s *Store) BuildAfresh(r Release, build func() error) error {
 	return s.runBuild(r, build)
 }
 
-// Build puts missing files back, and calls build. The files that build adds to the release's folder or changes
+// Build puts missing code back, and calls build. The files that build adds to the release's folder or changes
 // there are never undone: an editable package needs them, and its environment isn't built again.
 func (s *Store) Build(r Release, build func() error) error {
 	if err := s.restoreMissing(r); err != nil {
@@ -39,7 +39,7 @@ func (s *Store) runBuild(r Release, build func() error) error {
 	return cmp.Or(buildErr, diskError(s.noteBuilt(r, before)))
 }
 
-// restoreMissing puts back the files that a release's folder lacks, and leaves all others alone.
+// restoreMissing puts back the code that a release's folder lacks, and leaves all else alone.
 func (s *Store) restoreMissing(r Release) error {
 	return diskError(s.withArchive(r, func(archive io.ReadSeeker, dir string, _ []string) error {
 		return bundle.RestoreMissing(archive, dir)

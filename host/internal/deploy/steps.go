@@ -84,12 +84,14 @@ func (r *Reconciler) failRollout(release Release, err error) {
 // catchUp switches to a version whose rollout the node has missed, or returns to it after a failed rollout.
 func (r *Reconciler) catchUp(ctx context.Context, s rollout.State, v *rollout.Version) {
 	hasMissed := r.runs.Number < v.GetNumber()
-	if hasMissed && r.shouldWithhold(s, v) {
-		if err := r.withholdUntilBuilt(ctx, r.cfg.Store.release(v)); err != nil {
-			r.cfg.Logger.Warn("this node answers with an earlier version while it catches up", "version", v.GetNumber(), "error", err)
+	release, err := r.reach(ctx, s, v, func(ctx context.Context, release Release) error {
+		if hasMissed && r.shouldWithhold(s, v) {
+			if err := r.withholdUntilBuilt(ctx, release); err != nil {
+				return err
+			}
 		}
-	}
-	release, err := r.reach(ctx, s, v, r.switchTo)
+		return r.switchTo(ctx, release)
+	})
 	switch {
 	case err == nil:
 	case ctx.Err() != nil: // A rollout that has just begun goes first.
@@ -105,10 +107,8 @@ func (r *Reconciler) catchUp(ctx context.Context, s rollout.State, v *rollout.Ve
 // withholdUntilBuilt leaves the calls of a release's pools to other nodes. It restores the release's
 // files first, since the host keeps the files of a bundle that it has switched to.
 func (r *Reconciler) withholdUntilBuilt(ctx context.Context, release Release) error {
-	if release.Dir != "" {
-		if err := r.cfg.Store.restore(release); err != nil {
-			return err
-		}
+	if err := r.cfg.Store.restore(release); err != nil {
+		return err
 	}
 	return r.switchTo(ctx, release.Withheld())
 }

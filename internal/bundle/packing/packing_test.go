@@ -181,6 +181,7 @@ func TestIgnoreFilesWorkTogether(t *testing.T) {
 	for want, files := range map[string][]string{
 		"[m/creds] []": {"m/creds", "m/model", ".dockerignore=m\n**/creds", ".snakepitignore=!m"},
 		"[data n] []":  {"../other/x", "data->../other", "n/a/b/c", ".dockerignore=data\nn\n!**/*.md"},
+		"[a.json] []":  {"../.git/HEAD", "../.gitignore=*\n!*/\n!*.py", "a.json"},
 		"[a.log] []":   {"../.git/HEAD", "../.gitignore=*\napp/*\napp/**\n*.log", "a.log"},
 		"[] [c/id]":    {"c/id=" + key, "c/meant=" + key, ".snakepitignore=!meant\n!c/**"},
 	} {
