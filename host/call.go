@@ -55,9 +55,10 @@ type attempt struct {
 	began     time.Duration
 	turn      *session.Turn
 	atHome    bool
-	resumable bool   // it counts in Host.resumables
-	isHook    bool   // it runs a session's hook, for which the tool's timeout and Cancel don't hold
-	onRelease func() // called by release; may be nil
+	resumable bool                        // it counts in Host.resumables
+	isHook    bool                        // it runs a session's hook, for which the tool's timeout and Cancel don't hold
+	onRelease func()                      // called by release; may be nil
+	reopen    func(context.Context) error // set for a caller that has joined another caller's named call
 	released  sync.Once
 	span      *tracing.Span // of a run on a worker; nil: none
 
@@ -129,6 +130,10 @@ func (c *Call) afterError(ctx context.Context, a *attempt, err error) error {
 			return c.locate(c.host.resumables.Explain(err))
 		}
 		return nil
+	}
+	if a.mayTakeOver(err) {
+		a.run.Cancel(err)
+		return a.reopen(ctx)
 	}
 	a.grant.NoteCrash(err)
 	err = a.distrustRefusal(a.grant.AttributeKill(err))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
@@ -87,6 +88,14 @@ func (h *Host) openByID(o opening, c *Call) error {
 		return err
 	}
 	a := &attempt{call: c, run: reading.Running, place: &reading.Place, atHome: reading.Place.Home, resumable: resumable}
+	if hasJoined := c.req.Tool != driver.Result && c.poolOfRun.Load() == nil; hasJoined {
+		a.reopen = func(ctx context.Context) error {
+			if err := h.openByID(opening{wait: ctx, whole: o.whole, admission: o.admission}, c); err != nil {
+				return c.locate(err)
+			}
+			return nil
+		}
+	}
 	c.req.Tool = reading.Tool
 	c.target.tool = &driver.Tool{Name: reading.Tool, Idempotent: c.isClaimed && c.req.Stream && h.isIdempotent(o.wait, c.req)}
 	if !c.isClaimed {
@@ -99,6 +108,16 @@ func (h *Host) openByID(o opening, c *Call) error {
 		a.watch(ctx)
 	})
 	return nil
+}
+
+// mayTakeOver reports whether the deadline of an id's first caller has passed before the tool began, while
+// this caller has time left. The id is free then, and this caller runs the call.
+func (a *attempt) mayTakeOver(err error) bool {
+	if a.reopen == nil {
+		return false
+	}
+	e := errdefs.Of(err)
+	return e.Reason == errdefs.Deadline && e.NotBegun && !e.MayHaveRun && time.Now().Before(a.call.deadline)
 }
 
 // readByID joins the call with c's id, or runs it first.

@@ -136,11 +136,16 @@ func (c *Call) repeatID(ctx context.Context, a *attempt, err error) error {
 	if err := c.retryStart(ctx); err != nil {
 		return c.locate(c.host.resumables.Explain(err))
 	}
-	if other := outcome.CheckSameRun(former, c.Place().Run); other != nil && c.req.Skip > 0 {
-		c.attempt.Load().run.Cancel(err)
-		return c.locate(other)
+	now := c.Place().Run
+	refusal := outcome.CheckSameRun(former, now)
+	if c.idempotent() && (former == 0 || now == 0) { // A worker with an earlier SDK doesn't say which run it has.
+		refusal = outcome.HasBegun(err)
 	}
-	return nil
+	if refusal == nil || c.req.Skip == 0 {
+		return nil
+	}
+	c.attempt.Load().run.Cancel(err)
+	return c.locate(refusal)
 }
 
 // lostWithMajority is the error of a named call that can't be sent again for want of a majority. Clients

@@ -54,7 +54,8 @@ func (c *Call) pause(ctx context.Context, worker driver.WorkerID, err error, atO
 // last attempt's error.
 func (c *Call) retry(ctx context.Context, a *attempt, err error) bool {
 	again := c.retryStart
-	if again == nil || !c.mayRerun(a, err) {
+	mayMixRuns := c.req.Skip > 0 && c.idempotent()
+	if again == nil || mayMixRuns || !c.mayRerun(a, err) {
 		return false
 	}
 	a.releaseIfDone()
@@ -66,10 +67,10 @@ func (c *Call) retry(ctx context.Context, a *attempt, err error) bool {
 	return c.pause(ctx, a.grant.Member().ID(), err, afterAPause) && again(ctx) == nil
 }
 
-// noteMessage ends the retries of a call that has given a message. A claimed call that runs only once can
-// still be read on from its next chunk.
+// noteMessage ends the retries of a call that has given a message. A claimed call can still be read on
+// from its next chunk.
 func (c *Call) noteMessage(m driver.Message) {
-	if !c.isClaimed || c.idempotent() {
+	if !c.isClaimed {
 		c.retryStart = nil
 	} else if m.Progress == nil {
 		c.req.Skip++

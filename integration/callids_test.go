@@ -203,6 +203,12 @@ func TestIDsFromATimeWithoutClaimsAreClaimed(t *testing.T) {
 
 func TestForwardedStreamWithAnIDOutlivesItsNode(t *testing.T) {
 	t.Parallel()
+	readThroughARestart(t)
+	readThroughARestart(t, snakepit.Idempotent())
+}
+
+func readThroughARestart(t *testing.T, options ...snakepit.CallOption) {
+	t.Helper()
 	p := newPlace(t)
 	r, adapter := &restartable{place: p, runs: filepath.Join(p.dir, "runs")}, p.adapter(t, "lasting.py")
 	// The client of a node without resume_calls leaves the resuming to that node, as HTTP clients do.
@@ -212,7 +218,7 @@ func TestForwardedStreamWithAnIDOutlivesItsNode(t *testing.T) {
 	p.must(t, "call", "work", "runs=/dev/null", "name=open", "--session", "s", "--host", owner.Address)
 	r.Client = dialed(t, decode[struct{ Socket string }](t, entry.ready).Socket)
 	n, args := 0, map[string]any{"runs": r.runs, "name": "a", "seconds": 2, "n": 20}
-	for chunk, err := range r.Stream(t.Context(), "count", args, snakepit.Session("s"), snakepit.CallID("a")) {
+	for chunk, err := range r.Stream(t.Context(), "count", args, append(options, snakepit.Session("s"), snakepit.CallID("a"))...) {
 		var got struct {
 			I int `json:"i"`
 		}
@@ -237,7 +243,9 @@ func TestDeadlineBeforeTheToolBeginsLeavesTheIDFree(t *testing.T) {
 	t.Parallel()
 	r := newRestartable(t, "lasting.py", "pool_size=1", "prefetch=2")
 	busy := r.gated(t.Context(), t, "busy", 0)
-	err := r.Call(t.Context(), "work", map[string]any{"runs": r.runs, "name": "a"}, nil, snakepit.CallID("a"), snakepit.Timeout(time.Second))
+	args, patient := map[string]any{"runs": r.runs, "name": "a"}, make(chan error, 1)
+	time.AfterFunc(300*time.Millisecond, func() { patient <- r.Call(t.Context(), "work", args, nil, snakepit.CallID("a")) })
+	err := r.Call(t.Context(), "work", args, nil, snakepit.CallID("a"), snakepit.Timeout(time.Second))
 	if errdefs.ReasonOf(err) != errdefs.Deadline {
 		t.Errorf("behind another call: %v", err)
 	}
@@ -245,7 +253,9 @@ func TestDeadlineBeforeTheToolBeginsLeavesTheIDFree(t *testing.T) {
 	if _, err := busy(); err != nil {
 		t.Error(err)
 	}
-	r.must(t, r.named("work", "a")...)
+	if err := <-patient; err != nil || r.counts()["a"] != 1 {
+		t.Errorf("a caller with more time: %v, after the runs %v", err, r.counts())
+	}
 	r.host.stop(t, syscall.SIGTERM)
 }
 

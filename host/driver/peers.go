@@ -79,7 +79,7 @@ type Place struct {
 	Worker WorkerID
 	Epoch  uint64 // the session's epoch; zero: no session
 	Home   bool   // Worker is the session's home
-	Run    uint64 // tells the runs of a named stream apart; zero: not known
+	Run    uint64 // tells the runs of a named call apart; zero: not known
 }
 
 // SavedSession is what an adapter's on_session_save returned for a planned move.

@@ -3,6 +3,7 @@ package mcpserver
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -24,8 +25,10 @@ func (s *server) call(ctx context.Context, t driver.OfferedTool, r *mcp.CallTool
 	if s.principal != nil && running > s.principal.MaxRequests {
 		err = errdefs.New(errdefs.RateLimited, "the token may have %d calls at once", s.principal.MaxRequests)
 	}
-	if req.Named && s.principal != nil { // Over HTTP, the SDK ends ctx alike for a cancel and for a lost connection.
-		ctx = callerloss.With(ctx, func() bool { return true })
+	if req.Named {
+		var release func()
+		ctx, release = s.outliveClient(ctx)
+		defer release()
 	}
 	if err == nil {
 		err = s.Host.Run(access.With(ctx, s.principal), req, func(m driver.Message) (err error) {
@@ -43,6 +46,23 @@ func (s *server) call(ctx context.Context, t driver.OfferedTool, r *mcp.CallTool
 		return &mcp.CallToolResult{IsError: true, Content: []mcp.Content{&mcp.TextContent{Text: errdefs.Of(err).Error()}}}
 	}
 	return result
+}
+
+// outliveClient returns the context for a call with an idempotency key, which a lost client doesn't cancel.
+func (s *server) outliveClient(ctx context.Context) (_ context.Context, release func()) {
+	if s.principal != nil { // Over HTTP, the SDK ends ctx alike for a cancel and for a lost connection.
+		return callerloss.With(ctx, func() bool { return true }), func() {}
+	}
+	detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		if errors.Is(context.Cause(ctx), context.Canceled) { // Otherwise the cause is the pipe's error.
+			cancel()
+		}
+	})
+	return detached, func() {
+		stop()
+		cancel()
+	}
 }
 
 // notifyProgress passes a tool's progress on if the client has asked for it. p may be nil.

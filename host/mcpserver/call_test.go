@@ -3,6 +3,7 @@ package mcpserver_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -136,4 +137,28 @@ func TestIdempotencyKeyNamesTheCall(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOnlyACancelOnStandardInputStopsACallWithAKey(t *testing.T) {
+	t.Parallel()
+	const opening = `{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-06-18"}}
+{"jsonrpc":"2.0","id":2,"method":"tools/call","params":{"name":"wait","_meta":{"snakepit/idempotency-key":"a"}}}
+`
+	for last, stops := range map[string]int{"": 0, `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":2}}` + "\n": 1} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newHost()
+			requests, client := io.Pipe()
+			var serving sync.WaitGroup
+			serving.Go(func() { _ = mcpserver.ServeStdio(t.Context(), mcpserver.Config{Host: h}, requests, io.Discard) })
+			for _, text := range []string{opening, last} {
+				fmt.Fprint(client, text)
+				pass(time.Second)
+			}
+			client.Close()
+			serving.Wait()
+			if len(h.stopped) != stops || !h.lastRequest().Named {
+				t.Errorf("after %q, %d tools have stopped", last, len(h.stopped))
+			}
+		})
+	}
 }

@@ -101,9 +101,12 @@ func (h *fakeHost) Run(ctx context.Context, r driver.Request, each func(driver.M
 		return driver.SessionExpired("another")
 	case "wait":
 		_ = each(driver.Message{Progress: &driver.Progress{Done: 1, Total: 2, Message: "waiting"}})
-		<-ctx.Done()
-		h.stopped <- struct{}{}
-		return ctx.Err()
+		select {
+		case <-ctx.Done():
+			h.stopped <- struct{}{}
+			return ctx.Err()
+		case <-time.After(time.Hour):
+		}
 	}
 	var arguments map[string]any
 	if err := values.Decode(r.Payload, &arguments); err != nil {

@@ -11,7 +11,7 @@ import (
 // results. Python reads a whole batch of them in the time that it needs for one protobuf frame.
 const (
 	featureCompact = "compact"
-	// featureDeclared says that a worker reads the fields declared and digest of a compact call.
+	// featureDeclared says that a worker reads the fields declared, digest and run of a compact call.
 	featureDeclared = "declared"
 	compactMark     = 1 << 31 // is added to the length
 	loanMark        = 1 << 63 // is added to the number of a call whose result is a loan
@@ -124,8 +124,9 @@ func appendLastFields(out []byte, start int, c *snakepitv1.Call) []byte {
 		out = append(out, boolCode(c.GetDeclared()))
 	}
 	if c.GetDigest() != 0 {
-		out[start]++
+		out[start] += 2
 		out = appendUint(out, c.GetDigest())
+		out = appendUint(out, c.GetRun())
 	}
 	return out
 }

@@ -147,6 +147,7 @@ func (l *lookup) readOrRelease(ctx context.Context, c claims.Claim) (Reading, er
 		return Reading{}, err
 	}
 	defer unlock()
+	l.held = c.Ticket
 	reading, err := l.readHere()
 	if reading.Running != nil || err != nil || !c.Exists() || !l.isUnused(c) {
 		return reading, err

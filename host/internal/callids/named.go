@@ -31,6 +31,7 @@ type lookup struct {
 	Caller
 
 	key     claims.Key
+	held    uint64      // the ticket that a majority has last named; this node may not have heard of it yet
 	claimed bool        // the id is claimed before its call runs
 	isLost  func() bool // reports whether the caller has left without a cancel
 

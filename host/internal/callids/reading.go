@@ -45,13 +45,13 @@ func (r Reading) Context(ctx context.Context) (context.Context, context.CancelFu
 func (l *lookup) readHere() (Reading, error) {
 	reading := Reading{Place: driver.Place{Node: l.cfg.Node, Home: true}}
 	// A call that ends is kept before its entry goes, so this order misses none.
-	if e := l.results.Find(l.Request.CallID); e != nil && !l.hasCopyOf(e) {
+	if e := l.results.Find(l.Request.CallID); e != nil && !l.hasCopyOf(e) && !l.isReplaced(e.Run) {
 		if err := l.compare(describe(e.Call)); err != nil {
 			return Reading{}, err
 		}
 		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.Request.Skip, l.owns()))
 		reading.Place.Run = e.Run
-	} else if kept := l.kept.Find(l.key); kept != nil {
+	} else if kept := l.kept.Find(l.key); kept != nil && !l.isReplaced(kept.GetRun()) {
 		if err := l.compare(kept); err != nil {
 			return Reading{}, err
 		}

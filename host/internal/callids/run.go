@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -37,10 +36,7 @@ func (l *lookup) addRun(ticket uint64) (admission, error) {
 	r := ownCopy(l.Request)
 	run := &namedRun{table: l.Table, key: l.key, ticket: ticket, idempotent: l.idempotent}
 	run.ctx, run.Detached = detach(callerloss.With(l.Whole, nil), r, l.Deadline)
-	run.Digest = l.Digest
-	if r.Stream {
-		run.Number = rand.Uint64() //nolint:gosec // tells runs apart, protects nothing
-	}
+	run.Digest, run.Number = l.Digest, runNumber(ticket)
 	if !run.add(results.Call{ID: r.CallID, Tool: r.Tool, Session: r.Session, Stream: r.Stream, Named: true, Digest: l.Digest, Run: run.Number}) {
 		run.Cancel() // an adopted worker has just listed the id
 		return admission{}, unknown("a worker of a lost node has a call with this id; repeat the id for its result")

@@ -71,11 +71,11 @@ func (s *Store) Add(key claims.Key, r *Result, keep time.Duration) (fits bool) {
 			return false
 		}
 		charge = 0
-		r = &Result{Tool: r.GetTool(), Session: r.GetSession(), Digest: r.GetDigest(), Stream: r.GetStream(), Dropped: true}
+		r = &Result{Tool: r.GetTool(), Session: r.GetSession(), Digest: r.GetDigest(), Stream: r.GetStream(), Run: r.GetRun(), Dropped: true}
 	}
 	data, err := proto.Marshal(r)
 	if err != nil { // an error's text isn't UTF-8
-		data, _ = proto.Marshal(&Result{Tool: r.GetTool(), Session: r.GetSession(), Digest: r.GetDigest(), Dropped: true})
+		data, _ = proto.Marshal(&Result{Tool: r.GetTool(), Session: r.GetSession(), Digest: r.GetDigest(), Run: r.GetRun(), Dropped: true})
 	}
 	s.put(key, row{data: data, charge: charge, expires: time.Since(s.began) + keep, isCopy: r.GetCopy()})
 	s.journal.Load().add(key, data, keep)

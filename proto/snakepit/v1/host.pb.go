@@ -568,7 +568,7 @@ type HostStreamResponse struct {
 	//	*HostStreamResponse_Progress
 	//	*HostStreamResponse_Result
 	Kind isHostStreamResponse_Kind `protobuf_oneof:"kind"`
-	// For a stream with an idempotency key: a random number of the run that gives it; 0: not known. An
+	// For a stream with an idempotency key: the number of the run that gives it; 0: not known. An
 	// idempotent call can run again under its id, so a client that skips chunks compares this.
 	Run           uint64 `protobuf:"fixed64,4,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -557,7 +557,7 @@ type Call struct {
 	Declared bool `protobuf:"varint,17,opt,name=declared,proto3" json:"declared,omitempty"`
 	// With KEEP_NAMED: the host's hash of the call. The worker only keeps it for the next host.
 	Digest uint64 `protobuf:"fixed64,18,opt,name=digest,proto3" json:"digest,omitempty"`
-	// With KEEP_NAMED and stream: the host's number for this run, which is kept in the same way.
+	// With KEEP_NAMED: the host's number for this run, which is kept in the same way.
 	Run           uint64 `protobuf:"fixed64,19,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -37,6 +37,7 @@ class Asked(Protocol):
     session: str
     keep: int
     digest: int
+    run: int
 
 
 class _Records:
@@ -100,7 +101,7 @@ class KeptCalls:
         """Keeps a result that the fast path has sent."""
         size = len(result) if isinstance(result, bytes) else sum(map(len, result))
         record = Record(asked.id, asked.tool, asked.session, asked.keep, None, monotonic())
-        record.digest = asked.digest
+        record.digest, record.run = asked.digest, asked.run
         if size <= _MAX_SENT:
             record.result, record.size = _values.joined(result), size
         with self._lock:

@@ -12,7 +12,7 @@ from snakepit.v1 import lane_pb2
 
 FEATURE: Final = "compact"
 DECLARED: Final = "declared"
-"""The feature of a worker that reads the fields declared and digest of a compact call."""
+"""The feature of a worker that reads the fields declared, digest and run of a compact call."""
 MARK: Final = 1 << 31
 """The bit that is set in the length prefix of a compact frame."""
 
@@ -37,6 +37,7 @@ class CompactCall(msgspec.Struct, array_like=True, gc=False):
     keep: Annotated[int, msgspec.Meta(ge=0, le=2)] = 0
     declared: bool = False
     digest: _Count = 0
+    run: _Count = 0
 
     def deadline(self, arrived: float) -> float | None:
         """Gives the deadline on the clock by which the call has arrived."""
@@ -57,6 +58,7 @@ class CompactCall(msgspec.Struct, array_like=True, gc=False):
             keep=cast("lane_pb2.Keep", self.keep),
             declared=self.declared,
             digest=self.digest,
+            run=self.run,
         )
 
 
