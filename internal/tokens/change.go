@@ -102,6 +102,9 @@ func (s *Set) Revoke(ctx context.Context, name string) (Outcome, error) {
 		cause := errdefs.Of(err)
 		e := errdefs.New(cause.Reason, "token %s is revoked on this node, but other nodes may still accept it: %s", name, cause.Message)
 		e.Hint = "this node tells the others as soon as it can; revoke the token on a node that has a majority too"
+		if unsaved := s.save(); unsaved != nil {
+			e.Hint = "revoke the token on a node that has a majority, because " + unsaved.Error()
+		}
 		return Outcome{}, e
 	}
 	s.spread(ctx)

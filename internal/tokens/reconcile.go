@@ -44,7 +44,7 @@ func (s *Set) reconcile(ctx context.Context) (done bool) {
 	s.revokeRemoved(ctx)
 	saveErr := s.takeInbox()
 	files := s.removeRevokedFiles()
-	trouble := s.ignoredFiles(files)
+	trouble := append(s.ignoredFiles(files), s.brokenFiles(files)...)
 	if saveErr != nil {
 		trouble = append(trouble, saveErr.Error())
 	}
@@ -172,6 +172,21 @@ func (s *Set) ignoredFiles(files []access.Token) []string {
 	return nil
 }
 
+// brokenFiles warns of a tied token whose file is there, and gives no token.
+func (s *Set) brokenFiles(files []access.Token) []string {
+	lacking := maps.Clone(s.state.Load().Tied)
+	for _, t := range files {
+		delete(lacking, t.Name)
+	}
+	for name := range lacking {
+		if _, err := os.Stat(s.cfg.Dir.file(name)); err == nil {
+			return []string{fmt.Sprintf("tokens/%s.json can't be used: this node refuses the token, and the others accept it with its former rights; "+
+				"`snakepit token list` says why", name)}
+		}
+	}
+	return nil
+}
+
 // publish writes the revocations and the tied tokens that the registry lacks.
 func (s *Set) publish(ctx context.Context, files []access.Token) error {
 	s.readTables()
@@ -180,16 +195,51 @@ func (s *Set) publish(ctx context.Context, files []access.Token) error {
 		return err
 	}
 	for _, t := range files {
-		if !known.isTied(t) || sameToken(known.Shared[t.Name].Token, t) {
+		if !known.isTied(t) {
 			continue
 		}
-		err := s.tables.share(ctx, known.entryFor(t), known)
-		if errdefs.ReasonOf(err) == errdefs.Exists {
-			s.cfg.Logger.Error("a token of this node isn't shared, because the cluster has another token of its name", "name", t.Name)
-			s.update(func(next *state) { delete(next.Tied, t.Name) })
-		} else if err != nil {
+		if err := s.publishFile(ctx, t, known); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// publishFile makes the registry follow a tied file, unless the registry has a later edit of that file.
+func (s *Set) publishFile(ctx context.Context, t access.Token, known *state) error {
+	shared, tied := known.Shared[t.Name], known.Tied[t.Name]
+	isOutdated := shared.Tie == tied.Tie && shared.Edits > tied.Edits
+	switch isSame := sameToken(shared.Token, t); {
+	case isSame && isOutdated:
+		s.noteEdits(shared)
+		return nil
+	case isSame:
+		return nil
+	case isOutdated:
+		s.untie(t.Name, "a token's file is older than the cluster's token, and is ignored")
+		return nil
+	}
+	edited := known.entryFor(t)
+	edited.Edits = max(tied.Edits, shared.Edits+1)
+	s.noteEdits(edited)
+	err := s.tables.share(ctx, edited, known)
+	if errdefs.ReasonOf(err) == errdefs.Exists {
+		s.untie(t.Name, "a token of this node isn't shared, because the cluster has another token of its name")
+		return nil
+	}
+	return err
+}
+
+func (s *Set) noteEdits(e entry) {
+	s.update(func(next *state) {
+		if tied, found := next.Tied[e.Token.Name]; found && tied.Tie == e.Tie {
+			tied.Edits = e.Edits
+			next.Tied[e.Token.Name] = tied
+		}
+	})
+}
+
+func (s *Set) untie(name, why string) {
+	s.cfg.Logger.Error(why, "name", name)
+	s.update(func(next *state) { delete(next.Tied, name) })
 }

@@ -184,10 +184,32 @@ func TestClusterFollowsTheFileOfACreatedToken(t *testing.T) {
 		text, err := os.ReadFile(a.file())
 		check(t, errors.Join(err, os.WriteFile(a.file(), []byte("{"), 0o600)))
 		wantRoles(t, secret, "- call", a, b)
+		if got := strings.Join(a.Warnings(), ""); !strings.Contains(got, "the others accept it") {
+			t.Errorf("it warns: %s", got)
+		}
 		check(t, os.WriteFile(a.file(), []byte(strings.Replace(string(text), "call", "read", 1)), 0o600))
 		wantRoles(t, secret, "read read", a, b)
 		check(t, os.Remove(a.file()))
 		wantRoles(t, secret, "- -", a, b)
+	})
+}
+
+func TestOlderCopyOfADataDirectoryUndoesNoEdit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := twoNodes(t)
+		secret, older := create(t, a), t.TempDir()
+		wantRoles(t, secret, "call call", a, b)
+		text, err := os.ReadFile(a.file())
+		check(t, errors.Join(err, os.CopyFS(older, os.DirFS(string(a.dir)))))
+		check(t, os.WriteFile(a.file(), []byte(strings.Replace(string(text), "call", "read", 1)), 0o600))
+		wantRoles(t, secret, "read read", a, b)
+		a.stop()
+		a.dir = tokens.DataDir(older)
+		a.start(t, b.link.Store)
+		wantRoles(t, secret, "read read", a, b)
+		if got := strings.Join(a.Warnings(), ""); !strings.Contains(got, "shop.json is ignored") {
+			t.Errorf("it warns: %s", got)
+		}
 	})
 }
 

@@ -35,6 +35,8 @@ type entry struct {
 	// Tie is random for each token that is tied to a file. Two nodes can both have a file for one
 	// certificate, with one ID, and the registry must follow only one of them.
 	Tie string `json:"tie,omitempty"`
+	// Edits counts the changes of a tied token's file, so that a restored data directory undoes none.
+	Edits uint64 `json:"edits,omitempty"`
 }
 
 // revocations has, for each revoked token, the time from which no node accepts it anyway; zero: never.
