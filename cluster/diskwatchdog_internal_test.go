@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"runtime"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -196,6 +197,26 @@ func TestFollowerThatWasOnlyAwayCountsAtOnce(t *testing.T) {
 		if node.Overview().Term != term || node.LeaseLeft() == 0 {
 			r.Error("the leadership or the lease was lost")
 		}
+	})
+}
+
+func TestFollowerWithALeaseKnowsThatItIsBehind(t *testing.T) {
+	t.Parallel()
+	inStallableBubble(t, func(r *rig, disks map[string]*stalling) {
+		r.voters(3)
+		leader := r.leader()
+		slow := r.others(leader)[0]
+		isBehind := func() bool { return r.nodes[slow].Behind() }
+		disks[slow].slow(900 * time.Millisecond)
+		for i := range 600 {
+			r.open(leader, strconv.Itoa(i))
+		}
+		r.eventually(4*time.Second, "it's behind", isBehind)
+		if r.nodes[r.others(leader)[1]].Behind() {
+			r.Error("so is a node that keeps up")
+		}
+		disks[slow].slow(0)
+		r.eventually(2*time.Second, "it has caught up", func() bool { return !isBehind() })
 	})
 }
 

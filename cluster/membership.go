@@ -41,6 +41,7 @@ type membership struct {
 	successor    atomic.Pointer[string]        // the node that is to lead, since this node's disk is slow; nil: none
 	draining     atomic.Bool
 	stalls       stallHistory
+	lag          applyLag
 	registration atomic.Pointer[registration] // nil: this start isn't registered yet
 
 	registered chan struct{} // closed when this start is registered

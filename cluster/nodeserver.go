@@ -99,7 +99,12 @@ func (s *nodeServer) Renew(ctx context.Context, r *snakepitv1.RenewRequest) (*sn
 	if err != nil {
 		return nil, err
 	}
-	return l.Renew(ctx, r)
+	granted, err := l.Renew(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	granted.Applied = s.m.n.machine.Index()
+	return granted, nil
 }
 
 // Propose implements [snakepitv1.NodeServer].

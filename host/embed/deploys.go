@@ -106,6 +106,9 @@ func (h *Host) checkDeployed() error {
 	if d := h.applied.Load().deployed; d.IsWithheld() {
 		return errdefs.New(errdefs.NoWorkers, "this node doesn't run the deployed version %d yet: `snakepit status` says why", d.Number)
 	}
+	if h.deploys.MustGiveWay(h.applied.Load().deployed.Release) {
+		return errdefs.New(errdefs.NoWorkers, "this node has missed a deploy, and is catching up")
+	}
 	return nil
 }
 

@@ -60,7 +60,14 @@ func (h *Host) checkLease() error {
 		return nil
 	}
 	if h.Quorum() && h.registry.LeaseLeft() > 0 {
-		return nil
+		return h.checkCaughtUp()
 	}
 	return errdefs.New(errdefs.NoQuorum, "this node has no lease from a majority, and runs no calls of sessions")
+}
+
+func (h *Host) checkCaughtUp() error {
+	if h.registry.Behind() {
+		return errdefs.New(errdefs.NoQuorum, "this node is still catching up with the majority")
+	}
+	return nil
 }

@@ -63,7 +63,7 @@ func (h *Host) tokenWarnings() []string {
 	}
 	all := slices.Clone(h.tokens.set.Warnings())
 	if h.web != nil && h.checkLease() != nil {
-		all = append(all, "this node is cut off from the majority: it accepts the tokens that it last knew, also those that were revoked elsewhere since; "+
+		all = append(all, "this node is cut off from the majority, or behind it: it accepts the tokens that it last knew, also those that were revoked elsewhere since; "+
 			"what it shows of other nodes and their versions may be outdated")
 	}
 	return all

@@ -2,15 +2,25 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
+	"github.com/snakepit-go/snakepit/host/members"
 )
 
 // warnIfCutOff warns if a node has answered from a copy of the registry that the cluster no longer updates.
 func (p *program) warnIfCutOff(ctx context.Context, h backend.Host) {
-	if c, isNode := several(ctx, h); isNode && !c.Lease.Held {
+	switch c, isNode := several(ctx, h); {
+	case !isNode:
+	case !c.Lease.Held:
 		p.warnOfOutdated("is cut off from the leader")
+	case isBehind(c, c.Self):
+		p.warnOfOutdated("is behind the leader")
 	}
+}
+
+func isBehind(c members.Cluster, node string) bool {
+	return slices.ContainsFunc(c.Warnings, func(w members.Warning) bool { return w.Kind == members.Behind && w.Node == node })
 }
 
 func (p *program) warnOfOutdated(why string) {

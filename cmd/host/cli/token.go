@@ -57,7 +57,7 @@ logins, MCP sessions and streams of events end. Calls that are already running g
 		}
 		if out.Shared && out.Warning == "" {
 			if away := nodesAway(ctx, admin); len(away) > 0 {
-				out.Warning = "these nodes are down or cut off, and may accept the token until they are back: " + strings.Join(away, ", ")
+				out.Warning = "these nodes are down, cut off or behind, and may accept the token until they are back: " + strings.Join(away, ", ")
 			}
 		}
 		if p.json() {

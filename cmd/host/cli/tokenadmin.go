@@ -72,7 +72,7 @@ func nodesAway(ctx context.Context, admin tokens.Admin) (labels []string) {
 	}
 	c, _ := several(ctx, remote.host)
 	for _, n := range c.Nodes {
-		if n.Member && !n.LeaseHeld {
+		if n.Member && (!n.LeaseHeld || isBehind(c, n.ID)) {
 			labels = append(labels, n.Label())
 		}
 	}

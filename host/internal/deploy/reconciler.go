@@ -105,6 +105,16 @@ func (r *Reconciler) Run(ctx context.Context) {
 	}
 }
 
+// MustGiveWay reports whether a host that runs a release has missed the version in force, which other
+// nodes run. Any goroutine may call it, and r may be nil.
+func (r *Reconciler) MustGiveWay(runs Release) bool {
+	if r == nil {
+		return false
+	}
+	s, _, err := r.record.read()
+	return err == nil && runs.Number < s.GetCurrent() && r.shouldWithhold(s, s.InForce(), runs)
+}
+
 // wanted is the version that this node should run now.
 func (r *Reconciler) wanted(s rollout.State) *rollout.Version {
 	if v := s.UnderWay(); v != nil && r.runs.is(v) {

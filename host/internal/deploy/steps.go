@@ -85,7 +85,7 @@ func (r *Reconciler) failRollout(release Release, err error) {
 func (r *Reconciler) catchUp(ctx context.Context, s rollout.State, v *rollout.Version) {
 	hasMissed := r.runs.Number < v.GetNumber()
 	release, err := r.reach(ctx, s, v, func(ctx context.Context, release Release) error {
-		if hasMissed && r.shouldWithhold(s, v) {
+		if hasMissed && r.shouldWithhold(s, v, r.runs) {
 			if err := r.withholdUntilBuilt(ctx, release); err != nil {
 				return err
 			}
@@ -97,7 +97,7 @@ func (r *Reconciler) catchUp(ctx context.Context, s rollout.State, v *rollout.Ve
 	case ctx.Err() != nil: // A rollout that has just begun goes first.
 		r.retry.number, r.retry.at = v.GetNumber(), time.Now().Add(minRetry)
 	default:
-		if r.shouldWithhold(s, v) {
+		if r.shouldWithhold(s, v, r.runs) {
 			err = errors.Join(err, r.switchTo(ctx, release.Withheld()))
 		}
 		r.retryLater(v.GetNumber(), err)
@@ -134,8 +134,8 @@ func (r *Reconciler) reach(ctx context.Context, s rollout.State, v *rollout.Vers
 
 // shouldWithhold reports whether this node answers with other code than that of v, although it
 // could forward its calls to a node that runs v. If no node does, other code is better than none.
-func (r *Reconciler) shouldWithhold(s rollout.State, v *rollout.Version) bool {
-	if v.GetBundle() == "" || r.runs.Bundle == v.GetBundle() {
+func (r *Reconciler) shouldWithhold(s rollout.State, v *rollout.Version, runs Release) bool {
+	if v.GetBundle() == "" || runs.Bundle == v.GetBundle() {
 		return false
 	}
 	return slices.ContainsFunc(s.Live(), func(n *rollout.Node) bool {

@@ -56,6 +56,12 @@ func (v view) View() members.Cluster {
 	if v.n.formation != nil {
 		c.Warnings = append(c.Warnings, v.n.formation.Warnings()...)
 	}
+	if registry.Behind() {
+		c.Warnings = append(c.Warnings, members.Warning{
+			Kind: members.Behind, Node: o.ID, Text: "its copy of the registry is outdated, and so may its tokens and code be",
+			Hint: "it catches up by itself, and isn't ready meanwhile; if it doesn't, look at its disk and network",
+		})
+	}
 	renewals, unverified := registry.Renewals(), v.unverified(registry)
 	for _, m := range o.Members {
 		one := nodeOf(m)

@@ -513,7 +513,9 @@ type RenewResponse struct {
 	// The node is the only member: its lease has no end.
 	Alone bool `protobuf:"varint,1,opt,name=alone,proto3" json:"alone,omitempty"`
 	// How long the lease lasts from when the request was sent; absent: as the node's timing says.
-	Length        *durationpb.Duration `protobuf:"bytes,2,opt,name=length,proto3" json:"length,omitempty"`
+	Length *durationpb.Duration `protobuf:"bytes,2,opt,name=length,proto3" json:"length,omitempty"`
+	// The index of the last entry of commands that the leader has applied. Zero from earlier versions.
+	Applied       uint64 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -560,6 +562,13 @@ func (x *RenewResponse) GetLength() *durationpb.Duration {
 		return x.Length
 	}
 	return nil
+}
+
+func (x *RenewResponse) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
 }
 
 // ProposeRequest has an entry.
@@ -1159,10 +1168,11 @@ const file_snakepit_v1_node_proto_rawDesc = "" +
 	"\tslow_disk\x18d \x01(\bR\bslowDisk\x121\n" +
 	"\x06length\x18e \x01(\v2\x19.google.protobuf.DurationR\x06length\x128\n" +
 	"\n" +
-	"disk_write\x18f \x01(\v2\x19.google.protobuf.DurationR\tdiskWrite\"X\n" +
+	"disk_write\x18f \x01(\v2\x19.google.protobuf.DurationR\tdiskWrite\"r\n" +
 	"\rRenewResponse\x12\x14\n" +
 	"\x05alone\x18\x01 \x01(\bR\x05alone\x121\n" +
-	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\"&\n" +
+	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\x12\x18\n" +
+	"\aapplied\x18\x03 \x01(\x04R\aapplied\"&\n" +
 	"\x0eProposeRequest\x12\x14\n" +
 	"\x05entry\x18\x01 \x01(\fR\x05entry\"u\n" +
 	"\x0fProposeResponse\x128\n" +
