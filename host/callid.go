@@ -90,7 +90,9 @@ func (h *Host) openByID(o opening, c *Call) error {
 	a := &attempt{call: c, run: reading.Running, place: &reading.Place, atHome: reading.Place.Home, resumable: resumable}
 	if hasJoined := c.req.Tool != driver.Result && c.poolOfRun.Load() == nil; hasJoined {
 		a.reopen = func(ctx context.Context) error {
-			if err := h.openByID(opening{wait: ctx, whole: o.whole, admission: o.admission}, c); err != nil {
+			again, cancel := furtherOpening(ctx, o.whole)
+			defer cancel()
+			if err := h.openByID(again, c); err != nil {
 				return c.locate(err)
 			}
 			return nil

@@ -136,12 +136,15 @@ func (c *Call) repeatID(ctx context.Context, a *attempt, err error) error {
 	if err := c.retryStart(ctx); err != nil {
 		return c.locate(c.host.resumables.Explain(err))
 	}
+	if c.req.Skip == 0 {
+		return nil
+	}
 	now := c.Place().Run
 	refusal := outcome.CheckSameRun(former, now)
 	if c.idempotent() && (former == 0 || now == 0) { // A worker with an earlier SDK doesn't say which run it has.
 		refusal = outcome.HasBegun(err)
 	}
-	if refusal == nil || c.req.Skip == 0 {
+	if refusal == nil {
 		return nil
 	}
 	c.attempt.Load().run.Cancel(err)

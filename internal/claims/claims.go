@@ -59,6 +59,9 @@ type Claim struct {
 // Exists reports whether the id is claimed.
 func (c Claim) Exists() bool { return c.Ticket != 0 }
 
+// IsTicket reports whether a number can be a ticket, which is a time in Unix nanoseconds.
+func IsTicket(n uint64) bool { return n != 0 && n < 1<<63 }
+
 // Request asks for a claim.
 type Request struct {
 	Key      Key

@@ -1,6 +1,10 @@
 package callids
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+
+	"github.com/snakepit-go/snakepit/internal/claims"
+)
 
 // unclaimed is set in the number of a run without a claim. No ticket has this bit.
 const unclaimed = 1 << 63
@@ -16,9 +20,10 @@ func runNumber(ticket uint64) uint64 {
 // isReplaced reports whether the id's claim is for another run, as when an idempotent call has run again
 // while this node was cut off. All nodes then answer with that run.
 func (l *lookup) isReplaced(run uint64) bool {
-	if run == 0 || run&unclaimed != 0 || run == l.held {
+	if !claims.IsTicket(run) || run == l.held {
 		return false
 	}
 	claim := l.knownClaim(l.key)
-	return claim.Exists() && claim.Ticket != run
+	isForARun := claim.Digest != 0 // claimInherited claims results that are there already, without a digest.
+	return isForARun && claim.Ticket != run
 }

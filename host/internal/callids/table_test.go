@@ -265,19 +265,19 @@ func TestCopyOfAResultStandsInForItsReplacedWorker(t *testing.T) {
 type oneClaim struct {
 	claims.Registry
 
-	ticket uint64
+	claim claims.Claim
 }
 
 func (c oneClaim) Supported() bool              { return false }
-func (c oneClaim) Find(claims.Key) claims.Claim { return claims.Claim{Ticket: c.ticket} }
+func (c oneClaim) Find(claims.Key) claims.Claim { return c.claim }
 
 func TestResultOfARunWhoseClaimWasReplacedIsNotGiven(t *testing.T) {
 	inBubble(t, func(r *rig) {
-		for ticket, want := range map[uint64]string{0: "first", 7: "first", 8: ""} {
-			r.Table = callids.New(callids.Config{ResultMemory: 1 << 20, Claims: oneClaim{ticket: ticket}}, callids.Engine{}, r.sessions)
+		for claim, want := range map[claims.Claim]string{{}: "first", {Ticket: 7, Digest: 2}: "first", {Ticket: 8}: "first", {Ticket: 8, Digest: 2}: ""} {
+			r.Table = callids.New(callids.Config{ResultMemory: 1 << 20, Claims: oneClaim{claim: claim}}, callids.Engine{}, r.sessions)
 			r.Kept().Add(claims.KeyOf("order"), &keptresults.Result{Result: []byte("first"), Run: 7}, time.Hour)
 			if got, err := r.call(driver.Request{Tool: driver.Result, CallID: "order"}); got != want {
-				r.Errorf("with the ticket %d: %q, %v", ticket, got, err)
+				r.Errorf("with %+v: %q, %v", claim, got, err)
 			}
 			r.Kept().Stop()
 		}

@@ -70,7 +70,7 @@ func frame(data []byte, more *Result) []byte {
 	return b
 }
 
-// read adds the results of a list that haven't expired, and that the store lacks. nowMs is the present
+// read adds the results of a list that haven't expired, and that are news to the store. nowMs is the present
 // in the list's times.
 func (s *Store) read(from io.Reader, nowMs int64) error {
 	buffered := bufio.NewReaderSize(from, bufferSize)
@@ -85,10 +85,18 @@ func (s *Store) read(from io.Reader, nowMs int64) error {
 		}
 		key, keep := claims.Key(r.GetKey()), time.Duration(r.GetKeepMs()-nowMs)*time.Millisecond
 		r.Key, r.KeepMs = nil, 0
-		if keep > 0 && IsMissing(s.Find(key)) {
+		if keep > 0 && replaces(r, s.Find(key)) {
 			s.Add(key, r, keep)
 		}
 	}
+}
+
+// replaces reports whether old is missing, or of an earlier run of an idempotent call.
+func replaces(r, old *Result) bool {
+	if IsMissing(old) {
+		return true
+	}
+	return claims.IsTicket(r.GetRun()) && claims.IsTicket(old.GetRun()) && r.GetRun() > old.GetRun()
 }
 
 // readFrame returns io.EOF only between two results. It allocates no more than it has read.

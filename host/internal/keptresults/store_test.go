@@ -3,6 +3,7 @@ package keptresults_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -89,5 +90,23 @@ func TestJournalIsReadByTheNextStoreAndRemovedInTime(t *testing.T) {
 	}
 	if err := keptresults.RemoveJournal(dir); err != nil || run("last").Len() != 1 {
 		t.Errorf("results are left: %v", err)
+	}
+}
+
+func TestResultOfALaterRunReplacesThatOfAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	key, taker := claims.KeyOf("a"), keptresults.New(100)
+	defer taker.Stop()
+	for _, run := range []uint64{7, 8, 7} {
+		giver := keptresults.New(100)
+		giver.Add(key, &keptresults.Result{Run: run}, time.Hour)
+		giver.Stop()
+		var list bytes.Buffer
+		if err := errors.Join(giver.Export(&list), taker.Import(&list)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := taker.Find(key).GetRun(); got != 8 {
+		t.Errorf("it has run %d", got)
 	}
 }
