@@ -12,10 +12,12 @@ import (
 // RestoreMissing unpacks the archive's code and folders that dir lacks. It changes nothing that is there, and
 // follows no link, so workers may be running in dir.
 func RestoreMissing(archive io.ReadSeeker, dir string) error {
+	_, err := os.Lstat(filepath.Join(dir, ConfigFile))
+	wasWiped := errors.Is(err, fs.ErrNotExist) // Then no tool has used the data up.
 	isFolder := map[string]bool{filepath.Clean(dir): true}
 	return eachEntry(archive, func(h *tar.Header, content io.Reader) error {
 		path := filepath.Join(dir, h.Name) //nolint:gosec // Unpack has accepted this archive
-		if !isFolder[filepath.Dir(path)] || isData(h) {
+		if !isFolder[filepath.Dir(path)] || (isData(h) && !wasWiped) {
 			return nil
 		}
 		if st, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {

@@ -182,7 +182,7 @@ func TestIgnoreFilesWorkTogether(t *testing.T) {
 		"[m/creds] []": {"m/creds", "m/model", ".dockerignore=m\n**/creds", ".snakepitignore=!m"},
 		"[data n] []":  {"../other/x", "data->../other", "n/a/b/c", ".dockerignore=data\nn\n!**/*.md"},
 		"[a.json] []":  {"../.git/HEAD", "../.gitignore=*\n!*/\n!*.py", "a.json"},
-		"[a.log] []":   {"../.git/HEAD", "../.gitignore=*\napp/*\napp/**\n*.log", "a.log"},
+		"[a.log] []":   {"../.git/HEAD", "../.gitignore=*\napp/*\napp/**\n*.log\n!.gitkeep", ".gitkeep", "a.log"},
 		"[] [c/id]":    {"c/id=" + key, "c/meant=" + key, ".snakepitignore=!meant\n!c/**"},
 	} {
 		f, err := packing.Scan(folder(t, files...))
