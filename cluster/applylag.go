@@ -43,6 +43,15 @@ func (l *applyLag) lacksOlder(applied uint64, before time.Duration) bool {
 	return slices.ContainsFunc(l.marks, func(m leaderMark) bool { return m.index > applied && m.at < before })
 }
 
+// noteLeaderAt is called before a renewal takes effect.
+func (m *membership) noteLeaderAt(index uint64) {
+	mark := leaderMark{index: index, at: m.clock.Now()}
+	if m.n.LeaseLeft() == 0 { // The leader may have had these entries for long.
+		mark.at -= m.n.timing.scale(maxApplyLag)
+	}
+	m.lag.note(mark, m.n.machine.Index())
+}
+
 // Behind reports whether the node has a lease, and lacks its own registration or an entry that the leader
 // applied seconds ago. It asks no other node.
 func (n *Node) Behind() bool {
@@ -50,7 +59,7 @@ func (n *Node) Behind() bool {
 	if m == nil || n.LeaseLeft() == 0 {
 		return false
 	}
-	if self := n.machine.Member(n.ID()); self != nil && self.Incarnation < m.incarnation() {
+	if self := n.machine.Member(n.ID()); self == nil || self.Incarnation < m.incarnation() {
 		return true
 	}
 	return m.lag.lacksOlder(n.machine.Index(), m.clock.Now()-n.timing.scale(maxApplyLag))

@@ -73,7 +73,7 @@ func (m *membership) renewOnce(ctx context.Context) error {
 		return err
 	}
 	if err == nil {
-		m.lag.note(leaderMark{granted.GetApplied(), m.clock.Now()}, m.n.machine.Index())
+		m.noteLeaderAt(granted.GetApplied())
 		m.extendLease(incarnation, sent, granted)
 	}
 	return err
