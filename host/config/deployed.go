@@ -72,7 +72,7 @@ func (r *reader) loadDeployed(d Deployed) (*Config, error) {
 		folder.warn(whole, strings.Join(folder.skipped, ", "), "a deploy doesn't change the host's own knobs: set them in each node's configuration")
 	}
 	if kept := r.knobsThatOutlast(folder); len(kept) > 0 {
-		folder.warn(whole, strings.Join(kept, ", "), "the deployed pools keep the values of the node's own file; to change one, set it here")
+		folder.warn(whole, strings.Join(kept, ", "), "the deployed pools keep the values of the node's own file; to change one, set it in the deployed folder")
 	}
 	c := folder.assemble()
 	if len(c.Pools) == 0 && len(folder.faults) == 0 {

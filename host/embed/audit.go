@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/safejson"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // maxAudit is the size at which audit.log becomes audit.log.1.
@@ -30,11 +31,21 @@ func (h *Host) audit(ctx context.Context, action string, t rpc.Target, err error
 		line.Outcome = errdefs.Of(err).Reason
 	}
 	h.logger.Info("an operator's request", "who", line.Who, "action", action, "outcome", line.Outcome)
+	h.writeAudit(line)
+}
+
+// auditRollout records how a deploy, rollback or removal has ended. Its request only begins the rollout.
+func (h *Host) auditRollout(v *snakepitv1.DeployVersion) {
+	target := rpc.Target{Bundle: v.GetBundle(), Version: v.GetNumber()}
+	h.writeAudit(auditLine{time.Now().UTC(), v.GetBy(), "EndRollout", errdefs.Reason(v.GetOutcome()), target})
+}
+
+func (h *Host) writeAudit(line auditLine) {
 	if path := h.dirs.InData("audit.log"); path != "" {
 		h.auditing.Lock()
 		defer h.auditing.Unlock()
 		if err := appendAudit(path, line); err != nil {
-			h.logger.Error("the audit log can't be written", "who", line.Who, "action", action, "error", err)
+			h.logger.Error("the audit log can't be written", "who", line.Who, "action", line.Action, "error", err)
 		}
 	}
 }

@@ -24,6 +24,7 @@ func (h *Host) openDeploys(ctx context.Context) error {
 	cfg := deploy.Config{
 		Registry: h.registry, Store: h.set.deployed.store, Pools: &deployedPools{h: h, mixed: map[string]bool{}},
 		Runs: h.set.deployed.Release, Logger: h.logger.Named("deploy"), Redact: h.logPolicy.Redact,
+		FailingPools: h.failingPools, OnEnd: h.auditRollout,
 	}
 	if h.node == nil {
 		cfg.Alone = cmp.Or(h.set.host.Node, "local")

@@ -5,12 +5,15 @@ import "slices"
 // noContact is the kind of the warning about two nodes that both answer, but not each other.
 const noContact = "no_contact"
 
+// noWorkers is the kind of a node's report that one of its pools can't serve.
+const noWorkers = "no_workers"
+
 // losses is how many of the voters that answer may be lost, whichever they are. The voters that remain
-// must have a majority in which all can write and reach each other.
+// must have a majority in which all can write and reach each other, and a node must remain to run calls.
 func (c *Cluster) losses(v voting) int {
 	alive := slices.DeleteFunc(slices.Clone(v.voters), func(n Node) bool { return !n.Answers || n.Status == "down" || n.cannotWrite() })
 	lost := 0
-	for lost < v.spare() && c.survivesLoss(alive, lost+1, v.majority()) {
+	for lost < min(v.spare(), c.serving()-1) && c.survivesLoss(alive, lost+1, v.majority()) {
 		lost++
 	}
 	return lost
@@ -27,6 +30,16 @@ func (c *Cluster) survivesLoss(alive []Node, lost, majority int) bool {
 		}
 	}
 	return true
+}
+
+// serving counts the members that answer, and that have workers in all their pools.
+func (c *Cluster) serving() (count int) {
+	for _, n := range c.members() {
+		if n.Answers && !slices.ContainsFunc(c.Reports[n.ID], func(w Warning) bool { return w.Kind == noWorkers }) {
+			count++
+		}
+	}
+	return count
 }
 
 // hasConnected reports whether size of the nodes all reach each other.
@@ -59,7 +72,7 @@ func (c *Cluster) aboutReports() []Warning {
 			case w.Kind != Unreachable:
 				all = append(all, Warning{w.Kind, from.ID, from.Label() + ": " + w.Text, w.Hint})
 			case to.Answers:
-				all = append(all, Warning{noContact, from.ID, from.Label() + " can't reach " + to.Label() + " at " + to.Address, "look at the network between them: they need each other when another node is lost"})
+				all = append(all, Warning{noContact, from.ID, from.Label() + " can't reach " + to.Label() + " at " + to.Address, "look at the network between them: calls that must pass between them wait, and they need each other when another node is lost"})
 			}
 		}
 	}

@@ -25,7 +25,7 @@ type Target struct {
 	Session string   `json:"session,omitempty"`
 	Node    string   `json:"node,omitempty"`
 	Bundle  string   `json:"bundle,omitempty"`  // its hash
-	Version uint64   `json:"version,omitempty"` // that a rollback names
+	Version uint64   `json:"version,omitempty"` // of a rollback, or of a rollout that has ended
 	Knobs   []string `json:"knobs,omitempty"`
 	Tokens  []string `json:"tokens,omitempty"` // their names
 	Role    string   `json:"role,omitempty"`   // of a new token

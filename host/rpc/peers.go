@@ -210,7 +210,7 @@ func noAnswer(ctx context.Context, node string, err error) *errdefs.Error {
 	case ctx.Err() != nil:
 		return errdefs.Of(context.Cause(ctx))
 	case status.Code(err) == codes.DeadlineExceeded: // the other node noticed the deadline before ctx's timer did
-		return errdefs.Wrap(errdefs.Deadline, err, "node %s", node)
+		return errdefs.New(errdefs.Deadline, "the deadline passed while node %s had the request", node)
 	case errors.Is(err, io.EOF):
 		return errdefs.New(errdefs.Protocol, "node %s ended a stream too soon", node)
 	case errors.As(err, &own):

@@ -5,6 +5,7 @@ package deploys_test
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
@@ -113,4 +114,27 @@ func TestSetupOfOneFileSaysThatItReadsLessThanADeploy(t *testing.T) {
 	s := newSite(t)
 	s.write("requirements.txt", "six\n")
 	s.has(s.begin(s.command("setup", "tools.py", "--set=python=./none"))(), "requirements.txt isn't read")
+}
+
+func TestNodesWhoseWorkersDoNotStartAreNamed(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	nodes := s.threeNodes()
+	first := nodes[0]
+	first.want("deploy "+s.code("a", `assert node == "n1" or not (site / "lost").exists()`), "exit 0")
+	first.want("deploy "+s.code("b", "1 / 0"), "exit 1")
+	s.write("lost", "")
+	for _, n := range nodes[1:] {
+		n.stop()
+		n.start()
+	}
+	s.eventually("the status names both nodes", func() bool {
+		text := first.run("cluster", "status")
+		return strings.Count(text, "pool default has no workers") == 2 && strings.Contains(text, "3 of 3")
+	})
+	first.want("cluster status", "survives no further loss")
+	first.want("deploy a", "on node n3 start no worker")
+	audit, err := os.ReadFile(s.dir + "/n1/audit.log")
+	s.check(err)
+	s.has(string(audit), `"EndRollout","outcome":"done"…"EndRollout","outcome":"failed"`)
 }

@@ -124,6 +124,7 @@ func TestDeployChecksItsFolderAndItsClient(t *testing.T) {
 	audit, err := os.ReadFile(filepath.Join(s.dir, "n", "audit.log"))
 	s.check(err)
 	s.has(string(audit), `"who":"ann","action":"Deploy","outcome":"ok","bundle":"`)
+	s.has(string(audit), `"who":"eve","action":"Deploy","outcome":"payload_too_large"`)
 
 	n.want("pools set a pool_size=2", "exit 0")
 	n.want("deploy --remove c", "exit 1…there are: a, b")

@@ -44,6 +44,11 @@ func deployOrCheck(s rollout.State, hash string, pools []string) (*rollout.Versi
 func (r *Reconciler) answerCheck(ctx context.Context, s rollout.State) {
 	v := s.InForce()
 	warnings := r.checkFiles(ctx, s, v)
+	for _, pool := range r.cfg.FailingPools() {
+		if slices.Contains(v.GetPools(), pool) {
+			warnings = append(warnings, filesWarning+s.Node(r.record.ID()).GetName()+" start no worker in pool "+pool+": `snakepit pools` there says why")
+		}
+	}
 	_ = r.record.update(ctx, func(s rollout.State) error { // After an error the step stays, and the node checks again.
 		self, now := s.Node(r.record.ID()), s.Version(v.GetNumber())
 		if self.GetStep() != checkStep {

@@ -35,6 +35,10 @@ type Config struct {
 	Runs     Release // what the host starts with
 	Logger   hclog.Logger
 	Redact   func(text string) string // hides secrets in the errors that other nodes and clients get
+	// FailingPools lists the pools whose workers don't start.
+	FailingPools func() []string
+	// OnEnd is called for each rollout that ends while Run runs; may be nil.
+	OnEnd func(*rollout.Version)
 }
 
 // Reconciler does one node's part of each rollout, and brings the node to the version in force.
@@ -49,6 +53,7 @@ type Reconciler struct {
 	attempt attempt
 	retry   retry
 	tidied  goal
+	ended   uint64 // the last version for which OnEnd needn't be called
 }
 
 // goal is the part of the state that tells the nodes what to do.
@@ -88,6 +93,7 @@ func (r *Reconciler) Start(ctx context.Context, load func(context.Context, Relea
 
 // Run follows the record until ctx ends. The registry must have caught up, and the engine must run.
 func (r *Reconciler) Run(ctx context.Context) {
+	r.ended = lastEnded(rollout.State{DeployState: r.State()})
 	for ctx.Err() == nil {
 		changed := r.record.Records().Changed(table)
 		s, _, err := r.record.read()
@@ -95,6 +101,7 @@ func (r *Reconciler) Run(ctx context.Context) {
 			r.cfg.Logger.Error("this node doesn't follow deploys", "error", err)
 			return
 		}
+		r.announceEnds(s)
 		r.whileGoalHolds(ctx, goalOf(s), func(ctx context.Context) { r.act(ctx, s) })
 		r.report(ctx, "")
 		select {

@@ -64,6 +64,23 @@ func (r *Reconciler) reportAttempt(s rollout.State, self *rollout.Node) {
 	}
 }
 
+func (r *Reconciler) announceEnds(s rollout.State) {
+	last := lastEnded(s)
+	for _, v := range s.GetVersions() {
+		if r.cfg.OnEnd != nil && r.ended < v.GetNumber() && v.GetNumber() <= last {
+			r.cfg.OnEnd(v)
+		}
+	}
+	r.ended = last
+}
+
+func lastEnded(s rollout.State) uint64 {
+	if s.GetRollout() != 0 {
+		return s.GetRollout() - 1
+	}
+	return s.Newest()
+}
+
 // describe returns an error's text for the record. A long text loses its middle, since a traceback and
 // an installer's output end with the cause.
 func (r *Reconciler) describe(release Release, err error) string {

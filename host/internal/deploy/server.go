@@ -2,6 +2,8 @@ package deploy
 
 import (
 	"context"
+	"net/http"
+	"strings"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -39,7 +41,7 @@ func (d Server) Deploy(stream snakepitv1.Deploys_DeployServer) error {
 		return err
 	})
 	if err != nil {
-		return errdefs.FromStatus(err)
+		return uploadError(err)
 	}
 	v, err := d.change(stream.Context(), func(s rollout.State) (*rollout.Version, error) { return deployOrCheck(s, hash, pools) })
 	if err != nil {
@@ -105,6 +107,14 @@ func (d Server) change(ctx context.Context, apply func(rollout.State) (*rollout.
 		return nil, e
 	}
 	return v, err
+}
+
+// uploadError names the cause if the HTTP port has cut an upload off. gRPC passes on only that error's text.
+func uploadError(err error) error {
+	if strings.Contains(err.Error(), new(http.MaxBytesError).Error()) {
+		return errdefs.Wrap(errdefs.PayloadTooLarge, err, "the bundle is larger than this token may send")
+	}
+	return errdefs.FromStatus(err)
 }
 
 func errNoDeploys() error {

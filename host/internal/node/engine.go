@@ -21,6 +21,7 @@ func (n *Node) ConfigureEngine(cfg *host.Config) {
 // that aren't the home of any session of this node.
 func (n *Node) Bind(ctx context.Context, engine *host.Host) error {
 	n.engine = engine
+	n.isBound.Store(true)
 	n.leaseFeed.bind(engine)
 	n.survivors = &takeover.Survivors{
 		Registry: n.registry(), Launcher: n.cfg.Launcher, Engine: engine, Machine: n.cfg.Machine, Quorum: n.Quorum, Log: n.cfg.Logger,

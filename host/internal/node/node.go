@@ -37,11 +37,12 @@ type Config struct {
 	DefaultTLSDir  string // serves a node with a secret and without tls_dir
 	NamedByMachine bool   // the knob node was derived from the machine's name
 
-	OnEvent     func(members.Event)                // gets each event of the cluster
-	OnOverrides func(map[string]map[string]string) // is cluster.Config.OnOverrides
-	Upgrading   func() bool                        // reports whether another process is about to take over
-	StopHost    func()                             // begins the host's shutdown, and doesn't block
-	Services    func(grpc.ServiceRegistrar)        // adds the host's services for other nodes; may be nil
+	OnEvent      func(members.Event)                // gets each event of the cluster
+	OnOverrides  func(map[string]map[string]string) // is cluster.Config.OnOverrides
+	Upgrading    func() bool                        // reports whether another process is about to take over
+	FailingPools func() []string                    // lists the pools that the host should serve and can't; it's called only after Bind
+	StopHost     func()                             // begins the host's shutdown, and doesn't block
+	Services     func(grpc.ServiceRegistrar)        // adds the host's services for other nodes; may be nil
 }
 
 // Node holds the parts that a host has only as a member of a cluster.
@@ -59,7 +60,8 @@ type Node struct {
 	events       *eventHistory
 	self         atomic.Pointer[cluster.Node] // nil until the registry is open; the port answers before that
 
-	engine    *host.Host          // nil until Bind
+	engine    *host.Host // nil until Bind
+	isBound   atomic.Bool
 	survivors *takeover.Survivors // nil until Bind
 
 	cancel   context.CancelFunc // ends the port

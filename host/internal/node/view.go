@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // view shows the cluster as this host's node sees it.
@@ -53,15 +54,7 @@ func (v view) View() members.Cluster {
 	if !c.Lease.Endless {
 		c.Lease.Left = left
 	}
-	if v.n.formation != nil {
-		c.Warnings = append(c.Warnings, v.n.formation.Warnings()...)
-	}
-	if registry.Behind() {
-		c.Warnings = append(c.Warnings, members.Warning{
-			Kind: members.Behind, Node: o.ID, Text: "its copy of the registry is outdated, and so may its tokens and code be",
-			Hint: "it catches up by itself, and isn't ready meanwhile; if it doesn't, look at its disk and network",
-		})
-	}
+	c.Warnings = v.warnings(registry)
 	renewals, unverified := registry.Renewals(), v.unverified(registry)
 	for _, m := range o.Members {
 		one := nodeOf(m)
@@ -78,6 +71,26 @@ func (v view) View() members.Cluster {
 		c.Nodes = append(c.Nodes, one)
 	}
 	return c
+}
+
+// warnings lists what only this node knows to be wrong.
+func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
+	warn := func(kind, text, hint string) {
+		all = append(all, members.Warning{Kind: kind, Node: registry.ID(), Text: text, Hint: hint})
+	}
+	if v.n.formation != nil {
+		all = append(all, v.n.formation.Warnings()...)
+	}
+	if registry.Behind() {
+		warn(members.Behind, "its copy of the registry is behind, so its tokens and code may be outdated",
+			"it catches up by itself, and isn't ready meanwhile; if it doesn't, look at its disk and network")
+	}
+	if v.n.isBound.Load() {
+		for _, name := range v.n.cfg.FailingPools() {
+			warn(string(errdefs.NoWorkers), "pool "+name+" has no workers", "`snakepit status` and `snakepit pools` on that node say why")
+		}
+	}
+	return all
 }
 
 func nodeOf(m cluster.MemberOverview) members.Node {

@@ -79,7 +79,8 @@ func hasEnded(s rollout.State, v *rollout.Version) bool {
 	if v.GetOutcome() == rollout.Rolling {
 		return false
 	}
-	return s.Newest() != v.GetNumber() || !s.IsSettling()
+	isLatest := s.Newest() == v.GetNumber() || (s.GetCurrent() == v.GetNumber() && s.GetRollout() == 0)
+	return !isLatest || !s.IsSettling()
 }
 
 // show prints the lines that differ from those in shown, which has the last line about each subject.
