@@ -130,7 +130,7 @@ faults: need-go need-cc dev system-packages ## Chaos, systemd, more clusters, an
 	$(BLACK_BOX) -p 1 ./integration ./integration/chaos ./integration/deploys
 
 .PHONY: installs
-installs: need-go need-cc dev clients ## The ways to install, and environments
+installs: need-go need-cc dev tools-proto clients ## The ways to install, and environments
 	$(BLACK_BOX) ./integration ./integration/compat ./integration/deploys ./integration/gengo ./integration/install
 	$(VENV)/bin/python -m pytest -q -n 3 -p no:cacheprovider integration/installers $(call junit,$@+installers)
 
