@@ -80,7 +80,7 @@ func (n *Node) checkRules(c *snakepitv1.RegistryCommand) error {
 	level, _ := n.machine.Level()
 	if needed := fsm.RulesFor(c); needed > level {
 		e := errdefs.New(errdefs.VersionMismatch, "not all nodes know version %d of the registry's rules", needed)
-		e.Hint = "wait until the last one runs the newer program"
+		e.Hint = "wait until the last one runs the newer program; `snakepit cluster status` shows each node's version"
 		return e
 	}
 	return nil

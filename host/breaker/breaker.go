@@ -239,6 +239,18 @@ func (b *Breaker) startedLocked() (closed bool) {
 	return closed
 }
 
+// Reset closes the breaker, since the workers that have failed ran another command.
+func (b *Breaker) Reset() {
+	b.mu.Lock()
+	wasShut := b.shut.Swap(false)
+	b.state = Closed
+	b.forget()
+	b.mu.Unlock()
+	if wasShut {
+		b.tell(Closed, "the workers run another command")
+	}
+}
+
 // Status is the breaker's state now.
 func (b *Breaker) Status() Status {
 	b.mu.Lock()

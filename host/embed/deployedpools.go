@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
@@ -17,6 +18,9 @@ import (
 	"github.com/snakepit-go/snakepit/internal/buildwatch"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
+
+// trialTime is how long a worker on trial must stay alive. It gets no call, so only its own code can end it.
+const trialTime = 2 * time.Second
 
 // deployedPools implements deploy.Pools.
 type deployedPools struct {
@@ -79,6 +83,12 @@ func (d *deployedPools) try(ctx context.Context, p host.PoolConfig) ([]driver.To
 	w, err := d.h.launcher.Launch(ctx, spec, d.h.engine)
 	if err != nil {
 		return nil, err
+	}
+	select {
+	case <-w.Done():
+		return nil, w.Err()
+	case <-time.After(trialTime):
+	case <-ctx.Done():
 	}
 	return w.Description().Tools, w.Stop(ctx)
 }

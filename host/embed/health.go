@@ -72,13 +72,14 @@ func (h *Host) checkCaughtUp() error {
 	return nil
 }
 
-// failingPools lists the pools whose workers don't start, and the deployed pools that the host lacks.
+// failingPools lists the pools whose workers don't start or keep crashing, and the deployed pools that the host lacks.
 func (h *Host) failingPools() (all []string) {
 	if set := h.applied.Load(); set != nil && set.deployed.IsWithheld() {
 		all = append(all, set.deployed.Pools...)
 	}
 	for _, p := range h.engine.Status().Pools {
-		if p.Ready == 0 && p.LastStartError != "" {
+		cannotStart := p.Ready == 0 && p.LastStartError != ""
+		if cannotStart || p.Breaker.State == host.BreakerOpen {
 			all = append(all, p.Name)
 		}
 	}

@@ -3,6 +3,7 @@ package embed
 import (
 	"fmt"
 
+	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -10,7 +11,7 @@ import (
 
 // Warnings lists what an operator should see to, one sentence each: a data disk that is full or
 // almost full, or refuses to write, tokens that may differ from the cluster's,
-// backups that fail, pools that can't fork, nodes that can't run the deployed version, and the build of an
+// backups that fail, pools that can't fork or refuse calls, nodes that can't run the deployed version, and the build of an
 // environment that a reload or an upgrade waits for. It reads no file.
 func (h *Host) Warnings() []string {
 	all := append(h.diskWarnings(), h.tokenWarnings()...)
@@ -18,6 +19,9 @@ func (h *Host) Warnings() []string {
 		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
 	}
 	for _, p := range h.Status().Pools {
+		if p.Breaker.State == host.BreakerOpen {
+			all = append(all, "the circuit breaker of pool "+p.Name+" is open: `snakepit pools --events` says why")
+		}
 		if p.NotForked != "" {
 			all = append(all, fmt.Sprintf("pool %s has workers that aren't forked: %s", p.Name, p.NotForked))
 		}

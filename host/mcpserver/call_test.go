@@ -151,7 +151,7 @@ func TestOnlyACancelOnStandardInputStopsACallWithAKey(t *testing.T) {
 			var serving sync.WaitGroup
 			serving.Go(func() { _ = mcpserver.ServeStdio(t.Context(), mcpserver.Config{Host: h}, requests, io.Discard) })
 			for _, text := range []string{opening, last} {
-				fmt.Fprint(client, text)
+				_, _ = fmt.Fprint(client, text)
 				pass(time.Second)
 			}
 			client.Close()

@@ -97,6 +97,9 @@ func (rec *reconciler) advance(ctx context.Context) {
 		return
 	}
 	rec.reload = nil
+	if hasNewCommand := r.isUndone && r.err == nil; hasNewCommand {
+		rec.pool.breaker.Reset()
+	}
 	rec.report(r)
 	close(r.steps)
 }

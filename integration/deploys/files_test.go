@@ -132,9 +132,22 @@ func TestNodesWhoseWorkersDoNotStartAreNamed(t *testing.T) {
 		text := first.run("cluster", "status")
 		return strings.Count(text, "pool default has no workers") == 2 && strings.Contains(text, "3 of 3")
 	})
-	first.want("cluster status", "survives no further loss")
-	first.want("deploy a", "on node n3 start no worker")
+	first.want("status", "survives no further loss…n3: pool default has no workers")
+	first.want("deploy a", "on node n3 keep no worker")
 	audit, err := os.ReadFile(s.dir + "/n1/audit.log")
 	s.check(err)
 	s.has(string(audit), `"EndRollout","outcome":"done"…"EndRollout","outcome":"failed"`)
+}
+
+func TestVersionThatCrashesIsRefusedOrLeavesNoBreakerOpen(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	n := s.host("n", "--set=await_deploy=true", "--set=breaker_threshold=1", "--set=breaker_reset=10m")
+	n.want("deploy "+s.code("a", ""), "exit 0")
+	n.want("deploy "+s.code("b", "import threading; threading.Timer(1, os._exit, [3]).start()"), "exit 1…version 1 stays")
+	n.want("deploy "+s.code("c", "@tool\ndef die() -> None: os._exit(1)"), "exit 0")
+	n.want("call die", "worker_crashed")
+	n.want("status", "breaker of pool default is open")
+	n.want("deploy --rollback", "exit 0")
+	n.want("call version", "exit 0\na\n")
 }

@@ -73,7 +73,7 @@ func (p *program) status(ctx context.Context, e backend.Host) error {
 	if err != nil {
 		return err
 	}
-	st.Cluster = clusterIn(ctx, e)
+	addCluster(ctx, e, &st)
 	now := time.Now()
 	if p.json() {
 		st.Uptime = now.Sub(st.StartedAt).Round(time.Millisecond).Seconds()
@@ -87,14 +87,18 @@ func (p *program) status(ctx context.Context, e backend.Host) error {
 	return printStatus(p.stdout, st, now)
 }
 
-// clusterIn returns the cluster that a host is in, or nil if the host is the only node. It also
-// returns nil if the cluster can't be read, so that the host's own status is still shown.
-func clusterIn(ctx context.Context, e backend.Host) *backend.ClusterSummary {
+// addCluster adds the summary of a node's cluster, and the troubles that this summary doesn't explain.
+func addCluster(ctx context.Context, e backend.Host, st *backend.Status) {
 	c, ok := several(ctx, e)
 	if !ok {
-		return nil
+		return
 	}
-	return &backend.ClusterSummary{State: string(c.State), Summary: c.Summary, Leader: c.Leader}
+	st.Cluster = &backend.ClusterSummary{State: string(c.State), Summary: c.Summary, Leader: c.Leader}
+	for _, w := range c.Warnings {
+		if w.Kind == "no_workers" || w.Kind == "no_contact" {
+			st.Warnings = append(st.Warnings, w.Text+"; "+w.Hint)
+		}
+	}
 }
 
 // several gives the cluster of a host that is one of several nodes.

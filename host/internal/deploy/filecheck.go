@@ -46,7 +46,7 @@ func (r *Reconciler) answerCheck(ctx context.Context, s rollout.State) {
 	warnings := r.checkFiles(ctx, s, v)
 	for _, pool := range r.cfg.FailingPools() {
 		if slices.Contains(v.GetPools(), pool) {
-			warnings = append(warnings, filesWarning+s.Node(r.record.ID()).GetName()+" start no worker in pool "+pool+": `snakepit pools` there says why")
+			warnings = append(warnings, filesWarning+s.Node(r.record.ID()).GetName()+" keep no worker running in pool "+pool+": `snakepit pools` there says why")
 		}
 	}
 	_ = r.record.update(ctx, func(s rollout.State) error { // After an error the step stays, and the node checks again.

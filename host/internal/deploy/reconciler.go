@@ -35,7 +35,7 @@ type Config struct {
 	Runs     Release // what the host starts with
 	Logger   hclog.Logger
 	Redact   func(text string) string // hides secrets in the errors that other nodes and clients get
-	// FailingPools lists the pools whose workers don't start.
+	// FailingPools lists the pools whose workers don't start, or keep crashing.
 	FailingPools func() []string
 	// OnEnd is called for each rollout that ends while Run runs; may be nil.
 	OnEnd func(*rollout.Version)

@@ -87,7 +87,7 @@ func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 	}
 	if v.n.isBound.Load() {
 		for _, name := range v.n.cfg.FailingPools() {
-			warn(string(errdefs.NoWorkers), "pool "+name+" has no workers", "`snakepit status` and `snakepit pools` on that node say why")
+			warn(string(errdefs.NoWorkers), "pool "+name+" has no workers, or they keep crashing", "`snakepit status` and `snakepit pools` on that node say why")
 		}
 	}
 	return all
