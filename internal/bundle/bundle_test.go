@@ -51,3 +51,23 @@ func TestArchiveThatLeavesItsFolderOrItsLimitsIsRefused(t *testing.T) {
 		t.Errorf("outside the folder: %v", left)
 	}
 }
+
+func TestOnlyAWipedFolderGetsItsDataBack(t *testing.T) {
+	t.Parallel()
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	for _, name := range []string{bundle.ConfigFile, "tools.py", "db-wal"} {
+		check(t, w.WriteHeader(&tar.Header{Name: name}))
+	}
+	dir := t.TempDir()
+	if err := bundle.RestoreMissing(bytes.NewReader(archive.Bytes()[:archive.Len()-1]), dir); err == nil {
+		t.Fatal("the first try wasn't interrupted")
+	}
+	for _, wasWiped := range []bool{true, false} {
+		check(t, bundle.RestoreMissing(bytes.NewReader(archive.Bytes()), dir))
+		check(t, os.Remove(filepath.Join(dir, "tools.py")))
+		if err := os.Remove(filepath.Join(dir, "db-wal")); (err == nil) != wasWiped {
+			t.Errorf("wiped: %t; the data: %v", wasWiped, err)
+		}
+	}
+}

@@ -10,14 +10,22 @@ import (
 )
 
 // RestoreMissing unpacks the archive's code and folders that dir lacks. It changes nothing that is there, and
-// follows no link, so workers may be running in dir.
+// follows no link, so workers may be running in dir. A folder without ConfigFile was wiped, and gets its data too.
 func RestoreMissing(archive io.ReadSeeker, dir string) error {
-	_, err := os.Lstat(filepath.Join(dir, ConfigFile))
-	wasWiped := errors.Is(err, fs.ErrNotExist) // Then no tool has used the data up.
+	if _, err := os.Lstat(filepath.Join(dir, ConfigFile)); errors.Is(err, fs.ErrNotExist) {
+		isConfig := func(h *tar.Header) bool { return h.Name == ConfigFile } // It comes last, in case this is interrupted.
+		if err := unpackMissing(archive, dir, isConfig); err != nil {
+			return err
+		}
+	}
+	return unpackMissing(archive, dir, isData)
+}
+
+func unpackMissing(archive io.ReadSeeker, dir string, skips func(*tar.Header) bool) error {
 	isFolder := map[string]bool{filepath.Clean(dir): true}
 	return eachEntry(archive, func(h *tar.Header, content io.Reader) error {
 		path := filepath.Join(dir, h.Name) //nolint:gosec // Unpack has accepted this archive
-		if !isFolder[filepath.Dir(path)] || (isData(h) && !wasWiped) {
+		if !isFolder[filepath.Dir(path)] || skips(h) {
 			return nil
 		}
 		if st, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {

@@ -39,7 +39,7 @@ func (s *Store) runBuild(r Release, build func() error) error {
 	return cmp.Or(buildErr, diskError(s.noteBuilt(r, before)))
 }
 
-// restoreMissing puts back the code that a release's folder lacks, and leaves all else alone.
+// restoreMissing puts back the code that a release's folder lacks.
 func (s *Store) restoreMissing(r Release) error {
 	return diskError(s.withArchive(r, func(archive io.ReadSeeker, dir string, _ []string) error {
 		return bundle.RestoreMissing(archive, dir)

@@ -77,13 +77,13 @@ func ofRepository(dir string) (all []pattern) {
 	}
 }
 
-// withoutBlanket drops lines like dist/* if no code or YAML at the top of the folder dir would be left. They
+// withoutBlanket drops lines like dist/* if only placeholders at the top of the folder dir would be left. They
 // then say that the folder isn't committed, and nothing about its single files.
 func withoutBlanket(all []pattern, dir string) []pattern {
 	children, _ := os.ReadDir(dir) // list reports the error
 	for _, child := range children {
-		isCode := slices.Contains([]string{".py", ".yaml", ".yml"}, path.Ext(child.Name()))
-		if p := lastMatch(all, child.Name(), 0); isCode && (p == nil || p.keeps) {
+		isPlaceholder := strings.HasPrefix(child.Name(), ".") || strings.HasPrefix(child.Name(), "README")
+		if p := lastMatch(all, child.Name(), 0); !child.IsDir() && !isPlaceholder && (p == nil || p.keeps) {
 			return all
 		}
 	}
