@@ -239,7 +239,7 @@ func (b *Breaker) startedLocked() (closed bool) {
 	return closed
 }
 
-// Reset closes the breaker, since the workers that have failed ran another command.
+// Reset closes the breaker, since the workers that have failed had another configuration.
 func (b *Breaker) Reset() {
 	b.mu.Lock()
 	wasShut := b.shut.Swap(false)
@@ -247,7 +247,7 @@ func (b *Breaker) Reset() {
 	b.forget()
 	b.mu.Unlock()
 	if wasShut {
-		b.tell(Closed, "the workers run another command")
+		b.tell(Closed, "the workers have another configuration")
 	}
 }
 

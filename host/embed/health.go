@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -79,7 +80,7 @@ func (h *Host) failingPools() (all []string) {
 	}
 	for _, p := range h.engine.Status().Pools {
 		cannotStart := p.Ready == 0 && p.LastStartError != ""
-		if cannotStart || p.Breaker.State == host.BreakerOpen {
+		if cannotStart || time.Now().Before(p.Breaker.RetryAt) {
 			all = append(all, p.Name)
 		}
 	}

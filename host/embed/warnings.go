@@ -2,8 +2,8 @@ package embed
 
 import (
 	"fmt"
+	"time"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -19,7 +19,7 @@ func (h *Host) Warnings() []string {
 		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
 	}
 	for _, p := range h.Status().Pools {
-		if p.Breaker.State == host.BreakerOpen {
+		if time.Now().Before(p.Breaker.RetryAt) {
 			all = append(all, "the circuit breaker of pool "+p.Name+" is open: `snakepit pools --events` says why")
 		}
 		if p.NotForked != "" {

@@ -28,7 +28,7 @@ func (c *Cluster) survives(v voting) string {
 	if n := c.losses(v); n > 0 {
 		return "it survives the loss of " + number(n)
 	}
-	if len(v.voters) == 1 {
+	if len(v.voters) == 1 && c.serving() > 1 {
 		var others []string
 		for _, n := range c.members() {
 			if !n.Voter && n.Answers {

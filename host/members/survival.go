@@ -35,7 +35,7 @@ func (c *Cluster) survivesLoss(alive []Node, lost, majority int) bool {
 // serving counts the members that answer, and that have workers in all their pools.
 func (c *Cluster) serving() (count int) {
 	for _, n := range c.members() {
-		if n.Answers && !slices.ContainsFunc(c.Reports[n.ID], func(w Warning) bool { return w.Kind == noWorkers }) {
+		if n.Answers && n.Status != "down" && !slices.ContainsFunc(c.Reports[n.ID], func(w Warning) bool { return w.Kind == noWorkers }) {
 			count++
 		}
 	}

@@ -97,7 +97,7 @@ func (rec *reconciler) advance(ctx context.Context) {
 		return
 	}
 	rec.reload = nil
-	if hasNewCommand := r.isUndone && r.err == nil; hasNewCommand {
+	if isReconfigured := r.isUndone && r.err == nil; isReconfigured {
 		rec.pool.breaker.Reset()
 	}
 	rec.report(r)
