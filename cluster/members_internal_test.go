@@ -440,3 +440,23 @@ func TestLeaderWithTheOnlyVoteWaitsForAnotherBeforeItLeaves(t *testing.T) {
 		r.open("n2", "later")
 	})
 }
+
+func TestNodeThatWasRemovedWhileCutOffEnds(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, func(r *rig) {
+		r.voters(3)
+		leader := r.leader()
+		away := r.others(leader)[0]
+		node := r.nodes[away]
+		r.net.isolate(away, r.names, true)
+		time.Sleep(5 * time.Second)
+		if err := r.nodes[leader].Remove(r.Context(), node.ID()); err != nil {
+			r.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		r.net.isolate(away, r.names, false)
+		r.eventually(10*time.Second, "it ends", func() bool { return node.Err() != nil })
+		wantReason(r, node.Err(), errdefs.NodeRemoved)
+		r.kill(away)
+	})
+}

@@ -88,6 +88,7 @@ func (m *membership) start() {
 	m.running.Go(func() { m.tellEvents(ctx) })
 	m.running.Go(func() { m.yieldWithSlowDisk(ctx) })
 	m.running.Go(func() { m.measureStalls(ctx) })
+	m.renewer.Go(func() { m.watchForRemoval(holding) })
 	m.renewer.Go(func() { m.renewLeases(holding) })
 }
 

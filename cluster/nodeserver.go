@@ -95,6 +95,9 @@ func (s *nodeServer) Join(ctx context.Context, r *snakepitv1.JoinRequest) (respo
 
 // Renew implements [snakepitv1.NodeServer].
 func (s *nodeServer) Renew(ctx context.Context, r *snakepitv1.RenewRequest) (*snakepitv1.RenewResponse, error) {
+	if s.m.n.Removed(r.GetId()) { // The leader may be a node that the sender has never heard of.
+		return nil, fsm.NodeRemoved(r.GetId())
+	}
 	l, err := s.leading()
 	if err != nil {
 		return nil, err
