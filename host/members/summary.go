@@ -26,7 +26,7 @@ func (c *Cluster) workingSummary(v voting) string {
 // survives says how many nodes, or which, may be lost.
 func (c *Cluster) survives(v voting) string {
 	if n := c.losses(v); n > 0 {
-		return "it survives the loss of " + number(n)
+		return "it survives the loss of " + number(n) + c.exceptions()
 	}
 	if len(v.voters) == 1 && c.serving() > 1 {
 		var others []string
@@ -36,7 +36,7 @@ func (c *Cluster) survives(v voting) string {
 			}
 		}
 		if len(others) > 0 {
-			return "it survives the loss of " + list(others, "or") + ", not that of " + v.voters[0].Label() + ", which alone votes"
+			return "it survives the loss of " + list(others, "or") + ", not that of " + v.voters[0].Label() + ", which alone votes" + c.exceptions()
 		}
 	}
 	return "it survives no further loss"

@@ -8,10 +8,17 @@ const noContact = "no_contact"
 // noWorkers is the kind of a node's report that one of its pools can't serve.
 const noWorkers = "no_workers"
 
+// solePool is the kind of a node's report that no other node has one of its pools, which Text names. That
+// may be meant, so it's a part of the summary and no warning.
+const solePool = "sole_pool"
+
 // losses is how many of the voters that answer may be lost, whichever they are. The voters that remain
 // must have a majority in which all can write and reach each other, and a node must remain to run calls.
 func (c *Cluster) losses(v voting) int {
-	alive := slices.DeleteFunc(slices.Clone(v.voters), func(n Node) bool { return !n.Answers || n.Status == "down" || n.cannotWrite() })
+	alive := slices.DeleteFunc(slices.Clone(v.voters), func(n Node) bool {
+		mayBeRemoved := n.ID == c.Self && !c.Lease.Held // Its own list of members may be outdated.
+		return !n.Answers || n.Status == "down" || n.cannotWrite() || mayBeRemoved
+	})
 	lost := 0
 	for lost < min(v.spare(), c.serving()-1) && c.survivesLoss(alive, lost+1, v.majority()) {
 		lost++
@@ -30,6 +37,22 @@ func (c *Cluster) survivesLoss(alive []Node, lost, majority int) bool {
 		}
 	}
 	return true
+}
+
+// exceptions names the pools that are lost with a single node, as the end of a summary.
+func (c *Cluster) exceptions() string {
+	var all []string
+	for _, n := range c.members() {
+		for _, w := range c.Reports[n.ID] {
+			if w.Kind == solePool {
+				all = append(all, "only "+n.Label()+" has pool "+w.Text)
+			}
+		}
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	return ", but " + list(all, "and")
 }
 
 // serving counts the members that answer, and that have workers in all their pools.
@@ -69,6 +92,7 @@ func (c *Cluster) aboutReports() []Warning {
 		for _, w := range c.Reports[from.ID] {
 			to, _ := c.Node(w.Node)
 			switch {
+			case w.Kind == solePool:
 			case w.Kind != Unreachable:
 				all = append(all, Warning{w.Kind, from.ID, from.Label() + ": " + w.Text, w.Hint})
 			case to.Answers:

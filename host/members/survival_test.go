@@ -33,6 +33,16 @@ func TestClusterSurvivesALossOnlyIfTheRestReachEachOther(t *testing.T) {
 	}
 }
 
+func TestPoolOfASingleNodeIsAnExceptionAndNoFault(t *testing.T) {
+	t.Parallel()
+	c := healthy(3)
+	c.Reports = map[string][]members.Warning{"id-2": {{Kind: "sole_pool", Text: "gpu"}}}
+	c.Judge()
+	if c.State != members.OK || !strings.HasSuffix(c.Summary, "the loss of one, but only n2 has pool gpu") {
+		t.Errorf("%s: %s", c.State, c.Summary)
+	}
+}
+
 func TestNodeThatGetsItsOwnSessionsBackRaisesNoAlarm(t *testing.T) {
 	t.Parallel()
 	e := members.Event{Kind: members.EventSessionsTakenOver, Node: "n2", NodeID: "id-2", To: "n2", ToID: "id-2", Sessions: 8}

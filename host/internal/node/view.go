@@ -3,10 +3,12 @@ package node
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/rpc"
@@ -89,9 +91,17 @@ func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 		for _, name := range v.n.cfg.FailingPools() {
 			warn(string(errdefs.NoWorkers), "pool "+name+" has no workers, or they keep crashing", "`snakepit status` and `snakepit pools` on that node say why")
 		}
+		for _, p := range v.n.engine.Status().Pools {
+			isOfPool := func(t driver.NodeTool) bool { return t.Pool == p.Name }
+			if !slices.ContainsFunc(registry.NodeTools(), isOfPool) && slices.ContainsFunc(v.n.engine.Tools(p.Name), isPoolTool) {
+				warn("sole_pool", p.Name, "")
+			}
+		}
 	}
 	return all
 }
+
+func isPoolTool(t driver.OfferedTool) bool { return t.Pool != "" }
 
 func nodeOf(m cluster.MemberOverview) members.Node {
 	return members.Node{
