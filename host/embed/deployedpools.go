@@ -90,7 +90,8 @@ func (d *deployedPools) try(ctx context.Context, p host.PoolConfig) ([]driver.To
 	case <-time.After(trialTime):
 	case <-ctx.Done():
 	}
-	return w.Description().Tools, w.Stop(ctx)
+	// Stop ends with SIGKILL. An upgrade that left this worker half stopped would wait for it for ever.
+	return w.Description().Tools, cmp.Or(w.Stop(context.WithoutCancel(ctx)), ctx.Err())
 }
 
 // sharedTools warns if a pool of the host's own configuration has one of a deployed pool's tools.

@@ -25,10 +25,22 @@ func TestCancelledVersionGoesWhileAnOldCallRuns(t *testing.T) {
 
 func TestUpgradeDuringATrialLetsTheDeployEnd(t *testing.T) {
 	t.Parallel()
+	t.Run("while the worker starts", func(t *testing.T) {
+		t.Parallel()
+		upgradeDuringATrial(t, "hold('go')")
+	})
+	t.Run("after its start", func(t *testing.T) {
+		t.Parallel()
+		upgradeDuringATrial(t, "import threading; threading.Timer(0.3, (site / 'go-late').touch).start()")
+	})
+}
+
+func upgradeDuringATrial(t *testing.T, atImport string) {
+	t.Helper()
 	s := newSite(t)
 	n := s.host("n", s.code("own", "")+"/snakepit.yaml")
 	defer n.run("stop")
-	deployed := s.begin(n.command("deploy", s.code("one", "hold('go')")))
+	deployed := s.begin(n.command("deploy", s.code("one", atImport)))
 	s.eventually("the trial runs", func() bool { return len(s.glob("go-*")) > 0 })
 	n.want("upgrade", "exit 0")
 	n.want("call version", "exit 0\nown")
