@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
@@ -61,6 +62,7 @@ func TestNewPoolThatCannotStartChangesNothing(t *testing.T) {
 			return nil
 		}
 	}, func(r *rig) {
+		synctest.Wait() // The host is ready before its second worker is.
 		r.wantReason(r.ChangePools(r.Context(), r.poolsCalled("sound", "broken")), errdefs.StartFailed)
 		r.must(host.Request{Tool: "echo", Pool: r.config().Name})
 		if pools, live := len(r.Status().Pools), len(r.launcher.Live()); pools != 1 || live != 2 {
