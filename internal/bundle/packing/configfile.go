@@ -65,6 +65,9 @@ func (f *Folder) readConfig(name string) ([]byte, error) {
 	}
 	e := errdefs.New(errdefs.InvalidArguments, "%s has no %s that says which code to run", f.root, bundle.ConfigFile)
 	e.Hint = "write one with a line like `adapter: tools.py`"
+	if i := slices.IndexFunc(f.LeftOut, func(name string) bool { return strings.HasSuffix(name, ".py") }); i >= 0 {
+		e.Hint += fmt.Sprintf("; an ignore file leaves %q out, and a line `!*.py` in %s takes it in", f.LeftOut[i], bundle.IgnoreFile)
+	}
 	return nil, e
 }
 

@@ -55,7 +55,7 @@ func topIgnores(root, config string) (ignores, error) {
 	}
 	docker, err := readDockerIgnore(root)
 	defaults := slices.Concat(quiet, parsePatterns("", private), hostSecrets(root, config), parsePatterns("", locks))
-	return ignores{git: withoutBlanket(ofRepository(root), root), docker: docker, defaults: defaults}, err
+	return ignores{git: ofRepository(root), docker: docker, defaults: defaults}, err
 }
 
 // ofRepository returns the patterns of the .gitignore files above a folder in its Git repository.
@@ -75,19 +75,6 @@ func ofRepository(dir string) (all []pattern) {
 		}
 		all = slices.Concat(found, all)
 	}
-}
-
-// withoutBlanket drops lines like dist/* if only placeholders at the top of the folder dir would be left. They
-// then say that the folder isn't committed, and nothing about its single files.
-func withoutBlanket(all []pattern, dir string) []pattern {
-	children, _ := os.ReadDir(dir) // list reports the error
-	for _, child := range children {
-		isPlaceholder := strings.HasPrefix(child.Name(), ".") || strings.HasPrefix(child.Name(), "README")
-		if p := lastMatch(all, child.Name(), 0); !child.IsDir() && !isPlaceholder && (p == nil || p.keeps) {
-			return all
-		}
-	}
-	return slices.DeleteFunc(all, func(p pattern) bool { return !p.keeps && p.parts[len(p.parts)-1] == "*" && p.matches("any", 0) })
 }
 
 // within adds the ignore files of the folder dir, whose entries begin with base in the bundle.

@@ -107,16 +107,17 @@ func TestFolderThatCannotBeABundleIsRefused(t *testing.T) {
 	large := folder(t, "weights")
 	check(t, os.Truncate(filepath.Join(large, "weights"), bundle.MaxSize+1))
 	for source, want := range map[string]string{
-		folder(t, "../secret", "link->../secret"):      "leaves the folder",
-		folder(t, "../app2/x", "pkg/link->../../app2"): "leaves the folder",
-		folder(t, "../x", "snakepit.yaml->../x"):       "leaves the folder",
-		folder(t, "link->absent"):                      "leads nowhere",
-		folder(t, "a/to->../b", "b/to->../a"):          "a folder that contains it",
-		folder(t, `.dockerignore=logs\old`):            "no valid pattern",
-		folder(t, "second.py"):                         "has no snakepit.yaml",
-		folder(t) + "/tools.py":                        "neither a folder",
-		folder(t) + "/absent":                          "no such file",
-		large:                                          `"weights", the bundle is larger than 256 MiB`,
+		folder(t, "../secret", "link->../secret"):        "leaves the folder",
+		folder(t, "../app2/x", "pkg/link->../../app2"):   "leaves the folder",
+		folder(t, "../x", "snakepit.yaml->../x"):         "leaves the folder",
+		folder(t, "link->absent"):                        "leads nowhere",
+		folder(t, "a/to->../b", "b/to->../a"):            "a folder that contains it",
+		folder(t, `.dockerignore=logs\old`):              "no valid pattern",
+		folder(t, "../.git/HEAD", "../.gitignore=app/*"): `leaves "tools.py" out`,
+		folder(t, "second.py"):                           "has no snakepit.yaml",
+		folder(t) + "/tools.py":                          "neither a folder",
+		folder(t) + "/absent":                            "no such file",
+		large:                                            `"weights", the bundle is larger than 256 MiB`,
 	} {
 		if _, err := packing.Scan(source); errdefs.ReasonOf(err) == "" || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -182,7 +183,6 @@ func TestIgnoreFilesWorkTogether(t *testing.T) {
 		"[m/creds] []": {"m/creds", "m/model", ".dockerignore=m\n**/creds", ".snakepitignore=!m"},
 		"[data n] []":  {"../other/x", "data->../other", "n/a/b/c", ".dockerignore=data\nn\n!**/*.md"},
 		"[a.json] []":  {"../.git/HEAD", "../.gitignore=*\n!*/\n!*.py", "a.json"},
-		"[a.log] []":   {"../.git/HEAD", "../.gitignore=*\napp/*\napp/**\n*.log\n!.gitkeep", ".gitkeep", "a.log"},
 		"[] [c/id]":    {"c/id=" + key, "c/meant=" + key, ".snakepitignore=!meant\n!c/**"},
 	} {
 		f, err := packing.Scan(folder(t, files...))
