@@ -445,12 +445,11 @@ func TestNodeThatWasRemovedWhileCutOffEnds(t *testing.T) {
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		r.voters(3)
-		leader := r.leader()
-		away := r.others(leader)[0]
-		node := r.nodes[away]
+		away := r.leader() // It knows no other leader that it could ask.
+		node, other := r.nodes[away], r.nodes[r.others(away)[0]]
 		r.net.isolate(away, r.names, true)
 		time.Sleep(5 * time.Second)
-		if err := r.nodes[leader].Remove(r.Context(), node.ID()); err != nil {
+		if err := other.Remove(r.Context(), node.ID()); err != nil {
 			r.Fatal(err)
 		}
 		time.Sleep(time.Minute)
