@@ -92,7 +92,7 @@ func (c *Cluster) aboutReports() []Warning {
 		for _, w := range c.Reports[from.ID] {
 			to, _ := c.Node(w.Node)
 			switch {
-			case w.Kind == solePool:
+			case w.Kind == solePool, w.Kind == idKnobs:
 			case w.Kind != Unreachable:
 				all = append(all, Warning{w.Kind, from.ID, from.Label() + ": " + w.Text, w.Hint})
 			case to.Answers:

@@ -43,6 +43,22 @@ func TestPoolOfASingleNodeIsAnExceptionAndNoFault(t *testing.T) {
 	}
 }
 
+func TestNodesThatKeepIDsDifferentlyAreNamed(t *testing.T) {
+	t.Parallel()
+	c := healthy(3)
+	c.Reports = map[string][]members.Warning{"id-1": {{Kind: "id_knobs", Text: "x"}}, "id-2": {{Kind: "id_knobs", Text: "x"}}}
+	c.Judge()
+	if len(c.Warnings) > 0 {
+		t.Errorf("with the same knobs: %v", c.Warnings)
+	}
+	c.Reports["id-2"][0].Text = "y"
+	c.Nodes[0].Rules = c.Nodes[2].Rules + 1
+	c.Judge()
+	if len(c.Warnings) != 1 || !strings.HasSuffix(c.Warnings[0].Text, "n3 uses a version without claims, n1 uses x, n2 uses y") {
+		t.Error(c.Warnings)
+	}
+}
+
 func TestNodeThatGetsItsOwnSessionsBackRaisesNoAlarm(t *testing.T) {
 	t.Parallel()
 	e := members.Event{Kind: members.EventSessionsTakenOver, Node: "n2", NodeID: "id-2", To: "n2", ToID: "id-2", Sessions: 8}

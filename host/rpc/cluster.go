@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"io"
+	"slices"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
@@ -108,7 +109,9 @@ func (m *clusterServer) Status(ctx context.Context, r *snakepitv1.ClusterStatusR
 	case m.cluster.View == nil:
 		return nil, errNoNode()
 	case r.GetHereOnly():
-		return members.ToWire(m.cluster.View.View()), nil
+		c := m.cluster.View.View()
+		c.Warnings = slices.DeleteFunc(c.Warnings, func(w members.Warning) bool { return w.Hint == "" }) // facts for other nodes
+		return members.ToWire(c), nil
 	}
 	return members.ToWire(survey(ctx, m.cluster.View)), nil
 }

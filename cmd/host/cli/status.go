@@ -95,7 +95,7 @@ func addCluster(ctx context.Context, e backend.Host, st *backend.Status) {
 	}
 	st.Cluster = &backend.ClusterSummary{State: string(c.State), Summary: c.Summary, Leader: c.Leader}
 	for _, w := range c.Warnings {
-		if w.Kind == "no_workers" || w.Kind == "no_contact" {
+		if w.Kind == "no_workers" || w.Kind == "no_contact" || w.Kind == "id_knobs" {
 			st.Warnings = append(st.Warnings, w.Text+"; "+w.Hint)
 		}
 	}

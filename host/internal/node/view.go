@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"google.golang.org/grpc"
@@ -75,7 +76,7 @@ func (v view) View() members.Cluster {
 	return c
 }
 
-// warnings lists what only this node knows to be wrong.
+// warnings lists what only this node knows. Reports without a hint are facts, which members.Cluster.Judge compares.
 func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 	warn := func(kind, text, hint string) {
 		all = append(all, members.Warning{Kind: kind, Node: registry.ID(), Text: text, Hint: hint})
@@ -83,6 +84,7 @@ func (v view) warnings(registry *cluster.Node) (all []members.Warning) {
 	if v.n.formation != nil {
 		all = append(all, v.n.formation.Warnings()...)
 	}
+	warn("id_knobs", fmt.Sprintf("call_ids=%s with result_ttl=%s", v.n.cfg.Knobs.CallIDs, v.n.cfg.Knobs.ResultTTL), "")
 	if registry.Behind() {
 		warn(members.Behind, "its copy of the registry is behind, so its tokens and code may be outdated",
 			"it catches up by itself, and isn't ready meanwhile; if it doesn't, look at its disk and network")
