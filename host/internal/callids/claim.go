@@ -136,8 +136,12 @@ func (l *lookup) isUnused(c claims.Claim) bool {
 	if c.Holder == self {
 		return true
 	}
-	claimedAt := time.Unix(0, int64(c.Ticket)) //nolint:gosec // it was made of such a number
-	return c.Holder.SharesClock(self) && c.Digest&onWorker != 0 && l.horizon.neverBegan(l.key, claimedAt)
+	return c.Holder.SharesClock(self) && c.Digest&onWorker != 0 && l.horizon.neverBegan(l.key, claimedAt(c))
+}
+
+// claimedAt is on the clock of the claim's holder.
+func claimedAt(c claims.Claim) time.Time {
+	return time.Unix(0, int64(c.Ticket)) //nolint:gosec // it was made of such a number
 }
 
 // readOrRelease joins this host's call with the id. If there is none, it releases an unused claim.

@@ -27,6 +27,7 @@ var errClaimChanged = errors.New("the id's claim has changed")
 // follow reads the call that holds a claim. It waits for nodes that are away, for as long as their
 // workers may live. Then it fails with outcome_unknown.
 func (l *lookup) follow(ctx context.Context, held claims.Claim) (Reading, error) {
+	holderWasAway := false
 	for end := time.Now().Add(l.cfg.ResumeWait + startWait); ; {
 		mayExpire := time.Now().Add(held.Left - time.Second)
 		reading, away, err := l.search(ctx, held)
@@ -37,8 +38,9 @@ func (l *lookup) follow(ctx context.Context, held claims.Claim) (Reading, error)
 		if err != nil {
 			return Reading{}, outcome.HasBegun(err)
 		}
-		holderIsAway := slices.Contains(away, held.Holder.Node)
-		expiredMeanwhile := holderIsAway && !now.Exists() && time.Now().After(mayExpire)
+		holderWasAway = holderWasAway || slices.Contains(away, held.Holder.Node)
+		isOldEnough := time.Now().After(mayExpire) || time.Since(claimedAt(held)) > l.cfg.ResultTTL // A holder that is back releases an expired id.
+		expiredMeanwhile := holderWasAway && !now.Exists() && isOldEnough
 		if now.Ticket != held.Ticket && !expiredMeanwhile {
 			return Reading{}, errClaimChanged
 		}
