@@ -94,10 +94,8 @@ func (r *claimRegistry) Others() (ids []string) {
 
 // Label implements claims.Reader.
 func (r *claimRegistry) Label(id string) string {
-	for _, m := range r.node.machine.Members() {
-		if m.ID == id && m.Name != "" {
-			return m.Name
-		}
+	if m := r.node.machine.Member(id); m != nil && m.Name != "" {
+		return m.Name
 	}
 	return id
 }
