@@ -95,7 +95,8 @@ func (s *server) requestOf(t driver.OfferedTool, r *mcp.CallToolRequest) (req dr
 	if parent, ok := r.Params.Meta["traceparent"].(string); ok {
 		req.Metadata = map[string]string{"traceparent": parent}
 	}
-	if req.CallID, err = keyOf(r); err != nil {
+	req.CallID, err = keyOf(r)
+	if err != nil {
 		return req, err
 	}
 	req.Named = req.CallID != ""
