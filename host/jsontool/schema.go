@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
 // Schema is a JSON Schema. Its numbers are json.Number.
@@ -20,9 +21,11 @@ func parse(text string) (s Schema) {
 	return s
 }
 
-// Callable reports whether one request can call a tool. That excludes the built-in tools, and
-// tools that take chunks.
-func Callable(t driver.Tool) bool { return t.InputStream == "" && !driver.IsReserved(t.Name) }
+// Callable reports whether one request can call a tool. That excludes the built-in tools,
+// tools that take chunks, and the resources and prompts of MCP.
+func Callable(t driver.Tool) bool {
+	return t.InputStream == "" && !driver.IsReserved(t.Name) && toolhints.Of(t).Kind == toolhints.Tool
+}
 
 // Input returns the schema of a tool's arguments. The schema always has the type object, and properties.
 func Input(t driver.Tool) Schema {

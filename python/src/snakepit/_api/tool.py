@@ -26,6 +26,7 @@ MARK: Final = "__snakepit_tool__"
 RESERVED: Final = "snakepit."
 """The prefix of the host's and the SDK's own tool names."""
 _MAX_DESCRIPTION: Final = 4096
+_MAX_TITLE: Final = 256
 _MAX_TIMEOUT: Final = 100 * 365 * 24 * 3600.0
 _MAX_REMEMBERED: Final = 4096  # bounds the records of functions that are made in a loop
 
@@ -58,6 +59,8 @@ class Definition:
     """The function below all decorators."""
     is_described: bool = False
     """The description is the decorator's argument, not the docstring."""
+    annotations: tuple[tuple[str, str | bool], ...] = ()
+    """The members of the keyword ``x-snakepit`` in the tool's input schema."""
 
     @property
     def attribute(self) -> str:
@@ -86,6 +89,11 @@ def tool(
     cache: int = 0,
     ttl: float | str | None = None,
     in_place: bool = False,
+    title: str | None = None,
+    read_only: bool = False,
+    destructive: bool | None = None,
+    open_world: bool | None = None,
+    task: bool = False,
 ) -> Callable[[F], F]: ...
 
 
@@ -103,6 +111,11 @@ def tool(
     cache: int = 0,
     ttl: float | str | None = None,
     in_place: bool = False,
+    title: str | None = None,
+    read_only: bool = False,
+    destructive: bool | None = None,
+    open_world: bool | None = None,
+    task: bool = False,
 ) -> F | Callable[[F], F]:
     """Makes a function or a method a tool, and returns it unchanged.
 
@@ -136,6 +149,12 @@ def tool(
         ttl: for how long a worker keeps a result; None for as long as there's room.
         in_place: its arrays, Arrow tables and ``memoryview`` parameters aren't copied. They are
             read-only, and the tool must copy what it keeps beyond its call.
+        title: a name for people, which MCP clients and OpenAPI show.
+        read_only: it changes nothing. HTTP callers may then use GET, and MCP clients may run it
+            without asking their user.
+        destructive: whether it may delete or overwrite something; a hint for MCP clients.
+        open_world: whether it reaches outside systems, such as the web; a hint for MCP clients.
+        task: it takes long, so MCP clients may start it as a task and fetch its result later.
 
     Raises:
         DefinitionError: (a TypeError) the function can't be a tool; the message says why.
@@ -159,6 +178,14 @@ def tool(
             ttl=_MAX_TIMEOUT if ttl is None else _seconds(definition, "ttl", ttl),
             in_place=bool(in_place),
             origin=origin,
+            annotations=_annotations(
+                definition,
+                title,
+                read_only=read_only or None,
+                destructive=destructive,
+                open_world=open_world,
+                task=task or None,
+            ),
         )
         _set_mark(function, definition)
         _remember(function, definition)
@@ -234,6 +261,28 @@ def _define(
     if description is None:
         description = inspect.getdoc(function) or ""
     return definition.described_as(description)
+
+
+def _annotations(
+    tool: Definition, title: object, **flags: object
+) -> tuple[tuple[str, str | bool], ...]:
+    """Checks the annotations, and leaves out those that are None."""
+    given: dict[str, str | bool] = {}
+    if isinstance(title, str) and len(title) <= _MAX_TITLE:
+        given["title"] = title
+    elif title is not None:
+        msg = f"tool {tool.name!r}: title is a text of at most {_MAX_TITLE} characters"
+        raise DefinitionError(msg)
+    for option, value in flags.items():
+        if isinstance(value, bool):
+            given[option] = value
+        elif value is not None:
+            msg = f"tool {tool.name!r}: {option} is True or False, not {value!r}"
+            raise DefinitionError(msg)
+    if given.get("read_only") and given.get("destructive"):
+        msg = f"tool {tool.name!r}: a tool can't be both read_only and destructive"
+        raise DefinitionError(msg)
+    return tuple(given.items())
 
 
 def _count(tool: Definition, option: str, value: object, most: int) -> int:

@@ -140,6 +140,7 @@ def make_tool(
     if d.batch:
         s = replace(s, is_async=False)  # a thread gathers it, and waits for the event loop
         s = replace(s, whole_batch=batchhints.of_items(shape))
+    s = _with_annotations(s, d)
     made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
@@ -166,6 +167,14 @@ def _check_fit(d: Definition, s: Signature, options: frozenset[str], *, in_sessi
         raise DefinitionError(msg)
     if d.batch and len(options) == len(s.checkers):
         raise batchhints.not_a_list(d.name, next(iter(s.checkers)))
+
+
+def _with_annotations(s: Signature, d: Definition) -> Signature:
+    """Puts the annotations into the input schema, which hosts of all versions pass on."""
+    if not d.annotations:
+        return s
+    schema = json.loads(s.input_schema) | {"x-snakepit": dict(d.annotations)}
+    return replace(s, input_schema=json.dumps(schema))
 
 
 def _with_factories(s: Signature) -> Signature:
