@@ -113,6 +113,7 @@ func mayImport() map[string][]string {
 		"internal/rollout":            {"internal/records", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"host/internal/deploy":        {"cluster", "cluster/fsm", "host/pool", "internal/bundle", "internal/records", "internal/rollout", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"cmd/host/internal/deploying": {"cmd/host/output", "internal/bundle", "internal/bundle/packing", "internal/rollout", "proto/errdefs", "proto/snakepit/v1"},
+		"host/internal/arrival":       {},
 		"host/internal/outcome":       {"proto/errdefs"},
 		"host/internal/toolcatalog":   {"host/driver", "host/nearest", "host/pool", "proto/errdefs", "proto/names"},
 

@@ -1,0 +1,163 @@
+package arrival
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A host and a sub-path go into headers and documents, so neither may have a character that needs quoting.
+var (
+	plainHost = regexp.MustCompile(`^([\w.-]{1,253}|\[[0-9a-fA-F:.]{2,45}\])(:\d{1,5})?$`)
+	plainPath = regexp.MustCompile(`^/[\w.~@:+=/-]{1,255}$`)
+)
+
+// Proxies is what the operator has said about the proxies in front of a host. The zero value trusts none.
+type Proxies struct {
+	Trusted        []netip.Prefix
+	Origin, Prefix string // of the public address; each may be empty
+}
+
+// ParseNetworks reads IP addresses and networks in CIDR notation.
+func ParseNetworks(texts []string) ([]netip.Prefix, error) {
+	var all []netip.Prefix
+	for _, text := range texts {
+		if address, err := netip.ParseAddr(text); err == nil {
+			all = append(all, netip.PrefixFrom(address.Unmap(), address.Unmap().BitLen()))
+			continue
+		}
+		network, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, fmt.Errorf("%.64q is neither an IP address nor a network such as 10.0.0.0/8", text)
+		}
+		all = append(all, network)
+	}
+	return all, nil
+}
+
+// ParsePublic splits a public address, which may also be only a sub-path, or empty.
+func ParsePublic(text string) (origin, prefix string, err error) {
+	wrong := errors.New("want an address such as https://example.com/tools, or only a path such as /tools, without a user or a query")
+	u, err := url.Parse(text)
+	if err != nil || u.User != nil || strings.ContainsAny(text, "?#") {
+		return "", "", wrong
+	}
+	origin, prefix = originOf(u.Scheme, u.Host), prefixOf(u.Path)
+	hasWrongOrigin := origin == "" && u.Scheme+u.Host != ""
+	if hasWrongOrigin || prefix != strings.TrimSuffix(u.Path, "/") {
+		return "", "", wrong
+	}
+	return origin, prefix, nil
+}
+
+// Examine finds out how a request has arrived. Any client may name a sub-path, since that changes
+// only the links in its own answer, and can't lead to another site.
+func (p Proxies) Examine(r *http.Request) Arrival {
+	a := Arrival{Address: addressOf(r.RemoteAddr), Origin: p.Origin, Prefix: p.Prefix}
+	if a.Origin == "" && a.Prefix == "" {
+		a.Prefix = prefixOf(r.Header.Get("X-Forwarded-Prefix"))
+	}
+	if !p.trusts(a.Address) {
+		return a
+	}
+	// Each proxy appends its own client. What stands before the first untrusted hop is that client's claim.
+	var outermost hop
+	for _, h := range slices.Backward(hopsOf(r.Header)) {
+		outermost = h
+		a.Address = cmp.Or(h.client, a.Address)
+		if !p.trusts(h.client) {
+			break
+		}
+	}
+	scheme := cmp.Or(outermost.scheme, firstOf(r.Header, "X-Forwarded-Proto"), schemeOf(r))
+	host := cmp.Or(outermost.host, firstOf(r.Header, "X-Forwarded-Host"))
+	a.Origin = cmp.Or(a.Origin, originOf(scheme, host))
+	return a
+}
+
+func (p Proxies) trusts(address netip.Addr) bool {
+	return slices.ContainsFunc(p.Trusted, func(network netip.Prefix) bool { return network.Contains(address) })
+}
+
+// hop is what one proxy says of the request that it has got.
+type hop struct {
+	client       netip.Addr // invalid: the proxy doesn't tell
+	scheme, host string
+}
+
+// hopsOf prefers X-Forwarded-For, because most proxies write that and pass a client's Forwarded on unread.
+// It splits at every comma, so that a client's open quote can't swallow what a proxy has appended.
+func hopsOf(h http.Header) (hops []hop) {
+	if lines := h.Values("X-Forwarded-For"); len(lines) > 0 {
+		for client := range strings.SplitSeq(strings.Join(lines, ","), ",") {
+			hops = append(hops, hop{client: addressOf(strings.TrimSpace(client))})
+		}
+		return hops
+	}
+	for element := range strings.SplitSeq(strings.Join(h.Values("Forwarded"), ","), ",") {
+		hops = append(hops, parseHop(element))
+	}
+	return hops
+}
+
+// parseHop reads one element of the header Forwarded (RFC 7239).
+func parseHop(element string) (h hop) {
+	for pair := range strings.SplitSeq(element, ";") {
+		name, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
+		value = strings.Trim(value, `"`)
+		switch strings.ToLower(name) {
+		case "for":
+			h.client = addressOf(value)
+		case "proto":
+			h.scheme = value
+		case "host":
+			h.host = value
+		}
+	}
+	return h
+}
+
+func firstOf(h http.Header, name string) string {
+	first, _, _ := strings.Cut(h.Get(name), ",")
+	return strings.TrimSpace(first)
+}
+
+// addressOf reads an address with or without a port. It drops a zone, which may be any text.
+func addressOf(text string) netip.Addr {
+	withPort, err := netip.ParseAddrPort(text)
+	address := withPort.Addr()
+	if err != nil {
+		address, _ = netip.ParseAddr(strings.Trim(text, "[]")) // After an error the address is invalid.
+	}
+	return address.Unmap().WithZone("")
+}
+
+// originOf writes an origin as browsers do. It returns "" if the scheme or the host is wrong.
+func originOf(scheme, host string) string {
+	if !plainHost.MatchString(host) {
+		return ""
+	}
+	switch strings.ToLower(scheme) {
+	case "http":
+		return "http://" + strings.TrimSuffix(strings.ToLower(host), ":80")
+	case "https":
+		return "https://" + strings.TrimSuffix(strings.ToLower(host), ":443")
+	}
+	return ""
+}
+
+// prefixOf returns a sub-path without its trailing slash, or "" if the text isn't a plain path.
+func prefixOf(text string) string {
+	text = strings.TrimSuffix(text, "/")
+	if path.Clean(text) != text || !plainPath.MatchString(text) {
+		return ""
+	}
+	return text
+}
