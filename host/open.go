@@ -289,6 +289,7 @@ func (c *Call) invocation(g *pool.Grant, turn *session.Turn, atHome bool) driver
 	inv := driver.Invocation{
 		ID: c.id, Tool: r.Tool, Payload: r.Payload, Session: r.Session, Deadline: c.deadline, Stream: r.Stream, Input: r.Input,
 		Metadata: r.Metadata, Tables: r.Tables, Declared: r.Declared, MorePayload: r.MorePayload, Revocable: g.Revocable(), InPlace: r.InPlace,
+		Identity: r.Identity,
 	}
 	if turn != nil {
 		inv.Epoch, inv.Local = turn.Terms()

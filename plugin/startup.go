@@ -202,6 +202,7 @@ func (s *startup) attach(ctx context.Context, d dispensed) (*connection, error) 
 			StrictResults: s.spec.Settings.StrictResults,
 			ResultAliases: s.spec.Settings.ResultAliases,
 			CheckResults:  s.spec.Settings.CheckResults,
+			TellsCallers:  true,
 			MaxPayload:    uint64(max(s.spec.Settings.MaxPayload, 0)),
 			StopTimeout:   durationpb.New(s.stopTimeout()),
 			ResumeCalls:   s.l.cfg.ResumeCalls,

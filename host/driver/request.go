@@ -58,6 +58,9 @@ type Request struct {
 	// ResumedNamed says that the call for which [Result] asks had an idempotency key. Payload then has
 	// that call's arguments.
 	ResumedNamed bool
+	// Identity is who has made the call, as its door has verified it (proto/LANE.md). Empty: the host's
+	// own program or user.
+	Identity string
 }
 
 // PayloadSize is the number of bytes in Payload and MorePayload.

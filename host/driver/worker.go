@@ -199,6 +199,7 @@ type Invocation struct {
 	Resume      bool      // nothing is run: the worker goes on with the kept call of this ID
 	Digest, Run uint64    // with KeepNamed: the worker keeps them for the next host
 	Metadata    map[string]string
+	Identity    string // as in Request
 }
 
 // Description says what a worker offers.

@@ -105,7 +105,7 @@ func (l *drainingListener) track(conn *clientConn) net.Conn {
 	l.mu.Lock()
 	l.pending[c] = struct{}{}
 	l.count++
-	c.from = clientAddr{conn.RemoteAddr(), "connection " + strconv.FormatUint(l.count, 10), conn, watched}
+	c.from = clientAddr{conn.RemoteAddr(), "connection " + strconv.FormatUint(l.count, 10), conn, watched, new(clientIdentity)}
 	l.mu.Unlock()
 	return c
 }
@@ -146,6 +146,7 @@ type clientAddr struct {
 	name   string
 	client *clientConn
 	loss   *callerloss.Conn
+	who    *clientIdentity
 }
 
 // connectionOf is the name of the connection that a request came over; empty: unknown.

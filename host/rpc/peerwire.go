@@ -6,6 +6,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -15,13 +16,17 @@ func peerCallOf(f driver.Forwarded) *snakepitv1.PeerCall {
 	return &snakepitv1.PeerCall{
 		Invocation: callrequest.ToWire(f.Request),
 		Stream:     f.Stream, Input: f.Input, Id: f.ID, From: f.From, Epoch: f.Epoch,
-		Ancestors: stringIDs(f.Ancestors), Callers: callersToWire(f.Callers), Digest: f.Digest,
+		Ancestors: stringIDs(f.Ancestors), Callers: callersToWire(f.Callers), Digest: f.Digest, Identity: &f.Identity,
 	}
 }
 
 func forwardedOf(w *snakepitv1.PeerCall, payload []byte) driver.Forwarded {
 	r := callrequest.FromWire(w.GetInvocation(), payload)
 	r.Stream, r.Input = w.GetStream(), w.GetInput()
+	r.Identity = identity.Unknown
+	if w != nil && w.Identity != nil {
+		r.Identity = w.GetIdentity()
+	}
 	return driver.Forwarded{
 		Request: r,
 		ID:      w.GetId(), From: w.GetFrom(), Epoch: w.GetEpoch(), Ancestors: sessionIDs(w.GetAncestors()),

@@ -16,6 +16,7 @@ func (a *api) requestOf(ctx context.Context, inv *snakepitv1.Invocation, payload
 		return driver.Request{}, err
 	}
 	r := callrequest.FromWire(inv, args)
+	r.Identity = identityOf(ctx)
 	if r.Caller == "" && r.Session == "" {
 		r.Caller = connectionOf(ctx)
 	}

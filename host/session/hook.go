@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -21,7 +22,7 @@ type Hook struct {
 
 // Call is the invocation that runs the hook, under the id of a call.
 func (h Hook) Call(ctx context.Context, id string) driver.Invocation {
-	inv := driver.Invocation{ID: id, Tool: h.Name, Payload: h.Payload, Session: h.Session, Epoch: h.Epoch, Local: h.Local}
+	inv := driver.Invocation{ID: id, Tool: h.Name, Payload: h.Payload, Session: h.Session, Epoch: h.Epoch, Local: h.Local, Identity: identity.Host}
 	inv.Deadline, _ = ctx.Deadline()
 	return inv
 }

@@ -53,8 +53,8 @@ func fill(t *testing.T, v reflect.Value) {
 
 func TestEachFieldOfARequestCrossesTheWire(t *testing.T) {
 	t.Parallel()
-	// Stream and Input travel beside the invocation. The others are about the memory of one process.
-	notInTheInvocation := []string{"Stream", "Input", "Awaited", "InPlace", "MorePayload"}
+	// Stream and Input travel beside the invocation, and no client may set Identity. The others are about the memory of one process.
+	notInTheInvocation := []string{"Stream", "Input", "Awaited", "InPlace", "MorePayload", "Identity"}
 	for name, r := range withEachField[driver.Request](t) {
 		back := callrequest.FromWire(callrequest.ToWire(r), r.Payload)
 		if crosses := reflect.DeepEqual(back, r); crosses == slices.Contains(notInTheInvocation, name) {

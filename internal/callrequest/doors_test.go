@@ -79,6 +79,7 @@ func TestEachFieldOfARequestArrivesThroughItsDoors(t *testing.T) {
 			err := d.send(t, n)
 			select {
 			case got := <-n.forwarded:
+				got.Identity = "" // the door writes it, whatever was sent
 				if diff := cmp.Diff(only(strings.Fields(d.carries)), got); diff != "" {
 					t.Errorf("(-sent +arrived)\n%s", diff)
 				}
@@ -94,6 +95,9 @@ func TestEachFieldOfARequestHasADoor(t *testing.T) {
 	for field := range reflect.TypeFor[driver.Request]().Fields() {
 		if field.Name == "MorePayload" {
 			continue // it arrives as a part of Payload
+		}
+		if field.Name == "Identity" {
+			continue // no caller may send it
 		}
 		isCarried := slices.ContainsFunc(doors, func(d door) bool { return slices.Contains(strings.Fields(d.carries), field.Name) })
 		if !isCarried || reflect.ValueOf(full).FieldByIndex(field.Index).IsZero() {

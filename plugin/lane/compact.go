@@ -3,6 +3,7 @@ package lane
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -13,6 +14,8 @@ const (
 	featureCompact = "compact"
 	// featureDeclared says that a worker reads the fields declared, digest and run of a compact call.
 	featureDeclared = "declared"
+	// featureIdentity says that it reads the field identity too.
+	featureIdentity = "identity"
 	compactMark     = 1 << 31 // is added to the length
 	loanMark        = 1 << 63 // is added to the number of a call whose result is a loan
 	// compactBytes bounds a frame with several calls, so that it stays within frameSlack.
@@ -28,6 +31,7 @@ const (
 	msgBin32    = 0xc6
 	msgUint64   = 0xcf
 	msgStr32    = 0xdb
+	msgArray16  = 0xdc
 	msgArray32  = 0xdd
 	msgMap32    = 0xdf
 )
@@ -60,7 +64,7 @@ func appendCalls(out []byte, frames []*snakepitv1.Frame) ([]byte, []*snakepitv1.
 			break
 		}
 		c := frames[count].GetCall()
-		if count > 0 && len(out)-start+len(c.GetPayload()) > compactBytes {
+		if count > 0 && len(out)-start+len(c.GetPayload())+len(c.GetIdentity()) > compactBytes {
 			break
 		}
 		out = appendCall(out, c)
@@ -89,7 +93,7 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 	out = appendUint(out, c.GetTimeoutUs())
 	out = appendText(out, c.GetId())
 	out = append(out, boolCode(c.GetTables()), boolCode(c.GetRevocable()))
-	hasLast := c.GetKeep() != 0 || c.GetDeclared()
+	hasLast := c.GetKeep() != 0 || c.GetDeclared() || c.GetIdentity() != ""
 	if c.GetSession() == "" && c.GetEpoch() == 0 && !c.GetAway() && len(c.GetMetadata()) == 0 && c.GetLoan() == nil && !hasLast {
 		return out
 	}
@@ -109,10 +113,24 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 	} else {
 		out = append(out, msgNil)
 	}
+	if c.GetIdentity() != "" {
+		return appendAllFields(out, start, c)
+	}
 	if hasLast {
 		return appendLastFields(out, start, c)
 	}
 	return out
+}
+
+// appendAllFields adds the fields from keep to identity. The array at start gets a longer head, since the
+// short one can't count that far.
+func appendAllFields(out []byte, start int, c *snakepitv1.Call) []byte {
+	const fields = 16
+	out = slices.Replace(out, start, start+1, msgArray16, 0, fields)
+	out = append(out, byte(c.GetKeep()), boolCode(c.GetDeclared())) //nolint:gosec // 0 to 2
+	out = appendUint(out, c.GetDigest())
+	out = appendUint(out, c.GetRun())
+	return appendText(out, c.GetIdentity())
 }
 
 // appendLastFields adds keep, and the later fields that are set, to the array at start.

@@ -51,6 +51,7 @@ type Lane struct {
 	peer          Limits
 	agent         string
 	dropsDeclared bool          // the other side reads compact calls, but not their field declared
+	dropsIdentity bool          // likewise for their field identity
 	wake          chan struct{} // capacity 1: the writer has something to do
 	done          chan struct{}
 	closedChan    chan struct{} // closed from the start

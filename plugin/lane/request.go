@@ -6,6 +6,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -39,6 +40,7 @@ type Request struct {
 	Resume      bool            // the worker goes on with the kept call of this ID
 	Began       time.Time       // for OpenCalls
 	Parent      uint64          // the other side's call, by its number, during which this one is made; zero: none
+	Identity    string          // who has made the call (proto/LANE.md)
 }
 
 // Message is a chunk, a progress report, or the result of a call.
@@ -92,6 +94,8 @@ func (r *Request) check() *errdefs.Error {
 		return errdefs.New(errdefs.InvalidArguments, "a session id of %d bytes, where at most %d are allowed", len(r.Session), maxName)
 	case len(r.ID) > maxName:
 		return errdefs.New(errdefs.InvalidArguments, "a call id of %d bytes, where at most %d are allowed", len(r.ID), maxName)
+	case len(r.Identity) > identity.MaxSize:
+		return errdefs.New(errdefs.InvalidArguments, "the caller's name and claims have %d bytes, where at most %d are allowed", len(r.Identity), identity.MaxSize)
 	}
 	if !utf8.ValidString(r.Session) || !utf8.ValidString(r.ID) {
 		return errdefs.New(errdefs.InvalidArguments, "a session or call id that isn't UTF-8")
@@ -115,7 +119,7 @@ func (r *Request) where() errdefs.Where {
 func requestOf(c *snakepitv1.Call, now time.Time) Request {
 	r := Request{
 		ID: c.GetId(), Tool: c.GetTool(), Session: c.GetSession(), Epoch: c.GetEpoch(), Away: c.GetAway(), Stream: c.GetStream(), Input: c.GetInput(),
-		Metadata: c.GetMetadata(), Parent: c.GetParent(), Tables: c.GetTables(), Declared: c.GetDeclared(),
+		Metadata: c.GetMetadata(), Parent: c.GetParent(), Tables: c.GetTables(), Declared: c.GetDeclared(), Identity: c.GetIdentity(),
 	}
 	if us := c.GetTimeoutUs(); us > 0 {
 		r.Deadline = now.Add(time.Duration(min(us, maxTimeoutMicros)) * time.Microsecond) //nolint:gosec // bounded by the min

@@ -117,7 +117,9 @@ type PeerCall struct {
 	// The end of this stream doesn't cancel a call with an idempotency key. Only `cancel` does.
 	AnnouncesCancel bool `protobuf:"varint,9,opt,name=announces_cancel,json=announcesCancel,proto3" json:"announces_cancel,omitempty"`
 	// With the tool snakepit.result: the digest that the call must have. Zero: any.
-	Digest        uint64 `protobuf:"fixed64,10,opt,name=digest,proto3" json:"digest,omitempty"`
+	Digest uint64 `protobuf:"fixed64,10,opt,name=digest,proto3" json:"digest,omitempty"`
+	// Who has made the call, as in the lane's Call. Absent: the sending node doesn't tell.
+	Identity      *string `protobuf:"bytes,11,opt,name=identity,proto3,oneof" json:"identity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,6 +222,13 @@ func (x *PeerCall) GetDigest() uint64 {
 		return x.Digest
 	}
 	return 0
+}
+
+func (x *PeerCall) GetIdentity() string {
+	if x != nil && x.Identity != nil {
+		return *x.Identity
+	}
+	return ""
 }
 
 // PeerCaller is a running call that another one is nested in.
@@ -1325,7 +1334,7 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x04call\x18\x01 \x01(\v2\x15.snakepit.v1.PeerCallR\x04call\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12\x16\n" +
-	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\xbf\x02\n" +
+	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\xed\x02\n" +
 	"\bPeerCall\x127\n" +
 	"\n" +
 	"invocation\x18\x01 \x01(\v2\x17.snakepit.v1.InvocationR\n" +
@@ -1339,7 +1348,9 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\acallers\x18\b \x03(\v2\x17.snakepit.v1.PeerCallerR\acallers\x12)\n" +
 	"\x10announces_cancel\x18\t \x01(\bR\x0fannouncesCancel\x12\x16\n" +
 	"\x06digest\x18\n" +
-	" \x01(\x06R\x06digest\"8\n" +
+	" \x01(\x06R\x06digest\x12\x1f\n" +
+	"\bidentity\x18\v \x01(\tH\x00R\bidentity\x88\x01\x01B\v\n" +
+	"\t_identity\"8\n" +
 	"\n" +
 	"PeerCaller\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x12\n" +
@@ -1501,6 +1512,7 @@ func file_snakepit_v1_peer_proto_init() {
 	}
 	file_snakepit_v1_host_proto_init()
 	file_snakepit_v1_lane_proto_init()
+	file_snakepit_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
 	file_snakepit_v1_peer_proto_msgTypes[3].OneofWrappers = []any{
 		(*PeerOpenResponse_Opened)(nil),
 		(*PeerOpenResponse_Progress)(nil),

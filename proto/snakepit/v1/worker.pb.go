@@ -417,7 +417,9 @@ type WorkerSettings struct {
 	// The fields of results have the aliases that their models give them.
 	ResultAliases bool `protobuf:"varint,6,opt,name=result_aliases,json=resultAliases,proto3" json:"result_aliases,omitempty"`
 	// A result that doesn't fit its tool's declared type is an error.
-	CheckResults  bool `protobuf:"varint,7,opt,name=check_results,json=checkResults,proto3" json:"check_results,omitempty"`
+	CheckResults bool `protobuf:"varint,7,opt,name=check_results,json=checkResults,proto3" json:"check_results,omitempty"`
+	// The host sets the identity of calls, so an empty one means its own program or user.
+	TellsCallers  bool `protobuf:"varint,8,opt,name=tells_callers,json=tellsCallers,proto3" json:"tells_callers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -497,6 +499,13 @@ func (x *WorkerSettings) GetResultAliases() bool {
 func (x *WorkerSettings) GetCheckResults() bool {
 	if x != nil {
 		return x.CheckResults
+	}
+	return false
+}
+
+func (x *WorkerSettings) GetTellsCallers() bool {
+	if x != nil {
+		return x.TellsCallers
 	}
 	return false
 }
@@ -1218,7 +1227,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06worker\x18\x03 \x01(\tR\x06worker\x127\n" +
-	"\bsettings\x18\x04 \x01(\v2\x1b.snakepit.v1.WorkerSettingsR\bsettings\"\xbf\x02\n" +
+	"\bsettings\x18\x04 \x01(\v2\x1b.snakepit.v1.WorkerSettingsR\bsettings\"\xe4\x02\n" +
 	"\x0eWorkerSettings\x12%\n" +
 	"\x0estrict_results\x18\x01 \x01(\bR\rstrictResults\x12\x1f\n" +
 	"\vmax_payload\x18\x02 \x01(\x04R\n" +
@@ -1228,7 +1237,8 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"result_ttl\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tresultTtl\x12%\n" +
 	"\x0eresult_aliases\x18\x06 \x01(\bR\rresultAliases\x12#\n" +
-	"\rcheck_results\x18\a \x01(\bR\fcheckResults\"\x96\x01\n" +
+	"\rcheck_results\x18\a \x01(\bR\fcheckResults\x12#\n" +
+	"\rtells_callers\x18\b \x01(\bR\ftellsCallers\"\x96\x01\n" +
 	"\x0eAttachResponse\x12\x1d\n" +
 	"\n" +
 	"lane_token\x18\x01 \x01(\fR\tlaneToken\x12!\n" +

@@ -26,6 +26,7 @@ import typing
 
 from snakepit import errors
 from snakepit._api.adapter import Adapter
+from snakepit._api.caller import Caller
 from snakepit._api.context import Context, Host, HostTool, Input, current
 from snakepit._api.file import File
 from snakepit._api.tool import DefinitionError, tool
@@ -42,6 +43,7 @@ if typing.TYPE_CHECKING:
 
 __all__ = [
     "Adapter",
+    "Caller",
     "Cancelled",
     "Context",
     "DefinitionError",

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar
 
 from snakepit import errors
+from snakepit._api.caller import Caller, caller_of
 from snakepit._api.pickling import pickled_in
 from snakepit._sessions.session import Session
 from snakepit._sessions.state import HostTools
@@ -155,9 +156,11 @@ class Context:
         home: bool = True,
         deadline: float | None = None,
         metadata: Mapping[str, str] | None = None,
+        identity: str = "",
     ) -> None:
         """Made by the SDK."""
         self._port = port
+        self._identity = identity
         self._session_id = session  # for log lines, which a cache doesn't count as a read
         self.tool = tool
         """The tool's name."""
@@ -171,6 +174,22 @@ class Context:
         """Strings from the caller, such as a trace context."""
         self.host = Host(port)
         """The host's tools as methods."""
+
+    # Unlike a property, a cached one lets older code keep an attribute of its own under the name.
+    @functools.cached_property
+    def caller(self) -> Caller:
+        """Who has made the call.
+
+        Raises:
+            UnimplementedError: the call has come through a host that doesn't tell.
+            RuntimeError: the run is a batch; use ``callers``.
+        """
+        return caller_of(self._identity)
+
+    @functools.cached_property
+    def callers(self) -> list[Caller]:
+        """Who has made each call of a batch. A plain call has one item."""
+        return [self.caller]
 
     @property
     def fencing_token(self) -> int:

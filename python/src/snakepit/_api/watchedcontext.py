@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from typing_extensions import override
 
 from snakepit._api.context import Context, Port
 from snakepit._sessions.watchedstate import WatchedState
 
+WATCHED: Final = ("session", "metadata", "caller")
+
 
 class WatchedContext(Context):
-    """Notes whether the run has looked at its session or its metadata."""
+    """Notes whether the run has looked at its session, its metadata or its caller."""
 
     def __init__(self, port: Port, **call: Any) -> None:
         """Takes the arguments of Context."""
         self.watched_reads: set[str] = set()
-        """Which of "session" and "metadata" were read."""
+        """Which of WATCHED were read."""
         self.watched_state = WatchedState(port)
         super().__init__(port, **call)
         if self.session is not None:
@@ -25,8 +27,8 @@ class WatchedContext(Context):
 
     @override
     def __getattribute__(self, name: str) -> Any:
-        if name in ("session", "metadata", "__dict__"):
+        if name in WATCHED or name == "__dict__":
             # A copy is made without __init__, and gets the set with the original's attributes.
             reads = super().__getattribute__("__dict__").get("watched_reads", set())
-            reads.update(("session", "metadata") if name == "__dict__" else (name,))
+            reads.update(WATCHED if name == "__dict__" else (name,))
         return super().__getattribute__(name)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import functools
 import logging
 from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
+from snakepit._api.caller import Caller, caller_of
 from snakepit._api.context import Context, Port
 from snakepit._telemetry import baggage, spans
 
@@ -32,6 +34,16 @@ class BatchContext(Context):
     @override
     def active(self) -> list[bool]:
         return [call.reason is None and not call.ended for call in self._calls]
+
+    @functools.cached_property
+    @override
+    def caller(self) -> Caller:
+        raise RuntimeError("a batch serves several callers: ctx.callers has one for each item")
+
+    @functools.cached_property
+    @override
+    def callers(self) -> list[Caller]:
+        return [caller_of(call.request.identity) for call in self._calls]
 
     @override
     def __getattribute__(self, name: str) -> Any:

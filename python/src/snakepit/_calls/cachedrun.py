@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
+from snakepit._api.watchedcontext import WATCHED
 from snakepit._sessions import state
 from snakepit._tools.cache import Result
 
@@ -16,8 +18,9 @@ if TYPE_CHECKING:
     from snakepit._tools.cache import Cache
     from snakepit._values import Parts
 
-_BOTH: Final = ("session", "metadata")
-_POSSIBLE_READS: Final = ((), ("session",), ("metadata",), _BOTH)
+_POSSIBLE_READS: Final = tuple(
+    reads for count in range(len(WATCHED) + 1) for reads in itertools.combinations(WATCHED, count)
+)
 
 
 class _Forks:
@@ -45,7 +48,7 @@ class CachedRun:
         self._found: list[Result] = []
 
     def search(self) -> None:
-        """Collects the results for the call's arguments, session and metadata."""
+        """Collects the results for the call's arguments, session, metadata and caller."""
         found = (self._cache.find(self._keys.after(reads)) for reads in _POSSIBLE_READS)
         self._found = [result for result in found if result is not None]
 
@@ -87,9 +90,9 @@ class CachedRun:
             return
         reads, watched = self._context.watched_reads, self._context.watched_state
         if host_tools - {state.GET}:  # a host tool can see the call's session and metadata
-            reads.update(_BOTH)
+            reads.update(("session", "metadata"))
         if _forks.count != self._forks:
-            reads.update(_BOTH)
+            reads.update(WATCHED)
             watched.note_all()
         result = Result(parts, session if "session" in reads else "")
         state_reads = watched.reads()

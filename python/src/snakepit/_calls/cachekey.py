@@ -44,14 +44,17 @@ class CacheKeys:
         # The trace context differs from call to call.
         entries = request.metadata.items()
         self._metadata = sorted(e for e in entries if e[0] not in spans.METADATA_KEYS)
+        self._identity = request.identity
         # Nothing notices when a tool reads its baggage through OpenTelemetry.
         self._baggage = sorted(baggage.visible(request.metadata).split(","))
 
     def after(self, reads: Container[str]) -> bytes:
-        """Gives the key for a run that has read "session", "metadata", both or neither."""
+        """Gives the key for a run that has read some of "session", "metadata" and "caller"."""
         session = self._session if "session" in reads else None
         metadata = self._metadata if "metadata" in reads else None
-        return hashlib.sha256(_encode((self._always, self._baggage, session, metadata))).digest()
+        identity = self._identity if "caller" in reads else None
+        parts = self._always, self._baggage, session, metadata, identity
+        return hashlib.sha256(_encode(parts)).digest()
 
 
 def arguments_digest(

@@ -314,6 +314,7 @@ class Call:
             home=not r.away,
             deadline=self.deadline,
             metadata=r.metadata,
+            identity=r.identity,
         )
 
     def interrupt_by(self, token: Token) -> None:

@@ -50,6 +50,8 @@ class Request:
     """With digest, what the next host needs to know a kept call from others with its id."""
     resume: bool = False
     """The caller asks for the kept call with this id, not for a new run."""
+    identity: str = ""
+    """Who has made the call, as caller_of reads it."""
     group: tuple[str, bytes] | None = None
     """Calls of one group may share a batch; None for a tool without batches."""
     arrived: float = 0.0

@@ -13,6 +13,8 @@ from snakepit.v1 import lane_pb2
 FEATURE: Final = "compact"
 DECLARED: Final = "declared"
 """The feature of a worker that reads the fields declared, digest and run of a compact call."""
+IDENTITY: Final = "identity"
+"""The feature of a worker that reads the field identity too."""
 MARK: Final = 1 << 31
 """The bit that is set in the length prefix of a compact frame."""
 
@@ -38,6 +40,7 @@ class CompactCall(msgspec.Struct, array_like=True, gc=False):
     declared: bool = False
     digest: _Count = 0
     run: _Count = 0
+    identity: str = ""
 
     def deadline(self, arrived: float) -> float | None:
         """Gives the deadline on the clock by which the call has arrived."""
@@ -59,6 +62,7 @@ class CompactCall(msgspec.Struct, array_like=True, gc=False):
             declared=self.declared,
             digest=self.digest,
             run=self.run,
+            identity=self.identity,
         )
 
 

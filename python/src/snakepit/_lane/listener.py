@@ -121,8 +121,8 @@ class LaneListener:
         hello.features.extend(sharing.features())
         if self._runner.fast_path is not None and compact.FEATURE in frame.hello.features:
             hello.features.append(compact.FEATURE)
-            if compact.DECLARED in frame.hello.features:
-                hello.features.append(compact.DECLARED)
+            further = (compact.DECLARED, compact.IDENTITY)
+            hello.features.extend(name for name in further if name in frame.hello.features)
         answer = lane_pb2.Frame(hello=hello).SerializeToString()
         await loop.sock_sendall(sock, len(answer).to_bytes(4) + answer)
         carrier = LocalCarrier(sock, ours.max_frame)

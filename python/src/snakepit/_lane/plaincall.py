@@ -69,6 +69,7 @@ class PlainCall(msgspec.Struct, eq=False):
                 home=not asked.away,
                 deadline=asked.deadline(self.arrived),
                 metadata=asked.metadata,
+                identity=asked.identity,
             )
         return self._context
 

@@ -326,6 +326,7 @@ def request_of(opened: lane_pb2.Call) -> Request:
         metadata=dict(opened.metadata),
         codec=TABLES if opened.tables else MSGPACK,
         declared=opened.declared,
+        identity=opened.identity,
         keep=0 if opened.input else opened.keep,
         digest=opened.digest,
         run=opened.run,

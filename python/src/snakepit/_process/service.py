@@ -14,6 +14,7 @@ import grpc
 import grpc.aio
 
 from snakepit import errors
+from snakepit._api import caller
 from snakepit._lane import lane as lanes
 from snakepit._lane.attachment import STALE
 from snakepit._lane.carrier import GrpcCarrier
@@ -98,6 +99,7 @@ class WorkerService:
         except errors.FencedError as e:
             await abort(context, e)
         settings = request.settings
+        caller.attachment.host_tells_callers = settings.tells_callers
         dispatcher.strict = settings.strict_results
         dispatcher.knobs = knobs_of(aliases=settings.result_aliases, check=settings.check_results)
         return worker_pb2.AttachResponse(

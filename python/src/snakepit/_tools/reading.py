@@ -134,7 +134,7 @@ class _Reader:
                 yield (
                     f"{name!r} is an argument like any other, since nothing fills a "
                     f"{found.source}(); a tool can't read HTTP's headers, so have callers send an "
-                    "argument or metadata"
+                    "argument or metadata; ctx.caller says who calls"
                 )
             if found.default is ... and "ellipsis" not in repr(found.hint):
                 yield (

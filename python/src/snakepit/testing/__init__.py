@@ -31,9 +31,11 @@ from collections import deque
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Self
 
+import msgspec
 from typing_extensions import override
 
 from snakepit import _adapter, _target, _values, errors
+from snakepit._api.caller import Caller
 from snakepit._calls import wire
 from snakepit._calls.call import Call, HostCall, Link
 from snakepit._calls.dispatch import Dispatcher
@@ -78,6 +80,7 @@ class Harness:
         *,
         adapter_args: Mapping[str, object] | None = None,
         session: str | None = None,
+        caller: Caller | None = None,
         strict: bool = False,
         declared: bool = False,
         check_results: bool = False,
@@ -92,6 +95,7 @@ class Harness:
             adapter_args: arguments for the class, as the host's knob of this name has them: texts
                 are converted by the type hints of ``__init__``.
             session: the session of the calls.
+            caller: who makes the calls; None for the host's own program.
             strict: results that can't be encoded are errors, as with the host's strict_results.
             declared: results are what HTTP and MCP get: the declared fields and no others.
             check_results: as the host's knob of this name.
@@ -111,6 +115,8 @@ class Harness:
         self._declared = declared
         self.session = session
         """The session of the calls; None for calls without one. It may be changed between calls."""
+        self.caller = caller
+        """What tools get as ``ctx.caller``. It may be changed between calls."""
         self.home = True
         """Whether this worker is the session's home. If not, no hook is called."""
         self.epoch: int | None = None
@@ -327,6 +333,7 @@ class Harness:
             session=session,
             deadline=time.monotonic() + self.timeout,
             declared=self._declared,
+            identity=msgspec.json.encode(self.caller or Caller("local")).decode(),
         )
         if session:
             request.epoch = self._held(session).epoch if self.epoch is None else self.epoch

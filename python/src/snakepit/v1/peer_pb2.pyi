@@ -21,7 +21,7 @@ class PeerOpenRequest(_message.Message):
     def __init__(self, call: _Optional[_Union[PeerCall, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: _Optional[bool] = ..., cancel: _Optional[bool] = ...) -> None: ...
 
 class PeerCall(_message.Message):
-    __slots__ = ("invocation", "stream", "input", "id", "epoch", "ancestors", "callers", "announces_cancel", "digest")
+    __slots__ = ("invocation", "stream", "input", "id", "epoch", "ancestors", "callers", "announces_cancel", "digest", "identity")
     INVOCATION_FIELD_NUMBER: _ClassVar[int]
     STREAM_FIELD_NUMBER: _ClassVar[int]
     INPUT_FIELD_NUMBER: _ClassVar[int]
@@ -32,6 +32,7 @@ class PeerCall(_message.Message):
     CALLERS_FIELD_NUMBER: _ClassVar[int]
     ANNOUNCES_CANCEL_FIELD_NUMBER: _ClassVar[int]
     DIGEST_FIELD_NUMBER: _ClassVar[int]
+    IDENTITY_FIELD_NUMBER: _ClassVar[int]
     invocation: _host_pb2.Invocation
     stream: bool
     input: bool
@@ -41,7 +42,8 @@ class PeerCall(_message.Message):
     callers: _containers.RepeatedCompositeFieldContainer[PeerCaller]
     announces_cancel: bool
     digest: int
-    def __init__(self, invocation: _Optional[_Union[_host_pb2.Invocation, _Mapping]] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., epoch: _Optional[int] = ..., ancestors: _Optional[_Iterable[str]] = ..., callers: _Optional[_Iterable[_Union[PeerCaller, _Mapping]]] = ..., announces_cancel: _Optional[bool] = ..., digest: _Optional[int] = ..., **kwargs) -> None: ...
+    identity: str
+    def __init__(self, invocation: _Optional[_Union[_host_pb2.Invocation, _Mapping]] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., epoch: _Optional[int] = ..., ancestors: _Optional[_Iterable[str]] = ..., callers: _Optional[_Iterable[_Union[PeerCaller, _Mapping]]] = ..., announces_cancel: _Optional[bool] = ..., digest: _Optional[int] = ..., identity: _Optional[str] = ..., **kwargs) -> None: ...
 
 class PeerCaller(_message.Message):
     __slots__ = ("worker", "call")

@@ -77,7 +77,7 @@ class AttachRequest(_message.Message):
     def __init__(self, host: _Optional[str] = ..., incarnation: _Optional[int] = ..., worker: _Optional[str] = ..., settings: _Optional[_Union[WorkerSettings, _Mapping]] = ...) -> None: ...
 
 class WorkerSettings(_message.Message):
-    __slots__ = ("strict_results", "max_payload", "stop_timeout", "resume_calls", "result_ttl", "result_aliases", "check_results")
+    __slots__ = ("strict_results", "max_payload", "stop_timeout", "resume_calls", "result_ttl", "result_aliases", "check_results", "tells_callers")
     STRICT_RESULTS_FIELD_NUMBER: _ClassVar[int]
     MAX_PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     STOP_TIMEOUT_FIELD_NUMBER: _ClassVar[int]
@@ -85,6 +85,7 @@ class WorkerSettings(_message.Message):
     RESULT_TTL_FIELD_NUMBER: _ClassVar[int]
     RESULT_ALIASES_FIELD_NUMBER: _ClassVar[int]
     CHECK_RESULTS_FIELD_NUMBER: _ClassVar[int]
+    TELLS_CALLERS_FIELD_NUMBER: _ClassVar[int]
     strict_results: bool
     max_payload: int
     stop_timeout: _duration_pb2.Duration
@@ -92,7 +93,8 @@ class WorkerSettings(_message.Message):
     result_ttl: _duration_pb2.Duration
     result_aliases: bool
     check_results: bool
-    def __init__(self, strict_results: _Optional[bool] = ..., max_payload: _Optional[int] = ..., stop_timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., resume_calls: _Optional[bool] = ..., result_ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., result_aliases: _Optional[bool] = ..., check_results: _Optional[bool] = ...) -> None: ...
+    tells_callers: bool
+    def __init__(self, strict_results: _Optional[bool] = ..., max_payload: _Optional[int] = ..., stop_timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., resume_calls: _Optional[bool] = ..., result_ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., result_aliases: _Optional[bool] = ..., check_results: _Optional[bool] = ..., tells_callers: _Optional[bool] = ...) -> None: ...
 
 class AttachResponse(_message.Message):
     __slots__ = ("lane_token", "lane_address", "kept", "stacks")

@@ -1,4 +1,4 @@
-package lane
+package unixpeer
 
 import (
 	"fmt"
@@ -7,13 +7,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// PeerOf asks the kernel which process is at the other end of a Unix socket, by
+// Of asks the kernel which process is at the other end of a Unix socket, by
 // SO_PEERCRED. It's the process that connected or listened, even when others
 // hold the socket now.
-func PeerOf(conn *net.UnixConn) (Peer, error) {
+func Of(conn *net.UnixConn) (Peer, error) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
-		return Peer{}, fmt.Errorf("peer of the lane: %w", err)
+		return Peer{}, fmt.Errorf("peer of the socket: %w", err)
 	}
 	var cred *unix.Ucred
 	var credErr error
@@ -24,7 +24,7 @@ func PeerOf(conn *net.UnixConn) (Peer, error) {
 		err = credErr
 	}
 	if err != nil {
-		return Peer{}, fmt.Errorf("peer of the lane: %w", err)
+		return Peer{}, fmt.Errorf("peer of the socket: %w", err)
 	}
 	return Peer{PID: int(cred.Pid), UID: int(cred.Uid)}, nil
 }

@@ -1,4 +1,4 @@
-package lane
+package unixpeer
 
 import (
 	"fmt"
@@ -7,12 +7,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// PeerOf asks the kernel which process is at the other end of a Unix socket, by
+// Of asks the kernel which process is at the other end of a Unix socket, by
 // LOCAL_PEERPID and LOCAL_PEERCRED.
-func PeerOf(conn *net.UnixConn) (Peer, error) {
+func Of(conn *net.UnixConn) (Peer, error) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
-		return Peer{}, fmt.Errorf("peer of the lane: %w", err)
+		return Peer{}, fmt.Errorf("peer of the socket: %w", err)
 	}
 	var peer Peer
 	var credErr error
@@ -21,7 +21,7 @@ func PeerOf(conn *net.UnixConn) (Peer, error) {
 		err = credErr
 	}
 	if err != nil {
-		return Peer{}, fmt.Errorf("peer of the lane: %w", err)
+		return Peer{}, fmt.Errorf("peer of the socket: %w", err)
 	}
 	return peer, nil
 }

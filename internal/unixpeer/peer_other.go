@@ -1,6 +1,6 @@
 //go:build !linux && !darwin
 
-package lane
+package unixpeer
 
 import (
 	"net"
@@ -8,7 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// PeerOf is not available here: the local carrier exists on Linux and macOS.
-func PeerOf(*net.UnixConn) (Peer, error) {
+// Of is not available here.
+func Of(*net.UnixConn) (Peer, error) {
 	return Peer{}, errdefs.New(errdefs.Unimplemented, "this system doesn't tell who is at the other end of a socket")
 }

@@ -1,0 +1,58 @@
+"""Who has made a call."""
+
+from __future__ import annotations
+
+import json
+from typing import Any, Final
+
+import msgspec
+
+from snakepit import errors
+
+
+class Caller(msgspec.Struct, frozen=True):
+    """Who has made a call, as the host has verified it. No caller can choose these values."""
+
+    kind: str
+    """How the caller came: "token", "jwt", "certificate", "cluster", "user", "local" or "host"."""
+    name: str = ""
+    """The name of the token, certificate or user, or the JWT's subject."""
+    role: str = ""
+    """The role of the token or JWT."""
+    issuer: str = ""
+    """The JWT's issuer."""
+    address: str = ""
+    """The IP address; empty for a caller on a Unix socket or in the host's process."""
+    claims: dict[str, Any] = msgspec.field(default_factory=dict[str, Any])
+    """All claims of the JWT."""
+
+    @property
+    def id(self) -> str:
+        """A key for the caller's data. Unlike the name, it differs between kinds and issuers."""
+        if self.issuer:  # an issuer's address has no fragment
+            return f"{self.kind}:{self.issuer}#{self.name}"
+        return f"{self.kind}:{self.name}" if self.name else self.kind
+
+
+class _Attachment:
+    host_tells_callers = True
+    """False under a host whose calls have no identity, whoever has made them."""
+
+
+attachment: Final = _Attachment()
+
+
+def caller_of(identity: str) -> Caller:
+    """Reads the identity of a call.
+
+    Raises:
+        UnimplementedError: the host doesn't know the caller.
+    """
+    if not identity and attachment.host_tells_callers:
+        return Caller("local")
+    # Unlike msgspec, json takes the lone surrogates that a claim may have.
+    fields = json.loads(identity) if identity else {"kind": "unknown"}
+    if fields["kind"] == "unknown":
+        text = "ctx.caller isn't known: the call has come through an older host; upgrade all nodes"
+        raise errors.UnimplementedError(text)
+    return Caller(**{name: fields[name] for name in Caller.__struct_fields__ if name in fields})
