@@ -164,7 +164,7 @@ func (c *Call) failure(ctx context.Context, err error) error {
 		e.MayHaveRun = true
 	}
 	if c.hasDefaultDeadline && e.Reason == errdefs.Deadline && e.Hint == "" {
-		e.Hint = "the call has no deadline of its own, so " + c.host.of(c.req.Stream).name + " was its"
+		e.Hint = "the call has no deadline of its own, so " + c.host.of(c.isLong()).name + " was its"
 	}
 	return e
 }

@@ -44,9 +44,12 @@ func (h *Host) newCall(ctx context.Context, req driver.Request) (context.Context
 	c := &Call{host: h, req: req, arrived: h.clock()}
 	_, hasDeadline := ctx.Deadline()
 	c.hasDefaultDeadline = !hasDeadline
-	ctx, c.deadline, c.cancel = h.bounded(ctx, h.epoch.Add(c.arrived), req.Stream) // the host's clock was read for arrived already
+	ctx, c.deadline, c.cancel = h.bounded(ctx, h.epoch.Add(c.arrived), c.isLong()) // the host's clock was read for arrived already
 	return ctx, c
 }
+
+// isLong reports whether the call's default deadline is stream_timeout.
+func (c *Call) isLong() bool { return c.req.Stream || c.req.Job == driver.JobStart }
 
 // opened returns a call that has started, or ends it with the error that prevented the
 // start.

@@ -2,6 +2,7 @@ package pool
 
 import (
 	"maps"
+	"math"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -32,6 +33,7 @@ type Ticket struct {
 	// front of its flow.
 	served bool
 	away   bool // it would wait for its session's home for ever, and takes another worker
+	isJob  bool // only its deadline ends its wait
 	timer  *time.Timer
 
 	revocable bool // autoPrefetch may give it to a busy worker
@@ -48,6 +50,7 @@ func NewTicket(p *Pool, id string, r driver.Request, line *Lineage) *Ticket {
 		line:     line,
 		session:  r.Session,
 		affinity: r.Affinity,
+		isJob:    r.Job == driver.JobStart,
 	}
 	if tracing.Has(r.Metadata) || tracing.HasBaggage(r.Metadata) {
 		t.metadata = new(maps.Clone(r.Metadata)) // a run can outlast its caller, which may then change the map
@@ -75,7 +78,12 @@ func (t *Ticket) LeaveAtLeaseEnd(over <-chan struct{}) { t.leaseOver = over }
 func (t *Ticket) GoFirst() { t.served = true }
 
 // Timeout is how long the call may wait.
-func (t *Ticket) Timeout() time.Duration { return t.pool.Config().QueueTimeout }
+func (t *Ticket) Timeout() time.Duration {
+	if t.isJob {
+		return math.MaxInt64
+	}
+	return t.pool.Config().QueueTimeout
+}
 
 // take counts the call as waiting, or fails with queue_full; the pool's mutex is held.
 func (t *Ticket) take() error {
@@ -109,13 +117,13 @@ func (t *Ticket) Wait() error {
 // call of Expired.
 func (t *Ticket) Expired() <-chan time.Time {
 	if t.timer == nil {
-		t.timer = time.NewTimer(t.pool.Config().QueueTimeout)
+		t.timer = time.NewTimer(t.Timeout())
 	}
 	return t.timer.C
 }
 
 // renew starts the time anew after it has run out.
-func (t *Ticket) renew() { t.timer.Reset(t.pool.Config().QueueTimeout) }
+func (t *Ticket) renew() { t.timer.Reset(t.Timeout()) }
 
 // Close ends the waiting, whether the call got a slot or not.
 func (t *Ticket) Close() {

@@ -36,6 +36,7 @@ type Entry struct {
 	size      int64
 	progress  *driver.Progress
 	ended     bool
+	over      chan struct{} // of Ended; nil: nothing waits for the end
 	result    []byte
 	err       error
 	charged   bool // size is taken from the table's room
@@ -70,9 +71,9 @@ func (e *Entry) tryPut(m driver.Message) (changed <-chan struct{}) {
 		e.wake()
 		return nil
 	}
-	for e.size >= window {
+	for e.size >= max(window, e.Backlog) {
 		e.unread = e.unread && len(e.readers) == 0
-		awaitsReader := len(e.readers) == 0 && !e.unread
+		awaitsReader := len(e.readers) == 0 && !e.unread && e.Backlog == 0
 		if awaitsReader || slices.ContainsFunc(e.readers, func(r *Reader) bool { return r.next <= e.first }) {
 			return e.await()
 		}
@@ -96,11 +97,47 @@ func (e *Entry) End(result []byte, err error) {
 	defer e.mu.Unlock()
 	e.ended, e.result, e.err = true, result, err
 	e.size += size
+	e.closeOver()
 	if e.expiry == nil && !e.forgotten {
 		e.expiry = time.AfterFunc(e.TTL, e.Forget)
 	}
 	e.settle()
 	e.wake()
+}
+
+// Ended returns a channel that is closed at the call's end.
+func (e *Entry) Ended() <-chan struct{} {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.over == nil {
+		e.over = make(chan struct{})
+	}
+	over := e.over
+	if e.ended {
+		e.closeOver()
+	}
+	return over
+}
+
+func (e *Entry) closeOver() {
+	if e.over != nil {
+		close(e.over)
+		e.over = nil
+	}
+}
+
+// Outcome reports whether the call has ended, and returns its error.
+func (e *Entry) Outcome() (ended bool, err error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.ended, e.err
+}
+
+// Progress returns the newest report, or nil.
+func (e *Entry) Progress() *driver.Progress {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.progress
 }
 
 // settle charges the table for an ended call that has been read, or drops what the call gave.

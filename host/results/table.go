@@ -29,6 +29,9 @@ type Call struct {
 	Run        uint64        // is driver.Place.Run
 	FirstChunk uint64        // the number of the first chunk that its writer gives
 	TTL        time.Duration // for how long its end is kept
+	// Backlog is how many bytes of chunks a job keeps for later readers. A job never waits for a reader to
+	// come. It's zero for other calls.
+	Backlog int64
 	// Cancel stops it when its last caller has left; nil: nothing runs.
 	Cancel func(cause error)
 	// Fetch starts the entry's writer when the first reader comes, and makes TTL run from Add. It's nil

@@ -53,8 +53,9 @@ func fill(t *testing.T, v reflect.Value) {
 
 func TestEachFieldOfARequestCrossesTheWire(t *testing.T) {
 	t.Parallel()
-	// Stream and Input travel beside the invocation, and no client may set Identity. The others are about the memory of one process.
-	notInTheInvocation := []string{"Stream", "Input", "Awaited", "InPlace", "MorePayload", "Identity"}
+	// Stream and Input travel beside the invocation, and no client may set Identity or those of jobs.
+	// The others are about the memory of one process.
+	notInTheInvocation := []string{"Stream", "Input", "Awaited", "InPlace", "MorePayload", "Identity", "Job", "MaxJobs"}
 	for name, r := range withEachField[driver.Request](t) {
 		back := callrequest.FromWire(callrequest.ToWire(r), r.Payload)
 		if crosses := reflect.DeepEqual(back, r); crosses == slices.Contains(notInTheInvocation, name) {

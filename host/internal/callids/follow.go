@@ -124,6 +124,7 @@ func (l *lookup) ask(ctx context.Context, node string, held claims.Claim) (Readi
 		Tool: driver.Result, CallID: r.CallID, Payload: []byte(toRead), Named: !l.owns(),
 		Stream: r.Stream, Skip: r.Skip, Resumable: r.Resumable, ResumedTool: r.ResumedTool, ResumedNamed: held.Exists(),
 	}
+	question.Job = r.Job
 	patience, stop := context.WithTimeout(ctx, lookupWait)
 	defer stop()
 	whole, cancel := context.WithCancelCause(l.Whole)

@@ -77,6 +77,8 @@ func (l *lookup) runOrFollow(ctx context.Context) (Reading, error) {
 		began := time.Now()
 		a, err := l.admit(ctx, replaces)
 		switch {
+		case a.run != nil && l.Request.Job == driver.JobStart:
+			return l.startJob(a) //nolint:contextcheck // a job outlives its caller
 		case a.run != nil:
 			return l.start(ctx, a, time.Since(began))
 		case !a.held.Exists():

@@ -49,11 +49,17 @@ func (l *lookup) readHere() (Reading, error) {
 		if err := l.compare(describe(e.Call)); err != nil {
 			return Reading{}, err
 		}
+		if l.Request.Job != "" {
+			return l.actOnEntry(e), nil
+		}
 		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.Request.Skip, l.owns()))
 		reading.Place.Run = e.Run
 	} else if kept := l.kept.Find(l.key); kept != nil && !l.isReplaced(kept.GetRun()) {
 		if err := l.compare(kept); err != nil {
 			return Reading{}, err
+		}
+		if l.Request.Job != "" {
+			return l.answerWith(stateOfKept(kept)), nil
 		}
 		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.Request.Skip)
 		reading.Place.Run = kept.GetRun()
@@ -97,6 +103,15 @@ func (l *lookup) compare(first *keptresults.Result) error {
 	if isOtherTool || isOtherSession || l.differsFrom(sum) {
 		return errOtherCall()
 	}
+	if r.Job != "" { // the state says how the result is read
+		return nil
+	}
+	return l.compareReading(first)
+}
+
+// compareReading refuses to read a stream as a plain call, or the reverse.
+func (l *lookup) compareReading(first *keptresults.Result) error {
+	r := l.Request
 	if first.GetStream() && !r.Stream {
 		err := errdefs.New(errdefs.Conflict, "the call with this id is a stream")
 		err.Hint = "read it as one, as with --stream or `Accept: application/x-ndjson`"
@@ -123,8 +138,7 @@ func errOtherCall() error {
 
 // follower wraps the reader of a named call that runs, so that its caller's loss is no cancel.
 func (l *lookup) follower(e *results.Entry, r *results.Reader) driver.Running {
-	found, _ := l.runs.Load(e.ID)
-	run, _ := found.(*namedRun)
+	run := l.runOf(e)
 	if run == nil || !l.owns() {
 		return r
 	}
@@ -132,6 +146,13 @@ func (l *lookup) follower(e *results.Entry, r *results.Reader) driver.Running {
 		run.callerIsBack()
 	}
 	return &owner{Reader: r, run: run, isLost: l.isLost}
+}
+
+// runOf returns nil for a call that has ended, or has no name.
+func (t *Table) runOf(e *results.Entry) *namedRun {
+	found, _ := t.runs.Load(e.ID)
+	run, _ := found.(*namedRun)
+	return run
 }
 
 // owner is the reader of a caller that may cancel a named call.

@@ -29,6 +29,8 @@ type namedRun struct {
 	idempotent  bool
 	hasBegun    bool         // none of its errors is a refusal, whatever the error says
 	lostCallers atomic.Int64 // callers that have left without a cancel, and haven't come back
+	isQueued    atomic.Bool
+	answer      atomic.Int32 // what the caller of a job was told
 }
 
 // addRun gives a new call its entry and its first reader.
@@ -37,7 +39,12 @@ func (l *lookup) addRun(ticket uint64) (admission, error) {
 	run := &namedRun{table: l.Table, key: l.key, ticket: ticket, idempotent: l.idempotent}
 	run.ctx, run.Detached = detach(callerloss.With(l.Whole, nil), r, l.Deadline)
 	run.Digest, run.Number = l.Digest, runNumber(ticket)
-	if !run.add(results.Call{ID: r.CallID, Tool: r.Tool, Session: r.Session, Stream: r.Stream, Named: true, Digest: l.Digest, Run: run.Number}) {
+	run.isQueued.Store(true)
+	call := results.Call{ID: r.CallID, Tool: r.Tool, Session: r.Session, Stream: r.Stream, Named: true, Digest: l.Digest, Run: run.Number}
+	if r.Job == driver.JobStart {
+		call.Backlog = l.cfg.ResultMemory
+	}
+	if !run.add(call) {
 		run.Cancel() // an adopted worker has just listed the id
 		return admission{}, unknown("a worker of a lost node has a call with this id; repeat the id for its result")
 	}
@@ -80,9 +87,14 @@ func (r *namedRun) remove() {
 }
 
 func (r *namedRun) lastCallerLeft(cause error) {
-	if r.lostCallers.Load() == 0 && callerloss.IsCancel(cause) {
+	if r.lostCallers.Load() == 0 && !r.isJob() && callerloss.IsCancel(cause) {
 		r.Cancel()
 	}
+}
+
+// isJob reports whether the run goes on without callers.
+func (r *namedRun) isJob() bool {
+	return r.Request.Job == driver.JobStart || r.answer.Load() == accepted
 }
 
 func (r *namedRun) callerIsBack() {
@@ -106,6 +118,7 @@ func (l *lookup) start(ctx context.Context, a admission, claiming time.Duration)
 			return
 		}
 		defer run.Close()
+		a.run.isQueued.Store(false)
 		a.reading.Place = run.Place()
 		a.run.hasBegun = !l.inPool // a host tool may pass on the refusal of a call that it has made
 		started <- nil
@@ -148,8 +161,13 @@ func isRefusal(err error) bool {
 	return errdefs.Of(err).NotBegun || outcome.Refused(err)
 }
 
-// free ends a run whose id may be used again.
+// free ends a run whose id may be used again. An accepted job keeps its id and its error, which its
+// caller will ask for.
 func (r *namedRun) free(err error) {
+	if !r.answer.CompareAndSwap(unanswered, refused) {
+		r.keep(nil, err)
+		return
+	}
 	r.remove()
 	r.entry.Forget()
 	if r.ticket != 0 {

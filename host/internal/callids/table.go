@@ -48,6 +48,7 @@ type Table struct {
 	horizon  horizon
 	running  runningCalls
 	quick    quickTools
+	jobs     jobCounts
 
 	allClaimSince atomic.Pointer[time.Time] // from then on all nodes claim their ids; nil: not known
 

@@ -119,7 +119,11 @@ type PeerCall struct {
 	// With the tool snakepit.result: the digest that the call must have. Zero: any.
 	Digest uint64 `protobuf:"fixed64,10,opt,name=digest,proto3" json:"digest,omitempty"`
 	// Who has made the call, as in the lane's Call. Absent: the sending node doesn't tell.
-	Identity      *string `protobuf:"bytes,11,opt,name=identity,proto3,oneof" json:"identity,omitempty"`
+	Identity *string `protobuf:"bytes,11,opt,name=identity,proto3,oneof" json:"identity,omitempty"`
+	// "start", "look" or "cancel": the answer is the state of the call with the id, instead of its result.
+	Job string `protobuf:"bytes,12,opt,name=job,proto3" json:"job,omitempty"`
+	// With "start": how many unfinished jobs the caller may have on the node. Zero: any number.
+	MaxJobs       int64 `protobuf:"varint,13,opt,name=max_jobs,json=maxJobs,proto3" json:"max_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -229,6 +233,20 @@ func (x *PeerCall) GetIdentity() string {
 		return *x.Identity
 	}
 	return ""
+}
+
+func (x *PeerCall) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *PeerCall) GetMaxJobs() int64 {
+	if x != nil {
+		return x.MaxJobs
+	}
+	return 0
 }
 
 // PeerCaller is a running call that another one is nested in.
@@ -1334,7 +1352,7 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x04call\x18\x01 \x01(\v2\x15.snakepit.v1.PeerCallR\x04call\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12\x16\n" +
-	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\xed\x02\n" +
+	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\x9a\x03\n" +
 	"\bPeerCall\x127\n" +
 	"\n" +
 	"invocation\x18\x01 \x01(\v2\x17.snakepit.v1.InvocationR\n" +
@@ -1349,7 +1367,9 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x10announces_cancel\x18\t \x01(\bR\x0fannouncesCancel\x12\x16\n" +
 	"\x06digest\x18\n" +
 	" \x01(\x06R\x06digest\x12\x1f\n" +
-	"\bidentity\x18\v \x01(\tH\x00R\bidentity\x88\x01\x01B\v\n" +
+	"\bidentity\x18\v \x01(\tH\x00R\bidentity\x88\x01\x01\x12\x10\n" +
+	"\x03job\x18\f \x01(\tR\x03job\x12\x19\n" +
+	"\bmax_jobs\x18\r \x01(\x03R\amaxJobsB\v\n" +
 	"\t_identity\"8\n" +
 	"\n" +
 	"PeerCaller\x12\x16\n" +

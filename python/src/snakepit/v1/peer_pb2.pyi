@@ -21,7 +21,7 @@ class PeerOpenRequest(_message.Message):
     def __init__(self, call: _Optional[_Union[PeerCall, _Mapping]] = ..., payload: _Optional[bytes] = ..., more: _Optional[bool] = ..., cancel: _Optional[bool] = ...) -> None: ...
 
 class PeerCall(_message.Message):
-    __slots__ = ("invocation", "stream", "input", "id", "epoch", "ancestors", "callers", "announces_cancel", "digest", "identity")
+    __slots__ = ("invocation", "stream", "input", "id", "epoch", "ancestors", "callers", "announces_cancel", "digest", "identity", "job", "max_jobs")
     INVOCATION_FIELD_NUMBER: _ClassVar[int]
     STREAM_FIELD_NUMBER: _ClassVar[int]
     INPUT_FIELD_NUMBER: _ClassVar[int]
@@ -33,6 +33,8 @@ class PeerCall(_message.Message):
     ANNOUNCES_CANCEL_FIELD_NUMBER: _ClassVar[int]
     DIGEST_FIELD_NUMBER: _ClassVar[int]
     IDENTITY_FIELD_NUMBER: _ClassVar[int]
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    MAX_JOBS_FIELD_NUMBER: _ClassVar[int]
     invocation: _host_pb2.Invocation
     stream: bool
     input: bool
@@ -43,7 +45,9 @@ class PeerCall(_message.Message):
     announces_cancel: bool
     digest: int
     identity: str
-    def __init__(self, invocation: _Optional[_Union[_host_pb2.Invocation, _Mapping]] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., epoch: _Optional[int] = ..., ancestors: _Optional[_Iterable[str]] = ..., callers: _Optional[_Iterable[_Union[PeerCaller, _Mapping]]] = ..., announces_cancel: _Optional[bool] = ..., digest: _Optional[int] = ..., identity: _Optional[str] = ..., **kwargs) -> None: ...
+    job: str
+    max_jobs: int
+    def __init__(self, invocation: _Optional[_Union[_host_pb2.Invocation, _Mapping]] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., epoch: _Optional[int] = ..., ancestors: _Optional[_Iterable[str]] = ..., callers: _Optional[_Iterable[_Union[PeerCaller, _Mapping]]] = ..., announces_cancel: _Optional[bool] = ..., digest: _Optional[int] = ..., identity: _Optional[str] = ..., job: _Optional[str] = ..., max_jobs: _Optional[int] = ..., **kwargs) -> None: ...
 
 class PeerCaller(_message.Message):
     __slots__ = ("worker", "call")

@@ -1,0 +1,135 @@
+package callids
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/results"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// refusalWait is how long the start of a job waits for a refusal, such as that of wrong arguments.
+	refusalWait = 100 * time.Millisecond
+	// cancelWait is how long a cancel waits for its job's end.
+	cancelWait = lookupWait / 2
+)
+
+// The values of namedRun.answer.
+const (
+	unanswered int32 = iota
+	accepted         // its caller was told that the job exists, so the id is never freed
+	refused          // the id was freed first
+)
+
+// jobCounts has the number of unfinished jobs of each caller that has any.
+type jobCounts struct {
+	mu       sync.Mutex // guards byCaller
+	byCaller map[string]int64
+}
+
+// add counts a job until remove, or fails with rate_limited.
+func (c *jobCounts) add(r driver.Request) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if r.MaxJobs > 0 && c.byCaller[r.Caller] >= r.MaxJobs {
+		e := errdefs.New(errdefs.RateLimited, "the caller has %d unfinished jobs on this node; this job wasn't started", r.MaxJobs)
+		e.Hint = "wait for a job or cancel it; `snakepit token create --max-requests` sets a token's limit"
+		return e
+	}
+	if c.byCaller == nil {
+		c.byCaller = map[string]int64{}
+	}
+	c.byCaller[r.Caller]++
+	return nil
+}
+
+func (c *jobCounts) remove(r driver.Request) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.byCaller[r.Caller]--
+	if c.byCaller[r.Caller] == 0 {
+		delete(c.byCaller, r.Caller)
+	}
+}
+
+// startJob runs a new call in the background, and answers with its state.
+func (l *lookup) startJob(a admission) (Reading, error) {
+	run := a.run
+	a.reading.Cancel(context.Canceled) // this caller reads nothing
+	if err := l.jobs.add(run.Request); err != nil {
+		run.Cancel()
+		run.free(err)
+		return Reading{}, err
+	}
+	l.engine.Go(func() {
+		defer l.jobs.remove(run.Request)
+		l.runJob(run)
+	})
+	awaitEnd(run.entry, refusalWait)
+	run.answer.CompareAndSwap(unanswered, accepted)
+	if run.answer.Load() == refused {
+		<-run.entry.Ended()
+		_, err := run.entry.Outcome()
+		return Reading{}, err
+	}
+	return l.answerWith(l.stateOfEntry(run.entry)), nil
+}
+
+func (l *lookup) runJob(run *namedRun) {
+	call, err := l.Start(run.ctx, run.Detached)
+	if err != nil {
+		run.free(forWaiters(err))
+		return
+	}
+	defer call.Close()
+	run.isQueued.Store(false)
+	run.hasBegun = !l.inPool
+	run.end(l.record(run.ctx, run.entry, call.Recv))
+}
+
+func awaitEnd(e *results.Entry, most time.Duration) {
+	select {
+	case <-e.Ended():
+	case <-time.After(most):
+	}
+}
+
+// actOnEntry answers a request with a job's action for a call that has an entry.
+func (l *lookup) actOnEntry(e *results.Entry) Reading {
+	if run := l.runOf(e); run != nil && l.Request.Job == driver.JobCancel {
+		run.Cancel()
+		awaitEnd(e, cancelWait)
+	} else if run != nil && l.Request.Job == driver.JobStart {
+		run.answer.CompareAndSwap(unanswered, accepted)
+	}
+	return l.answerWith(l.stateOfEntry(e))
+}
+
+func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
+	state := jobs.State{Phase: jobs.Running, Tool: e.Tool, Stream: e.Stream, Progress: e.Progress()}
+	ended, err := e.Outcome()
+	if ended || e.Fetch != nil { // an entry with Fetch has ended on its worker
+		state.Phase = jobs.PhaseAfter(err)
+	} else if run := l.runOf(e); run != nil && run.isQueued.Load() {
+		state.Phase = jobs.Queued
+	}
+	return state
+}
+
+func stateOfKept(kept *keptresults.Result) jobs.State {
+	state := jobs.State{Phase: jobs.Done, Tool: kept.GetTool(), Stream: kept.GetStream()}
+	if kept.GetError() != nil {
+		state.Phase = jobs.PhaseAfter(errdefs.FromProto(kept.GetError()))
+	}
+	return state
+}
+
+func (l *lookup) answerWith(state jobs.State) Reading {
+	answer := newReplay(&keptresults.Result{Result: state.Encode()}, 0)
+	return Reading{Running: answer, Tool: state.Tool, Place: driver.Place{Node: l.cfg.Node, Home: true}}
+}

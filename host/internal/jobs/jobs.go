@@ -1,0 +1,118 @@
+// Package jobs lets a door start a call without waiting for it, ask for its state, and cancel it. A job
+// is a named call, so every node finds it by its id, and the tool driver.Result reads its result.
+// Package callids runs jobs.
+package jobs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Phase says how far a job has come.
+type Phase string
+
+// The phases.
+const (
+	Queued    Phase = "queued"
+	Running   Phase = "running"
+	Done      Phase = "done"
+	Failed    Phase = "failed"
+	Cancelled Phase = "cancelled"
+)
+
+// lookTimeout bounds a request for a state. It outlasts the wait for a node that is away.
+const lookTimeout = 50 * time.Second
+
+// stateMark begins an encoded state. No value begins with this byte.
+const stateMark = "\xc1"
+
+// State describes a job. It travels between nodes, so its fields keep their names.
+type State struct {
+	ID       string `msgpack:"-"` // as the caller knows it
+	Phase    Phase
+	Tool     string
+	Stream   bool // the result must be read as a stream
+	Progress *driver.Progress
+}
+
+// HasEnded reports whether the job's result or error can be read without waiting.
+func (s State) HasEnded() bool { return s.Phase != Queued && s.Phase != Running }
+
+// Encode returns the payload that answers a request with a driver.JobAction.
+func (s State) Encode() []byte {
+	data, _ := msgpack.Marshal(s) // every field has an encoding
+	return append([]byte(stateMark), data...)
+}
+
+// PhaseAfter returns the phase of a job that has ended with err, which may be nil.
+func PhaseAfter(err error) Phase {
+	switch {
+	case err == nil:
+		return Done
+	case errdefs.ReasonOf(err) == errdefs.Cancelled:
+		return Cancelled
+	}
+	return Failed
+}
+
+// Door makes a call for the caller of ctx, and passes each of its messages on.
+type Door func(ctx context.Context, r driver.Request, each func(driver.Message) error) error
+
+// Start starts a job, or finds the call that has r.CallID. Without an id it makes one. The job has the
+// deadline of ctx, or else stream_timeout, and outlives ctx. A refusal that comes at once is returned.
+func (run Door) Start(ctx context.Context, r driver.Request) (State, error) {
+	r.Job, r.Named, r.CallID = driver.JobStart, true, cmp.Or(r.CallID, rand.Text())
+	return run.ask(ctx, r)
+}
+
+// Look returns a job's state. It fails with call_not_found.
+func (run Door) Look(ctx context.Context, id string) (State, error) {
+	return run.act(ctx, id, driver.JobLook)
+}
+
+// Cancel stops a job, and returns its state. It leaves a job that has ended as it is.
+func (run Door) Cancel(ctx context.Context, id string) (State, error) {
+	return run.act(ctx, id, driver.JobCancel)
+}
+
+// Read passes on a job's progress, its chunks after the first skip, and its result. It blocks until the
+// job or ctx ends, and never cancels the job.
+func (run Door) Read(ctx context.Context, job State, skip uint64, each func(driver.Message) error) error {
+	r := resultOf(job.ID)
+	r.Stream, r.Skip = job.Stream, skip
+	return run(ctx, r, each)
+}
+
+func (run Door) act(ctx context.Context, id string, action driver.JobAction) (State, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	r := resultOf(id)
+	r.Job = action
+	return run.ask(ctx, r)
+}
+
+func resultOf(id string) driver.Request {
+	const noArguments = "\x80"
+	return driver.Request{Tool: driver.Result, CallID: id, Named: true, Payload: []byte(noArguments)}
+}
+
+func (run Door) ask(ctx context.Context, r driver.Request) (State, error) {
+	// A node of an earlier release ignores the action, and answers with the call's result.
+	state := State{ID: r.CallID, Phase: Done, Stream: r.Stream}
+	err := run(ctx, r, func(m driver.Message) error {
+		encoded, isState := bytes.CutPrefix(m.Payload, []byte(stateMark))
+		if !isState {
+			return nil
+		}
+		return msgpack.Unmarshal(encoded, &state)
+	})
+	return state, err
+}
