@@ -49,7 +49,10 @@ func (h *Host) newCall(ctx context.Context, req driver.Request) (context.Context
 }
 
 // isLong reports whether the call's default deadline is stream_timeout.
-func (c *Call) isLong() bool { return c.req.Stream || c.req.Job == driver.JobStart }
+func (c *Call) isLong() bool {
+	isUpload := c.req.Input && c.req.Declared
+	return c.req.Stream || isUpload || c.req.Job == driver.JobStart
+}
 
 // opened returns a call that has started, or ends it with the error that prevented the
 // start.
@@ -129,6 +132,9 @@ func (c *Call) resolveTarget(ctx context.Context) error {
 func (t target) check(r driver.Request) error {
 	if r.Input && t.tool.InputStream == "" {
 		return errdefs.New(errdefs.InvalidArguments, "tool %s takes no chunks", r.Tool)
+	}
+	if r.Declared && !r.Input && t.tool.InputStream != "" { // HTTP and MCP never mean an empty stream by that
+		return errdefs.New(errdefs.InvalidArguments, "tool %s reads the stream %s, and the call has none", r.Tool, t.tool.InputStream)
 	}
 	return t.checkPayload(r.PayloadSize())
 }

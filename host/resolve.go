@@ -6,8 +6,10 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/nearest"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -43,6 +45,28 @@ func (h *Host) resolve(ctx context.Context, r driver.Request) (target, error) {
 		return h.inPool(ctx, p, r.Tool)
 	}
 	return h.inAnyPool(ctx, r.Tool)
+}
+
+// FindTool returns the tool that a request would run, here or on another node. It blocks while the pool
+// starts, until the deadline of ctx or for call_timeout, and fails as [Host.Open] does without the tool.
+func (h *Host) FindTool(ctx context.Context, r driver.Request) (driver.Tool, error) {
+	if err := r.Validate(); err != nil {
+		return driver.Tool{}, err
+	}
+	ctx, _, cancel := h.bounded(ctx, time.Now(), r.Stream)
+	defer cancel()
+	t, missing := h.resolve(ctx, r)
+	if missing == nil {
+		return *t.tool, nil
+	}
+	if !outcome.MayBeElsewhere(missing) {
+		return driver.Tool{}, missing
+	}
+	offers, err := h.catalog.Offers(r)
+	if len(offers) == 0 {
+		return driver.Tool{}, cmp.Or(err, missing)
+	}
+	return offers[0].Tool, nil
 }
 
 // recorded is the pool of a session that the registry has but this node's table doesn't;

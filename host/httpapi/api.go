@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 
@@ -27,9 +26,13 @@ type API struct {
 // Routes lists the API's routes.
 func (a API) Routes() []web.Route {
 	return append(a.methodRoutes(), []web.Route{
-		{Pattern: "POST /v1/tools/{tool}", Role: access.Call, Serve: a.call},
-		{Pattern: "POST /v1/pools/{pool}/tools/{tool}", Role: access.Call, Serve: a.call},
-		{Pattern: "GET /v1/results/{id}", Role: access.Call, Serve: a.call},
+		{Pattern: "POST /v1/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
+		{Pattern: "POST /v1/pools/{pool}/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
+		{Pattern: "GET /v1/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
+		{Pattern: "GET /v1/pools/{pool}/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
+		{Pattern: "GET /v1/results/{id}", Role: access.Call, Serve: a.fetchResult},
+		{Pattern: "GET /v1/jobs/{id}", Role: access.Call, Serve: a.getJob},
+		{Pattern: "DELETE /v1/jobs/{id}", Role: access.Call, Serve: a.cancelJob},
 		{Pattern: "GET /v1/tools", Role: access.Any, Serve: a.listTools},
 		{Pattern: "GET /openapi.json", Role: access.Any, Serve: a.openAPI},
 		{Pattern: "GET /v1/crashes", Role: access.Operate, Serve: a.listCrashes},
@@ -46,10 +49,7 @@ func (a API) Tools(ctx context.Context) ([]driver.OfferedTool, error) {
 func (a API) Run(ctx context.Context, r driver.Request, each func(driver.Message) error) (err error) {
 	p := access.Of(ctx)
 	defer func() { err = p.Redact(err) }()
-	if err := p.Admit(&r, a.Engine.Tools); err != nil {
-		return err
-	}
-	c, err := a.Engine.Open(ctx, r)
+	c, err := a.open(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -57,40 +57,16 @@ func (a API) Run(ctx context.Context, r driver.Request, each func(driver.Message
 	return callread.Each(ctx, c, each)
 }
 
+func (a API) open(ctx context.Context, r driver.Request) (*host.Call, error) {
+	if err := access.Of(ctx).Admit(&r, a.Engine.Tools); err != nil {
+		return nil, err
+	}
+	return a.Engine.Open(ctx, r)
+}
+
 // CloseSession ends a session of the principal of ctx.
 func (a API) CloseSession(ctx context.Context, id string) error {
 	return a.Engine.CloseSession(ctx, driver.SessionID(access.Of(ctx).Own(id)))
-}
-
-// pathOf returns the path at which all[i] is called. The path names the pool if another tool has the
-// same name. all is sorted by name, so such a tool is a neighbour.
-func pathOf(all []driver.OfferedTool, i int) string {
-	t := all[i]
-	sameBefore := i > 0 && all[i-1].Name == t.Name
-	sameAfter := i+1 < len(all) && all[i+1].Name == t.Name
-	if (sameBefore || sameAfter) && t.Pool != "" {
-		return "/v1/pools/" + t.Pool + "/tools/" + t.Name
-	}
-	return "/v1/tools/" + t.Name
-}
-
-func (a API) listTools(w http.ResponseWriter, r *http.Request) error {
-	all, err := a.Tools(r.Context())
-	if err != nil {
-		return err
-	}
-	list := []object{}
-	for i, t := range all {
-		var input any = jsontool.Input(t.Tool)
-		if t.Pool != "" && t.InputSchema != "" {
-			input = json.RawMessage(t.InputSchema) // it was checked, and has the parameters in their order
-		}
-		list = append(list, object{
-			"name": t.Name, "pool": t.Pool, "path": pathOf(all, i), "description": t.Description, "stream": t.Stream, "idempotent": t.Idempotent,
-			"input_schema": input, "output_schema": jsontool.Output(t.Tool),
-		})
-	}
-	return web.WriteJSON(w, object{"tools": list})
 }
 
 func (a API) listCrashes(w http.ResponseWriter, r *http.Request) error {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/openapi"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -19,9 +20,9 @@ func FuzzAnyTextAsSchemaArgumentsOrHeader(f *testing.F) {
 			t.Error(err)
 		}
 		tool := driver.Tool{Name: "t", Description: text, InputSchema: text, OutputSchema: text, Stream: len(text)%2 == 0}
-		doc := document([]driver.OfferedTool{{Tool: tool}, {Tool: tool, Pool: "p"}}, "1")
+		doc := openapi.Document(endpointsOf([]driver.OfferedTool{{Tool: tool}, {Tool: tool, Pool: "p"}}), "1", "")
 		paths, _ := doc["paths"].(object)
-		if _, err := json.Marshal(doc); err != nil || len(paths) != 2 {
+		if _, err := json.Marshal(doc); err != nil || len(paths) != 3 {
 			t.Errorf("%v: %v", err, doc["paths"])
 		}
 	})

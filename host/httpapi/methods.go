@@ -45,7 +45,7 @@ func (a API) methodRoutes() (routes []web.Route) {
 
 // readMessage fills a request from the body, and then from the path.
 func readMessage(r *http.Request, m proto.Message) error {
-	text, err := jsonBody(r)
+	text, err := jsonText(r, web.Body(r))
 	if err != nil {
 		return err
 	}

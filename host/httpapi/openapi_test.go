@@ -33,8 +33,8 @@ func TestDocumentDescribesEachToolWithItsKindsOfAnswer(t *testing.T) {
 			t.Errorf("%s answers with %v", tool, responses)
 		}
 	}
-	if _, listed := doc.Paths["/v1/tools/total"]; listed {
-		t.Error("it has a tool that takes chunks")
+	if _, listed := doc.Paths["/v1/tools/total"]; !listed {
+		t.Error("it lacks a tool that takes chunks")
 	}
 }
 
@@ -50,8 +50,8 @@ func TestEveryReferenceOfTheDocumentLeadsToAComponent(t *testing.T) {
 			t.Errorf("%s leads nowhere", reference[1])
 		}
 	}
-	if len(referenced) != 2 {
-		t.Errorf("want the problem and the tree, got %v", referenced)
+	if len(referenced) != 4 {
+		t.Errorf("want the problem, the job, the priority and the tree, got %v", referenced)
 	}
 }
 

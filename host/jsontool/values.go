@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"net/http"
-	"strings"
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
+	"github.com/snakepit-go/snakepit/internal/mediatype"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -45,27 +44,14 @@ func Result(payload []byte) (json.RawMessage, error) {
 	return text, nil
 }
 
-// File returns the content of a result that is bytes or a file, and the media type that its first bytes
-// show. For any other result the media type is empty. No content gets a type that a browser would run.
+// File returns the content of a result that is bytes or a file, and its media type.
+// For any other result the media type is empty. No content gets a type that a browser would run.
 func File(payload []byte) (content []byte, mediaType string) {
-	content, ok := contentOf(payload)
-	if !ok {
+	if f, ok := values.FileOf(payload); ok {
+		return f.Content, mediatype.Of(f.Name, f.Content)
+	}
+	if len(payload) == 0 || !msgpcode.IsBin(payload[0]) || values.Decode(payload, &content) != nil {
 		return nil, ""
 	}
-	mediaType = http.DetectContentType(content)
-	if strings.HasPrefix(mediaType, "text/") {
-		mediaType = "application/octet-stream"
-	}
-	return content, mediaType
-}
-
-func contentOf(payload []byte) (content []byte, ok bool) {
-	if f, ok := values.FileOf(payload); ok {
-		return f.Content, true
-	}
-	if len(payload) == 0 || !msgpcode.IsBin(payload[0]) {
-		return nil, false
-	}
-	err := values.Decode(payload, &content)
-	return content, err == nil
+	return content, mediatype.Of("", content)
 }

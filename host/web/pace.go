@@ -1,15 +1,9 @@
 package web
 
 import (
-	"bytes"
-	"errors"
-	"io"
 	"net/http"
-	"os"
 	"slices"
 	"time"
-
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // A client has readTimeout to send each part of a body, and writeTimeout to take each part of an
@@ -19,42 +13,6 @@ const (
 	readTimeout  = 10 * time.Second
 	writeTimeout = 30 * time.Second
 )
-
-// body is a request's body that has been read into memory.
-type body struct{ bytes.Buffer }
-
-func (*body) Close() error { return nil }
-
-// Body returns the body of a request whose route doesn't stream.
-func Body(r *http.Request) []byte {
-	if b, ok := r.Body.(*body); ok {
-		return b.Bytes()
-	}
-	return nil
-}
-
-// readBody replaces r.Body by a copy in memory. It refuses a body that is too slow, or has more than most bytes.
-func readBody(w http.ResponseWriter, r *http.Request, most int64) error {
-	if r.ContentLength == 0 {
-		return nil
-	}
-	b, control := new(body), http.NewResponseController(w)
-	for r.ContentLength <= most && int64(b.Len()) <= most {
-		_ = control.SetReadDeadline(time.Now().Add(readTimeout)) // if this fails, the read fails too
-		switch n, err := b.ReadFrom(io.LimitReader(r.Body, partSize)); {
-		case errors.Is(err, os.ErrDeadlineExceeded):
-			return Refusal(http.StatusRequestTimeout, "the body came slower than %d KiB in %s", partSize>>10, readTimeout)
-		case err != nil:
-			return Refusal(http.StatusBadRequest, "the body is incomplete or malformed")
-		case n < partSize && int64(b.Len()) <= most:
-			r.Body = b
-			return control.SetReadDeadline(time.Time{})
-		}
-	}
-	e := errdefs.New(errdefs.PayloadTooLarge, "the body has more than %d bytes", most)
-	e.Hint = "`snakepit token create --max-body` sets a token's limit"
-	return e
-}
 
 // pacedWriter sets a deadline only while it writes, because HTTP/2 would also end a silent stream at
 // its deadline.

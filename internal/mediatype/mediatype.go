@@ -1,10 +1,11 @@
-// Package mediatype tells the media type of a file that a tool has returned.
+// Package mediatype tells the media type and the safe name of a file.
 package mediatype
 
 import (
 	"net/http"
 	"path"
 	"strings"
+	"unicode"
 )
 
 // Unknown is the type of a file that has no other, and of every file that a browser would run.
@@ -23,6 +24,23 @@ func Of(name string, content []byte) string {
 		return named
 	}
 	return sniffed
+}
+
+// BaseName returns a file's name without folders and control characters, in at most 255 bytes. It returns
+// "" if nothing but dots is left.
+func BaseName(name string) string {
+	const most = 255
+	name = name[strings.LastIndexAny(name, `/\`)+1:]
+	name = strings.Map(func(c rune) rune {
+		if unicode.IsControl(c) || unicode.Is(unicode.Bidi_Control, c) {
+			return '_'
+		}
+		return c
+	}, name)
+	if strings.Trim(name, ". ") == "" {
+		return ""
+	}
+	return strings.ToValidUTF8(name[max(len(name)-most, 0):], "") // the suffix stays
 }
 
 func sniff(content []byte) string {

@@ -1,0 +1,183 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/arrival"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/host/jsontool"
+	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// headerJob has a job's phase. It tells the error of a job from the error of a request for it.
+const headerJob = "Snakepit-Job"
+
+func (a API) jobs() jobs.Door { return a.Run }
+
+// startJob answers a call with Prefer: respond-async.
+func (c *toolCall) startJob() error {
+	if c.CallID == "." || c.CallID == ".." {
+		return web.Refusal(http.StatusBadRequest, "the %s %q can't be a part of a job's address", headerKey, c.CallID)
+	}
+	ctx, cancel := c.bound(c.r.Context())
+	defer cancel()
+	start := c.Request
+	start.Stream, start.MaxJobs = c.yields, limitsOf(ctx).MaxRequests
+	job, err := c.jobs().Start(ctx, start)
+	if err != nil {
+		return err
+	}
+	job = c.awaitJob(c.r.Context(), job, c.wait)
+	if c.wait > 0 && job.HasEnded() {
+		c.w.Header().Set("Content-Location", addressOf(c.r, job))
+		return c.writeJob(c.w, c.r, c.request, job)
+	}
+	c.w.Header().Set("Preference-Applied", "respond-async")
+	writeState(c.w, c.r, http.StatusAccepted, job)
+	return nil
+}
+
+// getJob answers with a job's state while it runs, and then with what its call would have answered.
+func (a API) getJob(w http.ResponseWriter, r *http.Request) error {
+	req, err := requestOf(r)
+	if err != nil {
+		return err
+	}
+	job, err := a.jobs().Look(r.Context(), req.CallID)
+	if err != nil {
+		return explainMissing(err)
+	}
+	if !req.Stream {
+		job = a.awaitJob(r.Context(), job, req.wait)
+	}
+	return a.writeJob(w, r, req, job)
+}
+
+func (a API) cancelJob(w http.ResponseWriter, r *http.Request) error {
+	job, err := a.jobs().Cancel(r.Context(), r.PathValue("id"))
+	if err != nil {
+		return explainMissing(err)
+	}
+	status := http.StatusOK
+	if !job.HasEnded() {
+		status = http.StatusAccepted
+	}
+	writeState(w, r, status, job)
+	return nil
+}
+
+// awaitJob returns a job's state at its end, or after the wait.
+func (a API) awaitJob(ctx context.Context, job jobs.State, wait time.Duration) jobs.State {
+	if wait <= 0 || job.HasEnded() {
+		return job
+	}
+	waiting, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	const allChunks = math.MaxInt64
+	_ = a.jobs().Read(waiting, job, allChunks, func(driver.Message) error { return nil }) // the state tells how it went
+	if now, err := a.jobs().Look(ctx, job.ID); err == nil {
+		return now
+	}
+	return job
+}
+
+func (a API) writeJob(w http.ResponseWriter, r *http.Request, req *request, job jobs.State) (err error) {
+	w.Header().Set(headerJob, string(job.Phase))
+	switch {
+	case req.Stream:
+		return a.followJob(w, r, req, job)
+	case !job.HasEnded():
+		writeState(w, r, http.StatusAccepted, job)
+	case job.Stream:
+		err = a.writeChunks(r.Context(), w, job)
+	default:
+		err = a.jobs().Read(r.Context(), job, 0, func(m driver.Message) error { return writeResult(w, m, req.wanted) })
+	}
+	if err != nil && job.Phase == jobs.Cancelled {
+		return withStatus(err, http.StatusGone)
+	}
+	return err
+}
+
+// followJob sends a job's events from its beginning, or after the last event that the client has.
+func (a API) followJob(w http.ResponseWriter, r *http.Request, req *request, job jobs.State) error {
+	last := r.Header.Get(headerLastEvent)
+	if last == lastEvent {
+		return refuseReconnect(w, r)
+	}
+	skip, err := strconv.ParseUint("0"+last, 10, 63)
+	if err != nil {
+		return web.Refusal(http.StatusBadRequest, "%s must be the number of chunks that the client has", headerLastEvent)
+	}
+	const untilTheJobEnds = 365 * 24 * time.Hour
+	ctx, cancel := context.WithTimeout(r.Context(), untilTheJobEnds)
+	defer cancel()
+	s := newEventStream(w, req.wanted, numbering{isOn: true, chunks: skip})
+	_ = s.write("alive", struct{}{}) // An EventSource can't read an error that comes as a status.
+	err = a.jobs().Read(ctx, job, skip, func(m driver.Message) error {
+		if m.Last && skip > 0 && !job.Stream {
+			return nil // the client has the result already
+		}
+		return s.send(m)
+	})
+	if reason := errdefs.ReasonOf(err); !job.HasEnded() && (reason == errdefs.HostUnreachable || reason == errdefs.Draining) {
+		s.allowReconnect()
+	}
+	return s.end(err)
+}
+
+// writeChunks answers with the chunks of a job that has ended, as one list.
+func (a API) writeChunks(ctx context.Context, w http.ResponseWriter, job jobs.State) error {
+	chunks, isResult := []json.RawMessage{}, false
+	err := a.jobs().Read(ctx, job, 0, func(m driver.Message) error {
+		if len(m.Payload) == 0 {
+			return nil
+		}
+		text, err := jsontool.Result(m.Payload)
+		chunks, isResult = append(chunks, text), m.Last
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if isResult && len(chunks) == 1 { // a plain tool was called with a key, and read as a stream
+		return web.WriteJSON(w, chunks[0])
+	}
+	return web.WriteJSON(w, chunks)
+}
+
+func writeState(w http.ResponseWriter, r *http.Request, status int, job jobs.State) {
+	state := object{"id": job.ID, "state": job.Phase, "tool": job.Tool, "url": addressOf(r, job)}
+	if p := job.Progress; p != nil && !math.IsNaN(p.Done+p.Total) && !math.IsInf(p.Done+p.Total, 0) {
+		state["progress"] = progressOf(p)
+	}
+	if status == http.StatusAccepted {
+		w.Header().Set("Location", addressOf(r, job))
+		w.Header().Set("Retry-After", "1")
+	}
+	w.Header().Set(headerJob, string(job.Phase))
+	w.Header().Set("Content-Type", typeJSON)
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(state) // the client may have left
+}
+
+func addressOf(r *http.Request, job jobs.State) string {
+	return arrival.Base(r) + "/v1/jobs/" + url.PathEscape(job.ID)
+}
+
+func explainMissing(err error) error {
+	if errdefs.ReasonOf(err) != errdefs.CallNotFound {
+		return err
+	}
+	e := *errdefs.Of(err)
+	e.Hint = "a job belongs to the caller that has started it, and is forgotten result_ttl after its end, or if its host dies before it begins"
+	return &e
+}

@@ -1,0 +1,97 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"mime"
+	"net/http"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/host/jsontool"
+	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/mediatype"
+	"github.com/snakepit-go/snakepit/internal/pixels"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// fetchResult waits for the result of a call with an idempotency key.
+func (a API) fetchResult(w http.ResponseWriter, r *http.Request) error {
+	req, err := requestOf(r)
+	if err != nil {
+		return err
+	}
+	req.Payload, _ = jsontool.Arguments(nil) // can't fail
+	ctx, cancel := req.bound(r.Context())
+	defer cancel()
+	if req.Stream {
+		s := newEventStream(w, req.wanted, numbering{})
+		return s.end(a.explainWait(r.Context(), req.CallID, a.Run(ctx, req.Request, s.send)))
+	}
+	req.Awaited = true
+	err = a.Run(ctx, req.Request, func(m driver.Message) error { return writeResult(w, m, req.wanted) })
+	return a.explainWait(r.Context(), req.CallID, err)
+}
+
+// explainWait tells the deadline of a request that waits for a result from that of the call itself.
+func (a API) explainWait(ctx context.Context, id string, err error) error {
+	if errdefs.ReasonOf(err) != errdefs.Deadline {
+		return err
+	}
+	job, unknown := a.jobs().Look(ctx, id)
+	if unknown != nil || job.Phase == jobs.Failed {
+		return err
+	}
+	e := withStatus(err, http.StatusGatewayTimeout)
+	e.Message, e.Hint = "this request's time has passed, and the call goes on", "ask again; GET /v1/jobs/KEY answers without waiting"
+	return e
+}
+
+// withStatus returns a copy of an error that is sent with the status.
+func withStatus(err error, status int) *errdefs.Error {
+	e := *errdefs.Of(err)
+	return e.Because(errors.Join(web.Refusal(status, ""), err))
+}
+
+func writeResult(w http.ResponseWriter, m driver.Message, wanted string) error {
+	if !m.Last || (wanted != typeJSON && writeFile(w, m.Payload)) {
+		return nil
+	}
+	if wanted == pixels.MediaType || wanted == "image/*" {
+		if picture := pixels.PNG(m.Payload); picture != nil {
+			web.Write(w, pixels.MediaType, picture)
+			return nil
+		}
+	}
+	text, err := jsontool.Result(m.Payload)
+	if err == nil {
+		web.Write(w, typeJSON, append(text, '\n'))
+	}
+	return err
+}
+
+// writeFile writes a result that is bytes or a file, and reports false for any other result.
+func writeFile(w http.ResponseWriter, payload []byte) bool {
+	var mediaType string
+	file, isNamed := values.FileOf(payload)
+	if isNamed {
+		mediaType = mediatype.Of(file.Name, file.Content)
+	} else {
+		file.Content, mediaType = jsontool.File(payload)
+	}
+	if mediaType == "" {
+		return false
+	}
+	if name := mediatype.BaseName(file.Name); name != "" {
+		w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	}
+	if strings.HasPrefix(mediaType, "text/") && utf8.Valid(file.Content) {
+		mediaType += "; charset=utf-8"
+	}
+	w.Header().Set("Content-Security-Policy", "sandbox")
+	web.Write(w, mediaType, file.Content)
+	return true
+}

@@ -1,0 +1,121 @@
+package openapi
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/host/internal/upload"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
+)
+
+func (t tool) properties() object {
+	properties, _ := t.input["properties"].(object)
+	return properties
+}
+
+func (t tool) required() []any {
+	required, _ := t.input["required"].([]any)
+	return required
+}
+
+// argumentsBody describes the arguments as JSON, and as a form if the tool takes files.
+func (t tool) argumentsBody(schemas object) object {
+	asJSON := object{"schema": t.input}
+	if example := exampleOf(t.input, schemas, 0); example != nil {
+		asJSON["example"] = example
+	}
+	content := object{typeJSON: asJSON}
+	if len(t.FileParameters()) > 0 {
+		// Generators would otherwise rename the type of the JSON body, to tell it from the form's.
+		schemas[t.id+".body"], schemas[t.id+".form"] = t.input, t.form()
+		asJSON["schema"] = refTo(t.id + ".body")
+		content[typeForm] = object{"schema": refTo(t.id + ".form")}
+	}
+	return object{"required": len(t.required()) > 0, "content": content}
+}
+
+func (t tool) form() object {
+	form, properties := maps.Clone(t.input), maps.Clone(t.properties())
+	form["properties"] = properties
+	for _, f := range t.FileParameters() {
+		file := binary()
+		if !upload.TakesFile(f.Type) {
+			file = object{"type": "array", "items": file, "minItems": 1}
+		}
+		if f.Doc != "" {
+			file["description"] = f.Doc
+		}
+		properties[f.Key] = file
+	}
+	return form
+}
+
+// query describes the arguments as the parameters of a query.
+func (t tool) query() (all []object) {
+	for _, f := range t.Signature.Args.Fields {
+		schema, ok := t.properties()[f.Key].(object)
+		if !ok {
+			continue
+		}
+		if !isFlat(f.Type, orListOfThem) { // Generators would send each member as a parameter of its own.
+			schema = object{"type": "string", "contentMediaType": typeJSON, "contentSchema": schema, "description": "The value as JSON."}
+		}
+		all = append(all, object{"name": f.Key, "in": "query", "description": f.Doc, "required": slices.Contains(t.required(), any(f.Key)), "schema": schema})
+	}
+	return all
+}
+
+// The values for the parameter orList of isFlat.
+const (
+	orListOfThem = true
+	alone        = false
+)
+
+// isFlat reports whether a type has only values that are one word, such as numbers and texts.
+func isFlat(t *tooltypes.Type, orList bool) bool {
+	options, _ := t.Options()
+	return !slices.ContainsFunc(options, func(option *tooltypes.Type) bool {
+		if option.Kind == tooltypes.List {
+			return !orList || !isFlat(option.Of[0], alone)
+		}
+		return slices.Contains([]string{tooltypes.Struct, tooltypes.Map, tooltypes.Tuple, tooltypes.Array, tooltypes.Frame}, option.Kind)
+	})
+}
+
+// streamBody describes the body that is the tool's stream.
+func (t tool) streamBody() object {
+	chunk := t.Signature.Input
+	content := object{typeBytes: object{"schema": binary()}}
+	if !t.TakesBytes() && chunk.Kind != tooltypes.Any {
+		content = object{typeJSON: object{"schema": object{"type": "array", "items": schemaOf(chunk, 0)}}}
+	}
+	return object{"required": true, "description": "The stream " + t.InputStream + ", which the tool reads while it arrives.", "content": content}
+}
+
+// maxDepth bounds the walks through classes, which may contain themselves.
+const maxDepth = 3
+
+// schemaOf describes a chunk, for which a tool has only its type.
+func schemaOf(t *tooltypes.Type, depth int) object {
+	t = t.Resolved()
+	scalars := map[string]string{tooltypes.Str: "string", "int": "integer", "float": "number", "bool": "boolean", tooltypes.None: "null"}
+	switch {
+	case scalars[t.Kind] != "":
+		return object{"type": scalars[t.Kind]}
+	case depth >= maxDepth:
+	case t.Kind == tooltypes.List:
+		return object{"type": "array", "items": schemaOf(t.Of[0], depth+1)}
+	case t.Kind == tooltypes.Map:
+		return object{"type": "object", "additionalProperties": schemaOf(t.Of[1], depth+1)}
+	case t.Kind == tooltypes.Struct && depth == 0:
+		properties, required := object{}, []string{}
+		for _, f := range t.Fields {
+			properties[f.Key] = schemaOf(f.Type, depth+1)
+			if f.Default == tooltypes.Required {
+				required = append(required, f.Key)
+			}
+		}
+		return object{"type": "object", "properties": properties, "required": required}
+	}
+	return object{}
+}

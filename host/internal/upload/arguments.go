@@ -1,0 +1,173 @@
+package upload
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"io"
+	"maps"
+	"mime"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/internal/mediatype"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+const (
+	// maxHeld bounds what is held in memory: all arguments, or one chunk. No pool takes more.
+	maxHeld = 256 << 20
+	// unnamed is the name of a file that has come without one.
+	unnamed = "upload"
+
+	typeJSON       = "application/json"
+	typeURLEncoded = "application/x-www-form-urlencoded"
+)
+
+// Arguments collects the arguments of one call. It must be closed.
+type Arguments struct {
+	// Chunks is set by ReadBody if the tool takes chunks.
+	Chunks Chunks
+
+	tool   *Tool
+	fields map[string][]field
+	held   int
+	spool  *os.File // nil: the upload isn't on the disk
+}
+
+// FromQuery begins with the arguments of a query.
+func FromQuery(t *Tool, query url.Values) *Arguments {
+	a := &Arguments{tool: t, fields: map[string][]field{}}
+	for name, texts := range query {
+		for _, text := range texts {
+			a.fields[name] = append(a.fields[name], field{content: []byte(text), inQuery: true})
+		}
+	}
+	return a
+}
+
+// ReadBody adds the arguments of a form or a raw body. It leaves what Chunks will read.
+func (a *Arguments) ReadBody(h http.Header, body io.Reader) error {
+	mediaType, params, _ := mime.ParseMediaType(h.Get("Content-Type")) // a malformed type counts as none
+	if mediaType == "multipart/form-data" {
+		return a.readForm(body, params["boundary"])
+	}
+	in := bufio.NewReader(body)
+	if err := a.checkRaw(mediaType, in); err != nil {
+		return err
+	}
+	_, disposition, _ := mime.ParseMediaType(h.Get("Content-Disposition")) // it's optional
+	file := source{Reader: in, mediaType: mediaType, charset: params["charset"], fileName: cmp.Or(mediatype.BaseName(disposition["filename"]), unnamed)}
+	if a.tool.InputStream == "" {
+		return a.add(a.tool.RawParameter(), file)
+	}
+	var err error
+	a.Chunks, err = chunksOf(a.tool.Signature.Input, file)
+	return err
+}
+
+// Payload encodes the arguments.
+func (a *Arguments) Payload() ([]byte, error) {
+	all := map[string]any{}
+	for _, name := range slices.Sorted(maps.Keys(a.fields)) {
+		t, _ := a.tool.typeOf(name)
+		value, err := valueOfAll(t, a.fields[name])
+		if err != nil {
+			e := errdefs.New(errdefs.InvalidArguments, "the argument %q: %v", names.Cut(name), err)
+			e.Path = "$." + names.Cut(name)
+			return nil, e
+		}
+		all[name] = value
+	}
+	a.fields = nil // frees the files while the tool runs
+	payload, err := values.Encode(all)
+	if err != nil {
+		return nil, web.Refusal(http.StatusBadRequest, "the arguments: %.300v", err)
+	}
+	return payload, nil
+}
+
+// Close removes what was put on the disk.
+func (a *Arguments) Close() {
+	if a.spool != nil {
+		_ = a.spool.Close()           // its content isn't needed any more
+		_ = os.Remove(a.spool.Name()) // for systems that can't remove an open file
+	}
+}
+
+// checkRaw refuses a raw body that the tool has no place for, or that was meant as the arguments.
+func (a *Arguments) checkRaw(mediaType string, in *bufio.Reader) error {
+	if _, err := in.Peek(1); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	head, _ := in.Peek(in.Buffered()) // can't fail
+	t := a.tool
+	isDefaultType := mediaType == "" || mediaType == typeURLEncoded
+	isMistaken := (isDefaultType && len(head) == 0) || ((isDefaultType || mediaType == "text/plain") && a.looksLikeArguments(head))
+	var e *errdefs.Error
+	switch {
+	case t.InputStream != "" && (isMistaken || (mediaType == typeJSON && !isListOfChunks(t, head))):
+		e = web.Refusal(http.StatusUnsupportedMediaType, "tool %s takes the body as its stream %s, and its other arguments in the query", t.Name, t.InputStream)
+		e.Hint = "send the Content-Type application/octet-stream for a file, text/plain for lines, or application/x-ndjson for values"
+	case t.InputStream == "" && (isMistaken || t.RawParameter() == ""):
+		e = web.Refusal(http.StatusUnsupportedMediaType, "the arguments must have the Content-Type %s or multipart/form-data", typeJSON)
+		e.Hint = "with curl, use --json or -F instead of -d; a raw body is for a tool with one parameter of the type File or bytes; JSON has bytes as base64"
+	default:
+		return nil
+	}
+	return e
+}
+
+var firstName = regexp.MustCompile(`^\s*\{\s*"([^"]+)"\s*:|^([\w.-]+)=|^\s*\{\s*\}\s*$`)
+
+// looksLikeArguments reports whether a body begins like JSON or a form with one of the tool's parameters.
+// Clients give such a body a default type if its sender has forgotten the header.
+func (a *Arguments) looksLikeArguments(head []byte) bool {
+	found := firstName.FindSubmatch(head)
+	if found == nil {
+		return false
+	}
+	name := string(found[1]) + string(found[2])
+	_, isDeclared := a.tool.typeOf(name)
+	return isDeclared || name == "" || name == a.tool.InputStream
+}
+
+// source is a raw body, or a part of a form.
+type source struct {
+	io.Reader
+
+	mediaType, charset string
+	fileName           string // empty: it isn't a file
+	isPart             bool   // it's in a form, whose reader gives only a few KiB at a time
+}
+
+func (a *Arguments) add(name string, from source) error {
+	f, err := from.hold(maxHeld - a.held)
+	if err != nil {
+		return err
+	}
+	a.held += len(f.content)
+	a.fields[name] = append(a.fields[name], f)
+	return nil
+}
+
+// hold reads the source into memory.
+func (s source) hold(most int) (field, error) {
+	content, err := io.ReadAll(io.LimitReader(s, int64(most)+1))
+	if len(content) > most {
+		err = errTooLarge()
+	}
+	return field{content: content, fileName: s.fileName, isJSON: s.mediaType == typeJSON}, err
+}
+
+func errTooLarge() error {
+	e := errdefs.New(errdefs.PayloadTooLarge, "the arguments or a chunk have more than %d MiB", maxHeld>>20)
+	e.Hint = "a parameter of the type Input[bytes] takes a file of any size"
+	return e
+}
