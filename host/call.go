@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/tracing"
@@ -143,6 +144,9 @@ func (c *Call) afterError(ctx context.Context, a *attempt, err error) error {
 	if c.retry(ctx, a, err) {
 		a.countError(err)
 		return nil
+	}
+	if !a.isRemote() { // the node that has the tool has marked its error
+		err = outcome.MarkRun(err)
 	}
 	err = c.failure(ctx, c.markFenced(ctx, c.host.resumables.Explain(err)))
 	a.run.Cancel(err)

@@ -81,7 +81,7 @@ func hookFailed(hook string, p *pool.Pool, m *pool.Member, err error) error {
 	e := *errdefs.Of(err)
 	p.CheckException(m, &e)
 	e.Message = driver.HookMethod(hook) + ": " + e.Message
-	e.MayHaveRun = false
+	e.MayHaveRun, e.Ran = false, false
 	if e.Hint == "" && (hook == driver.HookOpen || hook == driver.HookRestore) {
 		e.Hint = "the tool hasn't run"
 	}

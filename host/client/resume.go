@@ -146,7 +146,7 @@ func (r *callRequest) retryWait() time.Duration {
 
 // isLoss reports whether a host had the request, and has died or left the call to the next host.
 func (r *callRequest) isLoss(e *errdefs.Error) bool {
-	if e.RetryAfter > 0 && e.Reason == errdefs.HostUnreachable {
+	if e.RetryAfter > 0 && e.Reason == errdefs.HostUnreachable && !e.Ran {
 		return true
 	}
 	// A call can end with these errors itself. Asking for it then gives the same error again.

@@ -49,7 +49,9 @@ func toJSON(b []byte) ([]byte, error) {
 		return nil, errdefs.New(errdefs.InvalidResult, "the result has no form in JSON: %v", err)
 	}
 	if len(out) > maxPayload {
-		return nil, errdefs.New(errdefs.PayloadTooLarge, "the result has %d bytes as JSON; at most %d", len(out), maxPayload)
+		e := errdefs.New(errdefs.PayloadTooLarge, "the result has %d bytes as JSON; at most %d", len(out), maxPayload)
+		e.Ran = true
+		return nil, e
 	}
 	return out, nil
 }

@@ -31,6 +31,9 @@ type Problem struct {
 	Class      string                `json:"class"`
 	MayHaveRun bool                  `json:"may_have_run"`
 	Path       string                `json:"path,omitempty"`
+	Errors     *[]errdefs.Fault      `json:"errors,omitempty"` // a pointer, like Data, so that the type stays comparable
+	MoreErrors bool                  `json:"more_errors,omitempty"`
+	Data       *json.RawMessage      `json:"data,omitempty"`
 	Hint       string                `json:"hint,omitempty"`
 	Where      *snakepitv1.Where     `json:"where,omitempty"`
 	Exception  *snakepitv1.Exception `json:"exception,omitempty"`
@@ -51,17 +54,39 @@ func Refusal(status int, format string, args ...any) *errdefs.Error {
 func ProblemOf(err error) Problem {
 	e, wire := errdefs.Of(err), errdefs.ToProto(err)
 	code := statusOf(e)
-	return Problem{
-		Title: cmp.Or(http.StatusText(code), "Cancelled"), Status: code, Detail: e.Message, Reason: e.Reason, Class: wire.GetClass(), MayHaveRun: e.MayHaveRun,
+	faults := errdefs.FaultsOf(e)
+	p := Problem{
+		Title: titleOf(code), Status: code, Detail: e.Message, Reason: e.Reason, Class: wire.GetClass(),
+		MayHaveRun: e.MayHaveRun || e.Ran || e.Reason == errdefs.InvalidResult, MoreErrors: faults.More,
 		Path: e.Path, Hint: e.Hint, Where: wire.GetWhere(), Exception: wire.GetException(), Diagnosis: wire.GetDiagnosis(),
 	}
+	if len(faults.List) > 0 {
+		p.Errors = &faults.List
+	}
+	if chosen := e.Response; chosen != nil {
+		p.Detail = cmp.Or(chosen.Detail, p.Detail)
+		if json.Valid([]byte(chosen.Data)) {
+			p.Data = new(json.RawMessage(chosen.Data))
+		}
+	}
+	return p
+}
+
+func titleOf(code int) string {
+	const cancelled = 499
+	if code == cancelled {
+		return "Cancelled"
+	}
+	return cmp.Or(http.StatusText(code), "Error")
 }
 
 func statusOf(e *errdefs.Error) int {
 	switch own, hasOwn := errors.AsType[statusError](e); {
 	case hasOwn:
 		return int(own)
-	case e.MayHaveRun: // proxies and libraries repeat requests after 502, 503 and 504
+	case e.Response.HasStatus():
+		return e.Response.Status
+	case e.MayHaveRun: // proxies repeat requests after 502, 503 and 504
 		return http.StatusInternalServerError
 	case e.Reason == errdefs.Unauthenticated:
 		return http.StatusUnauthorized
@@ -79,16 +104,25 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	}
 	p := ProblemOf(err)
-	switch p.Status {
-	case http.StatusUnauthorized:
-		w.Header().Set("WWW-Authenticate", "Bearer")
-	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
-		seconds := math.Ceil(errdefs.Of(err).RetryAfter.Seconds())
-		w.Header().Set("Retry-After", fmt.Sprintf("%.0f", max(seconds, 1)))
-	}
+	setErrorHeaders(w.Header(), p.Status, errdefs.Of(err))
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(p.Status)
 	_ = json.NewEncoder(w).Encode(p) // the client may have left
+}
+
+// setErrorHeaders sets the headers that a status calls for, and then those that the tool has chosen.
+func setErrorHeaders(h http.Header, code int, e *errdefs.Error) {
+	if code == http.StatusUnauthorized && h.Get("WWW-Authenticate") == "" {
+		h.Set("WWW-Authenticate", "Bearer")
+	}
+	toolNamesTime := e.Ran && e.RetryAfter > 0 && code != http.StatusInternalServerError
+	if code == http.StatusTooManyRequests || code == http.StatusServiceUnavailable || toolNamesTime {
+		seconds := math.Ceil(e.RetryAfter.Seconds())
+		h.Set("Retry-After", fmt.Sprintf("%.0f", max(seconds, 1)))
+	}
+	for name, value := range e.Response.SafeHeaders() {
+		h.Set(name, value)
+	}
 }
 
 // writeStatus makes gRPC's answer that has only trailers.

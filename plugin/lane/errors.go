@@ -116,6 +116,15 @@ func fit(e *snakepitv1.Error) *snakepitv1.Error {
 		return l
 	}
 	each(text, &e.Reason, &e.Class, &e.Message, &e.Path, &e.Hint)
+	if long && len(e.GetFaults()) > maxTexts {
+		e.Faults, e.MoreFaults = e.GetFaults()[:maxTexts], true
+	}
+	for _, f := range e.GetFaults() {
+		each(text, &f.Path, &f.Detail)
+	}
+	if r := e.GetResponse(); r != nil {
+		each(text, &r.Detail, &r.Data)
+	}
 	if w := e.GetWhere(); w != nil {
 		each(text, &w.Node, &w.Pool, &w.Worker, &w.Session, &w.Tool, &w.Call)
 	}

@@ -22,6 +22,9 @@ type Error struct {
 	Diagnosis  *Diagnosis    // for Deadline, WorkerHung and WorkerCrashed
 	Horizon    time.Duration // for CallNotFound: a call that was first sent within this time has never run
 	NotBegun   bool          // the call ended before its tool began; only its host learns that, since ToProto leaves it out
+	Ran        bool          // the tool has run, and this error is its outcome; MayHaveRun is for outcomes that nobody knows
+	Faults     *Faults       // for InvalidArguments; read it with FaultsOf
+	Response   *Response     // what the tool has chosen of an HTTP response
 
 	class error // set for reasons that this program doesn't know
 	cause error // stays on this side of the wire
@@ -77,6 +80,7 @@ func (e *Error) Because(cause error) *Error {
 func (e *Error) Error() string {
 	var b strings.Builder
 	b.WriteString(e.text())
+	b.WriteString(e.Faults.beyond(e.Message))
 	if w := e.Where.String(); w != "" {
 		b.WriteString(" (" + w + ")")
 	}

@@ -6,6 +6,7 @@ import "errors"
 // with err:
 //
 //   - 200 for nil
+//   - the status that the tool has chosen, if it has
 //   - 4xx if the request has to change: 400, 404, 409, 413, 422, or 429 for too many at once
 //   - 499 if the caller has gone, and 504 if the deadline has passed
 //   - 503 if the same request may succeed later: nothing has run
@@ -19,6 +20,9 @@ func HTTPStatus(err error) int {
 		return 200
 	}
 	e := Of(err)
+	if e.Response.HasStatus() {
+		return e.Response.Status
+	}
 	status := e.row().http
 	if status == 503 && e.MayHaveRun {
 		return 502 // proxies repeat requests that got 503

@@ -24,6 +24,7 @@ const (
 	SessionLost              Reason = "session_lost"
 	WorkerNotFound           Reason = "worker_not_found"
 	CallNotFound             Reason = "call_not_found"
+	NotFound                 Reason = "not_found"
 	Exists                   Reason = "exists"
 	Conflict                 Reason = "conflict"
 	CallCycle                Reason = "call_cycle"
@@ -48,6 +49,7 @@ const (
 	WrongCluster             Reason = "wrong_cluster"
 	Protocol                 Reason = "protocol"
 	PythonException          Reason = "python_exception"
+	ToolError                Reason = "tool_error"
 	NotLeader                Reason = "not_leader"
 	Fenced                   Reason = "fenced"
 	NodeRemoved              Reason = "node_removed"
@@ -75,7 +77,7 @@ func rowOf(r Reason) (row, bool) {
 		return row{r, ErrExhausted, codes.ResourceExhausted, 503}, true
 	case WorkerBusy, RateLimited:
 		return row{r, ErrExhausted, codes.ResourceExhausted, 429}, true
-	case PoolNotFound, ToolNotFound, SessionNotFound, SessionExpired, SessionLost, WorkerNotFound, CallNotFound:
+	case PoolNotFound, ToolNotFound, SessionNotFound, SessionExpired, SessionLost, WorkerNotFound, CallNotFound, NotFound:
 		return row{r, ErrNotFound, codes.NotFound, 404}, true
 	case Exists:
 		return row{r, ErrExists, codes.AlreadyExists, 409}, true
@@ -95,7 +97,7 @@ func rowOf(r Reason) (row, bool) {
 		return row{r, ErrInvalid, codes.InvalidArgument, 413}, true
 	case InvalidConfig, InvalidResult, VersionMismatch, WrongCluster, Protocol:
 		return row{r, ErrInvalid, codes.InvalidArgument, 500}, true
-	case PythonException:
+	case PythonException, ToolError:
 		return row{r, ErrToolFailed, codes.Unknown, 500}, true
 	case NotLeader:
 		return row{r, ErrNotLeader, codes.Unavailable, 503}, true
@@ -122,12 +124,12 @@ func rowOf(r Reason) (row, bool) {
 func Reasons() []Reason {
 	return []Reason{
 		QueueTimeout, QueueFull, WorkerBusy, SessionQuota, RateLimited, DiskFull,
-		PoolNotFound, ToolNotFound, SessionNotFound, SessionExpired, SessionLost, WorkerNotFound, CallNotFound,
+		PoolNotFound, ToolNotFound, SessionNotFound, SessionExpired, SessionLost, WorkerNotFound, CallNotFound, NotFound,
 		Exists, Conflict, CallCycle,
 		SessionWorkerUnavailable, SessionMoved, NoWorkers, PoolStarting, Draining, StartFailed,
 		WorkerCrashed, WorkerHung, CircuitOpen, NoQuorum, OutcomeUnknown, HostUnreachable,
 		InvalidArguments, InvalidToolName, InvalidConfig, InvalidResult, PayloadTooLarge, VersionMismatch, WrongCluster, Protocol,
-		PythonException, NotLeader, Fenced, NodeRemoved, Unauthenticated, PermissionDenied, Unimplemented,
+		PythonException, ToolError, NotLeader, Fenced, NodeRemoved, Unauthenticated, PermissionDenied, Unimplemented,
 		Deadline, Cancelled, Internal,
 	}
 }

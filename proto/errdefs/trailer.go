@@ -91,6 +91,10 @@ func cutError(p *snakepitv1.Error, size int) {
 	for _, s := range []*string{&p.Reason, &p.Class, &p.Path, &p.Hint} {
 		*s = cutEnd(*s, size/8)
 	}
+	cutFaults(p, size)
+	if r := p.GetResponse(); proto.Size(r) > size/2 {
+		p.Response = &snakepitv1.ErrorResponse{Status: r.GetStatus(), Detail: cutEnd(r.GetDetail(), size/2)}
+	}
 	if w := p.GetWhere(); w != nil {
 		for _, s := range []*string{&w.Node, &w.Pool, &w.Worker, &w.Session, &w.Tool, &w.Call} {
 			*s = cutEnd(*s, size/16)

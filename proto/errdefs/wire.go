@@ -50,7 +50,10 @@ func ToProto(err error) *snakepitv1.Error {
 		RetryAfterUs: Microseconds(e.RetryAfter),
 		Diagnosis:    e.Diagnosis.toProto(),
 		HorizonUs:    Microseconds(e.Horizon),
+		Ran:          e.Ran,
+		Response:     e.Response.toProto(),
 	}
+	e.Faults.addTo(out)
 	if w := e.Where; w != (Where{}) {
 		out.Where = &snakepitv1.Where{Node: w.Node, Pool: w.Pool, Worker: w.Worker, Session: w.Session, Tool: w.Tool, Call: w.Call}
 	}
@@ -79,6 +82,9 @@ func FromProto(in *snakepitv1.Error) *Error {
 		Diagnosis:  diagnosisOf(in.GetDiagnosis()),
 		Horizon:    Duration(in.GetHorizonUs()),
 		NotBegun:   in.GetNotBegun(),
+		Ran:        in.GetRan(),
+		Faults:     faultsIn(in),
+		Response:   responseOf(in.GetResponse()),
 	}
 	if w := in.GetWhere(); w != nil {
 		e.Where = Where{Node: w.GetNode(), Pool: w.GetPool(), Worker: w.GetWorker(), Session: w.GetSession(), Tool: w.GetTool(), Call: w.GetCall()}

@@ -47,6 +47,8 @@ type Failure struct {
 	Class      string            `json:"class" doc:"the reason's class"`
 	Message    string            `json:"message" doc:"what happened"`
 	Path       string            `json:"path,omitempty" doc:"the argument that is wrong, as $.name"`
+	Errors     []errdefs.Fault   `json:"errors,omitempty" doc:"the faults of the arguments, at most 50"`
+	MoreErrors bool              `json:"more_errors,omitempty" doc:"the arguments may have further faults"`
 	Hint       string            `json:"hint,omitempty" doc:"what to do"`
 	MayHaveRun bool              `json:"may_have_run" doc:"the call may have run, wholly or partly"`
 	RetryAfter float64           `json:"retry_after,omitempty" doc:"seconds to wait before another attempt"`
@@ -109,7 +111,10 @@ func NewFailure(err error) Failure {
 	wire := errdefs.ToProto(e)
 	f := Failure{
 		Reason: string(e.Reason), Class: wire.GetClass(), Message: e.Message, Path: e.Path, Hint: e.Hint,
-		MayHaveRun: e.MayHaveRun, RetryAfter: e.RetryAfter.Seconds(), Where: whereMap(e.Where),
+		MayHaveRun: e.MayHaveRun || e.Ran, RetryAfter: e.RetryAfter.Seconds(), Where: whereMap(e.Where),
+	}
+	if e.Faults != nil {
+		f.Errors, f.MoreErrors = e.Faults.List, e.Faults.More
 	}
 	if x := e.Exception; x != nil {
 		f.Exception = &exception{x.Type, Filled(x.Bases), x.Message, x.Traceback, Filled(x.Notes), x.Details, briefly(x.Causes), briefly(x.Members)}
@@ -180,7 +185,7 @@ func describe(e *errdefs.Error, p textStyle) string {
 	if e.Path != "" && !strings.Contains(e.Message, e.Path) {
 		b.WriteString(" (at " + Cell(e.Path) + ")")
 	}
-	b.WriteString("\n")
+	b.WriteString("\n" + faultLines(e))
 	if x := e.Exception; x != nil {
 		b.WriteString(indent(p, ownFrames(tracebackOf(x))))
 	}
@@ -204,6 +209,21 @@ func describe(e *errdefs.Error, p textStyle) string {
 	}
 	if e.Hint != "" {
 		b.WriteString("  hint: " + Clean(e.Hint) + "\n")
+	}
+	return b.String()
+}
+
+// faultLines lists the faults of the arguments that the error's message doesn't name.
+func faultLines(e *errdefs.Error) string {
+	var b strings.Builder
+	faults := errdefs.FaultsOf(e)
+	for i, fault := range faults.List {
+		if i > 0 || !strings.Contains(e.Message, fault.Detail) {
+			b.WriteString("  at " + Cell(fault.Path) + ": " + Clean(continued(fault.Detail)) + "\n")
+		}
+	}
+	if faults.More {
+		b.WriteString("  there may be more faults\n")
 	}
 	return b.String()
 }

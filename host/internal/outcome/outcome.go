@@ -39,7 +39,7 @@ func Interrupted(err error) bool {
 func MayBeElsewhere(err error) bool {
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest would be the same there
 	case errdefs.PoolNotFound, errdefs.ToolNotFound, errdefs.StartFailed, errdefs.PoolStarting:
-		return true
+		return !errdefs.Of(err).Ran
 	}
 	return false
 }
@@ -60,6 +60,21 @@ func MayTryNextNode(err error) bool {
 func HasBegun(err error) error {
 	e := *errdefs.Of(err)
 	e.MayHaveRun = true
+	return &e
+}
+
+// MarkRun sets Ran on an error that only a tool's run can have caused. Host tools and the workers of
+// earlier releases don't set it themselves.
+func MarkRun(err error) error {
+	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest come from a tool or its result
+	case "", errdefs.InvalidArguments, errdefs.ToolNotFound, errdefs.Deadline, errdefs.Cancelled:
+		return err
+	}
+	e := *errdefs.Of(err)
+	if e.Ran || e.NotBegun || e.MayHaveRun || Refused(err) {
+		return err
+	}
+	e.Ran = true
 	return &e
 }
 

@@ -49,7 +49,15 @@ type Error struct {
 	// For call_not_found: a call that was first sent within so many microseconds has never run.
 	HorizonUs uint64 `protobuf:"varint,12,opt,name=horizon_us,json=horizonUs,proto3" json:"horizon_us,omitempty"`
 	// The worker has refused the arguments or stopped the call before the tool began. Only workers send it.
-	NotBegun      bool `protobuf:"varint,13,opt,name=not_begun,json=notBegun,proto3" json:"not_begun,omitempty"`
+	NotBegun bool `protobuf:"varint,13,opt,name=not_begun,json=notBegun,proto3" json:"not_begun,omitempty"`
+	// The tool has run, and this error is its outcome. Unlike may_have_run, it changes no status.
+	Ran bool `protobuf:"varint,14,opt,name=ran,proto3" json:"ran,omitempty"`
+	// For invalid_arguments: at most 50 faults, beginning with the one that the message names.
+	Faults []*Fault `protobuf:"bytes,15,rep,name=faults,proto3" json:"faults,omitempty"`
+	// The arguments may have further faults.
+	MoreFaults bool `protobuf:"varint,16,opt,name=more_faults,json=moreFaults,proto3" json:"more_faults,omitempty"`
+	// How the tool wants the error to be answered over HTTP; unset: as its reason says.
+	Response      *ErrorResponse `protobuf:"bytes,17,opt,name=response,proto3" json:"response,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -175,6 +183,162 @@ func (x *Error) GetNotBegun() bool {
 	return false
 }
 
+func (x *Error) GetRan() bool {
+	if x != nil {
+		return x.Ran
+	}
+	return false
+}
+
+func (x *Error) GetFaults() []*Fault {
+	if x != nil {
+		return x.Faults
+	}
+	return nil
+}
+
+func (x *Error) GetMoreFaults() bool {
+	if x != nil {
+		return x.MoreFaults
+	}
+	return false
+}
+
+func (x *Error) GetResponse() *ErrorResponse {
+	if x != nil {
+		return x.Response
+	}
+	return nil
+}
+
+// Fault is one argument, or one part of an argument, that doesn't fit. Strings are cut to 1 KiB.
+type Fault struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The value, as in Error.
+	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	// What is wrong with it.
+	Detail        string `protobuf:"bytes,2,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Fault) Reset() {
+	*x = Fault{}
+	mi := &file_snakepit_v1_error_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Fault) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Fault) ProtoMessage() {}
+
+func (x *Fault) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_error_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Fault.ProtoReflect.Descriptor instead.
+func (*Fault) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Fault) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *Fault) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+// ErrorResponse is what a tool has chosen of an HTTP response.
+type ErrorResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 400 to 599; 0 for the reason's status.
+	Status uint32 `protobuf:"varint,1,opt,name=status,proto3" json:"status,omitempty"`
+	// At most 16 headers. Receivers drop those that a tool may not set.
+	Headers map[string]string `protobuf:"bytes,2,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The text for the client, of at most 16 KiB; empty for the error's message.
+	Detail string `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	// A JSON value for the client's program, of at most 16 KiB; empty for none.
+	Data          string `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErrorResponse) Reset() {
+	*x = ErrorResponse{}
+	mi := &file_snakepit_v1_error_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErrorResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErrorResponse) ProtoMessage() {}
+
+func (x *ErrorResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_error_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErrorResponse.ProtoReflect.Descriptor instead.
+func (*ErrorResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ErrorResponse) GetStatus() uint32 {
+	if x != nil {
+		return x.Status
+	}
+	return 0
+}
+
+func (x *ErrorResponse) GetHeaders() map[string]string {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
+func (x *ErrorResponse) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *ErrorResponse) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
 // Diagnosis is the state of a tool when its call ended.
 type Diagnosis struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -192,7 +356,7 @@ type Diagnosis struct {
 
 func (x *Diagnosis) Reset() {
 	*x = Diagnosis{}
-	mi := &file_snakepit_v1_error_proto_msgTypes[1]
+	mi := &file_snakepit_v1_error_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -204,7 +368,7 @@ func (x *Diagnosis) String() string {
 func (*Diagnosis) ProtoMessage() {}
 
 func (x *Diagnosis) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_error_proto_msgTypes[1]
+	mi := &file_snakepit_v1_error_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -217,7 +381,7 @@ func (x *Diagnosis) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Diagnosis.ProtoReflect.Descriptor instead.
 func (*Diagnosis) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{1}
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Diagnosis) GetStack() []*StackFrame {
@@ -263,7 +427,7 @@ type StackFrame struct {
 
 func (x *StackFrame) Reset() {
 	*x = StackFrame{}
-	mi := &file_snakepit_v1_error_proto_msgTypes[2]
+	mi := &file_snakepit_v1_error_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -275,7 +439,7 @@ func (x *StackFrame) String() string {
 func (*StackFrame) ProtoMessage() {}
 
 func (x *StackFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_error_proto_msgTypes[2]
+	mi := &file_snakepit_v1_error_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -288,7 +452,7 @@ func (x *StackFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StackFrame.ProtoReflect.Descriptor instead.
 func (*StackFrame) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{2}
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StackFrame) GetFile() string {
@@ -333,7 +497,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_snakepit_v1_error_proto_msgTypes[3]
+	mi := &file_snakepit_v1_error_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -345,7 +509,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_error_proto_msgTypes[3]
+	mi := &file_snakepit_v1_error_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -358,7 +522,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{3}
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Where) GetNode() string {
@@ -429,7 +593,7 @@ type Exception struct {
 
 func (x *Exception) Reset() {
 	*x = Exception{}
-	mi := &file_snakepit_v1_error_proto_msgTypes[4]
+	mi := &file_snakepit_v1_error_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -441,7 +605,7 @@ func (x *Exception) String() string {
 func (*Exception) ProtoMessage() {}
 
 func (x *Exception) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_error_proto_msgTypes[4]
+	mi := &file_snakepit_v1_error_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -454,7 +618,7 @@ func (x *Exception) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exception.ProtoReflect.Descriptor instead.
 func (*Exception) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{4}
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Exception) GetType() string {
@@ -528,7 +692,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_snakepit_v1_error_proto_msgTypes[5]
+	mi := &file_snakepit_v1_error_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -540,7 +704,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_error_proto_msgTypes[5]
+	mi := &file_snakepit_v1_error_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -553,7 +717,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{5}
+	return file_snakepit_v1_error_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -581,7 +745,7 @@ var File_snakepit_v1_error_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_error_proto_rawDesc = "" +
 	"\n" +
-	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\xb8\x03\n" +
+	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\xcf\x04\n" +
 	"\x05Error\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12 \n" +
@@ -598,7 +762,23 @@ const file_snakepit_v1_error_proto_rawDesc = "" +
 	"\tdiagnosis\x18\v \x01(\v2\x16.snakepit.v1.DiagnosisR\tdiagnosis\x12\x1d\n" +
 	"\n" +
 	"horizon_us\x18\f \x01(\x04R\thorizonUs\x12\x1b\n" +
-	"\tnot_begun\x18\r \x01(\bR\bnotBegun\"\x84\x01\n" +
+	"\tnot_begun\x18\r \x01(\bR\bnotBegun\x12\x10\n" +
+	"\x03ran\x18\x0e \x01(\bR\x03ran\x12*\n" +
+	"\x06faults\x18\x0f \x03(\v2\x12.snakepit.v1.FaultR\x06faults\x12\x1f\n" +
+	"\vmore_faults\x18\x10 \x01(\bR\n" +
+	"moreFaults\x126\n" +
+	"\bresponse\x18\x11 \x01(\v2\x1a.snakepit.v1.ErrorResponseR\bresponse\"3\n" +
+	"\x05Fault\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
+	"\x06detail\x18\x02 \x01(\tR\x06detail\"\xd2\x01\n" +
+	"\rErrorResponse\x12\x16\n" +
+	"\x06status\x18\x01 \x01(\rR\x06status\x12A\n" +
+	"\aheaders\x18\x02 \x03(\v2'.snakepit.v1.ErrorResponse.HeadersEntryR\aheaders\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\tR\x04data\x1a:\n" +
+	"\fHeadersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x84\x01\n" +
 	"\tDiagnosis\x12-\n" +
 	"\x05stack\x18\x01 \x03(\v2\x17.snakepit.v1.StackFrameR\x05stack\x12\x10\n" +
 	"\x03log\x18\x02 \x03(\tR\x03log\x12\x16\n" +
@@ -645,30 +825,36 @@ func file_snakepit_v1_error_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_error_proto_rawDescData
 }
 
-var file_snakepit_v1_error_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_snakepit_v1_error_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_snakepit_v1_error_proto_goTypes = []any{
-	(*Error)(nil),      // 0: snakepit.v1.Error
-	(*Diagnosis)(nil),  // 1: snakepit.v1.Diagnosis
-	(*StackFrame)(nil), // 2: snakepit.v1.StackFrame
-	(*Where)(nil),      // 3: snakepit.v1.Where
-	(*Exception)(nil),  // 4: snakepit.v1.Exception
-	(*Exit)(nil),       // 5: snakepit.v1.Exit
-	nil,                // 6: snakepit.v1.Exception.DetailsEntry
+	(*Error)(nil),         // 0: snakepit.v1.Error
+	(*Fault)(nil),         // 1: snakepit.v1.Fault
+	(*ErrorResponse)(nil), // 2: snakepit.v1.ErrorResponse
+	(*Diagnosis)(nil),     // 3: snakepit.v1.Diagnosis
+	(*StackFrame)(nil),    // 4: snakepit.v1.StackFrame
+	(*Where)(nil),         // 5: snakepit.v1.Where
+	(*Exception)(nil),     // 6: snakepit.v1.Exception
+	(*Exit)(nil),          // 7: snakepit.v1.Exit
+	nil,                   // 8: snakepit.v1.ErrorResponse.HeadersEntry
+	nil,                   // 9: snakepit.v1.Exception.DetailsEntry
 }
 var file_snakepit_v1_error_proto_depIdxs = []int32{
-	3, // 0: snakepit.v1.Error.where:type_name -> snakepit.v1.Where
-	4, // 1: snakepit.v1.Error.exception:type_name -> snakepit.v1.Exception
-	5, // 2: snakepit.v1.Error.exit:type_name -> snakepit.v1.Exit
-	1, // 3: snakepit.v1.Error.diagnosis:type_name -> snakepit.v1.Diagnosis
-	2, // 4: snakepit.v1.Diagnosis.stack:type_name -> snakepit.v1.StackFrame
-	6, // 5: snakepit.v1.Exception.details:type_name -> snakepit.v1.Exception.DetailsEntry
-	4, // 6: snakepit.v1.Exception.causes:type_name -> snakepit.v1.Exception
-	4, // 7: snakepit.v1.Exception.members:type_name -> snakepit.v1.Exception
-	8, // [8:8] is the sub-list for method output_type
-	8, // [8:8] is the sub-list for method input_type
-	8, // [8:8] is the sub-list for extension type_name
-	8, // [8:8] is the sub-list for extension extendee
-	0, // [0:8] is the sub-list for field type_name
+	5,  // 0: snakepit.v1.Error.where:type_name -> snakepit.v1.Where
+	6,  // 1: snakepit.v1.Error.exception:type_name -> snakepit.v1.Exception
+	7,  // 2: snakepit.v1.Error.exit:type_name -> snakepit.v1.Exit
+	3,  // 3: snakepit.v1.Error.diagnosis:type_name -> snakepit.v1.Diagnosis
+	1,  // 4: snakepit.v1.Error.faults:type_name -> snakepit.v1.Fault
+	2,  // 5: snakepit.v1.Error.response:type_name -> snakepit.v1.ErrorResponse
+	8,  // 6: snakepit.v1.ErrorResponse.headers:type_name -> snakepit.v1.ErrorResponse.HeadersEntry
+	4,  // 7: snakepit.v1.Diagnosis.stack:type_name -> snakepit.v1.StackFrame
+	9,  // 8: snakepit.v1.Exception.details:type_name -> snakepit.v1.Exception.DetailsEntry
+	6,  // 9: snakepit.v1.Exception.causes:type_name -> snakepit.v1.Exception
+	6,  // 10: snakepit.v1.Exception.members:type_name -> snakepit.v1.Exception
+	11, // [11:11] is the sub-list for method output_type
+	11, // [11:11] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_error_proto_init() }
@@ -682,7 +868,7 @@ func file_snakepit_v1_error_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_error_proto_rawDesc), len(file_snakepit_v1_error_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -95,8 +95,10 @@ type DescribeResponse struct {
 	BatchSlots uint32 `protobuf:"varint,9,opt,name=batch_slots,json=batchSlots,proto3" json:"batch_slots,omitempty"`
 	// It honours a call's field declared, and the knobs check_results and result_aliases.
 	DeclaresResults bool `protobuf:"varint,10,opt,name=declares_results,json=declaresResults,proto3" json:"declares_results,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// It has tools that await, and that could share one thread if it had more slots.
+	HasAsyncTools bool `protobuf:"varint,15,opt,name=has_async_tools,json=hasAsyncTools,proto3" json:"has_async_tools,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DescribeResponse) Reset() {
@@ -195,6 +197,13 @@ func (x *DescribeResponse) GetBatchSlots() uint32 {
 func (x *DescribeResponse) GetDeclaresResults() bool {
 	if x != nil {
 		return x.DeclaresResults
+	}
+	return false
+}
+
+func (x *DescribeResponse) GetHasAsyncTools() bool {
+	if x != nil {
+		return x.HasAsyncTools
 	}
 	return false
 }
@@ -1193,7 +1202,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"8\n" +
 	"\x0fDescribeRequest\x12%\n" +
-	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xd1\x02\n" +
+	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xf9\x02\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
 	"\x05tools\x18\x02 \x03(\v2\x11.snakepit.v1.ToolR\x05tools\x12\x1f\n" +
@@ -1207,7 +1216,8 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\vbatch_slots\x18\t \x01(\rR\n" +
 	"batchSlots\x12)\n" +
 	"\x10declares_results\x18\n" +
-	" \x01(\bR\x0fdeclaresResults\"\xac\x02\n" +
+	" \x01(\bR\x0fdeclaresResults\x12&\n" +
+	"\x0fhas_async_tools\x18\x0f \x01(\bR\rhasAsyncTools\"\xac\x02\n" +
 	"\x04Tool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12!\n" +

@@ -4,11 +4,11 @@
 
     Error                        all errors below
     ├── InvalidError             the call or what it carries is wrong; sending it again won't help
-    │   ├── InvalidArgumentsError    the arguments don't fit the tool; ``path`` names the field
+    │   ├── InvalidArgumentsError    the arguments don't fit the tool; ``faults`` lists why
     │   ├── InvalidResultError       the result can't travel
     │   ├── InvalidToolNameError
     │   └── PayloadTooLargeError
-    ├── NotFoundError            no such tool, session, pool or worker
+    ├── NotFoundError            no such item, tool, session, pool or worker
     │   └── ToolNotFoundError
     ├── ExistsError              the name is taken
     ├── ConflictError            the state isn't what the call expected
@@ -31,14 +31,19 @@ The error of a host tool whose text is hidden is both an InternalError and a Too
 
 Choose the reaction by the class; ``reason`` tells more exactly what happened. A reason that this
 version doesn't know has the class that the sender has stated.
+
+``for_status`` makes the error for any HTTP status.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import ClassVar, Final
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from typing_extensions import override
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
 
 __all__ = [
     "CallCancelledError",
@@ -50,6 +55,7 @@ __all__ = [
     "ExhaustedError",
     "ExistsError",
     "Exit",
+    "Fault",
     "FencedError",
     "InternalError",
     "InvalidArgumentsError",
@@ -128,6 +134,16 @@ class Exit:
     """The last lines of its standard error."""
 
 
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """One argument, or one part of an argument, that doesn't fit."""
+
+    path: str
+    """The value, like ``$.pixels[3]``."""
+    detail: str
+    """What is wrong with it."""
+
+
 class Error(Exception):
     """The base class of all errors of a call.
 
@@ -138,6 +154,18 @@ class Error(Exception):
     """The class's name on the wire."""
     reason: str = "internal"
     """What happened, as a reason of proto/errdefs."""
+    ran: bool = False
+    """The tool has run, and this error is its outcome."""
+    faults: tuple[Fault, ...] = ()
+    """What is wrong with the arguments: at most 50 faults."""
+    more_faults: bool = False
+    """The arguments may have further faults."""
+    http_status: int = 0
+    """The status that the tool has chosen, or 0. A subclass may set it for all its errors."""
+    http_headers: Mapping[str, str] | None = None
+    """The headers that the tool has chosen, such as Retry-After."""
+    http_detail: Any = None
+    """The ``detail`` of the HTTPException that the tool has raised."""
 
     def __init__(
         self,
@@ -151,6 +179,9 @@ class Error(Exception):
         exception: RemoteException | None = None,
         exit: Exit | None = None,  # noqa: A002  the wire's word
         retry_after: float = 0.0,
+        faults: Sequence[Fault] = (),
+        http_status: int | None = None,
+        http_headers: Mapping[str, str] | None = None,
     ) -> None:
         """Makes an error.
 
@@ -164,6 +195,9 @@ class Error(Exception):
             exception: the Python exception behind it.
             exit: how the process behind it ended.
             retry_after: how many seconds to wait before trying again; 0 when that isn't known.
+            faults: what is wrong with the arguments.
+            http_status: the status for HTTP callers, from 400 to 599, in place of the class's.
+            http_headers: headers for HTTP callers. The manual lists those that a tool may set.
         """
         super().__init__(message)
         if reason is not None:
@@ -176,11 +210,25 @@ class Error(Exception):
         self.exception = exception
         self.exit = exit
         self.retry_after = retry_after
+        if faults:
+            self.faults = tuple(faults)
+        if http_headers is not None:
+            self.http_headers = http_headers
+        if http_status is not None:
+            if http_status not in range(400, 600):
+                msg = f"the status of an error is from 400 to 599, not {http_status!r}"
+                raise ValueError(msg)
+            self.http_status = http_status
 
     @override
     def __str__(self) -> str:
         text = f"{self.reason}: {self.message}" if self.message else self.reason
-        if self.may_have_run:
+        for i, fault in enumerate(faults_of(self)):
+            if i > 0 or fault.detail not in text:
+                text += f"; {fault.path}: {fault.detail}"
+        if self.more_faults:
+            text += "; there may be more faults"
+        if self.may_have_run and not self.ran:
             text += "; it may have run"
         return f"{text}; {self.hint}" if self.hint else text
 
@@ -193,7 +241,7 @@ class InvalidError(Error):
 
 
 class InvalidArgumentsError(InvalidError):
-    """The arguments don't fit the tool; ``path`` names the field."""
+    """The arguments don't fit the tool; ``faults`` lists why, and ``path`` names the first."""
 
 
 class InvalidResultError(InvalidError):
@@ -215,14 +263,16 @@ class PayloadTooLargeError(InvalidError):
 
 
 class NotFoundError(Error):
-    """No such tool, session, pool or worker."""
+    """No such item, tool, session, pool or worker."""
 
     class_name = "not_found"
-    reason = "tool_not_found"
+    reason = "not_found"
 
 
 class ToolNotFoundError(NotFoundError):
     """No tool has this name."""
+
+    reason = "tool_not_found"
 
 
 class ExistsError(Error):
@@ -364,6 +414,7 @@ REASONS: Final[dict[str, tuple[type[Error], str]]] = {
     "session_lost": (NotFoundError, "NOT_FOUND"),
     "worker_not_found": (NotFoundError, "NOT_FOUND"),
     "call_not_found": (NotFoundError, "NOT_FOUND"),
+    "not_found": (NotFoundError, "NOT_FOUND"),
     "exists": (ExistsError, "ALREADY_EXISTS"),
     "conflict": (ConflictError, "FAILED_PRECONDITION"),
     "call_cycle": (ConflictError, "FAILED_PRECONDITION"),
@@ -388,6 +439,7 @@ REASONS: Final[dict[str, tuple[type[Error], str]]] = {
     "wrong_cluster": (InvalidError, "INVALID_ARGUMENT"),
     "protocol": (InvalidError, "INVALID_ARGUMENT"),
     "python_exception": (ToolFailedError, "UNKNOWN"),
+    "tool_error": (ToolFailedError, "UNKNOWN"),
     "not_leader": (NotLeaderError, "UNAVAILABLE"),
     "fenced": (FencedError, "FAILED_PRECONDITION"),
     "node_removed": (FencedError, "FAILED_PRECONDITION"),
@@ -411,3 +463,42 @@ def make(reason: str, message: str = "", *, path: str = "", hint: str = "") -> E
     """Makes an error of the class that a reason belongs to."""
     kind = REASONS[reason][0]
     return kind(message, reason=reason, path=path, hint=hint)
+
+
+def faults_of(error: Error) -> list[Fault]:
+    """Gives an error's faults. A tool's own subclass may use the attribute for something else."""
+    given: object = error.faults
+    return [f for f in given if isinstance(f, Fault)] if isinstance(given, tuple | list) else []
+
+
+_REASON_OF_STATUS: Final = {
+    400: "invalid_arguments",
+    401: "unauthenticated",
+    403: "permission_denied",
+    404: "not_found",
+    409: "conflict",
+    410: "not_found",
+    412: "conflict",
+    413: "payload_too_large",
+    422: "invalid_arguments",
+    429: "rate_limited",
+    501: "unimplemented",
+}
+
+
+def for_status(
+    status: int,
+    message: str = "",
+    *,
+    headers: Mapping[str, str] | None = None,
+    retry_after: float = 0.0,
+) -> Error:
+    """Makes an error that HTTP callers get with a status from 400 to 599.
+
+    Its class is the one that fits the status, such as NotFoundError for 410, or ToolFailedError.
+    """
+    reason = _REASON_OF_STATUS.get(status, "tool_error")
+    kind = REASONS[reason][0]
+    return kind(
+        message, reason=reason, http_status=status, http_headers=headers, retry_after=retry_after
+    )

@@ -433,6 +433,7 @@ class Call:
             ran = self.started > 0
             return stopped(reason, self.tool.name, self.request.id, ran=ran, timeout=timeout)
         error = wire.as_error(failure, tool=self.tool.name, call=self.request.id)
+        error.ran = self.started > 0
         if not self.started:
             error.may_have_run = False  # the tool never began
             if isinstance(error, errors.InvalidArgumentsError):

@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 from google.protobuf import any_pb2, empty_pb2
 
 from snakepit import errors
-from snakepit._calls import pathhint
+from snakepit._calls import pathhint, response
 from snakepit._calls.errordetails import details_of
 from snakepit._calls.hiddenerror import HiddenError, hidden, is_hidden
+from snakepit._tools.faults import MAX_FAULTS
 from snakepit.v1 import error_pb2
 
 if TYPE_CHECKING:
@@ -24,6 +25,7 @@ MAX_TEXT: Final = 16 * 1024
 MAX_LIST: Final = 32
 _MAX_RELATED: Final = 8
 _MAX_BRIEF: Final = 256
+_MAX_FAULT_TEXT: Final = 1024
 
 # The most bytes of an error's gRPC trailers, with the text percent-encoded and the details in
 # base64. Many clients refuse more than 8 KiB, and then have no error at all. On a lane errors have
@@ -40,6 +42,8 @@ _SDK_FRAMES: Final = (_SDK, "<frozen importlib", "<frozen runpy")
 _RETRIED_CLASSES: Final = frozenset({"exhausted", "unavailable", "not_leader", "fenced"})
 # The attribute of an error with which a call was refused or stopped before the tool began.
 NOT_BEGUN: Final = "_not_begun"
+# The attribute of call_not_found: a call that was sent within so many seconds has never run.
+HORIZON: Final = "_horizon"
 
 
 def cut(text: str, size: int = MAX_TEXT) -> str:
@@ -147,6 +151,8 @@ def as_error(raised: BaseException, *, tool: str = "", call: str = "") -> errors
         if raised.where == errors.Where():
             raised.where = where
         if raised.class_name in _RETRIED_CLASSES:
+            if not raised.http_status and _is_raised_by_user(raised):
+                raised.http_status = response.status_by_class(raised)
             raised.may_have_run = True
         return raised
     described = describe(raised)
@@ -154,7 +160,14 @@ def as_error(raised: BaseException, *, tool: str = "", call: str = "") -> errors
     hint = pathhint.for_missing_file(raised)
     failed = errors.ToolFailedError(cut(message), where=where, exception=described, hint=hint)
     failed.__cause__ = raised
+    response.adopt_http_exception(failed, raised)
     return failed
+
+
+def _is_raised_by_user(raised: BaseException) -> bool:
+    """Tells a tool's own error from that of a call which the tool has made."""
+    files = [frame.f_code.co_filename for frame, _ in traceback.walk_tb(raised.__traceback__)]
+    return not files or not files[-1].startswith(_SDK)
 
 
 def to_proto(e: errors.Error) -> error_pb2.Error:
@@ -167,7 +180,10 @@ def to_proto(e: errors.Error) -> error_pb2.Error:
         path=cut(e.path),
         hint=cut(e.hint),
         retry_after_us=int(min(max(e.retry_after, 0.0), 365 * 24 * 3600.0) * 1e6),
+        ran=e.ran is True,
+        response=response.to_proto(e),
     )
+    _add_faults(out, e)
     setattr(out, "class", e.class_name)
     if e.where != errors.Where():
         w = e.where
@@ -188,6 +204,14 @@ def to_proto(e: errors.Error) -> error_pb2.Error:
         lines = [cut(line) for line in x.stderr[-MAX_LIST:]]
         out.exit.CopyFrom(error_pb2.Exit(code=x.code, signal=x.signal, stderr=lines))
     return out
+
+
+def _add_faults(out: error_pb2.Error, e: errors.Error) -> None:
+    faults = errors.faults_of(e)
+    out.more_faults = e.more_faults or len(faults) > MAX_FAULTS
+    for fault in faults[:MAX_FAULTS]:
+        path, detail = (cut(str(text), _MAX_FAULT_TEXT) for text in (fault.path, fault.detail))
+        out.faults.add(path=path, detail=detail)
 
 
 def _exception_to_proto(x: errors.RemoteException) -> error_pb2.Exception:
@@ -238,7 +262,12 @@ def from_proto(p: error_pb2.Error) -> errors.Error:
         where=errors.Where(w.node, w.pool, w.worker, w.session, w.tool, w.call),
         exception=_exception_from_proto(x) if p.HasField("exception") else None,
         exit=errors.Exit(end.code, end.signal, tuple(end.stderr)) if p.HasField("exit") else None,
+        faults=[errors.Fault(fault.path, fault.detail) for fault in p.faults],
     )
+    further = {"ran": p.ran, "more_faults": p.more_faults, HORIZON: p.horizon_us / 1e6}
+    vars(error).update({name: value for name, value in further.items() if value})
+    if p.HasField("response"):
+        response.read_into(error, p.response)
     return hidden(error) if is_hidden(error) else error
 
 
@@ -285,6 +314,11 @@ def _cut_error(full: error_pb2.Error, size: int) -> error_pb2.Error:
     p.CopyFrom(full)
     p.message = _cut_end(p.message, size // 2)
     p.hint, p.path = _cut_end(p.hint, size // 8), _cut_end(p.path, size // 8)
+    kept = len(_first((fault.path + fault.detail for fault in p.faults), size))
+    p.more_faults |= kept < len(p.faults)
+    del p.faults[kept:]
+    if p.response.ByteSize() > size // 2:
+        p.response.CopyFrom(error_pb2.ErrorResponse(status=p.response.status))
     if p.HasField("exception"):
         x = _exception_of(p)
         x.traceback = _cut_traceback(x.traceback, x.message, size)

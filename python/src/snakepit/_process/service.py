@@ -243,6 +243,7 @@ def describe(
         capabilities=[*lanes, *toolbox.capabilities],
         pid=os.getpid(),
         declares_results=True,
+        has_async_tools=any(t.signature.is_async and not t.batch for t in toolbox.tools.values()),
     )
 
 

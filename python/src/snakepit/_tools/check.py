@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from snakepit import _values, errors
+from snakepit._tools import faults
 from snakepit._tools.hints import (
     NOT_NATIVE,
     ClassDefaults,
@@ -73,7 +74,7 @@ class Checker:
             text = f"Unexpected text that isn't UTF-8 at {path}"
             raise errors.InvalidArgumentsError(text, path=path) from None
         except Misfit as e:
-            raise _refusal(e, path) from None
+            raise faults.refusal(e, path) from None
         except RecursionError:
             text = f"the value is nested too deep at {path}"
             raise errors.InvalidArgumentsError(text, path=path) from None
@@ -88,7 +89,7 @@ class Checker:
                 try:
                     return self._completed(self.node.convert(reading, {}))
                 except Misfit as e:
-                    failure = _refusal(e, path)
+                    failure = faults.refusal(e, path)
                     if not e.of_type:  # the text was understood, and the number may mean another
                         break
                 except (TypeError, AttributeError) as e:  # a validator has met the other type
@@ -98,11 +99,6 @@ class Checker:
         if failure is None:
             return self.check(value, path)  # says what is wrong
         raise failure
-
-
-def _refusal(misfit: Misfit, path: str) -> errors.InvalidArgumentsError:
-    path += misfit.path
-    return errors.InvalidArgumentsError(f"{misfit.text()} at {path}{misfit.advice}", path=path)
 
 
 def why_unfillable(checker: Checker) -> str:
@@ -126,7 +122,11 @@ def check(value: object, hint: Checker, path: str, payload: bytes) -> Any:
             return hint.check(value, path)
         except errors.InvalidArgumentsError:
             pass
-    return hint.check_quoted(value, path, _values.find_quoted(payload))
+    try:
+        return hint.check_quoted(value, path, _values.find_quoted(payload))
+    except errors.InvalidArgumentsError as e:
+        faults.complete(e)
+        raise
 
 
 def suggest(name: str, among: Iterable[str]) -> str:

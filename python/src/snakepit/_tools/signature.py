@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import msgspec
 
 from snakepit import _values, errors
+from snakepit._tools import faults
 from snakepit._tools.check import Checker, suggest
 from snakepit._tools.hints import as_it_is, finetimes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from snakepit._tools.results.result import Result
 
@@ -111,7 +112,7 @@ class Signature:
                 if that runs user code, else only if the arguments don't fit.
 
         Raises:
-            InvalidArgumentsError: they don't fit; the error has the path.
+            InvalidArgumentsError: they don't fit; the error lists the faults.
         """
         if self.synonyms:
             given = self._by_keys(given)
@@ -125,14 +126,13 @@ class Signature:
                 named = self._check_extra(given, extra, quoted)
             else:
                 named = self._check_each(given, quoted) if quoted else self._check(given)
-        except errors.InvalidArgumentsError:
+        except errors.InvalidArgumentsError as e:
             self._refuse_if_unfillable()
-            if searches_first:
-                raise
-            quoted = self._quoted(payload)
+            quoted = None if searches_first else self._quoted(payload)
             if not quoted:
+                faults.complete(e)
                 raise
-            named = self._check_extra(given, extra, quoted)
+            named = self._check_again(given, quoted)
         if not self.positional:
             return [], named
         return [named.pop(name) for name in self.positional], named
@@ -140,6 +140,13 @@ class Signature:
     def checker_of(self, name: str) -> Checker | None:
         """Gives the checker for an argument under any of its names."""
         return self.checkers.get(self.synonyms.get(name, name), self.extra)
+
+    def _check_again(self, given: object, quoted: _QuotedArguments) -> dict[str, Any]:
+        try:
+            return self._check_extra(given, self.extra, quoted)
+        except errors.InvalidArgumentsError as e:
+            faults.complete(e)
+            raise
 
     def _by_keys(self, given: object) -> object:
         if not isinstance(given, dict):
@@ -177,9 +184,14 @@ class Signature:
         except (msgspec.ValidationError, UnicodeEncodeError):
             return self._check_each(given)
         if self.unchecked:
-            for key, name in self.unchecked:
-                if key in given:
-                    named[name] = self.checkers[key].check(given[key], f"$.{key}")
+            left = iter(self.unchecked)
+            try:
+                for key, name in left:
+                    if key in given:
+                        named[name] = self.checkers[key].check(given[key], f"$.{key}")
+            except errors.InvalidArgumentsError as e:
+                faults.go_on(e, self._wrong_values(_given_of(given, left), None))
+                raise
         return named
 
     def _check_each(self, given: object, quoted: _QuotedArguments = None) -> dict[str, Any]:
@@ -187,18 +199,43 @@ class Signature:
         if not isinstance(given, dict):
             text = f"Expected `object`, got `{errors.qualified_name(type(given))}` at $"
             raise errors.InvalidArgumentsError(text, path="$")
+        wrong_names = self._wrong_names(given)
+        for first in wrong_names:
+            faults.go_on(first, wrong_names)
+            faults.go_on(first, self._wrong_values(given.items(), quoted))
+            raise first
+        made: dict[str, Any] = {}
+        left = iter(given.items())
+        try:
+            for key, value in left:
+                inner = (quoted or {}).get(key)
+                checked = self.checkers[key].check_quoted(value, f"$.{key}", inner)
+                made[self.renamed.get(key) or key] = checked
+        except errors.InvalidArgumentsError as e:
+            faults.go_on(e, self._wrong_values(left, quoted))
+            raise
+        return self._with_defaults(made)
+
+    def _wrong_names(self, given: dict[Any, Any]) -> Iterator[errors.Error]:
         for name in given:
             if name not in self.checkers:
-                raise self._unexpected(name)
+                yield self._unexpected(name)
         for name in self.required:
             if name not in given:
                 text = f"missing argument {name!r} at $.{name}"
-                raise errors.InvalidArgumentsError(text, path=f"$.{name}")
-        made: dict[str, Any] = {}
-        for key, value in given.items():
-            checked = self.checkers[key].check_quoted(value, f"$.{key}", (quoted or {}).get(key))
-            made[self.renamed.get(key) or key] = checked
-        return self._with_defaults(made)
+                yield errors.InvalidArgumentsError(text, path=f"$.{name}")
+
+    def _wrong_values(
+        self, arguments: Iterable[tuple[Any, Any]], quoted: _QuotedArguments
+    ) -> Iterator[errors.Error]:
+        for key, value in arguments:
+            try:
+                if key in self.checkers:
+                    self.checkers[key].check_quoted(value, f"$.{key}", (quoted or {}).get(key))
+                elif self.extra is not None:
+                    self._check_one_extra(self.extra, key, value, quoted)
+            except errors.InvalidArgumentsError as e:
+                yield e
 
     def _with_defaults(self, made: dict[str, Any]) -> dict[str, Any]:
         missing = [name for name in self.factories if name not in made]
@@ -227,13 +264,27 @@ class Signature:
                 known[name] = value
             else:
                 more[name] = value
-        named = self._check_each(known, quoted) if quoted else self._check(known)
-        for name, value in more.items():
-            if type(name) is not str:
-                raise self._unexpected(name)
-            inner = (quoted or {}).get(name)
-            if name in self.numbers and isinstance(inner, int | float):
-                named[name] = inner
-            else:
-                named[name] = extra.check_quoted(value, f"$.{name[:64]}", inner)
+        left = iter(more.items())
+        try:
+            named = self._check_each(known, quoted) if quoted else self._check(known)
+            for name, value in left:
+                named[name] = self._check_one_extra(extra, name, value, quoted)
+        except errors.InvalidArgumentsError as e:
+            faults.go_on(e, self._wrong_values(left, quoted))
+            raise
         return named
+
+    def _check_one_extra(
+        self, extra: Checker, name: object, value: Any, quoted: _QuotedArguments
+    ) -> Any:
+        # The stream of an Input parameter would replace an argument of its name.
+        if type(name) is not str or (self.input and name == self.input):
+            raise self._unexpected(name)
+        inner = (quoted or {}).get(name)
+        if name in self.numbers and isinstance(inner, int | float):
+            return inner
+        return extra.check_quoted(value, f"$.{name[:64]}", inner)
+
+
+def _given_of(given: dict[str, Any], keys: Iterable[tuple[str, str]]) -> list[tuple[str, Any]]:
+    return [(key, given[key]) for key, _ in keys if key in given]

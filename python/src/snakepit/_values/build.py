@@ -13,6 +13,7 @@ from snakepit._values.codes import MAX_DEPTH, Marker, encoder
 from snakepit._values.convert import simpler
 from snakepit._values.exact import EXACT, SCALARS, TOO_DEEP, Unencodable
 from snakepit._values.frames import TABLE_DEPTH, frame_of
+from snakepit._values.libraries import is_secret
 from snakepit.errors import InvalidResultError
 
 if TYPE_CHECKING:
@@ -96,7 +97,7 @@ class Builder:
         """Build the result of the first conversion that fits the value."""
         self._enter(value)
         try:
-            if self._dump_model is not None and hasattr(type(value), "__pydantic_serializer__"):
+            if self._dump_model is not None and _is_of_pydantic(value):
                 return self._build(self._dump_model(value))
             frame = frame_of(value)
             if frame is not None and self._tables:
@@ -163,6 +164,10 @@ class Builder:
             raise _unencodable_error(_path(self._path), name, why)
         text = _safe_repr(value) if self._reprs else None
         return Ext(codes.MARKER, encoder.encode(Marker(type=name, why=why, repr=text)))
+
+
+def _is_of_pydantic(value: object) -> bool:
+    return hasattr(type(value), "__pydantic_serializer__") or is_secret(value)
 
 
 def _unencodable_error(path: str, name: str, why: str) -> Exception:

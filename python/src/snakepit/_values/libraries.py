@@ -15,3 +15,8 @@ def imported(name: str) -> Any:
     if module is None or getattr(getattr(module, "__spec__", None), "_initializing", False):
         return None
     return module
+
+
+def is_secret(value: object) -> bool:
+    """Recognizes pydantic's SecretStr, SecretBytes and Secret."""
+    return hasattr(type(value), "get_secret_value")

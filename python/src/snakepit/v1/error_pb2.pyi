@@ -7,7 +7,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Error(_message.Message):
-    __slots__ = ("reason", "message", "may_have_run", "path", "hint", "where", "exception", "exit", "retry_after_us", "diagnosis", "horizon_us", "not_begun")
+    __slots__ = ("reason", "message", "may_have_run", "path", "hint", "where", "exception", "exit", "retry_after_us", "diagnosis", "horizon_us", "not_begun", "ran", "faults", "more_faults", "response")
     REASON_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     MAY_HAVE_RUN_FIELD_NUMBER: _ClassVar[int]
@@ -21,6 +21,10 @@ class Error(_message.Message):
     DIAGNOSIS_FIELD_NUMBER: _ClassVar[int]
     HORIZON_US_FIELD_NUMBER: _ClassVar[int]
     NOT_BEGUN_FIELD_NUMBER: _ClassVar[int]
+    RAN_FIELD_NUMBER: _ClassVar[int]
+    FAULTS_FIELD_NUMBER: _ClassVar[int]
+    MORE_FAULTS_FIELD_NUMBER: _ClassVar[int]
+    RESPONSE_FIELD_NUMBER: _ClassVar[int]
     reason: str
     message: str
     may_have_run: bool
@@ -33,7 +37,38 @@ class Error(_message.Message):
     diagnosis: Diagnosis
     horizon_us: int
     not_begun: bool
-    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ..., may_have_run: _Optional[bool] = ..., path: _Optional[str] = ..., hint: _Optional[str] = ..., where: _Optional[_Union[Where, _Mapping]] = ..., exception: _Optional[_Union[Exception, _Mapping]] = ..., exit: _Optional[_Union[Exit, _Mapping]] = ..., retry_after_us: _Optional[int] = ..., diagnosis: _Optional[_Union[Diagnosis, _Mapping]] = ..., horizon_us: _Optional[int] = ..., not_begun: _Optional[bool] = ..., **kwargs) -> None: ...
+    ran: bool
+    faults: _containers.RepeatedCompositeFieldContainer[Fault]
+    more_faults: bool
+    response: ErrorResponse
+    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ..., may_have_run: _Optional[bool] = ..., path: _Optional[str] = ..., hint: _Optional[str] = ..., where: _Optional[_Union[Where, _Mapping]] = ..., exception: _Optional[_Union[Exception, _Mapping]] = ..., exit: _Optional[_Union[Exit, _Mapping]] = ..., retry_after_us: _Optional[int] = ..., diagnosis: _Optional[_Union[Diagnosis, _Mapping]] = ..., horizon_us: _Optional[int] = ..., not_begun: _Optional[bool] = ..., ran: _Optional[bool] = ..., faults: _Optional[_Iterable[_Union[Fault, _Mapping]]] = ..., more_faults: _Optional[bool] = ..., response: _Optional[_Union[ErrorResponse, _Mapping]] = ..., **kwargs) -> None: ...
+
+class Fault(_message.Message):
+    __slots__ = ("path", "detail")
+    PATH_FIELD_NUMBER: _ClassVar[int]
+    DETAIL_FIELD_NUMBER: _ClassVar[int]
+    path: str
+    detail: str
+    def __init__(self, path: _Optional[str] = ..., detail: _Optional[str] = ...) -> None: ...
+
+class ErrorResponse(_message.Message):
+    __slots__ = ("status", "headers", "detail", "data")
+    class HeadersEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    HEADERS_FIELD_NUMBER: _ClassVar[int]
+    DETAIL_FIELD_NUMBER: _ClassVar[int]
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    status: int
+    headers: _containers.ScalarMap[str, str]
+    detail: str
+    data: str
+    def __init__(self, status: _Optional[int] = ..., headers: _Optional[_Mapping[str, str]] = ..., detail: _Optional[str] = ..., data: _Optional[str] = ...) -> None: ...
 
 class Diagnosis(_message.Message):
     __slots__ = ("stack", "log", "memory", "run_time_us")

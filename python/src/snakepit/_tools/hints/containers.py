@@ -21,13 +21,14 @@ from snakepit._tools.hints.node import (
     Schema,
     Tried,
     got,
+    misfit_in,
     misfit_of,
 )
 from snakepit._tools.hints.scalars import Scalar, key_from_json
 from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Iterator
 
 _ARRAYS: Final = (list, tuple, set, frozenset)
 
@@ -90,6 +91,13 @@ def is_omission(marker: object) -> bool:
 
 def _omits_misfits(items: Iterable[Any]) -> bool:
     return any(is_omission(m) for item in items for m in getattr(item, "__metadata__", ()))
+
+
+def _misfits_after(index: int, container: Node, items: Iterable[Any]) -> Iterator[Misfit]:
+    for i, item in itertools.islice(enumerate(items), index + 1, None):
+        node = container.part_at(i)
+        for misfit in misfit_in(node, item) if node is not None else ():
+            yield misfit.in_item(i)
 
 
 class Sequence(Node):
@@ -157,7 +165,7 @@ class Sequence(Node):
             except Misfit as e:
                 if self._omits_misfits:
                     continue
-                raise e.in_item(i) from None
+                raise e.in_item(i).then(_misfits_after, i, self, items) from None
         return out
 
     @override
@@ -215,7 +223,7 @@ class FixedTuple(Node):
             try:
                 out.append(node.convert(item, tried))
             except Misfit as e:
-                raise e.in_item(i) from None
+                raise e.in_item(i).then(_misfits_after, i, self, items) from None
         return tuple(out)
 
     @override
@@ -273,16 +281,32 @@ class Map(Node):
                 return self._made(value, made)
         out = {}
         for k, v in self._pairs(value):
-            key = self._converted_key(k, tried)
+            try:
+                key = self._converted_key(k, tried)
+            except Misfit as e:
+                raise e.then(self._value_misfit, k, v).then(self._misfits_after, k, value) from None
             try:
                 out[key] = self._value.convert(v, tried)
             except Misfit as e:
                 if self._omits_misfits:
                     continue
-                raise e.in_map(k) from None
+                raise e.in_map(k).then(self._misfits_after, k, value) from None
             except TypeError as e:  # a key that can't be hashed
                 raise Misfit(str(e)) from None
         return self._made(value, out)
+
+    def _misfits_after(self, key: Any, value: Any) -> Iterator[Misfit]:
+        from_key = itertools.dropwhile(lambda pair: pair[0] is not key, self._pairs(value))
+        for k, v in itertools.islice(from_key, 1, None):
+            try:
+                self._converted_key(k, {})
+            except Misfit as e:
+                yield e
+            yield from self._value_misfit(k, v)
+
+    def _value_misfit(self, key: Any, item: Any) -> Iterator[Misfit]:
+        if not self._omits_misfits:
+            yield from (misfit.in_map(key) for misfit in misfit_in(self._value, item))
 
     def _pairs(self, value: Any) -> Iterable[tuple[Any, Any]]:
         """Gives a map's items, those of ``{"$map": [[key, value], …]}`` included."""

@@ -39,7 +39,7 @@ from snakepit._tools.hints.tensors import with_dtype
 from snakepit._tools.hints.unquoting import copied
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
 
 def is_model(kind: Any) -> bool:
@@ -188,8 +188,11 @@ class Validated(Node):
     def convert(self, value: Any, tried: Tried) -> Any:
         if self.holds(value):
             return value
-        value = self._int_lists.exact(self._for_pydantic(value, tried))
-        value = self._instance_fields.made(value, tried)
+        try:
+            prepared = self._int_lists.exact(self._for_pydantic(value, tried))
+            value = self._instance_fields.made(prepared, tried)
+        except Misfit as e:
+            raise e.then(self._misfits_beside, e.path, value) from None
         failure = sys.modules["pydantic"].ValidationError
         untouched = _with_own_containers(value) if self._may_spoil_retry else value
         options: Mapping[str, Any] = self._options
@@ -205,6 +208,32 @@ class Validated(Node):
             return self._validator.validate_python(zoned, **options)
         except failure as e:
             raise misfit_of(e, value) from None
+
+    def _misfits_beside(self, path: str, value: Any) -> Iterator[Misfit]:
+        """Checks a model's other fields, after one has failed before pydantic saw the model."""
+        if self._base is not None or type(value) is not dict or not self.drops_keys:
+            return
+        prepared: dict[Any, Any] = {}
+        wrong = set()
+        for key, item in value.items():
+            if f"{path}.".startswith((f".{key}.", f".{key}[")):
+                wrong.add(key)
+                continue
+            try:
+                exact = self._int_lists.exact(self._with_bytes({key: item}, {}))
+                prepared |= self._instance_fields.made(exact, {})
+            except Misfit as e:
+                wrong.add(key)
+                yield e
+        yield from self._misfits_without({self._field_at(key) for key in wrong}, prepared)
+
+    def _misfits_without(self, fields: set[str], value: dict[Any, Any]) -> Iterator[Misfit]:
+        try:
+            self._validator.validate_python(value, **self._options)
+        except sys.modules["pydantic"].ValidationError as e:
+            for error in e.errors(include_url=False, include_context=False, include_input=False):
+                if error["loc"] and self._field_at(error["loc"][0]) not in fields:
+                    yield _one_misfit(error, value)
 
     @functools.cached_property
     def _instance_fields(self) -> InstanceFields:
@@ -485,11 +514,16 @@ _OF_TYPE: Final = ("_type", "_parsing", "literal_error", "enum", "is_instance_of
 
 def misfit_of(e: Any, value: Any) -> Misfit:
     first, *more = e.errors(include_url=False, include_context=False, include_input=False)
-    others = f", and {len(more)} more" if more else ""
-    misfit = Misfit(first["msg"][:500] + others)
+    misfit = _one_misfit(first, value)
+    misfit.count = f", and {len(more)} more" if more else ""
     misfit.of_type = all(error["type"].endswith(_OF_TYPE) for error in (first, *more))
-    place = _place(first["loc"], value, missing=first["type"] == "missing")
-    if first["type"] in ("dict_type", "model_type"):
+    return misfit.then(lambda: (_one_misfit(error, value) for error in more))
+
+
+def _one_misfit(error: Any, value: Any) -> Misfit:
+    misfit = Misfit(error["msg"][:500])
+    place = _place(error["loc"], value, missing=error["type"] == "missing")
+    if error["type"] in ("dict_type", "model_type"):
         misfit.advice = tag_advice(functools.reduce(operator.getitem, place, value))
     for part in reversed(place):
         misfit = misfit.in_item(part) if isinstance(part, int) else misfit.in_field(str(part))

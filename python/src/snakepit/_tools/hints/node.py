@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import re
 from abc import ABC, abstractmethod
@@ -43,6 +44,29 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
         """Follows the path in the message, if the value is an argument."""
         self.of_type = False
         """pydantic has refused the value for its type alone, not for a bound or in a validator."""
+        self.count = ""
+        """Follows what in the message, and says how many more faults pydantic has found."""
+        self._later: tuple[tuple[int, int, Callable[[], Iterable[Misfit]]], ...] = ()
+        """How each container goes on, with the lengths that path and keys had at that container."""
+
+    def then(self, find: Callable[..., Iterable[Misfit]], *arguments: Any) -> Misfit:
+        """Notes how to find the other misfits of the container at which the path now begins.
+
+        The search runs only in with_others, since a union may yet find an option that fits.
+        """
+        self._later += ((len(self.path), len(self.keys), functools.partial(find, *arguments)),)
+        return self
+
+    def with_others(self) -> Iterator[Misfit]:
+        """Gives this misfit, and then checks the rest of the value for more."""
+        path, keys = self.path, self.keys
+        yield self.copy()
+        for path_length, key_count, find in self._later:
+            for first in find():
+                for other in first.with_others():
+                    other.path = path[: len(path) - path_length] + other.path
+                    other.keys[:0] = keys[: len(keys) - key_count]
+                    yield other
 
     def in_item(self, index: int) -> Misfit:
         """Says that the value is an item of a list."""
@@ -70,12 +94,14 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
         made.keys = list(self.keys)
         made.advice = self.advice
         made.of_type = self.of_type
+        made.count = self.count
+        made._later = self._later
         return made
 
-    def text(self) -> str:
+    def text(self, *, counted: bool = True) -> str:
         """Gives the message without the path."""
         keys = f" under the key {' and '.join(self.keys)}" if self.keys else ""
-        return self.what + keys
+        return self.what + (self.count if counted else "") + keys
 
 
 def short(value: object) -> str:
@@ -280,6 +306,14 @@ class Node(ABC):
             if bad is not None:
                 return bad
         return None
+
+
+def misfit_in(node: Node, value: Any) -> Iterator[Misfit]:
+    """Gives a value's first misfit, if it has one."""
+    try:
+        node.convert(value, {})
+    except Misfit as e:
+        yield e
 
 
 def reachable(node: Node, *, through_validators: bool = False) -> Iterator[Node]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import enum
 import functools
 import inspect
+import itertools
 import os
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
@@ -24,13 +25,14 @@ from snakepit._tools.hints.node import (
     as_it_is,
     got,
     json_form,
+    misfit_in,
     misfit_of,
     msgspec_takes,
 )
 from snakepit._tools.hints.scalars import KINDS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
     from snakepit._tools.hints.fields import Field
 
@@ -103,7 +105,7 @@ class Record(Node):
                 try:
                     made[f.key] = f.node.convert(value[f.key], tried)
                 except Misfit as e:
-                    raise e.in_field(f.key) from None
+                    raise e.in_field(f.key).then(self._misfits_after, f, value) from None
             elif f.declaration is not None and not f.declaration.required:
                 default = f.declaration.make(made)
                 checks = f.declaration.checks_default
@@ -132,14 +134,33 @@ class Record(Node):
                 raise Misfit(msg).in_field(key)
         for f in self.fields:
             if f.required and f.key not in value:
+                raise self._first_wrong_name(value)
+        if self._strict and not value.keys() <= self._known:
+            raise self._first_wrong_name(value)
+
+    @functools.cached_property
+    def _known(self) -> set[str]:
+        return {f.key for f in self.fields} | self._tag.keys()
+
+    def _first_wrong_name(self, value: dict[str, Any]) -> Misfit:
+        first = next(self._wrong_names(value))
+        first.then(lambda: itertools.islice(self._wrong_names(value), 1, None))
+        return first.then(_misfits_of, self.fields, value)
+
+    def _misfits_after(self, field: Field, value: dict[str, Any]) -> Iterator[Misfit]:
+        index = [f.key for f in self.fields].index(field.key)
+        return _misfits_of(self.fields[index + 1 :], value)
+
+    def _wrong_names(self, value: dict[str, Any]) -> Iterator[Misfit]:
+        for f in self.fields:
+            if f.required and f.key not in value:
                 msg = f"Object missing required field `{f.key}`"
-                raise Misfit(msg).in_field(f.key)
-        if self._strict:
-            known = {f.key for f in self.fields} | self._tag.keys()
-            for key in value.keys() - known:
+                yield Misfit(msg).in_field(f.key)
+        for key in value if self._strict else ():
+            if key not in self._known:
                 name = str(key)[:64]
                 msg = f"Object contains unknown field `{name}`"
-                raise Misfit(msg).in_field(name)
+                yield Misfit(msg).in_field(name)
 
     def _make(self, made: dict[str, Any]) -> Any:
         if self._is_typed_dict:
@@ -221,6 +242,12 @@ class Record(Node):
         if self._strict:
             schema["additionalProperties"] = False
         return schema
+
+
+def _misfits_of(fields: list[Field], value: dict[str, Any]) -> Iterator[Misfit]:
+    for f in fields:
+        if f.key in value:
+            yield from (misfit.in_field(f.key) for misfit in misfit_in(f.node, value[f.key]))
 
 
 def describe(node: Node, defs: Definitions, default: Any, description: str) -> Schema:

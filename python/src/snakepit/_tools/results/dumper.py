@@ -15,7 +15,10 @@ from snakepit._tools.hints.models import core_schema_of
 from snakepit._tools.results import dicts, doubts, held, owndump, sources
 from snakepit._tools.results.serializer import serializer_of
 from snakepit._tools.results.traits import MAX_CLASSES, traits_of
+from snakepit._values.convert import simpler
+from snakepit._values.libraries import is_secret
 
+_MASK: Final = "**********"
 _has_own_dump: Final = functools.lru_cache(maxsize=MAX_CLASSES)(has_own_dump)
 
 
@@ -162,6 +165,8 @@ class Dumper:
 
 def by_own_class(model: Any, *, aliases: bool) -> Any:
     """Serializes a model, or a dataclass of pydantic, for which nothing is declared."""
+    if is_secret(model) and not hasattr(type(model), "__pydantic_serializer__"):
+        return _MASK
     kind: Any = type(model)
     return _dumper_of(kind, aliases=aliases).dump(model)
 
@@ -176,6 +181,8 @@ def as_python(model: Any, *, aliases: bool) -> Any:
     options = {"by_alias": True} if aliases else {}
     if hasattr(type(model), "model_dump"):
         return model.model_dump(**options)
+    if not hasattr(type(model), "__pydantic_serializer__"):  # a secret
+        return simpler(model)
     return type(model).__pydantic_serializer__.to_python(model, **options)
 
 
