@@ -217,6 +217,8 @@ type Description struct {
 	BatchSlots int
 	// NotForked says why the worker was executed although its pool asks for forking, and what to do.
 	NotForked string
+	// AwaitsOnOneSlot says that the worker has `async def` tools, and yet runs one call at a time.
+	AwaitsOnOneSlot bool
 }
 
 // Process is one process as the kernel knows it. Only both fields together identify it,

@@ -234,9 +234,9 @@ func (p *Pool) queueTimeout(w *waiter) error {
 	wait := p.Config().QueueTimeout
 	switch {
 	case w.home != nil:
-		return errdefs.New(errdefs.QueueTimeout, "worker %s, its session's home, wasn't free for %s", w.home.id, wait)
+		return p.withSlotsHint(errdefs.New(errdefs.QueueTimeout, "worker %s, its session's home, wasn't free for %s", w.home.id, wait))
 	case ready > 0:
-		return errdefs.New(errdefs.QueueTimeout, "no worker of pool %s was free for %s", p.name, wait)
+		return p.withSlotsHint(errdefs.New(errdefs.QueueTimeout, "no worker of pool %s was free for %s", p.name, wait))
 	case last != nil:
 		return errdefs.Wrap(errdefs.NoWorkers, last, "pool %s has had no live worker for %s", p.name, wait)
 	}

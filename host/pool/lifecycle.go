@@ -27,6 +27,7 @@ func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	m.slots = min(max(d.Slots, 1), maxSlots)
 	m.batchSlots = min(max(d.BatchSlots, 0), m.slots-1)
 	m.hooks = driver.HooksOf(d.Capabilities)
+	m.pool.awaitsOnOneSlot.Store(d.AwaitsOnOneSlot)
 	m.syncPin()
 	p.serving[m.id] = m
 	m.age.since = time.Now()

@@ -23,6 +23,8 @@ import (
 // waits for a certain worker, that worker has no free slot, because a release grants the slot
 // at once. And each grant is released exactly once.
 type Pool struct {
+	awaitsOnOneSlot atomic.Bool // as in the description of its newest worker
+
 	leavesCalls atomic.Bool // busy workers are left to the next host too
 
 	name      string

@@ -91,7 +91,7 @@ func (t *Ticket) take() error {
 		return nil
 	}
 	if t.pool.queued() >= t.pool.Config().QueueSize && !t.revoked {
-		return errdefs.New(errdefs.QueueFull, "%d calls wait for pool %s already", t.pool.queued(), t.pool.name)
+		return t.pool.withSlotsHint(errdefs.New(errdefs.QueueFull, "%d calls wait for pool %s already", t.pool.queued(), t.pool.name))
 	}
 	t.held = true
 	t.pool.waiting++

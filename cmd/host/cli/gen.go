@@ -35,7 +35,13 @@ func (p *program) genCommand() *cobra.Command {
 	}, func(context.Context, []string) error {
 		return output.Usagef("say what to write: snakepit gen adapter NAME, or snakepit gen go FILE.py")
 	})
-	cmd.AddCommand(p.command(&cobra.Command{
+	cmd.AddCommand(p.genAdapterCommand(), p.genGoCommand())
+	return cmd
+}
+
+func (p *program) genAdapterCommand() *cobra.Command {
+	var isAsync bool
+	cmd := p.command(&cobra.Command{
 		Use:               "adapter NAME",
 		Short:             "Write a folder with an adapter, its tests and its configuration",
 		Long:              `Make the folder NAME, with a typed adapter, its tests, pyproject.toml and snakepit.yaml.`,
@@ -43,7 +49,7 @@ func (p *program) genCommand() *cobra.Command {
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(_ context.Context, args []string) error {
-		files, err := generate(args[0])
+		files, err := generate(args[0], isAsync)
 		if err != nil {
 			return err
 		}
@@ -51,14 +57,23 @@ func (p *program) genCommand() *cobra.Command {
 			return output.JSON(p.stdout, generated{files})
 		}
 		return printLines(p.stdout, strings.Join(files, "\n")+"\n\nNext, in that folder:\n  snakepit setup\n  .venv/bin/pytest\n  snakepit dev\n")
-	}))
-	cmd.AddCommand(p.genGoCommand())
+	})
+	cmd.Flags().BoolVar(&isAsync, "async", false, "write async def tools, with 32 slots for each worker")
 	return cmd
+}
+
+// asyncChanges are the pairs of old and new text that make the template's tools async.
+func asyncChanges() []string {
+	return []string{
+		"slots = 1", "slots = 32",
+		"    def ", "    async def ",
+		"Iterator", "AsyncIterator",
+	}
 }
 
 // generate writes a new project into dir. The project's module gets a suffix, so that a name like json
 // or class hides nothing of Python's.
-func generate(dir string) (files []string, err error) {
+func generate(dir string, isAsync bool) (files []string, err error) {
 	name := filepath.Base(dir)
 	if !projectName.MatchString(name) {
 		return nil, output.Usagef("%q can't be a project's name: take letters, digits, - and _, a letter first", output.Clip(name))
@@ -67,11 +82,15 @@ func generate(dir string) (files []string, err error) {
 		return nil, errdefs.New(errdefs.Exists, "%s is there already: choose another name", dir)
 	}
 	moduleName := strings.ToLower(strings.ReplaceAll(name, "-", "_")) + "_tools"
-	fill := strings.NewReplacer(
+	changes := []string{
 		"example_tools", moduleName,
 		"example-project", name,
 		".template", "",
-	)
+	}
+	if isAsync {
+		changes = append(changes, asyncChanges()...)
+	}
+	fill := strings.NewReplacer(changes...)
 	entries, err := template.ReadDir("template")
 	for _, e := range entries {
 		text, _ := template.ReadFile("template/" + e.Name()) // it's embedded

@@ -47,6 +47,7 @@ func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
 		d.okf("adapter", "%s", found)
 	}
 	d.forking(p.Settings, worker)
+	d.slots(p.Settings, worker)
 	d.profile(p.Settings, took)
 	d.schemas(worker.Tools)
 	d.hints(worker.Tools)

@@ -22,6 +22,16 @@ func (d Doctor) forking(s config.Settings, worker driver.Description) {
 	d.report(Warning, "fork", "workers are executed instead: "+cause, cure)
 }
 
+// slots warns of `async def` tools that wait for each other, unless a knob asks for that.
+func (d Doctor) slots(s config.Settings, worker driver.Description) {
+	isChosen := s.Slots == 1 || s.WorkerProfile == "process"
+	if !worker.AwaitsOnOneSlot || isChosen {
+		return
+	}
+	d.report(Warning, "slots", "the adapter has `async def` tools, but each worker has one slot, so calls queue while a tool awaits",
+		"set `slots = 32` in the adapter's class, or the knob slots; `def` tools then run on threads. The knob slots=1 keeps one slot")
+}
+
 // profile suggests the profile for models if the measured start is long for the pool's limits.
 func (d Doctor) profile(s config.Settings, start time.Duration) {
 	const cure = "for a model, set pool_profile=model"

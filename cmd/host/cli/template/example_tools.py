@@ -18,6 +18,10 @@ class Word:
 class Tools(Adapter):
     """Each worker has one instance."""
 
+    # How many calls a worker runs at once. Tools that compute need 1, and more workers. Tools that
+    # wait, as `async def` tools do, need 32 or so. With more than 1, `def` tools run on threads.
+    slots = 1
+
     def setup(self) -> None:
         """Loads what the tools need, once."""
         self.ignored = {"a", "an", "the"}
