@@ -19,7 +19,7 @@
 
 ``snakepit.testing.Harness`` calls tools without a host, ``python -m snakepit FILE.py`` serves them
 to one. ``snakepit.errors`` is what a call can fail with; ``snakepit.plugin`` serves any gRPC
-service to any go-plugin host.
+service to any go-plugin host. ``snakepit.Client`` and ``AsyncClient`` call a running host.
 """
 
 import typing
@@ -40,7 +40,10 @@ from snakepit.errors import Cancelled
 if typing.TYPE_CHECKING:
     from snakepit import subprocess as subprocess
     from snakepit import telemetry as telemetry
+    from snakepit.client import AsyncClient as AsyncClient
+    from snakepit.client import Client as Client
 
+# The clients aren't listed: `import *` would load them, and replace another library's Client.
 __all__ = [
     "Adapter",
     "Caller",
@@ -69,5 +72,9 @@ def __getattr__(name: str) -> typing.Any:
         from importlib import import_module  # noqa: PLC0415  as above
 
         return import_module(f"snakepit.{name}")
+    if name in {"AsyncClient", "Client"}:
+        import snakepit.client  # noqa: PLC0415  most workers never need it
+
+        return getattr(snakepit.client, name)
     msg = f"module {__name__!r} has no attribute {name!r}"
     raise AttributeError(msg)

@@ -1,0 +1,155 @@
+"""Tests with hosts of their own: restarts, upgrades, clusters, TLS, and an earlier release."""
+
+import asyncio
+import contextlib
+import os
+import subprocess
+import sys
+import threading
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from hosts import PROGRAM, TOOLS, Host, Log, free_address, until
+from snakepit import AsyncClient, Client, errors
+
+PROGRAMS = {"current": PROGRAM, "released": os.environ["CALLERS_RELEASE"]}
+
+
+@contextlib.contextmanager
+def load(client, log):
+    """Calls from four threads, and gives the errors. No call runs twice, or against its error."""
+    stop, good, failed = threading.Event(), [], {}
+
+    def work():
+        while not stop.wait(0.002):
+            word = uuid.uuid4().hex
+            try:
+                good.append(client.call("mark", log=log, word=word))
+            except errors.Error as e:
+                failed[word] = e
+
+    with ThreadPoolExecutor() as pool:
+        threads = [pool.submit(work) for _ in range(4)]
+        try:
+            until(lambda: len(good) > 20)
+            yield failed
+            so_far = len(good)
+            until(lambda: len(good) > so_far + 20)
+        finally:
+            stop.set()
+    assert [t.exception() for t in threads] == [None] * 4
+    ran = log.words()
+    assert len(ran) == len(set(ran))
+    assert set(good) <= set(ran)
+    assert all(failed[word].may_have_run for word in set(ran) - set(good))
+
+
+@pytest.mark.parametrize("event", ["restart", "upgrade"])
+@pytest.mark.parametrize("door", ["socket", "url"])
+@pytest.mark.parametrize("version", PROGRAMS)
+def test_calls_outlive_their_host(version, door, event, log):
+    with Host(program=PROGRAMS[version], orphan_grace="60s") as host, ThreadPoolExecutor() as pool:
+        where = {"data_dir": host.data_dir}
+        if door == "url":
+            where = {"address": f"http://{host.http}", "token": host.output("token", "create", "a")}
+        where |= {"timeout": 90, "reconnect_wait": 60}
+        client, idle = Client(**where), Client(**where)
+        with pytest.raises(errors.NotFoundError, match=r"^not_found"):
+            idle.call("evaluate", code="NotFoundError()")
+        held = pool.submit(asyncio.run, AsyncClient(**where).call("held", log=log))
+        chunks = pool.submit(list, client.stream("count", to=5, log=log))
+        until(lambda: len(log.words()) == 2)
+        with load(client, Log(log + "2")) as failed:
+            if (door, event) == ("url", "upgrade"):  # the old process waits for these calls
+                threading.Timer(2, log.open_gate).start()
+            getattr(host, event)()
+        log.open_gate()
+        assert (held.result(), chunks.result()) == ("done", [0, 1, 2, 3, 4])
+        assert log.words() == ["began", "began"]
+        assert idle.call("add", a=1, b=2) == 3
+        # A crash may lose the calls that were on their way, and so may a release's HTTP port.
+        may_lose = event == "restart" or (version, door) == ("released", "url")
+        assert len(failed) <= (4 if may_lose else 0), failed
+
+
+def test_a_cut_stream_raises(log):
+    with Host(orphan_grace=0) as host:
+        chunks = Client(host.socket).stream("count", to=5, log=log)
+        assert next(chunks) == 0
+        log.wait("began")
+        host.restart()
+        for _ in range(2):
+            with pytest.raises(errors.UnavailableError) as e:
+                list(chunks)
+            assert e.value.may_have_run
+        assert log.words().count("began") == 1
+
+
+def test_a_client_of_one_node_goes_on_with_the_others(log):
+    address = free_address()
+    with contextlib.ExitStack() as stack:
+
+        def node(name, *flags):
+            return stack.enter_context(Host("--cluster-listen", *flags, node=name, timing="slow"))
+
+        first = node("a", address)
+        token = first.output("cluster", "token", "--uses", "2")
+        for name in "bc":
+            node(name, free_address(), "--join", address, "--join-token", token)
+        until(lambda: first.output("cluster", "status", "-o", "json").count('"voter": true') == 3)
+        client = stack.enter_context(Client(address, reconnect_wait=60))
+        sessions = [client.using(session=f"s{n}") for n in range(6)]
+        assert [s.call("visits") for s in sessions] == [1] * 6
+        for session in sessions:
+            with pytest.raises(errors.ToolFailedError) as e:
+                session.call("evaluate", code="for_status(402)")
+            assert (e.value.http_status, e.value.ran) == (402, True)
+        with load(client, log) as failed:
+            first.kill()
+        assert [s.call("visits") for s in sessions] == [2] * 6
+        assert len(failed) <= 4, failed
+        first.start()
+
+
+def test_tls_at_both_ports(tmp_path, monkeypatch):
+    make = [PROGRAM, "cluster", "init-tls", "--dir", tmp_path / "tls"]
+    subprocess.run(make, check=True)
+    subprocess.run([*make, "--client", "reports"], check=True, cwd=tmp_path)
+    address = free_address()
+    with Host("--cluster-listen", address, tls_dir=tmp_path / "tls", http_tls_auto="true") as host:
+        [certificate] = tmp_path.glob("**/reports/client.pem")
+        assert Client(address, tls_dir=certificate.parent).call("add", a=1, b=2) == 3
+        monkeypatch.setenv("SNAKEPIT_TOKEN", host.output("token", "create", "a"))
+        url, authority = f"https://{host.http}", f"{host.data_dir}/http-ca.crt"
+        with pytest.raises(errors.UnavailableError, match="ca_file"):
+            Client(url).call("add")
+        assert Client(url, ca_file=authority).call("add", a=1, b=2) == 3
+        monkeypatch.setenv("SSL_CERT_FILE", authority)
+        assert Client(url).call("add", a=1, b=2) == 3
+
+
+def doctor(adapter, *flags):
+    command = [PROGRAM, "doctor", adapter, f"--set=python={sys.executable}", *flags]
+    return subprocess.run(command, capture_output=True, text=True, check=False).stdout
+
+
+def test_async_tools_on_one_slot_are_told_so(log):
+    assert "one slot" in doctor(TOOLS)
+    assert "one slot" not in doctor(TOOLS, "--set=slots=1")
+    with Host(slots="auto", queue_timeout="100ms") as host, Client(host.socket) as client:
+        busy = client.stream("count", to=3, log=log)
+        next(busy)
+        with pytest.raises(errors.ExhaustedError, match="slots = 32"):
+            client.call("nap", seconds=0)
+
+
+def test_a_generated_async_adapter_has_slots_and_passes_its_tests(tmp_path):
+    folder = tmp_path / "words"
+    subprocess.run([PROGRAM, "gen", "adapter", folder, "--async"], check=True)
+    text = (folder / "words_tools.py").read_text()
+    assert "slots = 32" in text
+    assert "async def frequent" in text
+    subprocess.run(
+        [sys.executable, "-m", "pytest", f"--snakepit={PROGRAM}"], cwd=folder, check=True
+    )

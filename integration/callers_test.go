@@ -1,0 +1,48 @@
+//go:build integration
+
+package integration_test
+
+import (
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/integration/internal/release"
+	"github.com/snakepit-go/snakepit/integration/program"
+)
+
+func TestPythonCallers(t *testing.T) {
+	t.Parallel()
+	runCallers(t, newPlace(t), "test_client.py", "test_statuses.py")
+}
+
+func TestPythonCallersWithHostsOfTheirOwn(t *testing.T) {
+	t.Parallel()
+	all := release.All()
+	tree, err := all[len(all)-1].Tree(t.Context(), program.Root(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newPlace(t)
+	released := filepath.Join(p.dir, "snakepit")
+	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", released, "./cmd/host")
+	build.Dir = tree
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	p.env = append(p.env, "CALLERS_RELEASE="+released)
+	runCallers(t, p, "test_hosts.py")
+}
+
+// runCallers runs files of the folder callers with pytest.
+func runCallers(t *testing.T, p *place, files ...string) {
+	t.Helper()
+	args := slices.Concat([]string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider"}, files)
+	cmd := exec.CommandContext(t.Context(), program.Python(t), args...)
+	cmd.Dir = "callers"
+	cmd.Env = slices.Concat(p.env, []string{"CALLERS_PROGRAM=" + binary, "TMPDIR=" + p.dir})
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

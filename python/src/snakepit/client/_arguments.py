@@ -1,0 +1,55 @@
+"""A call's arguments, one of which may be the tool's input stream."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterable
+from typing import TYPE_CHECKING
+
+from snakepit import errors
+from snakepit.client import _inputs, _payloads
+
+if TYPE_CHECKING:
+    from snakepit.client._queries import Query
+
+
+class Arguments:
+    """Encodes arguments at once, so that later changes to them don't reach the tool.
+
+    Only the host knows which parameter is an Input. It's asked if an argument is a stream, or after
+    it has refused a call that has a list. So a plain call needs one request, and nothing is cached.
+    """
+
+    def __init__(self, given: dict[str, object]) -> None:
+        self.chunks: object = None
+        """The argument of the Input parameter, once that is known."""
+        self._given = given
+        self._streams = [name for name, value in given.items() if _inputs.is_stream(value)]
+        self._has_asked = False
+        self.payload = b"" if self._streams else _payloads.encode(given)
+
+    def is_async(self) -> bool:
+        return any(isinstance(self._given[name], AsyncIterable) for name in self._streams)
+
+    def is_ready(self) -> bool:
+        return self._has_asked or not self._streams
+
+    def may_explain(self, error: errors.Error) -> bool:
+        """Tells whether the host may have refused the call because a list is meant as its input."""
+        is_refusal = isinstance(error, errors.InvalidArgumentsError | errors.UnimplementedError)
+        if self._has_asked or not is_refusal or error.ran or error.may_have_run:
+            return False
+        return any(map(_inputs.has_chunks, self._given.values()))
+
+    async def find_input(self, query: Query, tool: str, pool: str) -> None:
+        """Takes the tool's input out of the arguments, if they have it."""
+        self._has_asked = True
+        name = await query.input_of(tool, pool)
+        if name is None and self._streams:  # the call will say why the tool isn't known
+            name = self._streams[0]
+        if name and _inputs.has_chunks(self._given.get(name)):
+            self.chunks = self._given.pop(name)
+        try:
+            self.payload = _payloads.encode(self._given)
+        except errors.InvalidArgumentsError as e:
+            e.hint = "only a tool's Input parameter takes a generator or an open file"
+            raise

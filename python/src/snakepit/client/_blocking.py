@@ -1,0 +1,110 @@
+"""The client whose methods block."""
+
+from __future__ import annotations
+
+import contextlib
+from typing import TYPE_CHECKING, Any, Self
+
+from snakepit.client._call import END, Call
+from snakepit.client._configured import Configured
+from snakepit.client._waiting import Blocking, finish
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from snakepit.client._queries import OfferedTool
+
+
+class Client(Configured):
+    """Calls the tools of a running host. Threads may share it, and it needs no event loop.
+
+    ::
+
+        with snakepit.Client() as client:
+            total = client.call("add", a=1, b=2)
+
+    Its methods raise the errors of snakepit.errors. An interrupt cancels the call.
+    """
+
+    _waiter = Blocking()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def call(self, tool: str, /, **arguments: object) -> Any:
+        """Gives a tool's result, or the list of its chunks. An Input takes an iterable."""
+        return finish(Call(self._settings, tool, arguments, gather=True).next())
+
+    def stream(self, tool: str, /, **arguments: object) -> Stream:
+        """Gives a tool's chunks as they come. The result of a tool that returns is one chunk."""
+        return Stream(Call(self._settings, tool, arguments, gather=False))
+
+    def result(self, call_id: str) -> Any:
+        """Waits for the call that was made with this id, and gives its result or its error."""
+        return finish(self._lookup(call_id, gather=True).next())
+
+    def result_stream(self, call_id: str) -> Stream:
+        """Gives the chunks of the stream that was begun with this id."""
+        return Stream(self._lookup(call_id, gather=False))
+
+    def tools(self) -> list[OfferedTool]:
+        """Lists the tools that this client may call."""
+        return finish(self._query().tools(self._settings.invocation.pool))
+
+    @contextlib.contextmanager
+    def session(self, session: str | None = None) -> Iterator[Self]:
+        """Gives a client for a session, by default a new one, and closes the session at the end."""
+        client = self._in_session(session)
+        has_failed = True
+        try:
+            yield client
+            has_failed = False
+        finally:
+            finish(self._leave_session(client.session_id, has_failed=has_failed))
+
+    def close_session(self, session: str | None = None) -> None:
+        """Ends a session, by default that of this client's calls."""
+        finish(self._close_session(session))
+
+    def close(self) -> None:
+        """Ends the connections and their calls. It does nothing on a client made by ``using``."""
+        self._close()
+
+
+class Stream:
+    """The chunks of a call, which is sent at the first read. Dropping it cancels the call.
+
+    The iteration ends only after the tool's last chunk. A stream that was cut short raises.
+    """
+
+    def __init__(self, call: Call) -> None:
+        self._call = call
+
+    def __del__(self) -> None:
+        self._call.cancel()
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Any:
+        value = finish(self._call.next())
+        if value is END:
+            raise StopIteration
+        return value
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.cancel()
+
+    def cancel(self) -> None:
+        """Stops the call, unless it has ended; from any thread. Reads then raise."""
+        self._call.cancel()
+
+    def close(self) -> None:
+        """Does what cancel does."""
+        self.cancel()

@@ -1,0 +1,116 @@
+"""What both clients have: their host, and the options of their calls."""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import dataclasses
+import os
+import secrets
+from typing import TYPE_CHECKING, ClassVar, Self, Unpack
+
+from typing_extensions import override
+
+from snakepit import errors
+from snakepit.client._address import Access, Token, resolve
+from snakepit.client._attempts import RESULT_TOOL, Patience
+from snakepit.client._call import Call, Settings
+from snakepit.client._nodes import Nodes
+from snakepit.client._options import Options, invocation_of
+from snakepit.client._payloads import Decoder
+from snakepit.client._queries import Query
+
+if TYPE_CHECKING:
+    from snakepit.client._waiting import Waiter
+
+
+class Configured:
+    """A host and options, without a way to call."""
+
+    _waiter: ClassVar[Waiter]
+
+    def __init__(
+        self,
+        address: str | os.PathLike[str] | None = None,
+        *,
+        token: Token | None = None,
+        timeout: float | None = None,
+        data_dir: str | os.PathLike[str] | None = None,
+        instance: str | None = None,
+        ca_file: str | os.PathLike[str] | None = None,
+        tls_dir: str | os.PathLike[str] | None = None,
+        reconnect_wait: float = 10.0,
+    ) -> None:
+        """Finds a host. The first call connects to it.
+
+        Args:
+            address: a socket's path, the URL of the HTTP port, or HOST:PORT of a cluster's port.
+                Commas separate the nodes of a cluster. Without an address, the client finds a host
+                as the command line does.
+            token: for a URL; the default is SNAKEPIT_TOKEN. A function is asked for each request.
+            timeout: the seconds that each call may take; None for the host's default.
+            data_dir: the data directory of a host on this machine.
+            instance: the name of an instance in the data directory.
+            ca_file: the authorities that an https URL is checked against, as PEM.
+            tls_dir: a client's certificates for a cluster's port; the default is SNAKEPIT_TLS_DIR.
+            reconnect_wait: the seconds that a call waits for a host that has answered before.
+
+        Raises:
+            UnavailableError: no address is given, and no host is found.
+            InvalidError: the address or the credentials can't be used.
+        """
+        access = Access(token or "", os.fspath(ca_file or ""), os.fspath(tls_dir or ""))
+        found = resolve(os.fspath(address or ""), os.fspath(data_dir or ""), instance or "", access)
+        nodes = Nodes(found, reconnect_wait)
+        options: Options = {"timeout": timeout}
+        invocation = invocation_of(options)
+        self._settings = Settings(nodes, self._waiter, options, invocation, Decoder(None))
+        self._owns_connections = True
+
+    @override
+    def __repr__(self) -> str:
+        return f"<snakepit.{type(self).__name__} of {self._settings.nodes.name}>"
+
+    @property
+    def session_id(self) -> str:
+        """The session of this client's calls; empty for none."""
+        return self._settings.invocation.session
+
+    def using(self, **options: Unpack[Options]) -> Self:
+        """Gives a client with further options, which shares this client's connections."""
+        old = self._settings
+        merged = old.options | options
+        decoder = Decoder(options["returns"]) if "returns" in options else old.decoder
+        made = copy.copy(self)
+        made._settings = dataclasses.replace(  # noqa: SLF001  of this class
+            old, options=merged, invocation=invocation_of(merged), decoder=decoder
+        )
+        made._owns_connections = False  # noqa: SLF001  as above
+        return made
+
+    def _in_session(self, session: str | None) -> Self:
+        return self.using(session=session or secrets.token_hex(16))
+
+    def _lookup(self, call_id: str, *, gather: bool) -> Call:
+        if not call_id:
+            raise ValueError("the id of a call can't be empty")
+        return Call(self.using(call_id=call_id)._settings, RESULT_TOOL, {}, gather=gather)  # noqa: SLF001  of this class
+
+    def _query(self) -> Query:
+        nodes = self._settings.nodes
+        return Query(nodes, self._waiter, Patience(nodes, self._settings.options.get("timeout")))
+
+    async def _close_session(self, session: str | None) -> None:
+        session = session or self.session_id
+        if not session:
+            raise ValueError("name the session to close: this client has none")
+        await self._query().close_session(session)
+
+    async def _leave_session(self, session: str, *, has_failed: bool) -> None:
+        """Closes a session that may never have been opened, and doesn't hide its block's error."""
+        with contextlib.suppress(errors.Error if has_failed else errors.NotFoundError):
+            await self._close_session(session)
+
+    def _close(self) -> None:
+        if self._owns_connections:
+            self._settings.nodes.close()

@@ -1,0 +1,79 @@
+"""Turns gRPC's errors into those of snakepit.errors."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final
+
+from snakepit import errors
+from snakepit._calls import wire
+
+# gRPC's words for a request that got no connection. With any other words it may have been sent.
+_NOT_SENT: Final = re.compile(r"\w+ to connect to all addresses|DNS resolution|errors resolving")
+_REFUSALS: Final = {
+    "UNAUTHENTICATED": "unauthenticated",
+    "PERMISSION_DENIED": "permission_denied",
+    "UNIMPLEMENTED": "unimplemented",
+}
+_OF_CONNECTION: Final = "_of_connection"
+
+
+def translate(failure: Any, address: str, *, runs: bool) -> errors.Error:
+    """Gives the host's own error, or else one for what has happened to the request.
+
+    Args:
+        failure: a grpc.RpcError.
+        address: where the request went.
+        runs: the request was a call.
+    """
+    status = dict(failure.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
+    own = wire.from_status(status)
+    if own is not None:
+        return _completed(own)
+    code, details = failure.code().name, failure.details() or ""
+    if code in _REFUSALS:
+        return errors.make(_REFUSALS[code], f"{address} answers: {details}")
+    if code == "DEADLINE_EXCEEDED" and runs:
+        text = f"the call's deadline passed before {address} answered"
+        return errors.DeadlineError(text, may_have_run=True)
+    if code == "RESOURCE_EXHAUSTED" and "larger than max" in details:
+        return errors.PayloadTooLargeError(details, may_have_run=runs, hint="send it in chunks")
+    return broken(address, details, sent=runs and not _NOT_SENT.match(details))
+
+
+def broken(address: str, details: str, *, sent: bool) -> errors.Error:
+    """Makes the error of a connection that has failed."""
+    what = f"the connection to {address} broke" if sent else f"no host answers at {address}"
+    error = errors.UnavailableError(f"{what}: {details}", may_have_run=sent, hint=_hint(details))
+    vars(error)[_OF_CONNECTION] = True
+    return error
+
+
+def is_of_connection(error: errors.Error) -> bool:
+    """Tells whether an error was made on this side, because a connection has failed."""
+    return _OF_CONNECTION in vars(error)
+
+
+def closed(*, sent: bool) -> errors.Error:
+    """Makes the error of a request whose client is closed."""
+    return errors.CallCancelledError("the client is closed", may_have_run=sent)
+
+
+def _completed(error: errors.Error) -> errors.Error:
+    """Adds what hosts of earlier releases leave out, and shows the tool's traceback."""
+    if error.exception is not None and error.exception.traceback:
+        error.add_note(error.exception.traceback)
+    if isinstance(error, errors.InvalidArgumentsError) and error.path and not error.faults:
+        error.faults = (errors.Fault(error.path, error.message),)
+    return error
+
+
+def _hint(details: str) -> str:
+    words = details.lower()
+    if "permission denied" in words:
+        return "the host's knobs socket, socket_group and socket_mode say who can open the socket"
+    if any(word in words for word in ("ssl", "tls", "certificate", "verification")):
+        return "the host must serve TLS under this name, and ca_file or tls_dir name its authority"
+    if any(word in words for word in ("connection refused", "no such file")):
+        return "is the host running? `snakepit status` tells"
+    return "a port with TLS needs https:// or tls_dir, and a proxy must pass gRPC"

@@ -1,0 +1,90 @@
+"""The requests that run no tool, and so may be sent twice."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from snakepit import errors
+from snakepit.v1 import host_pb2
+
+if TYPE_CHECKING:
+    from snakepit.client._attempts import Patience
+    from snakepit.client._nodes import Nodes
+    from snakepit.client._waiting import Waiter
+
+
+@dataclass(frozen=True, slots=True)
+class OfferedTool:
+    """A tool that a host offers."""
+
+    name: str
+    pool: str
+    """Empty for a host tool."""
+    description: str
+    stream: bool
+    """The tool yields chunks."""
+    input: str
+    """The name of its Input parameter; empty without one."""
+    input_schema: Any = field(repr=False)
+    output_schema: Any = field(repr=False)
+    """The JSON Schema of the result, or of each chunk; None if it isn't known."""
+
+
+@dataclass(frozen=True, slots=True)
+class Query:
+    """Asks whichever node answers."""
+
+    nodes: Nodes
+    waiter: Waiter
+    patience: Patience
+
+    async def tools(self, pool: str) -> list[OfferedTool]:
+        answer = await self._ask("ListTools", host_pb2.ListToolsRequest(pool=pool))
+        return [_offered(offered) for offered in answer.tools]
+
+    async def input_of(self, tool: str, pool: str) -> str | None:
+        """Names a tool's Input parameter. It's empty without one, and None for an unknown tool."""
+        answer = await self._ask("ListTools", host_pb2.ListToolsRequest(pool=pool))
+        return next((t.tool.input_stream for t in answer.tools if t.tool.name == tool), None)
+
+    async def close_session(self, session: str) -> None:
+        await self._ask("CloseSession", host_pb2.CloseSessionRequest(session=session))
+
+    async def _ask(self, method: str, request: object) -> Any:
+        while True:
+            self.patience.check()
+            try:
+                return await self._ask_once(method, request)
+            except errors.Error as e:
+                pause = self.patience.pause_after(e)
+                if pause is None:
+                    raise
+            await self.waiter.sleep(pause)
+
+    async def _ask_once(self, method: str, request: object) -> Any:
+        connection = await self.nodes.connect(self.waiter, self.patience.check)
+        try:
+            metadata, timeout = connection.address.metadata(), self.patience.request_timeout()
+            with connection.translating(runs=False):
+                send = getattr(connection.stub, method)
+                return await self.waiter.request(send, request, timeout=timeout, metadata=metadata)
+        except errors.Error as e:
+            self.nodes.note(connection, e)
+            raise
+        finally:
+            connection.release()
+
+
+def _offered(offered: host_pb2.OfferedTool) -> OfferedTool:
+    t = offered.tool
+    schemas = _schema(t.input_schema), _schema(t.output_schema)
+    return OfferedTool(t.name, offered.pool, t.description, t.stream, t.input_stream, *schemas)
+
+
+def _schema(text: str) -> Any:
+    try:
+        return json.loads(text)
+    except ValueError:
+        return None
