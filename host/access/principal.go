@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/subject"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -45,7 +46,9 @@ type Principal struct {
 	running atomic.Int64
 	revoked atomic.Bool
 	// suspended is set while the token's file can't be read. The principal stays valid meanwhile.
-	suspended atomic.Bool
+	suspended    atomic.Bool
+	subject      *subject.Subject // nil: the principal isn't a JWT's
+	lastIdentity atomic.Pointer[encodedIdentity]
 }
 
 // NewPrincipal makes a principal with the rights of a token.
@@ -56,6 +59,13 @@ func NewPrincipal(t Token) *Principal {
 	if t.Rate > 0 {
 		p.limiter = rate.NewLimiter(rate.Limit(t.Rate), int(math.Ceil(t.Rate)))
 	}
+	return p
+}
+
+// NewSubject makes the principal of a verified JWT, with the rights of t.
+func NewSubject(t Token, s subject.Subject) *Principal {
+	p := NewPrincipal(t)
+	p.subject = &s
 	return p
 }
 
@@ -77,6 +87,8 @@ func (p *Principal) Valid() error {
 	switch {
 	case p.revoked.Load():
 		return Unauthenticated("the token was revoked")
+	case p.subject != nil && p.subject.Withdrawn.Load():
+		return Unauthenticated("the issuer has withdrawn the key of the JWT")
 	case !p.Expires.IsZero() && time.Now().After(p.Expires):
 		return Unauthenticated("the token expired at " + p.Expires.UTC().Format(time.RFC3339))
 	}
@@ -102,6 +114,9 @@ func (p *Principal) refuseSuspended() error {
 // Enter counts a request until Leave. It fails with rate_limited, and with host_unreachable while the
 // token's file can't be read.
 func (p *Principal) Enter() error {
+	if p.subject != nil {
+		return p.subject.Quota.Enter(p.Name)
+	}
 	if err := p.refuseSuspended(); err != nil {
 		return err
 	}
@@ -118,7 +133,13 @@ func (p *Principal) Enter() error {
 }
 
 // Leave ends a request.
-func (p *Principal) Leave() { p.running.Add(-1) }
+func (p *Principal) Leave() {
+	if p.subject != nil {
+		p.subject.Quota.Leave(p.Name)
+		return
+	}
+	p.running.Add(-1)
+}
 
 // Has reports whether the principal's role includes the given role.
 func (p *Principal) Has(role Role) bool {
@@ -127,6 +148,8 @@ func (p *Principal) Has(role Role) bool {
 		return true
 	case p.Role == Operate:
 		return role != Admin
+	case role == Read && p.subject != nil:
+		return p.subject.Reads
 	}
 	return p.Role == role
 }
@@ -164,9 +187,11 @@ func Matches(patterns []string, name string) bool {
 
 // Own returns the name under which the host knows a session or call id of the principal: the token's
 // name is put in front. An operator of all pools gets no prefix, and so can name other callers' ids.
+// A JWT always gets its prefix, so that its subject shares nothing, whichever role it has today.
 func (p *Principal) Own(id string) string {
 	operatesAllPools := p.Has(Operate) && p.HasPool("")
-	if id == "" || operatesAllPools {
+	isJWT := p != nil && p.subject != nil
+	if id == "" || (operatesAllPools && !isJWT) {
 		return id
 	}
 	return p.Name + "/" + id
@@ -175,10 +200,15 @@ func (p *Principal) Own(id string) string {
 // Admit refuses a call that the principal may not make. Otherwise it rewrites the request, so that it
 // names only the principal's own sessions and ids. The function tools lists a pool's tools.
 func (p *Principal) Admit(r *driver.Request, tools func(pool string) []driver.OfferedTool) error {
+	return p.admit(r, "", tools)
+}
+
+func (p *Principal) admit(r *driver.Request, address string, tools func(pool string) []driver.OfferedTool) error {
 	if p == nil {
 		return nil
 	}
 	r.Caller = p.Name
+	r.Identity = p.identityAt(address)
 	r.Session = driver.SessionID(p.Own(string(r.Session)))
 	r.CallID = p.Own(r.CallID)
 	if r.Pool == "" && len(p.Pools) > 0 {

@@ -153,7 +153,12 @@ func keyOf(t Token) string {
 
 // BySecret finds a token by its hash, so the time that it takes tells nothing of any secret.
 func (s *Store) BySecret(ctx context.Context, secret string) (*Principal, error) {
-	return s.find(ctx, hashOf(secret), "this host doesn't know the token")
+	return s.ByHash(ctx, hashOf(secret))
+}
+
+// ByHash finds the token with a Hash.
+func (s *Store) ByHash(ctx context.Context, hash string) (*Principal, error) {
+	return s.find(ctx, hash, "this host doesn't know the token")
 }
 
 // ByCertificate finds the token for the common name of a verified certificate.

@@ -152,6 +152,7 @@ func (r *rules) judgeHost(d *draft) {
 	r.judgeCluster(d)
 	r.judgeSocket(d)
 	r.judgeHealth(d)
+	r.judgeJWT(d)
 	s := &d.values
 	if !d.isSet("call_timeout") {
 		longest := s.CallTimeout

@@ -76,6 +76,21 @@ type Settings struct {
 	AdapterTelemetry []string // patterns of names
 	AdapterSeries    int
 
+	HTTPPublicURL          string
+	HTTPTrustedProxies     []string
+	HTTPCORSOrigins        []string
+	HTTPAddressRate        float64
+	HTTPAddressMaxRequests int
+	JWTIssuer              string
+	JWTAudience            []string
+	JWTRoleClaim           []string
+	JWTRoles               map[string]string
+	JWTDefaultRole         string
+	JWTScopes              []string
+	JWTRate                float64
+	JWTMaxRequests         int
+	JWTMaxBody             int64
+
 	// Of the host: backups of its registry.
 	BackupDir      string // empty: none are written
 	BackupInterval time.Duration

@@ -11,7 +11,7 @@ import (
 func Knobs() []Knob {
 	return slices.Concat(
 		workerKnobs(), sizeKnobs(), scheduleKnobs(), callKnobs(), sessionKnobs(),
-		startKnobs(), recycleKnobs(), retryKnobs(), barrierKnobs(), breakerKnobs(), heartbeatKnobs(), limitKnobs(), hostKnobs(), deployKnobs(), httpKnobs(), telemetryKnobs(), clusterKnobs(), formationKnobs(),
+		startKnobs(), recycleKnobs(), retryKnobs(), barrierKnobs(), breakerKnobs(), heartbeatKnobs(), limitKnobs(), hostKnobs(), deployKnobs(), httpKnobs(), proxyKnobs(), jwtKnobs(), subjectKnobs(), telemetryKnobs(), clusterKnobs(), formationKnobs(),
 	)
 }
 

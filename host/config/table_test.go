@@ -28,6 +28,14 @@ func set(pairs ...string) (*config.Config, error) {
 
 // another is a value of the knob that isn't its default.
 func another(k config.Knob) string {
+	switch k.Name {
+	case "http_public_url", "http_cors_origins", "jwt_issuer":
+		return "https://example.com"
+	case "http_trusted_proxies":
+		return "10.0.0.0/8"
+	case "jwt_roles":
+		return "staff=call"
+	}
 	if v, ok := map[string]string{"http_listen": "9568", "health_listen": "9568", "otlp_endpoint": "http://localhost:4318", "log_categories": "pool"}[k.Name]; ok {
 		return v
 	}
@@ -83,6 +91,8 @@ func TestEveryDefaultIsReadAndEveryKnobSetsSomething(t *testing.T) {
 			c, err = set("max_size=3", "min_size=0")
 		case "bootstrap_expect":
 			c, err = set("cluster_secret_file=secret", "join=nodes", "bootstrap_expect=3")
+		case "jwt_issuer":
+			c, err = set("jwt_audience=tools", k.Name+"="+another(k))
 		case "socket_group", "socket_mode":
 			c, err = set("socket=/run/x.sock", k.Name+"="+another(k))
 		case "cluster_advertise", "join", "join_token", "tls_dir": // of a node alone

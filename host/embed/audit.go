@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/safejson"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -21,23 +22,28 @@ type auditLine struct {
 	Who     string         `json:"who"`
 	Action  string         `json:"action"`
 	Outcome errdefs.Reason `json:"outcome"`
+	Address string         `json:"address,omitempty"`
 	rpc.Target
 }
 
 // audit records what an operator has done, in the log and in the data directory.
 func (h *Host) audit(ctx context.Context, action string, t rpc.Target, err error) {
-	line := auditLine{time.Now().UTC(), clientName(ctx), action, "ok", t}
+	line := auditLine{time.Now().UTC(), clientName(ctx), action, "ok", arrival.Address(ctx), t}
 	if err != nil {
 		line.Outcome = errdefs.Of(err).Reason
 	}
-	h.logger.Info("an operator's request", "who", line.Who, "action", action, "outcome", line.Outcome)
+	fields := []any{"who", line.Who, "action", action, "outcome", line.Outcome}
+	if line.Address != "" {
+		fields = append(fields, "address", line.Address)
+	}
+	h.logger.Info("an operator's request", fields...)
 	h.writeAudit(line)
 }
 
 // auditRollout records how a deploy, rollback or removal has ended. Its request only begins the rollout.
 func (h *Host) auditRollout(v *snakepitv1.DeployVersion) {
 	target := rpc.Target{Bundle: v.GetBundle(), Version: v.GetNumber()}
-	h.writeAudit(auditLine{time.Now().UTC(), v.GetBy(), "EndRollout", errdefs.Reason(v.GetOutcome()), target})
+	h.writeAudit(auditLine{time.Now().UTC(), v.GetBy(), "EndRollout", errdefs.Reason(v.GetOutcome()), "", target})
 }
 
 func (h *Host) writeAudit(line auditLine) {

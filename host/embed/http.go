@@ -34,6 +34,7 @@ func (h *Host) openHTTP(ctx context.Context) (err error) {
 	}
 	cfg := h.set.webConfig()
 	cfg.Dir, cfg.Tokens, cfg.MaxConnections = h.dirs.Data(), h.dirs.InData(access.Folder), h.httpConnections()
+	cfg.Edge = h.edgeConfig()
 	h.web, err = web.Listen(ctx, cfg, h.logger.Named("http"))
 	return err
 }

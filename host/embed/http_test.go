@@ -18,12 +18,13 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/internal/testissuer"
 )
 
 // leastRoles has a row for every route and RPC.
 var leastRoles = map[access.Role][]string{
-	"public": {"GET /{$}", "GET /assets/{name}", "GET /docs", "POST /login"},
-	"any":    {"POST /logout", "GET /v1/whoami", "GET /v1/tools", "GET /openapi.json", "GET /v1/status", "Host/Ping", "Host/Status", "Host/ListTools"},
+	"public": {"GET /{$}", "GET /assets/{name}", "GET /docs", "POST /login", "GET /.well-known/oauth-protected-resource", "GET /.well-known/oauth-protected-resource/{resource...}"},
+	"any":    {"POST /logout", "POST /v1/tickets", "GET /v1/whoami", "GET /v1/tools", "GET /openapi.json", "GET /v1/status", "Host/Ping", "Host/Status", "Host/ListTools"},
 	"read": {
 		"GET /metrics", "GET /livez", "GET /readyz", "GET /readyz/{part...}", "GET /v1/charts", "GET /v1/cluster", "GET /v1/workers", "GET /v1/sessions",
 		"Host/ListWorkers", "Host/ListSessions", "Cluster/Status", "Cluster/Events", "Health/Check", "Health/Watch", "Deploys/ListDeploys",
@@ -64,7 +65,9 @@ func listening(tb testing.TB, set ...string) (h *embed.Host, tokens map[string]s
 
 // A listener with TLS has the rules of one beyond loopback.
 func TestEveryRouteAndRPCNeedsItsRole(t *testing.T) {
-	h, tokens := listening(t, "http_tls_auto=true")
+	issuer := testissuer.Start(t)
+	h, tokens := listening(t, append(issuer.Knobs(), "http_tls_auto=true", "jwt_roles=Ops.All=operate,call=call")...)
+	tokens["call by JWT"], tokens["operate by JWT"] = issuer.JWT("a", nil), issuer.JWT("b", testissuer.Claims{"roles": "Ops.All"})
 	authority, _ := os.ReadFile(h.Record().DataDir + "/http-ca.crt")
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
@@ -100,7 +103,7 @@ func TestEveryRouteAndRPCNeedsItsRole(t *testing.T) {
 			t.Errorf("%s answers a stranger", name)
 		}
 		for role, token := range tokens {
-			if got := refusal("Authorization", "Bearer "+token); got == "stranger" || (got == "") != strings.Contains(allowed[role], string(route.Role)) {
+			if got := refusal("Authorization", "Bearer "+token); got == "stranger" || (got == "") != strings.Contains(allowed[strings.Fields(role)[0]], string(route.Role)) {
 				t.Errorf("%s for the role %s: %q", name, role, got)
 			}
 		}

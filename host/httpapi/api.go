@@ -58,7 +58,7 @@ func (a API) Run(ctx context.Context, r driver.Request, each func(driver.Message
 }
 
 func (a API) open(ctx context.Context, r driver.Request) (*host.Call, error) {
-	if err := access.Of(ctx).Admit(&r, a.Engine.Tools); err != nil {
+	if err := access.Of(ctx).AdmitFrom(ctx, &r, a.Engine.Tools); err != nil {
 		return nil, err
 	}
 	return a.Engine.Open(ctx, r)

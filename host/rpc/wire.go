@@ -20,7 +20,7 @@ func (a *api) requestOf(ctx context.Context, inv *snakepitv1.Invocation, payload
 	if r.Caller == "" && r.Session == "" {
 		r.Caller = connectionOf(ctx)
 	}
-	err = access.Of(ctx).Admit(&r, a.engine.Tools)
+	err = access.Of(ctx).AdmitFrom(ctx, &r, a.engine.Tools)
 	return r, err
 }
 

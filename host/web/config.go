@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/snakepit-go/snakepit/host/internal/edge"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -22,6 +23,7 @@ type Config struct {
 	Dir            string   // the data directory
 	Tokens         string   // the folder of the tokens; empty: there are no tokens
 	MaxConnections int
+	Edge           edge.Config
 }
 
 func (c Config) hasTLS() bool { return c.Cert != "" || c.OwnAuthority }

@@ -2,141 +2,201 @@ package web
 
 import (
 	"net/http"
-	"path"
+	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// maxPublicBody is the size of a request without a token.
-const maxPublicBody = 4 << 10
+const (
+	// maxPublicBody is the size of a request without a token.
+	maxPublicBody = 4 << 10
+	// maxLoggedRefusals is how many refusals a second get a line in the log.
+	maxLoggedRefusals = 20
+	maxLoggedText     = 256
+)
 
 // Routes lists the routes that the server answers itself.
 func (s *Server) Routes() []Route {
-	return []Route{
+	return append(s.oauthRoutes(), []Route{
 		{Pattern: "POST /login", Role: Public, Serve: s.login},
 		{Pattern: "POST /logout", Role: access.Any, Serve: s.logout},
-		{Pattern: "GET /v1/whoami", Role: access.Any, Serve: func(w http.ResponseWriter, r *http.Request) error {
-			t := access.Of(r.Context()).Token
-			t.Hash = ""
-			return WriteJSON(w, t)
-		}},
-	}
+		{Pattern: "POST /v1/tickets", Role: access.Any, Serve: s.issueTicket},
+		{Pattern: "GET /v1/whoami", Role: access.Any, Serve: whoami},
+	}...)
+}
+
+func whoami(w http.ResponseWriter, r *http.Request) error {
+	t := access.Of(r.Context()).Token
+	t.Hash = ""
+	return WriteJSON(w, t)
 }
 
 // guard returns the handler that checks each request before its route gets it.
 func (s *Server) guard(routes []Route) http.Handler {
-	mux := http.NewServeMux()
-	unknown := Route{Pattern: "/", Role: access.Any, Serve: func(w http.ResponseWriter, r *http.Request) error { return noRoute(mux, w, r) }}
+	s.mux = http.NewServeMux()
+	unknown := Route{Pattern: "/", Role: access.Any, Serve: s.noRoute}
 	for _, route := range slices.Concat(routes, s.Routes(), []Route{unknown}) {
-		mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { refuse(w, r, s.serve(route, w, r)) })
+		s.mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { refuse(w, r, s.serve(route, w, r)) })
+	}
+	var dispatch http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.turnAway(w, r, s.dispatch(w, r)) })
+	if s.cors != nil {
+		dispatch = s.cors.Handler(dispatch)
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		paced := &pacedWriter{ResponseWriter: w, control: http.NewResponseController(w)}
 		defer paced.allow(writeTimeout) // for what net/http writes at the end
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		if err := s.checkTarget(r); err != nil {
-			refuse(paced, r, err)
+		r = r.WithContext(arrival.With(r.Context(), s.cfg.Edge.Proxies.Examine(r)))
+		if err := s.checkOrigin(r); err != nil {
+			s.turnAway(paced, r, err)
 			return
 		}
-		mux.ServeHTTP(paced, r)
+		if r.Method == http.MethodOptions { // The answer to a preflight reads no body.
+			hurryBody(w, r)
+		}
+		dispatch.ServeHTTP(paced, r)
 	})
 }
 
-// checkTarget keeps web sites out. Under TLS a browser has checked the name against the certificate.
-// With Config.Plain any name will do: a site that points its own name here has no token and no cookie.
-func (s *Server) checkTarget(r *http.Request) error {
-	switch escaped := r.URL.EscapedPath(); {
-	case s.cfg.isLocal() && !s.isOwnName(r.Host):
-		return errdefs.New(errdefs.PermissionDenied, "the header Host must be localhost, a loopback address, or a name in the knob http_hosts")
-	case isCrossOrigin(r):
-		return errdefs.New(errdefs.PermissionDenied, "pages of other origins can't use this host; a proxy must pass the header Host or Sec-Fetch-Site on unchanged")
-	case path.Clean(escaped) != escaped:
-		return Refusal(http.StatusBadRequest, "the path has an empty part, . or ..")
+// dispatch checks a request's path and the limits of its address, and finds its route.
+func (s *Server) dispatch(w http.ResponseWriter, r *http.Request) error {
+	from := arrival.Of(r.Context())
+	if s.addresses != nil {
+		sender := senderOf(from.Address)
+		if err := s.addresses.Enter(sender); err != nil {
+			return err
+		}
+		defer s.addresses.Leave(sender)
 	}
+	u, err := s.routable(r.URL, from.Prefix)
+	if err != nil {
+		return err
+	}
+	r.URL = u
+	if s.lacksSlash(r) {
+		hurryBody(w, r)
+		http.Redirect(w, r, from.Prefix+"/", http.StatusTemporaryRedirect)
+		return nil
+	}
+	s.mux.ServeHTTP(w, r)
 	return nil
 }
 
-// isCrossOrigin reports whether a page of another origin has sent a request. A proxy may rewrite the
-// header Host, so the browser's own verdict counts too, which no page can set.
-func isCrossOrigin(r *http.Request) bool {
-	origin := r.Header.Get("Origin")
-	_, from, _ := strings.Cut(origin, "://")
-	return origin != "" && !strings.EqualFold(from, r.Host) && r.Header.Get("Sec-Fetch-Site") != "same-origin"
-}
-
-// isOwnName reports whether the header Host names loopback, or a name in Config.Hosts.
-func (s *Server) isOwnName(host string) bool {
-	return isLoopback(host) || slices.ContainsFunc(s.cfg.Hosts, func(name string) bool { return strings.EqualFold(name, hostOf(host)) })
+// senderOf names what shares the limits of an address. One machine can use a whole /64 of IPv6.
+func senderOf(address netip.Addr) string {
+	if address.Is6() {
+		return "the network " + netip.PrefixFrom(address, 64).Masked().String()
+	}
+	return "the address " + address.String()
 }
 
 // serve checks a request's token, role and limits, reads its body, and passes it to its route.
 func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) error {
-	isPlainLoopback := s.cfg.isLocal() && isLoopback(r.Host)
-	if route.Role == Public || (route.OpenOnLoopback && isPlainLoopback) {
-		if err := readBody(w, r, maxPublicBody); err != nil {
+	if s.isOpen(route, r) {
+		if err := readBody(w, r, s.publicBodyLimit()); err != nil {
 			return err
 		}
-		return route.Serve(w, r)
+		return s.answer(route, w, r)
 	}
-	p, err := s.authenticate(r)
-	if err == nil {
-		err = p.Require(route.Role)
-	}
-	if err == nil {
-		err = p.Enter()
-	}
+	p, err := s.admit(route, r)
 	if err != nil {
-		return err
+		if s.jwts != nil {
+			w = challenger{ResponseWriter: w, request: r, scopes: s.cfg.Edge.JWT.Scopes}
+		}
+		s.turnAway(w, r, err)
+		return nil
 	}
 	defer p.Leave()
+	if s.log.IsDebug() {
+		s.log.Debug("a request is let in", append(logged(r), "who", p.Name)...)
+	}
 	if route.Streams {
 		r.Body = http.MaxBytesReader(w, r.Body, p.MaxBody)
 	} else if err := readBody(w, r, p.MaxBody); err != nil {
 		return err
 	}
-	return route.Serve(w, r.WithContext(access.With(r.Context(), p)))
+	return s.answer(route, w, r.WithContext(access.With(r.Context(), p)))
 }
 
-// authenticate finds who sends a request: by its token, by a browser's login, or by its certificate.
-func (s *Server) authenticate(r *http.Request) (*access.Principal, error) {
-	if scheme, secret, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
-		return s.tokens.BySecret(r.Context(), strings.TrimSpace(secret))
+// isOpen reports whether a request needs no token. Metrics are open only to programs on this machine,
+// and health checks also to the clients of a proxy on this machine.
+func (s *Server) isOpen(route Route, r *http.Request) bool {
+	switch {
+	case route.Role == Public:
+		return true
+	case !route.OpenOnLoopback || !s.cfg.isLocal():
+		return false
+	case arrival.IsForwarded(r) || isCrossOrigin(r):
+		return route.Pattern != metricsPattern
 	}
-	if p := s.logins.find(s.loginOf(r)); p != nil {
-		return p, p.Valid()
-	}
-	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
-		return s.tokens.ByCertificate(r.Context(), r.TLS.PeerCertificates[0].Subject.CommonName)
-	}
-	return nil, access.Unauthenticated("the request has no token")
+	return isLoopback(r.Host)
 }
 
-// refuse answers with an error; nil does nothing. net/http reads the rest of a body first, which
-// mustn't take long.
+func (s *Server) publicBodyLimit() int64 {
+	if s.jwts != nil {
+		return maxHeaders // The body of a login may be a JWT.
+	}
+	return maxPublicBody
+}
+
+// admit returns a request's principal, which counts the request until Leave.
+func (s *Server) admit(route Route, r *http.Request) (*access.Principal, error) {
+	c, err := s.authenticate(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.Require(route.Role); err != nil {
+		return nil, err
+	}
+	return c.Principal, c.Enter()
+}
+
+// answer passes a request to its route, which never sees a ticket.
+func (s *Server) answer(route Route, w http.ResponseWriter, r *http.Request) error {
+	if _, rest := cutTicket(r.URL); rest != r.URL {
+		r.URL, r.RequestURI = rest, rest.RequestURI()
+		w.Header().Set("Referrer-Policy", "no-referrer")
+	}
+	return route.Serve(w, r)
+}
+
+// turnAway is refuse with a line in the log.
+func (s *Server) turnAway(w http.ResponseWriter, r *http.Request, err error) {
+	if err != nil {
+		s.logRefusal(r, err)
+		refuse(w, r, err)
+	}
+}
+
+func (s *Server) logRefusal(r *http.Request, err error) {
+	if s.log.IsInfo() && s.refusals.Allow() {
+		e := errdefs.Of(err)
+		s.log.Info("a request is refused", append(logged(r), "reason", e.Reason, "detail", names.Line(e.Message, maxLoggedText))...)
+	}
+}
+
+// logged describes a request without its query, which may have arguments and a ticket.
+func logged(r *http.Request) []any {
+	return []any{"address", arrival.Address(r.Context()), "method", names.Cut(r.Method), "path", names.Line(r.URL.Path, maxLoggedText)}
+}
+
+// refuse answers with an error; nil does nothing.
 func refuse(w http.ResponseWriter, r *http.Request, err error) {
-	if err == nil {
-		return
+	if err != nil {
+		hurryBody(w, r)
+		writeError(w, r, err)
 	}
+}
+
+// hurryBody bounds the time in which net/http reads the rest of a body before it answers.
+func hurryBody(w http.ResponseWriter, r *http.Request) {
 	if _, read := r.Body.(*body); !read && r.ContentLength != 0 {
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(time.Second)) // the connection may have ended
 	}
-	writeError(w, r, err)
-}
-
-// noRoute returns the error for a request that no route takes: 405 if another method would do, else 404.
-func noRoute(mux *http.ServeMux, w http.ResponseWriter, r *http.Request) error {
-	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodPatch, http.MethodDelete} {
-		if _, pattern := mux.Handler(&http.Request{Method: method, URL: r.URL}); pattern != "/" {
-			w.Header().Add("Allow", method)
-		}
-	}
-	if allowed := w.Header().Values("Allow"); len(allowed) > 0 {
-		return Refusal(http.StatusMethodNotAllowed, "this path takes %s", strings.Join(allowed, " or "))
-	}
-	return Refusal(http.StatusNotFound, "there is no such path; /openapi.json lists those of the tools")
 }

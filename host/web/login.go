@@ -8,14 +8,14 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/snakepit-go/snakepit/host/access"
 )
 
 const (
 	codeLife  = 15 * time.Minute
 	loginLife = 12 * time.Hour
 	maxLogins = 16 // of one principal; a further login ends the oldest
+	// maxJWTLogins bounds the logins of all subjects together.
+	maxJWTLogins = 1024
 	// keyHeader has the second half of a login. A browser sends cookies to every port of a host, also to
 	// another user's server on loopback. This half is in the page's storage, which no other port can read.
 	keyHeader = "Snakepit-Login"
@@ -28,35 +28,36 @@ type logins struct {
 }
 
 type login struct {
-	secret    string
-	principal *access.Principal
-	until     time.Time
+	secret string
+	caller caller
+	until  time.Time
 }
 
-// add records a secret. It forgets expired logins, and the oldest logins of p beyond maxLogins.
-func (l *logins) add(secret string, p *access.Principal, life time.Duration) {
+// add records a secret. It forgets expired logins, and the oldest logins beyond maxLogins and maxJWTLogins.
+func (l *logins) add(secret string, c caller, life time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	kept := []login{{secret: secret, principal: p, until: now.Add(life)}}
-	own := 1 // the principal's logins so far, from the newest on
-	for _, x := range l.all {
-		if x.principal == p {
+	var own, byJWT int // the logins so far, from the newest on
+	l.all = slices.Insert(l.all, 0, login{secret: secret, caller: c, until: now.Add(life)})
+	l.all = slices.DeleteFunc(l.all, func(x login) bool {
+		isJWT := x.caller.jwt != ""
+		isOwn := x.caller.Principal == c.Principal || (isJWT && x.caller.Name == c.Name)
+		if isOwn {
 			own++
 		}
-		isTooMany := x.principal == p && own > maxLogins
-		if !isTooMany && !now.After(x.until) {
-			kept = append(kept, x)
+		if isJWT {
+			byJWT++
 		}
-	}
-	l.all = kept
+		return now.After(x.until) || (isOwn && own > maxLogins) || (isJWT && byJWT > maxJWTLogins)
+	})
 }
 
-// find returns nil for an unknown secret.
-func (l *logins) find(secret string) *access.Principal { return l.use(secret, repeatedly) }
+// find returns no principal for an unknown secret.
+func (l *logins) find(secret string) caller { return l.use(secret, repeatedly) }
 
 // take finds a secret as find does, and then forgets it.
-func (l *logins) take(secret string) *access.Principal { return l.use(secret, onceOnly) }
+func (l *logins) take(secret string) caller { return l.use(secret, onceOnly) }
 
 // The values for the parameter ends of use.
 const (
@@ -64,9 +65,9 @@ const (
 	repeatedly = false
 )
 
-func (l *logins) use(secret string, ends bool) *access.Principal {
+func (l *logins) use(secret string, ends bool) caller {
 	if secret == "" {
-		return nil
+		return caller{}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -75,10 +76,10 @@ func (l *logins) use(secret string, ends bool) *access.Principal {
 			if ends {
 				l.all = slices.Delete(l.all, i, i+1)
 			}
-			return x.principal
+			return x.caller
 		}
 	}
-	return nil
+	return caller{}
 }
 
 // PageURL returns an address that signs one browser in as an operator, within 15 minutes. For a
@@ -88,21 +89,26 @@ func (s *Server) PageURL() string {
 		return ""
 	}
 	code := rand.Text()
-	s.logins.add("code "+code, access.NewPrincipal(access.Token{Name: "(console)", Role: access.Operate}), codeLife)
+	s.logins.add("code "+code, newConsole(), codeLife)
+	if public := s.cfg.Edge.Proxies; public.Origin != "" {
+		return public.Origin + public.Prefix + "/#code=" + code
+	}
 	return s.URL() + "/#code=" + code
 }
 
-// login signs a browser in. The request's body is a code from PageURL, or a token.
+// login signs a browser in. The request's body is a code from PageURL, a token or a JWT.
 func (s *Server) login(w http.ResponseWriter, r *http.Request) (err error) {
 	secret := strings.TrimSpace(string(Body(r)))
-	p := s.logins.take("code " + secret)
-	if p == nil {
-		if p, err = s.tokens.BySecret(r.Context(), secret); err != nil {
-			return err
-		}
+	c := s.logins.take("code " + secret)
+	if c.Principal == nil {
+		c, err = s.bySecret(r.Context(), secret)
+	}
+	if err != nil {
+		s.logRefusal(r, err)
+		return err
 	}
 	cookie, key := rand.Text(), rand.Text()
-	s.logins.add("login "+cookie+key, p, loginLife)
+	s.logins.add("login "+cookie+key, c, loginLife)
 	http.SetCookie(w, &http.Cookie{Name: s.cookieName(), Value: cookie, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: cameByTLS(r)}) //nolint:gosec // without TLS a browser would drop a secure cookie
 	return WriteJSON(w, map[string]string{"key": key})
 }

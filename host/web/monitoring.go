@@ -8,11 +8,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
+const metricsPattern = "GET /metrics"
+
 // Monitoring returns the routes of metrics and health checks. The function health fails unless a part
 // of the host is well. The part is "live" for /livez, "" for /readyz, and NAME for /readyz/NAME. For an
 // unknown part, health fails with pool_not_found.
 func Monitoring(metrics http.Handler, health func(ctx context.Context, part string) error) []Route {
-	routes := []Route{{Pattern: "GET /metrics", Role: access.Read, OpenOnLoopback: true, Serve: Handle(metrics)}}
+	routes := []Route{{Pattern: metricsPattern, Role: access.Read, OpenOnLoopback: true, Serve: Handle(metrics)}}
 	for pattern, part := range map[string]string{"GET /livez": "live", "GET /readyz": "", "GET /readyz/{part...}": ""} {
 		routes = append(routes, Route{Pattern: pattern, Role: access.Read, OpenOnLoopback: true, Serve: func(w http.ResponseWriter, r *http.Request) error {
 			writeHealth(w, health(r.Context(), part+r.PathValue("part")))

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -10,9 +11,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/rs/cors"
+	"golang.org/x/time/rate"
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/host/internal/oidc"
+	"github.com/snakepit-go/snakepit/host/internal/quota"
+	"github.com/snakepit-go/snakepit/host/internal/ticket"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -47,11 +53,17 @@ func Handle(h http.Handler) func(http.ResponseWriter, *http.Request) error {
 
 // Server is a bound listener.
 type Server struct {
-	cfg      Config
-	log      hclog.Logger
-	listener net.Listener
-	tokens   *access.Store
-	logins   logins
+	cfg       Config
+	log       hclog.Logger
+	listener  net.Listener
+	tokens    *access.Store
+	logins    logins
+	tickets   ticket.Sealer
+	jwts      *oidc.Verifier // nil: no JWT is accepted
+	cors      *cors.Cors     // nil: no other origin is allowed
+	addresses *quota.Table   // nil: addresses have no limits
+	refusals  *rate.Limiter  // of lines in the log
+	mux       *http.ServeMux // set by Serve
 }
 
 // Listen checks the configuration, and binds its address.
@@ -75,8 +87,22 @@ func Listen(ctx context.Context, cfg Config, log hclog.Logger) (_ *Server, err e
 	if cfg.hasTLS() {
 		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return cfg.tls(own) }})
 	}
-	tokens := access.NewStore(cfg.Tokens, func(err error) { log.Error("tokens are refused until their files are mended", "error", err) })
-	return &Server{cfg: cfg, log: log, listener: l, tokens: tokens}, nil
+	s := newServer(cfg, log)
+	s.listener = l
+	return s, nil
+}
+
+func newServer(cfg Config, log hclog.Logger) *Server {
+	s := &Server{cfg: cfg, log: log, cors: newCORS(cfg.Edge.Origins), refusals: rate.NewLimiter(maxLoggedRefusals, maxLoggedRefusals)}
+	s.tokens = access.NewStore(cfg.Tokens, func(err error) { log.Error("tokens are refused until their files are mended", "error", err) })
+	s.tickets.Own = rand.Text() + rand.Text()
+	if cfg.Edge.JWT.Issuer != "" {
+		s.jwts = oidc.New(cfg.Edge.JWT)
+	}
+	if cfg.Edge.AddressRate > 0 || cfg.Edge.AddressRequests > 0 {
+		s.addresses = quota.New(cfg.Edge.AddressRate, cfg.Edge.AddressRequests)
+	}
+	return s
 }
 
 // URL is where the server is reached; empty for a nil Server.
@@ -131,7 +157,11 @@ func (s *Server) Serve(ctx context.Context, routes []Route) error {
 	server.Protocols.SetHTTP1(true)
 	server.Protocols.SetHTTP2(true)
 	server.Protocols.SetUnencryptedHTTP2(true)
+	if s.cfg.Edge.Records != nil {
+		s.tickets.Shared = s.cfg.Edge.Records()
+	}
 	parts.Go(func() { s.tokens.Run(ctx) })
+	parts.Go(func() { s.followIssuer(ctx) })
 	parts.Go(func() {
 		<-ctx.Done()
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
@@ -143,4 +173,12 @@ func (s *Server) Serve(ctx context.Context, routes []Route) error {
 		return err
 	}
 	return nil
+}
+
+func (s *Server) followIssuer(ctx context.Context) {
+	if s.jwts != nil {
+		s.jwts.Run(ctx, func(err error) {
+			s.log.Error("the keys of jwt_issuer can't be fetched; only JWTs with known keys are accepted", "error", err)
+		})
+	}
 }

@@ -2,11 +2,8 @@ package arrival
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"path"
 	"regexp"
 	"slices"
@@ -23,38 +20,6 @@ var (
 type Proxies struct {
 	Trusted        []netip.Prefix
 	Origin, Prefix string // of the public address; each may be empty
-}
-
-// ParseNetworks reads IP addresses and networks in CIDR notation.
-func ParseNetworks(texts []string) ([]netip.Prefix, error) {
-	var all []netip.Prefix
-	for _, text := range texts {
-		if address, err := netip.ParseAddr(text); err == nil {
-			all = append(all, netip.PrefixFrom(address.Unmap(), address.Unmap().BitLen()))
-			continue
-		}
-		network, err := netip.ParsePrefix(text)
-		if err != nil {
-			return nil, fmt.Errorf("%.64q is neither an IP address nor a network such as 10.0.0.0/8", text)
-		}
-		all = append(all, network)
-	}
-	return all, nil
-}
-
-// ParsePublic splits a public address, which may also be only a sub-path, or empty.
-func ParsePublic(text string) (origin, prefix string, err error) {
-	wrong := errors.New("want an address such as https://example.com/tools, or only a path such as /tools, without a user or a query")
-	u, err := url.Parse(text)
-	if err != nil || u.User != nil || strings.ContainsAny(text, "?#") {
-		return "", "", wrong
-	}
-	origin, prefix = originOf(u.Scheme, u.Host), prefixOf(u.Path)
-	hasWrongOrigin := origin == "" && u.Scheme+u.Host != ""
-	if hasWrongOrigin || prefix != strings.TrimSuffix(u.Path, "/") {
-		return "", "", wrong
-	}
-	return origin, prefix, nil
 }
 
 // Examine finds out how a request has arrived. Any client may name a sub-path, since that changes

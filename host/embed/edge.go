@@ -1,0 +1,29 @@
+package embed
+
+import (
+	"github.com/snakepit-go/snakepit/host/internal/arrival"
+	"github.com/snakepit-go/snakepit/host/internal/edge"
+	"github.com/snakepit-go/snakepit/host/internal/oidc"
+	"github.com/snakepit-go/snakepit/internal/records"
+)
+
+// edgeConfig reads the knobs about proxies, browsers and JWTs. The loader has checked them with the same parsers.
+func (h *Host) edgeConfig() edge.Config {
+	k := h.set.host
+	cfg := edge.Config{AddressRate: k.HTTPAddressRate, AddressRequests: k.HTTPAddressMaxRequests}
+	cfg.Proxies.Trusted, _ = arrival.ParseNetworks(k.HTTPTrustedProxies)
+	cfg.Proxies.Origin, cfg.Proxies.Prefix, _ = arrival.ParsePublic(k.HTTPPublicURL)
+	cfg.Origins, _ = arrival.ParseOrigins(k.HTTPCORSOrigins)
+	cfg.JWT = oidc.Config{
+		Issuer: k.JWTIssuer, Audiences: k.JWTAudience, RoleClaims: k.JWTRoleClaim, Roles: k.JWTRoles, DefaultRole: k.JWTDefaultRole,
+		Scopes: k.JWTScopes, Rate: k.JWTRate, MaxRequests: k.JWTMaxRequests, MaxBody: k.JWTMaxBody,
+	}
+	if len(k.JWTAudience) == 0 {
+		public := cfg.Proxies.Origin + cfg.Proxies.Prefix
+		cfg.JWT.Audiences = []string{public, public + "/", public + "/mcp"}
+	}
+	if k.ClusterListen != "" {
+		cfg.Records = func() records.Store { return h.registry.Records() }
+	}
+	return cfg
+}

@@ -1,0 +1,160 @@
+package oidc
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/testissuer"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+type claims = testissuer.Claims
+
+func configOf(issuer *testissuer.Issuer) Config {
+	return Config{Issuer: issuer.URL, Audiences: []string{testissuer.Audience}, RoleClaims: []string{"roles"}, MaxRequests: 1}
+}
+
+func running(t *testing.T, v *Verifier) *Verifier {
+	t.Helper()
+	var run sync.WaitGroup
+	run.Go(func() { v.Run(t.Context(), func(error) {}) })
+	t.Cleanup(run.Wait)
+	return v
+}
+
+func accepted(t *testing.T, v *Verifier, jwt string) *access.Principal {
+	t.Helper()
+	p, err := v.Verify(t.Context(), jwt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestAWrongJWTIsRefusedWithItsFault(t *testing.T) {
+	t.Parallel()
+	issuer := testissuer.Start(t)
+	v := running(t, New(configOf(issuer)))
+	good, other := strings.Split(issuer.JWT("a", nil), "."), strings.Split(issuer.JWT("b", nil), ".")
+	signedBy := func(alg string) string {
+		return base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"`+alg+`"}`)) + "." + good[1] + "."
+	}
+	for jwt, want := range map[string]string{
+		issuer.JWT("a", claims{"exp": time.Now().Unix() - 1}):   "expired",
+		issuer.JWT("a", claims{"exp": nil, "EXP": 4e9}):         "no expiry",
+		issuer.JWT("a", claims{"exp": "soon"}):                  "malformed claims",
+		issuer.JWT("a", claims{"nbf": time.Now().Unix() + 600}): "valid before",
+		issuer.JWT("a", claims{"aud": []string{"other"}}):       "another audience",
+		issuer.JWT("a", claims{"aud": nil}):                     "another audience",
+		issuer.JWT("a", claims{"iss": issuer.URL + "/"}):        "from the issuer",
+		issuer.JWT("", nil):                                     "no subject",
+		signedBy("none"):                                        "isn't signed",
+		signedBy("HS256") + good[2]:                             "isn't signed",
+		good[0] + "." + other[1] + "." + good[2]:                "wrong signature",
+	} {
+		_, err := v.Verify(t.Context(), jwt)
+		if errdefs.ReasonOf(err) != errdefs.Unauthenticated || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}
+
+func TestRolesAreReadAsIssuersWriteThem(t *testing.T) {
+	t.Parallel()
+	v := New(Config{
+		RoleClaims: []string{"roles", "scp", "realm_access.roles", "resource_access.my.app.roles", "https://example.com/roles"},
+		Roles:      map[string]string{"Tools.Call": "call", "viewer": "read", "ops": "operate"},
+	})
+	for payload, want := range map[string]string{
+		`{"roles": ["viewer", 1, "Tools.Call"]}`:                          "[call read]",
+		`{"scp": "openid Tools.Call"}`:                                    "[call]",
+		`{"realm_access": {"roles": ["viewer", "ops"]}}`:                  "[operate read]",
+		`{"resource_access": {"my.app": {"roles": ["ops"]}}}`:             "[operate]",
+		`{"https://example.com/roles": "ops"}`:                            "[operate]",
+		`{"roles": "former ops", "scp": "admin call", "realm_access": 1}`: "[]",
+	} {
+		if got, _ := v.rolesOf([]byte(payload)); fmt.Sprint(got) != want {
+			t.Errorf("%s: %v", payload, got)
+		}
+	}
+}
+
+func TestSubjectsShareNothingButOneSubjectsJWTsShareTheirLimits(t *testing.T) {
+	t.Parallel()
+	issuer := testissuer.Start(t)
+	cfg := configOf(issuer)
+	cfg.Roles = map[string]string{"call": "admin"}
+	v, long := running(t, New(cfg)), strings.Repeat("x", 999)
+	owners := map[string]bool{"shop": true}
+	for _, sub := range []any{"shop", "a/b", "a%2Fb", "a b", "a+b", "a\n", long, long + "y", json.RawMessage(`"\ud800"`), json.RawMessage(`"\ud801"`)} {
+		first, second := accepted(t, v, issuer.JWT("", claims{"sub": sub})), accepted(t, v, issuer.JWT("", claims{"sub": sub}))
+		owner, id, _ := strings.Cut(first.Own("cart"), "/")
+		if owners[owner] || id != "cart" || len(owner) > 80 || second.Name != owner {
+			t.Errorf("%q owns %q", sub, first.Own("cart"))
+		}
+		owners[owner] = true
+		if first.Enter() != nil || second.Enter() == nil {
+			t.Errorf("%q hasn't exactly one request", sub)
+		}
+	}
+}
+
+func TestKeysFollowTheIssuerAndOutlastItsAbsence(t *testing.T) {
+	t.Parallel()
+	issuer := testissuer.Start(t)
+	v := running(t, New(configOf(issuer)))
+	old := accepted(t, v, issuer.JWT("a", nil))
+	unused := issuer.JWT("b", nil)
+	issuer.Away.Store(true)
+	issuer.Rotate()
+	if _, err := v.Verify(t.Context(), issuer.JWT("a", nil)); errdefs.ReasonOf(err) != errdefs.HostUnreachable {
+		t.Errorf("a new key while the issuer is away: %v", err)
+	}
+	accepted(t, v, unused)
+	issuer.Away.Store(false)
+	accepted(t, v, issuer.JWT("a", nil))
+	if _, err := v.Verify(t.Context(), unused); err == nil || old.Valid() == nil {
+		t.Error("the withdrawn key still counts")
+	}
+}
+
+func TestASilentIssuerCostsBoundedTimeAndFewFetches(t *testing.T) {
+	t.Parallel()
+	issuer := testissuer.Start(t)
+	jwt := issuer.JWT("a", nil)
+	synctest.Test(t, func(t *testing.T) {
+		var fetches, waited atomic.Int64
+		v := New(configOf(issuer))
+		v.fetchKeys = func(ctx context.Context, _ string) ([]json.RawMessage, error) {
+			fetches.Add(1)
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		running(t, v)
+		began := time.Now()
+		var callers sync.WaitGroup
+		for range 2 * maxWaiting {
+			callers.Go(func() {
+				if _, err := v.Verify(t.Context(), jwt); errdefs.ReasonOf(err) != errdefs.HostUnreachable {
+					t.Error(err)
+				}
+				if time.Since(began) > 0 {
+					waited.Add(1)
+				}
+			})
+		}
+		callers.Wait()
+		if time.Since(began) > fetchTimeout || fetches.Load() != 1 || waited.Load() > maxWaiting {
+			t.Errorf("%s, %d fetches, %d have waited", time.Since(began), fetches.Load(), waited.Load())
+		}
+	})
+}
