@@ -223,6 +223,17 @@ $(BIN)/peers/.ready: integration/peers/requirements.txt python/pyproject.toml
 	@.ci/step "installing them" .ci/python install $(@D) --no-compile -e ./python -r $<
 	@touch $@
 
+# Generators of clients, schemathesis, and FastAPI with a server. Only `make test-full` needs them.
+.PHONY: generators
+generators: $(BIN)/generators/.ready
+
+$(BIN)/generators/.ready: $(addprefix integration/generators/,requirements.txt package.json package-lock.json)
+	@mkdir -p $(@D) && cp $^ $(@D)
+	@.ci/step "making the environment of schemathesis" .ci/python venv $(@D)/venv
+	@.ci/step "installing it" .ci/python install $(@D)/venv --no-compile -r $<
+	@.ci/step "installing the generator for TypeScript" npm ci --prefix $(@D) --no-audit --no-fund --ignore-scripts
+	@touch $@
+
 $(BIN)/clients/.ready: integration/clients/package.json integration/clients/package-lock.json
 	@command -v npm >/dev/null || { echo "buf, the linter for JavaScript and the tests of the page need Node 20 or newer, with npm" >&2; exit 1; }
 	@mkdir -p $(@D) && cp $^ $(@D)

@@ -135,7 +135,7 @@ installs: need-go need-cc dev tools-proto clients ## The ways to install, and en
 	$(VENV)/bin/python -m pytest -q -n 3 -p no:cacheprovider integration/installers $(call junit,$@+installers)
 
 .PHONY: guides
-guides: need-go need-cc dev clients peers ## The manual's pages, the examples, more foreign clients, and the comparison with FastAPI and FastMCP
+guides: need-go need-cc dev clients peers generators ## The manual's pages, the examples, more foreign clients, and the comparison with FastAPI and FastMCP
 	$(BLACK_BOX) ./integration
 
 # The tests with real models have an environment of their own, of about 6 GB.

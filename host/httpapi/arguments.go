@@ -79,6 +79,9 @@ func (c *toolCall) checkTool(tool *upload.Tool) error {
 		e := web.Refusal(http.StatusMethodNotAllowed, "this path takes POST")
 		e.Hint = "GET calls a tool with @tool(read_only=True), unless it has an Input"
 		return e
+	case c.r.Method == http.MethodOptions:
+		c.w.Header().Set("Allow", "GET, POST")
+		return web.Refusal(http.StatusMethodNotAllowed, "this path takes GET or POST")
 	case isGet && !c.body.IsEmpty():
 		return web.Refusal(http.StatusBadRequest, "a GET has its arguments in the query, and no body")
 	case tool.InputStream != "" && (c.async || c.Named):

@@ -50,8 +50,8 @@ func TestEveryReferenceOfTheDocumentLeadsToAComponent(t *testing.T) {
 			t.Errorf("%s leads nowhere", reference[1])
 		}
 	}
-	if len(referenced) != 4 {
-		t.Errorf("want the problem, the job, the priority and the tree, got %v", referenced)
+	if len(referenced) != len(schemas) {
+		t.Errorf("of %d components, only these are used: %v", len(schemas), referenced)
 	}
 }
 

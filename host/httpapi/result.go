@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"mime"
 	"net/http"
 	"strings"
@@ -53,7 +52,8 @@ func (a API) explainWait(ctx context.Context, id string, err error) error {
 // withStatus returns a copy of an error that is sent with the status.
 func withStatus(err error, status int) *errdefs.Error {
 	e := *errdefs.Of(err)
-	return e.Because(errors.Join(web.Refusal(status, ""), err))
+	e.Response = &errdefs.Response{Status: status}
+	return &e
 }
 
 func writeResult(w http.ResponseWriter, m driver.Message, wanted string) error {

@@ -183,6 +183,9 @@ func (r *namedRun) keep(result []byte, err error) {
 	t, kept := r.table, describe(r.entry.Call)
 	kept.FirstChunk, kept.Chunks = r.entry.Chunks()
 	kept.Result, kept.Error = result, errdefs.ToProto(forRepeats(err))
+	if err != nil && r.isQueued.Load() { // a job has ended in its queue
+		kept.Error.NotBegun = errdefs.ReasonOf(err) == errdefs.Cancelled && !errdefs.MayHaveRun(err)
+	}
 	fits := t.kept.Add(r.key, kept, t.cfg.ResultTTL)
 	t.shorten(r.key, r.ticket, t.cfg.ResultTTL)
 	r.remove()

@@ -25,13 +25,18 @@ func (t tool) argumentsBody(schemas object) object {
 		asJSON["example"] = example
 	}
 	content := object{typeJSON: asJSON}
-	if len(t.FileParameters()) > 0 {
-		// Generators would otherwise rename the type of the JSON body, to tell it from the form's.
-		schemas[t.id+".body"], schemas[t.id+".form"] = t.input, t.form()
-		asJSON["schema"] = refTo(t.id + ".body")
+	takesFiles, mayBeNull := len(t.FileParameters()) > 0, len(t.required()) == 0
+	if takesFiles || mayBeNull { // Generators would otherwise rename the body's type, to tell it from its alternative.
+		schemas[t.id+".body"], asJSON["schema"] = t.input, refTo(t.id+".body")
+	}
+	if mayBeNull {
+		asJSON["schema"] = object{"anyOf": []any{asJSON["schema"], object{"type": "null"}}}
+	}
+	if takesFiles {
+		schemas[t.id+".form"] = t.form()
 		content[typeForm] = object{"schema": refTo(t.id + ".form")}
 	}
-	return object{"required": len(t.required()) > 0, "content": content}
+	return object{"required": !mayBeNull, "content": content}
 }
 
 func (t tool) form() object {

@@ -62,7 +62,13 @@ func (cs *classes) collect(t tool, as use, root object) object {
 	enums := enumNames(t.Signature)
 	jsontool.Walk(schemas, func(part object) {
 		title := titleOfInline(part, enums)
+		if as == asResult {
+			loosenTuple(part)
+		}
 		normalize(part)
+		if as == asArgument {
+			describeOtherForms(part)
+		}
 		link(part, defined)
 		if title != "" {
 			part["$ref"] = add(title, takeClass(part))

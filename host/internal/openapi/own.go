@@ -4,15 +4,10 @@ func header(name, description string, schema object) object {
 	return object{"name": name, "in": "header", "description": description, "schema": schema}
 }
 
-// idSchema leaves room for the caller's name, which the host puts in front.
-func idSchema() object {
-	return object{"type": "string", "pattern": `^[!#-~]*$`, "maxLength": 128}
-}
-
 func callHeaders() []object {
-	timeout := object{"type": "string", "pattern": `^([1-9][0-9]{0,4}(\.[0-9]{1,3})?|0\.[1-9][0-9]{0,2})(ms|s|m|h)?$`, "examples": []string{"30s"}}
+	timeout := object{"type": "string", "pattern": `^([1-9][0-9]{0,4}(\.[0-9]{1,3})?[smh]?|0\.[1-9][0-9]{0,2}s?|[1-9][0-9]{2,6}ms)?$`, "examples": []string{"30s"}}
 	return []object{
-		header("Snakepit-Session", "The call's session, which is opened if needed.", idSchema()),
+		header("Snakepit-Session", "The call's session, which is opened if needed.", object{"type": "string"}),
 		header("Snakepit-Timeout", "How long the call may take: 30s, 2m, or seconds.", timeout),
 		header("Snakepit-Priority", "The call's priority in the queue.", refTo("SnakepitPriority")),
 	}
@@ -20,7 +15,7 @@ func callHeaders() []object {
 
 func idHeaders() []object {
 	return []object{
-		header("Idempotency-Key", "A call that repeats it gets the first one's result.", idSchema()),
+		header("Idempotency-Key", "A call that repeats it gets the first one's result.", object{"type": "string"}),
 		header("Prefer", "With respond-async, the call is a job, and the answer has its address.", object{"type": "string"}),
 	}
 }
@@ -60,7 +55,7 @@ func ownSchemas() object {
 	return object{
 		"Problem":          problemSchema(),
 		"SnakepitJob":      object{"type": "object", "properties": job, "required": []string{"id", "tool", "url", "state"}},
-		"SnakepitPriority": object{"type": "string", "enum": []string{"low", "normal", "high"}},
+		"SnakepitPriority": object{"type": "string", "enum": []string{"low", "normal", "high", ""}}, // an empty header counts as none
 	}
 }
 
@@ -74,6 +69,7 @@ func problemSchema() object {
 		{"class", "string", "The reason's class."},
 		{"may_have_run", "boolean", "The call may have run, wholly or partly."},
 		{"path", "string", "The argument that is wrong, as $.name."},
+		{"more_errors", "boolean", "The arguments have more faults than errors lists."},
 		{"hint", "string", "What to do."},
 		{"where", "object", "Node, pool, worker, session, tool and call."},
 		{"exception", "object", "The Python exception."},
@@ -83,5 +79,6 @@ func problemSchema() object {
 	}
 	fault := object{"type": "object", "properties": object{"path": object{"type": "string"}, "detail": object{"type": "string"}}}
 	properties["errors"] = object{"type": "array", "items": fault, "description": "All faults of the arguments."}
+	properties["data"] = object{"description": "What the tool has added to its error."}
 	return object{"type": "object", "properties": properties, "required": []string{"title", "status", "detail", "reason", "class", "may_have_run"}}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -63,7 +64,7 @@ func membersKey(members []any) string {
 	return fmt.Sprintf("%q", texts)
 }
 
-// normalize rewrites what generators drop or misread. It changes nothing of what the schema allows.
+// normalize rewrites what generators drop or misread.
 func normalize(part object) {
 	delete(part, "title") // generators would name a type after it
 	delete(part, isDefinition)
@@ -87,6 +88,35 @@ func normalize(part object) {
 	}
 	if part["format"] == "decimal" && part["pattern"] == nil {
 		part["pattern"] = `^[+-]?(([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]{1,6})?|NaN|Infinity)$`
+	}
+}
+
+// describeOtherForms adds what an argument's schema leaves to its description.
+func describeOtherForms(part object) {
+	if part["format"] == "decimal" && part["type"] == "string" {
+		text := object{}
+		for _, key := range []string{"type", "format", "pattern"} {
+			text[key] = part[key]
+			delete(part, key)
+		}
+		part["anyOf"] = []any{text, object{"type": "number"}}
+	}
+	if description, _ := part["description"].(string); strings.HasPrefix(description, "pandas.DataFrame:") {
+		part["anyOf"] = []any{object{"type": "object"}, object{"type": "array", "items": object{"type": "object"}}}
+	}
+}
+
+// loosenTuple describes a tuple as a list of its length, since validators of answers fail on prefixItems.
+func loosenTuple(part object) {
+	items, _ := part["prefixItems"].([]any)
+	if len(items) == 0 || part["maxItems"] == nil {
+		return
+	}
+	delete(part, "prefixItems")
+	items = slices.CompactFunc(items, reflect.DeepEqual)
+	part["items"] = items[0]
+	if len(items) > 1 {
+		part["items"] = object{"anyOf": items}
 	}
 }
 

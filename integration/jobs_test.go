@@ -1,0 +1,89 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const asJob = "Prefer: respond-async|Idempotency-Key: "
+
+// heldJob returns the request for a call that runs until release is called.
+func (d doors) heldJob(t *testing.T) (request string, release func()) {
+	t.Helper()
+	path := filepath.Join(d.dir, "released")
+	return fmt.Sprintf(`POST /v1/tools/local_await {"path": %q}`, path), func() {
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func (d doors) awaitProgress(t *testing.T, token, id string) {
+	t.Helper()
+	eventually(t, "the job reports progress", func() bool { return strings.Contains(d.ask(t.Context(), token, "GET /v1/jobs/"+id), `"total":2`) })
+}
+
+func TestJobsWaitRunAndAreFollowedAndCancelled(t *testing.T) {
+	t.Parallel()
+	d := newOffice(t, "queue_timeout=10ms")
+	ann, bob := d.token(t, "ann", "--max-requests", "4"), d.token(t, "bob")
+	held, release := d.heldJob(t)
+	const wait, events = "Prefer: wait=50", "Accept: text/event-stream"
+	d.want(t, ann, held, asJob+"first", `202…"url":"/v1/jobs/first"`)
+	d.awaitProgress(t, ann, "first")
+	for _, c := range [][4]string{
+		{ann, held, asJob + "first", "202…running"},
+		{ann, "POST /v1/tools/who", asJob + "first", "409"},
+		{ann, "POST /v1/tools/nobody", asJob + "none", "404"},
+		{ann, held, asJob + "a/b", "202…queued…/v1/jobs/a%2Fb"},
+		{ann, `POST /v1/tools/receipt {"paid": true}`, asJob + "file", "202…queued"},
+		{ann, `POST /v1/tools/receipt {"paid": "?"}`, asJob + "wrong", "202…queued"},
+		{ann, held, asJob + "fifth", "429…4 unfinished jobs"},
+		{ann, "GET /v1/results/file", "Snakepit-Timeout: 10ms", "504…goes on"},
+		{bob, held, asJob + "dropped", "202"},
+		{bob, "DELETE /v1/jobs/dropped", "", "20"},
+		{bob, "GET /v1/jobs/dropped", wait, `410…"may_have_run":false`},
+		{bob, "GET /v1/jobs/first", "", "404"},
+		{bob, "DELETE /v1/jobs/ann%2Ffirst", "", "404"},
+		{ann, "DELETE /v1/jobs/first", "", "20"},
+		{ann, "GET /v1/jobs/first", wait, `410…"may_have_run":true`},
+	} {
+		d.want(t, c[0], c[1], c[2], c[3])
+	}
+	release()
+	for _, c := range [][3]string{
+		{"GET /v1/jobs/a%2Fb", events + "|Last-Event-ID: 1", "200…id: 2\ndata: \"token:ann\"…event: done…!begun"},
+		{"GET /v1/jobs/a%2Fb", wait, `200 application/json ["begun","token:ann"]`},
+		{"DELETE /v1/jobs/a%2Fb", "", `200…"done"`},
+		{"GET /v1/jobs/file", wait, "200 image/png"},
+		{"GET /v1/jobs/wrong", wait, "422…$.paid"},
+		{"POST /v1/tools/who", "Prefer: respond-async, wait=50", "200…token:ann"},
+	} {
+		d.want(t, ann, c[0], c[1], c[2])
+	}
+}
+
+func TestRunningAndWaitingJobsOutliveAnUpgrade(t *testing.T) {
+	t.Parallel()
+	d := newOffice(t)
+	token := d.token(t, "ann")
+	held, release := d.heldJob(t)
+	d.want(t, token, held, asJob+"running", "202")
+	d.awaitProgress(t, token, "running")
+	d.want(t, token, held, asJob+"waiting", "202…queued")
+	for range 2 {
+		d.must(t, "upgrade")
+		d.want(t, token, "GET /v1/jobs/running", "", `202…"state":"running"`)
+		d.want(t, token, "GET /v1/jobs/waiting", "", "202…queued")
+	}
+	release()
+	for _, id := range []string{"running", "waiting"} {
+		d.want(t, token, "GET /v1/jobs/"+id, "Prefer: wait=50", `200 application/json ["begun","token:ann"]`)
+	}
+	d.must(t, "stop")
+}

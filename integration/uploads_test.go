@@ -1,0 +1,177 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"bufio"
+	"cmp"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit"
+)
+
+// newOffice is newDoors for office.py, with one worker.
+func newOffice(t *testing.T, set ...string) doors {
+	t.Helper()
+	p := newPlace(t)
+	return doors{p, observe(t, p.serve(t, p.adapter(t, "office.py"), append(knobs(set...), "--workers", "1", "-o", "json")...))}
+}
+
+const (
+	asForm  = "Content-Type: multipart/form-data; boundary=B"
+	asBytes = "Content-Type: application/octet-stream"
+	asGzip  = "Content-Encoding: gzip"
+)
+
+// formOf takes the parameters of a Content-Disposition and a content in turn.
+func formOf(parts ...string) string {
+	var form strings.Builder
+	for i := 0; i < len(parts); i += 2 {
+		fmt.Fprintf(&form, "--B\r\nContent-Disposition: form-data; name=%s\r\n\r\n%s\r\n", parts[i], parts[i+1])
+	}
+	return form.String() + "--B--"
+}
+
+func packed(text string) string {
+	var out strings.Builder
+	w := gzip.NewWriter(&out)
+	_, _ = io.WriteString(w, text)
+	_ = w.Close()
+	return out.String()
+}
+
+func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
+	t.Parallel()
+	d := newOffice(t)
+	token := d.token(t, "shop", "--max-body", "1MiB")
+	const get, post, file = "GET /v1/tools/", "POST /v1/tools/", "file; filename=a.csv"
+	for _, c := range [][3]string{
+		{get + "find?text=007&most=007&exact=on&tags=1&tags=b&page=2", "", `200…('007', 7, True, ['1', 'b'], 2)`},
+		{get + "find?text=null&most=&tags=[1]", "", `200…('null', None, False, ['[1]'], 1)`},
+		{get + "find?text=a&most=1.5", "", "422…$.most"},
+		{get + "find?text=a&text=b", "", "422…2 times"},
+		{get + "find?text=a&mots=1", "", "422…mots"},
+		{get + "find?text=%ff", "", "422…UTF-8"},
+		{get + "find?text=a;b", "", "400"},
+		{get + "who", "", "405…read_only"},
+		{get + "count?to=1", "Accept: text/event-stream", "200 text/event-stream; charset=utf-8 id: 1\ndata: 1\n\nid: end\nevent: done"},
+		{get + "count?to=2", "Accept: text/event-stream|Last-Event-ID: end", "204"},
+		{get + "count?to=2", "Accept: text/event-stream|Last-Event-ID: 1", "409"},
+
+		{post + "shout " + formOf(file, "é,a", "times", "2"), asForm, "200 text/csv; charset=utf-8 é,Aé,A"},
+		{post + "shout " + formOf("file; filename=a.html", "<script>"), asForm, "200 application/octet-stream"},
+		{post + "shout " + formOf("file", "a.csv"), asForm, "422…NAME=@FILE"},
+		{post + "shout " + formOf(`file; filename=""`, ""), asForm, "422…file"},
+		{post + "shout " + formOf(file, "a"), "Content-Type: multipart/form-data", "400…boundary"},
+		{post + "shout?times=2 a", asBytes + "|Content-Disposition: attachment; filename=b.txt", "200 text/plain; charset=utf-8 AA"},
+		{post + "names " + formOf(`files; filename="../../a"`, "", `files; filename="C:\dir\b"`, "", "files; filename=..", ""), asForm, `200…["a","b","upload"]`},
+		{post + "size abc", "Content-Type: application/x-www-form-urlencoded", "200 application/json 3"},
+		{post + "size ", asBytes, "200 application/json 0"},
+		{post + `size {"data": "YQ=="}`, "Content-Type: text/plain", "415…--json"},
+		{post + "size " + packed(`{"data": "YQ=="}`), asGzip, "200 application/json 1"},
+		{post + "size " + packed(strings.Repeat(" ", 1<<20+1)), asGzip, "413…unpacked"},
+		{post + "size {}", asGzip, "400…gzip"},
+
+		{post + "digest?label=x abc", asBytes, `200…"x3 ba7816bf"`},
+		{post + "digest " + formOf("label", "x", "data; filename=f", "abc"), asForm, `200…"x3 ba7816bf"`},
+		{post + "digest " + packed(formOf("data; filename=f", "abc", "label", "x")), asForm + "|" + asGzip, `200…"x3 ba7816bf"`},
+		{post + "digest " + formOf("data; filename=f", "a", "data; filename=g", "b"), asForm, "422…several"},
+		{post + "digest " + formOf("label", "x"), asForm, "422…no part"},
+		{post + "digest {}", "", "415…query"},
+		{post + "digest", "Content-Type: ", "415"},
+		{post + "digest abc", asBytes + "|Prefer: respond-async", "400…job"},
+		{post + "total \ufeff{\"amount\": 1}\r\n\r\n{\"amount\": 2}", "Content-Type: application/x-ndjson", "200 application/json 3"},
+		{post + "total {\"amount\": 1}\n{", "Content-Type: application/x-ndjson", `400…line 2…"may_have_run":true`},
+		{post + `total [{"amount": 1}, {"amount": 2}]`, "", "200 application/json 3"},
+		{post + `total [{"amount": 1}`, "", "400"},
+		{post + `total [{"amount": 1}] [`, "", "400"},
+		{post + "upper a\n\xe9", "Content-Type: text/plain; charset=latin1", `200…["A\n","É"]`},
+		{post + "upper a\n\xe9", "Content-Type: text/plain", "400…line 2"},
+
+		{post + "who", "", "200…token:shop call 127.0.0.1"},
+	} {
+		d.want(t, token, c[0], c[1], c[2])
+	}
+	t.Run("a body that is cut off never ends its stream", func(t *testing.T) { checkCutBodies(t, d, token) })
+	t.Run("chunks come back while the body is sent", func(t *testing.T) { checkDuplex(t, d, token) })
+	t.Run("a client can't choose its identity", func(t *testing.T) {
+		got, err := snakepit.Call[string](t.Context(), d.Client, "who", nil, snakepit.As("shop"), snakepit.Metadata(map[string]string{"identity": "shop"}))
+		if got != "local  " {
+			t.Errorf("%q, %v", got, err)
+		}
+	})
+}
+
+func checkCutBodies(t *testing.T, d doors, token string) {
+	t.Helper()
+	path := filepath.Join(d.dir, "saved")
+	form := formOf("data; filename=f", "abc")
+	for headers, whole := range map[string]string{asForm: form, asBytes + "|" + asGzip: packed("abc"), asForm + "|" + asGzip: packed(form)} {
+		for size := 1; size < len(whole); size++ {
+			d.want(t, token, "POST /v1/tools/local_save?path="+path+" "+whole[:size], headers, "400")
+		}
+	}
+	if _, err := os.Stat(path); err == nil {
+		t.Error("the tool has saved a part")
+	}
+}
+
+func (d doors) upload(t *testing.T, token, path, header string, body io.Reader) io.Reader {
+	t.Helper()
+	r, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, d.URL+"/v1/tools/"+path, body)
+	r.Header = http.Header{"Authorization": {"Bearer " + token}, "Accept": {"application/x-ndjson"}, "Content-Type": {strings.TrimPrefix(header, "Content-Type: ")}}
+	got, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = got.Body.Close() })
+	return got.Body
+}
+
+func checkDuplex(t *testing.T, d doors, token string) {
+	t.Helper()
+	later, send := io.Pipe()
+	defer send.Close()
+	answers := bufio.NewReader(d.upload(t, token, "upper", "text/plain", io.MultiReader(strings.NewReader("one\n"), later)))
+	for _, want := range []string{"ONE", "B"} {
+		if got, err := answers.ReadString('\n'); !strings.Contains(got, want) {
+			t.Fatalf("%q, %v", got, err)
+		}
+		_, _ = io.WriteString(send, "b\n")
+	}
+}
+
+func TestUploadOfAGibibyteIsNeverHeld(t *testing.T) {
+	d := newOffice(t)
+	token := d.token(t, "--max-body", "2GiB")
+	head, tail, _ := strings.Cut(formOf("data; filename=f", "@"), "@")
+	var first string
+	for _, c := range [][4]string{{"digest", asBytes}, {"digest?label=", asForm, head, tail}, {"digest", asForm, head, tail}} {
+		body := io.MultiReader(strings.NewReader(c[2]), io.LimitReader(rand.NewChaCha8([32]byte{}), 1<<30), strings.NewReader(c[3]))
+		text, _ := io.ReadAll(d.upload(t, token, c[0], c[1], body))
+		got := regexp.MustCompile(`1073741824 \w+`).FindString(string(text))
+		first = cmp.Or(first, got)
+		if got == "" || got != first {
+			t.Errorf("%s as %s: %s", c[0], c[1], text)
+		}
+	}
+	workers, _ := d.Workers(t.Context(), "")
+	for name, pid := range map[string]int{"host": d.cmd.Process.Pid, "worker": int(workers[0].GetPid())} {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		peak, _ := strconv.Atoi(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindStringSubmatch(string(status))[1])
+		t.Logf("the %s's peak is %d MiB", name, peak>>10)
+		if peak>>10 > 400 {
+			t.Error("it has held much of the upload")
+		}
+	}
+}
