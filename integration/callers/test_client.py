@@ -102,6 +102,20 @@ def test_input_that_fails_is_never_whole(client, log):
     assert log.words() == ["block", "cut"]
 
 
+def test_a_missing_input_is_refused(client, log):
+    with pytest.raises(errors.InvalidArgumentsError, match="blocks"):
+        client.call("size", log=log)
+    assert log.words() == []
+    assert client.call("size", blocks=[]) == 0
+
+
+def test_input_beyond_a_tokens_limit_is_never_whole(host, token, log):
+    blocks = (bytes(1 << 20) for _ in range(64))
+    with pytest.raises(errors.PayloadTooLargeError):
+        Client(f"http://{host.http}", token=token).call("size", blocks=blocks, log=log)
+    log.wait("cut")
+
+
 def test_sessions_and_ids(client, log):
     with client.session() as one, client.session() as other, client.session():
         assert [c.call("visits") for c in (one, one, other)] == [1, 2, 1]

@@ -68,9 +68,22 @@ def test_calls_outlive_their_host(version, door, event, log):
         assert (held.result(), chunks.result()) == ("done", [0, 1, 2, 3, 4])
         assert log.words() == ["began", "began"]
         assert idle.call("add", a=1, b=2) == 3
-        # A crash may lose the calls that were on their way, and so may a release's HTTP port.
-        may_lose = event == "restart" or (version, door) == ("released", "url")
+        # A crash may lose the calls that were on their way, and so may an HTTP port that closes.
+        may_lose = event == "restart" or door == "url"
         assert len(failed) <= (4 if may_lose else 0), failed
+
+
+def test_a_list_reaches_an_input_that_a_reload_has_added(tmp_path, monkeypatch):
+    file = tmp_path / "changing.py"
+    text = "from snakepit import *\n@tool\ndef total(rows: {}[int]): return sum(rows)"
+    file.write_text(text.format("list"))
+    monkeypatch.setattr("hosts.TOOLS", file)
+    with Host() as host, Client(host.socket) as client:
+        assert client.call("total", rows=[1, 2]) == 3
+        file.write_text(text.format("Input"))
+        host.output("reload")
+        assert client.tools()[0].input == "rows"
+        assert client.call("total", rows=[1, 2]) == 3
 
 
 def test_a_cut_stream_raises(log):

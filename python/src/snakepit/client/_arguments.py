@@ -15,8 +15,9 @@ if TYPE_CHECKING:
 class Arguments:
     """Encodes arguments at once, so that later changes to them don't reach the tool.
 
-    Only the host knows which parameter is an Input. It's asked if an argument is a stream, or after
-    it has refused a call that has a list. So a plain call needs one request, and nothing is cached.
+    Only the host knows which parameter is an Input. It's asked if an argument is a stream, if the
+    tool is known to have an Input, or after it has refused a call that has a list, since a reload
+    may have changed the tool. So a plain call needs one request.
     """
 
     def __init__(self, given: dict[str, object]) -> None:
@@ -40,14 +41,20 @@ class Arguments:
             return False
         return any(map(_inputs.has_chunks, self._given.values()))
 
-    async def find_input(self, query: Query, tool: str, pool: str) -> None:
+    async def find_input(self, query: Query, tool: str, pool: str, *, required: bool) -> None:
         """Takes the tool's input out of the arguments, if they have it."""
-        self._has_asked = True
+        if self._has_asked:
+            return
         name = await query.input_of(tool, pool)
+        self._has_asked = True
         if name is None and self._streams:  # the call will say why the tool isn't known
             name = self._streams[0]
         if name and _inputs.has_chunks(self._given.get(name)):
             self.chunks = self._given.pop(name)
+        elif name and required:
+            text = f"the argument {name!r} is the tool's input, and needs an iterable of chunks"
+            fault, hint = errors.Fault(f"$.{name}", text), "pass [chunk] for one, and [] for none"
+            raise errors.InvalidArgumentsError(text, path=fault.path, faults=[fault], hint=hint)
         try:
             self.payload = _payloads.encode(self._given)
         except errors.InvalidArgumentsError as e:

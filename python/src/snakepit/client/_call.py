@@ -34,6 +34,8 @@ class Settings:
     options: Options
     invocation: host_pb2.Invocation
     decoder: Decoder
+    requires_input: bool = True
+    """A call that leaves out its tool's Input is refused, and doesn't run with no chunks."""
 
 
 class Call:
@@ -107,7 +109,8 @@ class Call:
 
     async def _find_input(self) -> None:
         query = Query(self._settings.nodes, self._settings.waiter, self._attempts.patience)
-        await self._arguments.find_input(query, self._invocation.tool, self._invocation.pool)
+        tool, pool = self._invocation.tool, self._invocation.pool
+        await self._arguments.find_input(query, tool, pool, required=self._settings.requires_input)
 
     async def _report(self, answer: host_pb2.HostStreamResponse) -> None:
         if self._on_progress is None or not answer.HasField("progress"):
@@ -145,6 +148,8 @@ class Call:
 
     async def _send(self, exchange: Exchange) -> bytes | None:
         """Gives the result of a plain call. For any other call it opens a stream."""
+        if self._invocation.tool in exchange.connection.input_tools and not self._is_sent:
+            await self._find_input()
         chunks = self._arguments.chunks
         has_input = chunks is not None
         invocation = self._attempts.invocation(exchange.connection, has_input=has_input)

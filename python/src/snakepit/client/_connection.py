@@ -37,17 +37,19 @@ class Connection:
         self.address = address
         self.status = host_pb2.StatusResponse()
         """Empty until greet has returned."""
+        self.input_tools: set[str] = set()
+        """The tools that had an Input parameter when the connection was made."""
         self.is_greeted = False
         self.is_retired = False
         self._is_closed = False
         self._users = 0
         self._lock = threading.RLock()  # guards _users and _ending; a finalizer may take it again
-        metadata = address.metadata()
+        options = {"timeout": timeout, "metadata": address.metadata()}
         self._ending = contextlib.ExitStack()
         self._channel = _channel(address, address.target(self._ending))
         self.stub: Any = host_pb2_grpc.HostStub(self._channel)  # type: ignore[no-untyped-call]
-        request = host_pb2.StatusRequest()
-        self._greeting = self.stub.Status.future(request, timeout=timeout, metadata=metadata)
+        self._greeting = self.stub.Status.future(host_pb2.StatusRequest(), **options)
+        self._listing = self.stub.ListTools.future(host_pb2.ListToolsRequest(), **options)
 
     def hold(self) -> bool:
         """Keeps the channel open until release. It fails for a retired connection."""
@@ -78,12 +80,15 @@ class Connection:
         ending.close()
 
     def is_connecting(self) -> bool:
-        return not self.is_greeted and not self._greeting.done()
+        return not (self._greeting.done() and self._listing.done())
 
     async def greet(self, waiter: Waiter) -> None:
         """Waits for the host's first answer."""
         with self.translating(runs=False):
             self.status = await waiter.result(self._greeting)
+        with contextlib.suppress(grpc.RpcError):  # calls work without the list
+            listed = await waiter.result(self._listing)
+            self.input_tools = {t.tool.name for t in listed.tools if t.tool.input_stream}
         self.is_greeted = True
 
     @contextlib.contextmanager

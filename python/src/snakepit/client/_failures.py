@@ -29,7 +29,7 @@ def translate(failure: Any, address: str, *, runs: bool) -> errors.Error:
     status = dict(failure.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
     own = wire.from_status(status)
     if own is not None:
-        return _completed(own)
+        return broken(address, "it stops", sent=False) if _is_turned_away(own) else _completed(own)
     code, details = failure.code().name, failure.details() or ""
     if code in _REFUSALS:
         return errors.make(_REFUSALS[code], f"{address} answers: {details}")
@@ -38,6 +38,10 @@ def translate(failure: Any, address: str, *, runs: bool) -> errors.Error:
         return errors.DeadlineError(text, may_have_run=True)
     if code == "RESOURCE_EXHAUSTED" and "larger than max" in details:
         return errors.PayloadTooLargeError(details, may_have_run=runs, hint="send it in chunks")
+    if "request body too large" in details:  # the words of Go's HTTP server
+        text = "the arguments or the input are larger than this token may send"
+        hint = "`snakepit token create --help` says how to make a token with a higher limit"
+        return errors.PayloadTooLargeError(text, may_have_run=runs, hint=hint)
     return broken(address, details, sent=runs and not _NOT_SENT.match(details))
 
 
@@ -57,6 +61,12 @@ def is_of_connection(error: errors.Error) -> bool:
 def closed(*, sent: bool) -> errors.Error:
     """Makes the error of a request whose client is closed."""
     return errors.CallCancelledError("the client is closed", may_have_run=sent)
+
+
+def _is_turned_away(error: errors.Error) -> bool:
+    """Recognizes what an HTTP port that is closing says of a request which it hasn't begun."""
+    is_of_port = error.reason == "cancelled" and error.where == errors.Where()
+    return is_of_port and error.message.endswith("while the host started")
 
 
 def _completed(error: errors.Error) -> errors.Error:

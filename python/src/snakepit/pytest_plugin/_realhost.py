@@ -53,8 +53,10 @@ class RealHost:
         self._stub.close_session(self.session)
 
     def _configured(self) -> Client:
-        # With Any, a File stays a map, as it does in the Harness.
-        return self._stub.using(session=self.session, timeout=self.timeout or None, returns=Any)
+        # Released tests rely on a File being a map, and on an Input that may be left out.
+        client = self._stub.using(session=self.session, timeout=self.timeout or None, returns=Any)
+        client._settings = replace(client._settings, requires_input=False)  # noqa: SLF001  the SDK's own
+        return client
 
 
 @contextlib.contextmanager
