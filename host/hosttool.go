@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/nearest"
 	"github.com/snakepit-go/snakepit/host/toolfunc"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -146,7 +147,7 @@ func (t *hostTools) exposed() []*HostTool {
 func namesOf(tools []*HostTool) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, t := range tools {
-			if !yield(t.Name) {
+			if !toolhints.IsRelay(t.Name) && !yield(t.Name) {
 				return
 			}
 		}

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
@@ -43,7 +44,7 @@ func (t *hostTools) callable() []driver.OfferedTool {
 		}
 	}
 	sortTools(list)
-	return list
+	return slices.DeleteFunc(list, isRelay)
 }
 
 func (t *hostTools) callableNames() iter.Seq[string] {

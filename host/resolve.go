@@ -174,7 +174,7 @@ func (h *Host) nearby(pools ...*pool.Pool) iter.Seq[string] {
 // Among several nodes it's one catalogue of them all. It lists each pool's tools once: as
 // this node has them, if it does.
 func (h *Host) Tools(pool string) []driver.OfferedTool {
-	list := h.ownTools(pool)
+	list := slices.DeleteFunc(h.ownTools(pool), isRelay)
 	others := h.catalog.All()
 	if len(others) == 0 {
 		return list
@@ -184,7 +184,7 @@ func (h *Host) Tools(pool string) []driver.OfferedTool {
 		known[[2]string{t.Name, t.Pool}] = true
 	}
 	for _, t := range others {
-		if key := [2]string{t.Name, t.Pool}; (pool == "" || pool == t.Pool) && !known[key] {
+		if key := [2]string{t.Name, t.Pool}; (pool == "" || pool == t.Pool) && !known[key] && !isRelay(t.OfferedTool) {
 			list = append(list, t.OfferedTool)
 			known[key] = true
 		}

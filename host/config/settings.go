@@ -68,6 +68,9 @@ type Settings struct {
 	HealthListen     string // empty: no listener
 	HealthMetrics    bool
 	MCPTools         []string
+	MCPName          string
+	MCPInstructions  string
+	MCPLog           bool
 	OTLPEndpoint     string // empty: nothing is pushed
 	OTLPProtocol     string
 	OTLPInterval     time.Duration // zero: no metrics are pushed

@@ -63,6 +63,21 @@ func httpKnobs() []Knob {
 			Text: "The names of the tools that the host offers over MCP. In a name, * stands for any text. If it's empty, all tools are offered.",
 			slot: in(func(s *Settings) *[]string { return &s.MCPTools }),
 		},
+		{
+			Name: "mcp_name", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "snakepit",
+			Text: "The name under which MCP clients show the server.",
+			slot: in(func(s *Settings) *string { return &s.MCPName }),
+		},
+		{
+			Name: "mcp_instructions", Kind: Text, Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "What an MCP client tells its model about the server: what the tools are for, and how they go together.",
+			slot: in(func(s *Settings) *string { return &s.MCPInstructions }),
+		},
+		{
+			Name: "mcp_log", Kind: Bool, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "true",
+			Text: "Whether an MCP client gets the lines that its own calls write to ctx.logger.",
+			slot: in(func(s *Settings) *bool { return &s.MCPLog }),
+		},
 	}
 }
 

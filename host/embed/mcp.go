@@ -3,14 +3,40 @@
 package embed
 
 import (
+	"context"
+	"slices"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/httpapi"
 	"github.com/snakepit-go/snakepit/host/mcpserver"
 )
 
 // newMCP makes the endpoint behind the route /mcp.
 func (h *Host) newMCP(api httpapi.API) *mcpserver.Endpoint {
-	return &mcpserver.Endpoint{Config: mcpserver.Config{Host: api, Version: h.record.Version, Tools: h.set.host.MCPTools}}
+	knobs := h.set.host
+	cfg := mcpserver.Config{Host: mcpHost{api, h}, Version: h.record.Version, Tools: knobs.MCPTools, Knobs: &knobs}
+	return &mcpserver.Endpoint{Config: cfg}
 }
+
+// mcpHost is the HTTP API with what MCP needs besides: resources, prompts and relays.
+type mcpHost struct {
+	httpapi.API
+
+	host *Host
+}
+
+func (m mcpHost) Tools(ctx context.Context) ([]driver.OfferedTool, error) {
+	isHidden := func(t driver.OfferedTool) bool { return !access.Of(ctx).Sees(t) }
+	return slices.DeleteFunc(m.Engine.Tools(""), isHidden), nil
+}
+
+func (m mcpHost) Offer(ctx context.Context, tool snakepit.HostTool) error {
+	return m.host.Offer(ctx, tool)
+}
+
+func (m mcpHost) Relays() []string { return m.Engine.Relays() }
 
 // checkMCP accepts every configuration, because this program has MCP.
 func (*settings) checkMCP() error { return nil }

@@ -4,162 +4,118 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/callerloss"
-	"github.com/snakepit-go/snakepit/host/jsontool"
-	"github.com/snakepit-go/snakepit/internal/pixels"
+	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
+	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// call runs a tool. An error becomes a result with IsError, so that a model can read it.
-func (s *server) call(ctx context.Context, t driver.OfferedTool, r *mcp.CallToolRequest) (result *mcp.CallToolResult) {
-	req, err := s.requestOf(t, r)
-	// A session's calls can outlast their requests, so the listener's count of requests misses them.
-	running := s.calls.Add(1)
-	defer s.calls.Add(-1)
-	if s.principal != nil && running > s.principal.MaxRequests {
-		err = errdefs.New(errdefs.RateLimited, "the token may have %d calls at once", s.principal.MaxRequests)
-	}
-	if req.Named {
-		var release func()
-		ctx, release = s.outliveClient(ctx)
-		defer release()
-	}
-	if err == nil {
-		err = s.Host.Run(access.With(ctx, s.principal), req, func(m driver.Message) (err error) {
-			notifyProgress(ctx, r, m.Progress)
-			if m.Last {
-				result, err = resultOf(t.Tool, m.Payload)
-			}
-			return err
-		})
-	}
-	if errdefs.ReasonOf(err) == errdefs.SessionExpired {
-		err = s.replaceExpired(sessionKey{r.Session, t.Pool}, req.Session, err)
-	}
+// invocation is a request that runs a tool, a resource, a prompt or a completion.
+type invocation struct {
+	tool        driver.OfferedTool
+	arguments   json.RawMessage
+	session     driver.SessionID // empty: the client's own
+	key         string           // the idempotency key; may be empty
+	task        string           // the task's id, if the call is a task
+	asksNothing bool             // the request's method has no way to ask a question
+
+	// With these a client of a stateless revision goes on with a call that has asked it questions.
+	state   string
+	answers mcp.InputResponseMap
+}
+
+// outcome is the end of a call, or else the questions for which it waits.
+type outcome struct {
+	*mcpjobs.End
+
+	questions mcp.InputRequestMap
+	state     string
+}
+
+func failed(err error) outcome { return outcome{End: mcpjobs.Failed(err)} }
+
+func (s *server) callTool(ctx context.Context, t driver.OfferedTool, r *mcp.CallToolRequest) *mcp.CallToolResult {
+	in, err := invocationOf(clientOf(ctx), t, r.Params)
 	if err != nil {
-		return &mcp.CallToolResult{IsError: true, Content: []mcp.Content{&mcp.TextContent{Text: errdefs.Of(err).Error()}}}
+		return toolResult(t, mcpjobs.Failed(err))
+	}
+	out := s.call(ctx, in)
+	if out.End == nil {
+		return &mcp.CallToolResult{InputRequests: out.questions, RequestState: out.state}
+	}
+	return toolResult(t, out.End)
+}
+
+// toolResult turns an error into a result with IsError, so that a model can read it.
+func toolResult(t driver.OfferedTool, end *mcpjobs.End) *mcp.CallToolResult {
+	if end.Reason != "" {
+		return &mcp.CallToolResult{IsError: true, Content: []mcp.Content{&mcp.TextContent{Text: end.Failure}}}
+	}
+	result, err := mcpcontent.ToolResult(t.Tool, end.Payload)
+	if err != nil {
+		return toolResult(t, mcpjobs.Failed(err))
 	}
 	return result
 }
 
-// outliveClient returns the context for a call with an idempotency key, which a lost client doesn't cancel.
-func (s *server) outliveClient(ctx context.Context) (_ context.Context, release func()) {
-	if s.principal != nil { // Over HTTP, the SDK ends ctx alike for a cancel and for a lost connection.
-		return callerloss.With(ctx, func() bool { return true }), func() {}
-	}
-	detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
-		if errors.Is(context.Cause(ctx), context.Canceled) { // Otherwise the cause is the pipe's error.
-			cancel()
-		}
-	})
-	return detached, func() {
-		stop()
-		cancel()
-	}
-}
-
-// notifyProgress passes a tool's progress on if the client has asked for it. p may be nil.
-func notifyProgress(ctx context.Context, r *mcp.CallToolRequest, p *driver.Progress) {
-	token := r.Params.GetProgressToken()
-	if p == nil || token == nil {
-		return
-	}
-	params := &mcp.ProgressNotificationParams{ProgressToken: token, Progress: p.Done, Total: p.Total, Message: p.Message}
-	_ = r.Session.NotifyProgress(ctx, params) // Progress may be dropped.
-}
-
-func (s *server) requestOf(t driver.OfferedTool, r *mcp.CallToolRequest) (req driver.Request, err error) {
-	req = driver.Request{Tool: t.Name, Pool: t.Pool, Declared: true}
-	text := r.Params.Arguments
+func invocationOf(c *client, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (in invocation, err error) {
+	in = invocation{tool: t, arguments: p.Arguments, state: p.RequestState, answers: p.InputResponses}
 	var named map[string]json.RawMessage
-	if json.Unmarshal(text, &named) == nil && named[sessionArgument] != nil {
-		if json.Unmarshal(named[sessionArgument], &req.Session) != nil {
-			return req, errdefs.New(errdefs.InvalidArguments, "%s must be text", sessionArgument)
+	if json.Unmarshal(p.Arguments, &named) == nil && named[sessionArgument] != nil {
+		if json.Unmarshal(named[sessionArgument], &in.session) != nil {
+			return in, errdefs.New(errdefs.InvalidArguments, "%s must be text", sessionArgument)
 		}
 		delete(named, sessionArgument)
-		if text, err = json.Marshal(named); err != nil {
-			return req, err
-		}
+		in.arguments = encode(named)
 	}
-	if req.Session == "" {
-		req.Session = s.sessionOf(r.Session, t.Pool)
-		req.Concurrent = req.Session != "" // MCP clients call several tools at once.
+	in.key, err = c.idempotencyKey()
+	return in, err
+}
+
+// call starts a call or goes on with one, and follows it to its end or to its next questions.
+func (n *node) call(ctx context.Context, in invocation) outcome {
+	c := clientOf(ctx)
+	if in.state != "" && c.stateless {
+		return n.resume(ctx, c, in)
 	}
-	if parent, ok := r.Params.Meta["traceparent"].(string); ok {
-		req.Metadata = map[string]string{"traceparent": parent}
-	}
-	req.CallID, err = keyOf(r)
+	job, err := n.start(ctx, c, in)
 	if err != nil {
-		return req, err
+		return failed(err)
 	}
-	req.Named = req.CallID != ""
-	req.Payload, err = jsontool.Arguments(text)
-	return req, err
+	out, err := n.visitor(c, job.ID, in.tool).follow(ctx)
+	if err == nil {
+		return out
+	}
+	// On standard input the cause of a lost client is the pipe's error. A call with a key then goes on.
+	isPipeLost := n.stdio != nil && !errors.Is(context.Cause(ctx), context.Canceled)
+	if in.key == "" || !isPipeLost {
+		job.Stop()
+	}
+	n.jobs.Abandon(job)
+	return failed(err)
 }
 
-// keyOf returns a call's idempotency key; empty: it has none.
-func keyOf(r *mcp.CallToolRequest) (string, error) {
-	const field = "snakepit/idempotency-key"
-	switch key := r.Params.Meta[field].(type) {
-	case string:
-		return key, nil
-	case nil:
-		if r.Extra == nil {
-			return "", nil
-		}
-		return strings.Trim(r.Extra.Header.Get("Idempotency-Key"), `"`), nil
+// resume gives a waiting call its answers, on whichever node it is.
+func (n *node) resume(ctx context.Context, c *client, in invocation) outcome {
+	v := n.visitor(c, in.state, in.tool)
+	if isTaskID(in.state) || v.find(ctx, mcpjobs.Visit{Answers: answersOf(in.answers)}) == nil {
+		return failed(errCallGone())
 	}
-	return "", errdefs.New(errdefs.InvalidArguments, "%s in _meta must be text", field)
+	out, err := v.follow(ctx)
+	if err == nil {
+		return out
+	}
+	if in.key == "" {
+		v.find(context.WithoutCancel(ctx), mcpjobs.Visit{Cancel: true})
+	}
+	return failed(err)
 }
 
-func resultOf(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
-	file := fileOf(t, payload)
-	if file != nil && !isStructured(t) {
-		return &mcp.CallToolResult{Content: []mcp.Content{file}}, nil
-	}
-	text, err := jsontool.Result(payload)
-	if err != nil {
-		return nil, err
-	}
-	shown := string(text)
-	_ = json.Unmarshal(text, &shown) // text is shown without its quotes, and the rest stays JSON
-	if file == nil {
-		file = &mcp.TextContent{Text: shown}
-	}
-	content := append([]mcp.Content{file}, pictureOf(t, payload)...)
-	return &mcp.CallToolResult{Content: content, StructuredContent: map[string]json.RawMessage{"result": text}}, nil
-}
-
-// pictureOf returns the result as an image if the tool declares one, since a model can't see an array.
-func pictureOf(t driver.Tool, payload []byte) []mcp.Content {
-	if !strings.Contains(t.OutputSchema, `"x-image"`) {
-		return nil
-	}
-	picture := pixels.PNG(payload)
-	if picture == nil {
-		return nil
-	}
-	return []mcp.Content{&mcp.ImageContent{Data: picture, MIMEType: pixels.MediaType}}
-}
-
-// fileOf returns a result of bytes as an image, audio or a resource. It returns nil for other results.
-func fileOf(t driver.Tool, payload []byte) mcp.Content {
-	content, mediaType := jsontool.File(payload)
-	switch {
-	case mediaType == "":
-		return nil
-	case strings.HasPrefix(mediaType, "image/"):
-		return &mcp.ImageContent{Data: content, MIMEType: mediaType}
-	case strings.HasPrefix(mediaType, "audio/"):
-		return &mcp.AudioContent{Data: content, MIMEType: mediaType}
-	default:
-		return &mcp.EmbeddedResource{Resource: &mcp.ResourceContents{URI: "snakepit://result/" + t.Name, MIMEType: mediaType, Blob: content}}
-	}
+func errCallGone() error {
+	e := errdefs.New(errdefs.OutcomeUnknown, "the call is gone: its deadline has passed, its host has ended, or its result was fetched already")
+	e.MayHaveRun = true
+	return e
 }

@@ -162,3 +162,34 @@ func TestOnlyACancelOnStandardInputStopsACallWithAKey(t *testing.T) {
 		})
 	}
 }
+
+func TestParallelCallsWaitForOneSlotBeyondTheQueuesTimeout(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(w way) {
+		w.host.offer(offered("ml", "slow"))
+		c := w.connect()
+		var calls sync.WaitGroup
+		for range 4 {
+			calls.Go(func() {
+				if got := c.call("slow", "{}"); got.IsError {
+					w.t.Error(textOf(got))
+				}
+			})
+		}
+		calls.Wait()
+	})
+}
+
+func TestCallOverHTTPDoesNotOutwaitOtherCallers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		h.offer(offered("ml", "slow"))
+		h.slot <- struct{}{}
+		began := time.Now()
+		got := newEndpoint(t, h).connect(caller("agent"), stateless).call("slow", "{}")
+		if !strings.Contains(textOf(got), "queue_timeout") || time.Since(began) > 6*time.Second {
+			t.Errorf("after %s: %s", time.Since(began), textOf(got))
+		}
+	})
+}

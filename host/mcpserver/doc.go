@@ -5,7 +5,7 @@
 //
 // # Concurrency
 //
-// ServeStdio and Endpoint.Run own the goroutines that follow the tools and close sessions.
+// ServeStdio and Endpoint.Run own the goroutines that follow the tools, run calls and close sessions.
 //
 // # Errors
 //

@@ -2,6 +2,7 @@ package mcpserver
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -11,128 +12,138 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
 	// firstStateless is the revision from which on the protocol has no sessions.
 	firstStateless = "2026-07-28"
-	sessionTimeout = 30 * time.Minute
-	maxSessions    = 1024 // of one principal
+	// serverTimeout is how long a server is kept without a request.
+	serverTimeout = time.Minute
 )
 
-// Endpoint serves streamable HTTP. Each principal has a server of its own, so it sees neither the tools
-// nor the sessions of another principal.
+// Endpoint serves streamable HTTP. A principal sees neither the tools nor the sessions of another one.
 type Endpoint struct {
 	Config
 
-	mu      sync.Mutex // guards servers
-	servers map[*access.Principal]*httpServer
+	starting sync.Once // sets the fields up to mu
+	node     *node
+	started  time.Time
+	stopped  chan struct{}
+
+	mu      sync.Mutex             // guards servers, and their fields requests and used
+	servers map[string]*httpServer // by the pools and tools that they are narrowed to
 }
 
 type httpServer struct {
 	*server
 
-	stateful, stateless http.Handler
+	filling  sync.Once
+	requests int
+	used     time.Time
 }
 
 // Serve answers a request that has an access.Principal.
 func (e *Endpoint) Serve(w http.ResponseWriter, r *http.Request) error {
-	s := e.serverOf(r.Context())
-	switch {
-	case r.Header.Get("Mcp-Protocol-Version") >= firstStateless:
-		s.stateless.ServeHTTP(w, r)
-	case r.Header.Get("Mcp-Session-Id") == "" && len(slices.Collect(s.mcp.Sessions())) >= maxSessions:
-		return errdefs.New(errdefs.RateLimited, "the token has %d MCP sessions; an unused one ends after %s", maxSessions, sessionTimeout)
-	default:
-		s.stateful.ServeHTTP(w, r)
+	ctx := r.Context()
+	e.start(ctx)
+	s := e.acquire(access.Of(ctx))
+	defer e.release(s)
+	s.filling.Do(func() { s.offer(ctx) })
+	if r.Method == http.MethodGet || r.Header.Get("Mcp-Method") == "subscriptions/listen" {
+		bounded, stop := e.whileAllowed(ctx)
+		defer stop()
+		r = r.WithContext(bounded)
 	}
+	if r.Header.Get("Mcp-Protocol-Version") < firstStateless {
+		return e.serveInSession(w, r, s.server)
+	}
+	s.handler(access.Of(ctx).MaxBody).ServeHTTP(w, r)
 	return nil
 }
 
-// serverOf returns the server of a request's principal, and makes it at the first request.
-func (e *Endpoint) serverOf(ctx context.Context) *httpServer {
-	p := access.Of(ctx)
-	if s := e.find(p); s != nil {
-		return s
-	}
-	s := newServer(e.Config, p)
-	s.offerTools(ctx) // It asks the host, so mu isn't held.
-	return e.add(&httpServer{server: s, stateful: s.handler(withSessions), stateless: s.handler(withoutSessions)})
+// Run follows tools, clients and tokens until ctx ends, and then waits for the running calls. Sessions and
+// tasks go on, because another node or the next process may serve their clients.
+func (e *Endpoint) Run(ctx context.Context) {
+	e.start(ctx)
+	var expiring sync.WaitGroup
+	defer expiring.Wait()
+	expiring.Go(func() { every(ctx, func() { e.node.expireSessions(ctx) }) })
+	every(ctx, func() {
+		for _, s := range e.serversInUse() {
+			s.offer(ctx)
+		}
+		e.node.jobs.Sweep(e.node.Knobs.ResultTTL)
+	})
+	close(e.stopped)
+	e.node.jobs.StopTasks()
+	e.node.jobs.Close()
 }
 
-func (e *Endpoint) find(p *access.Principal) *httpServer {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.servers[p]
-}
-
-// add stores s and returns it. If another request has stored a server for the same principal
-// meanwhile, add returns that server instead.
-func (e *Endpoint) add(s *httpServer) *httpServer {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if first := e.servers[s.principal]; first != nil {
-		return first
-	}
-	if e.servers == nil {
-		e.servers = map[*access.Principal]*httpServer{}
-	}
-	e.servers[s.principal] = s
-	return s
-}
-
-func (e *Endpoint) remove(s *httpServer) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	delete(e.servers, s.principal)
-}
-
-func (e *Endpoint) all() []*httpServer {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.Collect(maps.Values(e.servers))
-}
-
-// sessionMode says whether a handler keeps the protocol's sessions.
-type sessionMode int
-
-const (
-	withSessions    sessionMode = iota // for the revisions before firstStateless
-	withoutSessions                    // for firstStateless and later revisions
-)
-
-func (s *server) handler(mode sessionMode) http.Handler {
-	stateless := mode == withoutSessions
-	return mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return s.mcp }, &mcp.StreamableHTTPOptions{
-		Stateless: stateless, PropagateRequestCancellation: stateless, SessionTimeout: sessionTimeout, MaxRequestBodyBytes: s.principal.MaxBody,
-		DisableLocalhostProtection: true, // The listener has checked the host's name, and knows http_hosts.
+func (e *Endpoint) start(ctx context.Context) {
+	e.starting.Do(func() {
+		e.node = newNode(e.Config)
+		e.started = time.Now()
+		e.stopped = make(chan struct{})
+		e.servers = map[string]*httpServer{}
+		e.node.offerRelay(context.WithoutCancel(ctx), endpointRelay)
 	})
 }
 
-// Run follows tools, clients and tokens until ctx ends, and then ends all sessions.
-func (e *Endpoint) Run(ctx context.Context) {
-	var closing sync.WaitGroup
-	defer closing.Wait()
-	look := func() {
-		for _, s := range e.all() {
-			if ctx.Err() != nil || s.principal.Valid() != nil {
-				e.remove(s)
-				closing.Go(func() { s.close(ctx) })
-				continue
-			}
-			s.offerTools(ctx)
-			s.closeSessions(ctx)
-		}
+// acquire returns the server for a principal's rights, and makes it at the first request.
+func (e *Endpoint) acquire(p *access.Principal) *httpServer {
+	key := fmt.Sprintf("%q %q", p.Pools, p.Tools)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.servers[key] == nil {
+		rights := access.NewPrincipal(access.Token{Role: access.Call, Pools: p.Pools, Tools: p.Tools})
+		e.servers[key] = &httpServer{server: newServer(e.node, rights)}
 	}
-	every(ctx, look)
-	look()
+	e.servers[key].requests++
+	return e.servers[key]
 }
 
-// close ends the sessions of all clients. It waits for their running calls.
-func (s *server) close(ctx context.Context) {
-	for client := range s.mcp.Sessions() {
-		_ = client.Close() // The client may have closed its session already.
+func (e *Endpoint) release(s *httpServer) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	s.requests--
+	s.used = time.Now()
+}
+
+// serversInUse drops the servers that no client uses, and returns the others.
+func (e *Endpoint) serversInUse() []*httpServer {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	maps.DeleteFunc(e.servers, func(_ string, s *httpServer) bool { return s.requests == 0 && time.Since(s.used) > serverTimeout })
+	return slices.Collect(maps.Values(e.servers))
+}
+
+// whileAllowed returns the context for a stream of notifications, which ends with its token or the endpoint.
+func (e *Endpoint) whileAllowed(ctx context.Context) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer cancel()
+		for access.Of(ctx).Valid() == nil {
+			select {
+			case <-time.After(followInterval):
+			case <-e.stopped:
+				return
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return ctx, func() {
+		cancel()
+		watching.Wait()
 	}
-	s.closeSessions(ctx)
+}
+
+// handler returns the SDK's handler for one request. It keeps no sessions, so the request's context reaches
+// the call, with its principal and its caller's address. A negative maxBody is no limit.
+func (s *server) handler(maxBody int64) http.Handler {
+	return mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return s.mcp }, &mcp.StreamableHTTPOptions{
+		Stateless: true, PropagateRequestCancellation: true, MaxRequestBodyBytes: maxBody,
+		DisableLocalhostProtection: true, // The listener has checked the host's name, and knows http_hosts.
+	})
 }

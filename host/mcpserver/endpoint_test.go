@@ -109,3 +109,27 @@ func TestTokenHasAtMost1024Sessions(t *testing.T) {
 		first.wantTools("echo", "fail", "wait")
 	})
 }
+
+func TestNarrowedTokenHasOnlyItsResourcesAndPrompts(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		note, review := offered("ml", "note"), offered("ml", "review")
+		note.InputSchema = `{"x-snakepit": {"kind": "resource", "uri": "notes://{value}"}}`
+		review.InputSchema = `{"x-snakepit": {"kind": "prompt"}}`
+		h.offer(note, review)
+		e := newEndpoint(t, h)
+		for _, allowed := range []string{"note", "review"} {
+			c := e.connect(access.NewPrincipal(access.Token{Name: "agent", Role: access.Call, Tools: []string{allowed}}), withSessions)
+			c.wantTools()
+			_, reading := c.ReadResource(t.Context(), &mcp.ReadResourceParams{URI: "notes://a"})
+			_, getting := c.GetPrompt(t.Context(), &mcp.GetPromptParams{Name: "review"})
+			_, completing := c.Complete(t.Context(), &mcp.CompleteParams{
+				Ref: &mcp.CompleteReference{Type: "ref/prompt", Name: "review"}, Argument: mcp.CompleteParamsArgument{Name: "a"},
+			})
+			if got := [3]bool{reading == nil, getting == nil, completing == nil}; got != [3]bool{allowed == "note", allowed == "review", allowed == "review"} {
+				t.Errorf("with %s: %v, %v, %v", allowed, reading, getting, completing)
+			}
+		}
+	})
+}

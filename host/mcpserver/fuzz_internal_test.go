@@ -12,6 +12,6 @@ func FuzzAnySchemaCanBeOffered(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(_ *testing.T, schema string) {
-		newServer(Config{}, nil).mcp.AddTool(describe("t", driver.Tool{InputSchema: schema, OutputSchema: schema}), nil)
+		newServer(newNode(Config{}), nil).mcp.AddTool(describe("t", driver.Tool{InputSchema: schema, OutputSchema: schema}), nil)
 	})
 }

@@ -29,6 +29,7 @@ const (
 // fakeHost notes what it's asked. Its tools give their argument "value", except fail, expire, pass_on and wait.
 type fakeHost struct {
 	stopped chan struct{} // gets a value for each cancelled call of wait
+	slot    chan struct{} // is full for the 7 s of a call of slow
 
 	mu       sync.Mutex // guards the fields below
 	tools    []driver.OfferedTool
@@ -42,7 +43,7 @@ func offered(pool, name string) driver.OfferedTool {
 }
 
 func newHost() *fakeHost {
-	return &fakeHost{stopped: make(chan struct{}, 16), tools: []driver.OfferedTool{offered("ml", "echo"), offered("ml", "fail"), offered("ml", "wait")}}
+	return &fakeHost{slot: make(chan struct{}, 1), stopped: make(chan struct{}, 16), tools: []driver.OfferedTool{offered("ml", "echo"), offered("ml", "fail"), offered("ml", "wait")}}
 }
 
 func pass(d time.Duration) {
@@ -99,6 +100,14 @@ func (h *fakeHost) Run(ctx context.Context, r driver.Request, each func(driver.M
 		return driver.SessionExpired(r.Session)
 	case "pass_on":
 		return driver.SessionExpired("another")
+	case "slow":
+		select {
+		case h.slot <- struct{}{}:
+			time.Sleep(7 * time.Second)
+			<-h.slot
+		case <-time.After(5 * time.Second):
+			return errdefs.New(errdefs.QueueTimeout, "no worker was free")
+		}
 	case "wait":
 		_ = each(driver.Message{Progress: &driver.Progress{Done: 1, Total: 2, Message: "waiting"}})
 		select {

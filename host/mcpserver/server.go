@@ -1,16 +1,17 @@
 package mcpserver
 
 import (
+	"cmp"
 	"context"
-	"io"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
 )
 
 const (
@@ -20,6 +21,9 @@ const (
 )
 
 // Host has the tools. Its methods get the caller's access.Principal in their contexts.
+//
+// Tools can log to their clients and ask them questions only if the Host also has the method Offer of a
+// snakepit.Caller.
 type Host interface {
 	// Tools lists what can be called.
 	Tools(ctx context.Context) ([]driver.OfferedTool, error)
@@ -33,47 +37,55 @@ type Host interface {
 type Config struct {
 	Host    Host
 	Version string
-	Tools   []string // names, in which * is any text; none: all
+	Tools   []string         // names, in which * is any text; none: all
+	Knobs   *config.Settings // for the server's name, its instructions, the log and timeouts; nil: the defaults
 }
 
-// server has the tools of one principal.
-type server struct {
+// node is what all clients of one process share.
+type node struct {
 	Config
 
-	mcp       *mcp.Server
-	principal *access.Principal // nil on standard input and output
-	calls     atomic.Int64
-	sessions  sessionTable
-
-	mu      sync.Mutex                    // guards offered, and is held while mcp gets the changes
-	offered map[string]driver.OfferedTool // by the name that clients see
+	jobs     mcpjobs.Table
+	sessions sessionTable // of HTTP clients
+	relay    string       // the name of the host tool by which workers and other nodes reach this node; may be empty
+	stdio    *session     // the one client on standard input and output; nil over HTTP
 }
 
-func newServer(cfg Config, p *access.Principal) *server {
-	s := &server{Config: cfg, principal: p}
-	s.mcp = mcp.NewServer(&mcp.Implementation{Name: "snakepit", Version: cfg.Version}, &mcp.ServerOptions{
-		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{ListChanged: true}},
+func newNode(cfg Config) *node {
+	if cfg.Knobs == nil {
+		cfg.Knobs = &config.Settings{MCPLog: true, CallTimeout: 30 * time.Second, StreamTimeout: 15 * time.Minute, ResultTTL: 10 * time.Minute}
+	}
+	return &node{Config: cfg}
+}
+
+// server has the tools, resources and prompts of all principals that are narrowed alike.
+type server struct {
+	*node
+
+	mcp    *mcp.Server
+	rights *access.Principal // has only Pools and Tools; nil on standard input and output
+
+	mu      sync.Mutex // guards offered, and is held while mcp gets the changes
+	offered map[offerKey]driver.OfferedTool
+}
+
+func newServer(n *node, rights *access.Principal) *server {
+	s := &server{node: n, rights: rights}
+	capabilities := &mcp.ServerCapabilities{
+		Tools:      &mcp.ToolCapabilities{ListChanged: true},
+		Resources:  &mcp.ResourceCapabilities{ListChanged: true},
+		Prompts:    &mcp.PromptCapabilities{ListChanged: true},
+		Logging:    &mcp.LoggingCapabilities{}, //nolint:staticcheck // deprecated, but clients use it
+		Extensions: object{tasksExtension: object{}},
+	}
+	s.mcp = mcp.NewServer(&mcp.Implementation{Name: cmp.Or(n.Knobs.MCPName, "snakepit"), Version: n.Version}, &mcp.ServerOptions{
+		Instructions: n.Knobs.MCPInstructions, Capabilities: capabilities, CompletionHandler: s.complete,
 		SetCacheable: func(_ context.Context, _ mcp.Request, c *mcp.Cacheable) { c.CacheScope = "private" },
 	})
+	s.addTaskMethods()
+	s.mcp.AddReceivingMiddleware(s.withClient, s.withTasks)
 	return s
 }
-
-// ServeStdio serves one client until its input or ctx ends.
-func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) error {
-	s := newServer(cfg, nil)
-	s.offerTools(ctx)
-	defer s.closeSessions(ctx)
-	var following sync.WaitGroup
-	defer following.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	following.Go(func() { every(ctx, func() { s.offerTools(ctx) }) })
-	return s.mcp.Run(ctx, &mcp.IOTransport{Reader: io.NopCloser(in), Writer: keptOpen{out}})
-}
-
-type keptOpen struct{ io.Writer }
-
-func (keptOpen) Close() error { return nil }
 
 // every calls do each followInterval until ctx ends.
 func every(ctx context.Context, do func()) {

@@ -1,111 +1,165 @@
 package mcpserver
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
-
-	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// sessionKey names a client and a pool, because a session of the host belongs to one pool.
-type sessionKey struct {
-	client *mcp.ServerSession
-	pool   string
+const (
+	sessionTimeout = 30 * time.Minute
+	maxSessions    = 1024  // of one owner
+	maxAllSessions = 16384 // of all owners, and also the number of ended sessions that are remembered
+	maxSessionID   = 96
+)
+
+// sessionID is the id of an HTTP client's session. It has all that a node needs of the request initialize,
+// so any node can serve the client. Its digest ties it to its owner's name. An owner that makes up an id
+// gets nothing that initialize wouldn't give it.
+type sessionID struct {
+	text      string
+	abilities string
+	begun     time.Time
 }
 
-// sessionTable has the host's session for each client and pool. The zero value is empty.
+func newSessionID(owner, abilities string) string {
+	head := fmt.Sprintf("%s.%d.%s", rand.Text(), time.Now().Unix(), abilities)
+	return head + "." + digest(head, owner)
+}
+
+func parseSessionID(text, owner string) (sessionID, bool) {
+	parts := strings.SplitN(text, ".", 4)
+	if len(text) > maxSessionID || len(parts) != 4 || parts[3] != digest(strings.Join(parts[:3], "."), owner) {
+		return sessionID{}, false
+	}
+	seconds, err := strconv.ParseInt(parts[1], 10, 64)
+	isKnown := strings.Trim(parts[2], canElicit+canSample) == ""
+	return sessionID{text: text, abilities: parts[2], begun: time.Unix(seconds, 0)}, err == nil && isKnown
+}
+
+// sessionTable has the sessions of HTTP clients. The zero value is empty.
 type sessionTable struct {
-	mu  sync.Mutex // guards ids
-	ids map[sessionKey]driver.SessionID
+	mu     sync.Mutex // guards the fields below
+	open   map[string]*session
+	counts map[string]int // by owner
+	// The ids of ended sessions are in two sets. The older set is dropped when the newer one is full.
+	ended, endedBefore map[string]bool
 }
 
-// idOf returns the session of a key. It chooses a new id for a key that has none.
-func (t *sessionTable) idOf(key sessionKey) driver.SessionID {
+// add stores a session, or returns the stored session with its id. It fails with rate_limited.
+func (t *sessionTable) add(s *session) (*session, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ids == nil {
-		t.ids = map[sessionKey]driver.SessionID{}
+	switch {
+	case t.open[s.id] != nil:
+		return t.open[s.id], nil
+	case t.counts[s.owner.Name] >= maxSessions:
+		return nil, errdefs.New(errdefs.RateLimited, "the token has %d MCP sessions; an unused one ends after %s", maxSessions, sessionTimeout)
+	case len(t.open) >= maxAllSessions:
+		t.remove(t.mostDispensable())
+	case t.open == nil:
+		t.open, t.counts = map[string]*session{}, map[string]int{}
 	}
-	if t.ids[key] == "" {
-		t.ids[key] = driver.SessionID("mcp-" + rand.Text())
-	}
-	return t.ids[key]
+	t.open[s.id] = s
+	t.counts[s.owner.Name]++
+	return s, nil
 }
 
-// forget removes a key if its session is id, and reports whether it has done so.
-func (t *sessionTable) forget(key sessionKey, id driver.SessionID) bool {
+// mostDispensable returns the session that is idle for the longest time, among those of the owners with the
+// most sessions. So a few owners can't push the others out. It needs mu.
+func (t *sessionTable) mostDispensable() *session {
+	return slices.MaxFunc(slices.Collect(maps.Values(t.open)), func(a, b *session) int {
+		return cmp.Or(cmp.Compare(t.counts[a.owner.Name], t.counts[b.owner.Name]), cmp.Compare(a.idle(), b.idle()))
+	})
+}
+
+func (t *sessionTable) find(id string) (s *session, hasEnded bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	current, found := t.ids[key]
-	if !found || current != id {
-		return false
-	}
-	delete(t.ids, key)
-	return true
+	return t.open[id], t.ended[id] || t.endedBefore[id]
 }
 
-// remove removes a key, whichever session it has.
-func (t *sessionTable) remove(key sessionKey) {
+func (t *sessionTable) all() []*session {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.ids, key)
+	return slices.Collect(maps.Values(t.open))
 }
 
-// all returns a copy of the table.
-func (t *sessionTable) all() map[sessionKey]driver.SessionID {
+// apply changes a session, and returns its state. It returns nil for an unknown session.
+func (t *sessionTable) apply(id string, c change) *change {
+	s, hasEnded := t.find(id)
+	switch {
+	case hasEnded:
+		return &change{End: true}
+	case s == nil:
+		return nil
+	case c.End:
+		t.end(s)
+	}
+	s.apply(c)
+	return s.snapshot()
+}
+
+func (t *sessionTable) end(s *session) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return maps.Clone(t.ids)
+	t.remove(s)
 }
 
-// sessionOf returns the host's session for a client's calls in a pool. It's empty for a host tool,
-// which has no pool, and for an HTTP request outside any session of the protocol.
-func (s *server) sessionOf(client *mcp.ServerSession, pool string) driver.SessionID {
-	overHTTP := s.principal != nil
-	standsAlone := overHTTP && client.ID() == ""
-	if pool == "" || standsAlone {
-		return ""
+// remove needs mu.
+func (t *sessionTable) remove(s *session) {
+	if t.open[s.id] != s {
+		return
 	}
-	return s.sessions.idOf(sessionKey{client, pool})
-}
-
-// replaceExpired lets a client go on when its pool refuses the client's own session as expired. The
-// client hasn't chosen that id, so it can't choose another. It gets the error once.
-func (s *server) replaceExpired(key sessionKey, id driver.SessionID, err error) error {
-	if !mayBeAbout(err, id) || !s.sessions.forget(key, id) {
-		return err
+	s.apply(change{End: true})
+	delete(t.open, s.id)
+	t.counts[s.owner.Name]--
+	if t.counts[s.owner.Name] == 0 {
+		delete(t.counts, s.owner.Name)
 	}
-	told := *errdefs.Of(err)
-	told.Hint = "what this client's session held is gone; its next call begins a new session"
-	return &told
+	if t.ended == nil || len(t.ended) >= maxAllSessions {
+		t.endedBefore, t.ended = t.ended, map[string]bool{}
+	}
+	t.ended[s.id] = true
 }
 
-// mayBeAbout reports false for the error of another session, which a tool has passed on. A message
-// names a session as its token's name and its id, and shortens a long name with "…".
-func mayBeAbout(err error, id driver.SessionID) bool {
-	message := errdefs.Of(err).Message
-	return strings.Contains(message, string(id)) || strings.Contains(message, "…")
+// sessionOwner returns the principal that a session keeps. The session of a token ends with that token.
+// The session of a JWT goes on with the subject's next JWT, so it keeps neither expiry nor claims.
+func sessionOwner(p *access.Principal) *access.Principal {
+	if !strings.HasPrefix(p.Name, "jwt:") { // No token's name has a colon.
+		return p
+	}
+	return access.NewPrincipal(access.Token{Name: p.Name, Role: access.Call})
 }
 
-// closeSessions ends the host's sessions whose clients have left.
-func (s *server) closeSessions(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(access.With(context.WithoutCancel(ctx), s.principal), closeTimeout)
-	defer cancel()
-	// The sessions are listed before the clients, so a client that connects in between keeps its session.
-	open := s.sessions.all()
-	clients := slices.Collect(s.mcp.Sessions())
-	for key, id := range open {
-		if !slices.Contains(clients, key.client) {
-			s.sessions.remove(key)
-			_ = s.Host.CloseSession(ctx, string(id)) // If this fails, the session expires.
+// endSession ends a client's session on all nodes, and the host's sessions with it.
+func (n *node) endSession(ctx context.Context, s *session) {
+	n.sessions.end(s)
+	n.changeEverywhere(ctx, s, change{End: true})
+	n.closeHostSessions(ctx, s)
+}
+
+// expireSessions ends the sessions whose tokens have ended, and those that no node has heard from.
+func (n *node) expireSessions(ctx context.Context) {
+	for _, s := range n.sessions.all() {
+		if ctx.Err() != nil {
+			return
+		}
+		if s.idle() >= sessionTimeout {
+			n.changeEverywhere(ctx, s, change{})
+		}
+		if s.idle() >= sessionTimeout || s.owner.Valid() != nil {
+			n.endSession(ctx, s)
 		}
 	}
 }

@@ -11,36 +11,111 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
 	"github.com/snakepit-go/snakepit/host/jsontool"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
 // sessionArgument names a session. The newest revision of the protocol has no sessions of its own.
 const sessionArgument = "snakepit_session"
 
-// offerTools brings the list of tools up to date. It passes on only the tools that have changed,
-// because the SDK announces each AddTool to the clients, even for an unchanged tool.
-func (s *server) offerTools(ctx context.Context) {
-	all, err := s.Host.Tools(access.With(ctx, s.principal))
+// offerKey is how clients name a tool, a prompt or a resource.
+type offerKey struct {
+	kind toolhints.Kind
+	name string // of a resource: its URI or template
+}
+
+// offer brings the lists up to date. It passes on only what has changed, because the SDK announces each
+// addition to the clients, even of an unchanged tool.
+func (s *server) offer(ctx context.Context) {
+	all, err := s.Host.Tools(access.With(ctx, s.rights))
 	if err != nil {
 		return // the host is away, and calls say so
 	}
-	isHidden := func(t driver.OfferedTool) bool { return !jsontool.Callable(t.Tool) || !access.Matches(s.Tools, t.Name) }
-	now := byName(slices.DeleteFunc(all, isHidden))
+	now := s.byKey(all)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for name := range s.offered {
-		if _, stays := now[name]; !stays {
-			s.mcp.RemoveTools(name)
+	for key := range s.offered {
+		if _, stays := now[key]; !stays {
+			s.remove(key)
 		}
 	}
-	for name, t := range now {
-		if s.offered[name] != t {
-			s.mcp.AddTool(describe(name, t.Tool), func(ctx context.Context, r *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
-				return s.call(ctx, t, r), nil
-			})
+	for key, t := range now {
+		if s.offered[key] != t {
+			s.add(key, t)
 		}
 	}
 	s.offered = now
+}
+
+func (s *server) find(kind toolhints.Kind, name string) (driver.OfferedTool, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t, found := s.offered[offerKey{kind, name}]
+	return t, found
+}
+
+func (s *server) byKey(all []driver.OfferedTool) map[offerKey]driver.OfferedTool {
+	offered, named := map[offerKey]driver.OfferedTool{}, map[toolhints.Kind][]driver.OfferedTool{}
+	for _, t := range slices.Backward(all) { // Of two resources with one URI, the first is offered.
+		hints := toolhints.Of(t.Tool)
+		switch {
+		case t.InputStream != "", driver.IsReserved(t.Name), toolhints.IsRelay(t.Name):
+		case !access.Matches(s.Tools, cmp.Or(hints.Completes, t.Name)):
+		case hints.Kind == toolhints.Resource:
+			offered[offerKey{hints.Kind, hints.URI}] = t
+		case hints.Kind == toolhints.Completion:
+			offered[offerKey{hints.Kind, completionName(t.Pool, hints.Completes, hints.Argument)}] = t
+		default:
+			named[hints.Kind] = append(named[hints.Kind], t)
+		}
+	}
+	for kind, tools := range named {
+		for name, t := range byName(tools) {
+			offered[offerKey{kind, name}] = t
+		}
+	}
+	return offered
+}
+
+func (s *server) add(key offerKey, t driver.OfferedTool) {
+	switch key.kind {
+	case toolhints.Tool:
+		s.mcp.AddTool(describe(key.name, t.Tool), func(ctx context.Context, r *mcp.CallToolRequest) (*mcp.CallToolResult, error) {
+			return s.callTool(ctx, t, r), nil
+		})
+	case toolhints.Resource:
+		s.addResource(t)
+	case toolhints.Prompt:
+		s.addPrompt(key.name, t)
+	case toolhints.Completion: // No list has it.
+	}
+}
+
+func (s *server) remove(key offerKey) {
+	switch key.kind {
+	case toolhints.Tool:
+		s.mcp.RemoveTools(key.name)
+	case toolhints.Resource:
+		s.mcp.RemoveResources(key.name)
+		s.mcp.RemoveResourceTemplates(key.name)
+	case toolhints.Prompt:
+		s.mcp.RemovePrompts(key.name)
+	case toolhints.Completion: // No list has it.
+	}
+}
+
+func describe(name string, t driver.Tool) *mcp.Tool {
+	input, hints := mcpschema.Input(t), toolhints.Of(t)
+	properties, _ := input["properties"].(jsontool.Schema)
+	properties[sessionArgument] = jsontool.Schema{"type": "string", "description": "Optional. Calls with the same name here share their state."}
+	tool := &mcp.Tool{Name: name, Title: hints.Title, Description: t.Description, InputSchema: input, Annotations: &mcp.ToolAnnotations{
+		Title: hints.Title, IdempotentHint: t.Idempotent, ReadOnlyHint: hints.ReadOnly, DestructiveHint: hints.Destructive, OpenWorldHint: hints.OpenWorld,
+	}}
+	if output := mcpschema.Output(t); output != nil {
+		tool.OutputSchema = output
+	}
+	return tool
 }
 
 // byName gives the tools names without dots, because some models refuse dots. Tools whose names
@@ -62,28 +137,3 @@ func byName(all []driver.OfferedTool) map[string]driver.OfferedTool {
 	}
 	return named
 }
-
-func describe(name string, t driver.Tool) *mcp.Tool {
-	input := jsontool.Input(t)
-	jsontool.Walk(input, func(part jsontool.Schema) { delete(part, "x-mcp-header") }) // A wrong x-mcp-header makes AddTool panic.
-	properties, _ := input["properties"].(jsontool.Schema)
-	properties[sessionArgument] = jsontool.Schema{"type": "string", "description": "Optional. Calls with the same name here share their state."}
-	tool := &mcp.Tool{Name: name, Description: t.Description, InputSchema: input, Annotations: &mcp.ToolAnnotations{IdempotentHint: t.Idempotent}}
-	if isStructured(t) {
-		result := jsontool.Output(t)
-		jsontool.Walk(result, dropTimeFormat)
-		// Clients of older revisions take only objects.
-		tool.OutputSchema = jsontool.Wrap(result, jsontool.Schema{"type": "object", "properties": jsontool.Schema{"result": result}})
-	}
-	return tool
-}
-
-// dropTimeFormat removes the formats of times. Clients refuse a result that doesn't fit its format,
-// and these formats allow neither a naive time nor the name of a zone.
-func dropTimeFormat(part jsontool.Schema) {
-	if format, _ := part["format"].(string); format == "date-time" || format == "time" {
-		delete(part, "format")
-	}
-}
-
-func isStructured(t driver.Tool) bool { return len(jsontool.Output(t)) > 0 && !jsontool.GivesFile(t) }

@@ -43,7 +43,7 @@ func mayImport() map[string][]string {
 		"host/pool":            {"host/breaker", "host/driver", "host/fairqueue", "host/procrecords", "host/stats", "host/throttle", "host/tracing", "proto/errdefs", "proto/names"},
 		"host/session":         {"host/driver", "host/fairqueue", "host/internal/endedstate", "host/internal/outcome", "host/pool", "internal/identity", "proto/errdefs", "proto/names"},
 		"host/balance":         {"host/driver", "proto/errdefs", "proto/names"},
-		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/endedstate", "host/internal/keptresults", "host/internal/outcome", "host/internal/poolset", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "internal/claims", "proto/errdefs", "proto/names"},
+		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/endedstate", "host/internal/keptresults", "host/internal/outcome", "host/internal/poolset", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "internal/claims", "internal/toolhints", "proto/errdefs", "proto/names"},
 		"host/backups":         {},
 		"host/boltfile":        {},
 		"host/config":          {"host/config/exs", "host/internal/arrival", "host/logcategory", "host/nearest", "host/userfile", "internal/credentials", "proto/errdefs", "proto/names"},
@@ -61,7 +61,7 @@ func mayImport() map[string][]string {
 		"host/access":          {"host/driver", "host/internal/arrival", "host/internal/subject", "host/userfile", "internal/identity", "proto/errdefs", "proto/names"},
 		"host/jsontool":        {"host/driver", "internal/mediatype", "internal/toolhints", "proto/errdefs", "proto/values"},
 		"host/httpapi":         {"host", "host/access", "host/config", "host/crashes", "host/driver", "host/internal/arrival", "host/internal/callerloss", "host/internal/jobs", "host/internal/openapi", "host/internal/upload", "host/jsontool", "host/rpc", "host/userfile", "host/web", "internal/callread", "internal/mediatype", "internal/pixels", "proto/errdefs", "proto/snakepit/v1", "proto/values"},
-		"host/mcpserver":       {"host/access", "host/driver", "host/internal/callerloss", "host/jsontool", "internal/pixels", "proto/errdefs"},
+		"host/mcpserver":       {"", "host/access", "host/config", "host/driver", "host/internal/callerloss", "host/internal/jobs", "host/internal/mcpcontent", "host/internal/mcpjobs", "host/internal/mcpschema", "host/jsontool", "internal/toolhints", "proto/errdefs", "proto/names", "proto/values"},
 		"host/page":            {"host", "host/access", "host/web"},
 		"host/members":         {"proto/snakepit/v1"},
 		"host/nearest":         {},
@@ -96,6 +96,10 @@ func mayImport() map[string][]string {
 		"adapters/python/environment": {"internal/envbuilder", "proto/errdefs", "python"},
 		"internal/envbuilder":         {"proto/errdefs", "python"},
 
+		"host/internal/mcpcontent": {"host/driver", "host/internal/mcpschema", "host/jsontool", "internal/mediatype", "internal/pixels", "proto/errdefs", "proto/values"},
+		"host/internal/mcpjobs":    {"host/driver", "proto/errdefs"},
+		"host/internal/mcpschema":  {"host/driver", "host/jsontool", "internal/toolhints"},
+
 		"internal/buildwatch":         {},
 		"internal/credentials":        {},
 		"internal/gengo":              {"", "internal/tooltypes"},
@@ -127,7 +131,7 @@ func mayImport() map[string][]string {
 		"host/internal/edge":          {"host/internal/arrival", "host/internal/oidc", "internal/records"},
 		"host/internal/subject":       {"host/internal/quota", "internal/identity"},
 		"host/internal/outcome":       {"proto/errdefs"},
-		"host/internal/toolcatalog":   {"host/driver", "host/nearest", "host/pool", "proto/errdefs", "proto/names"},
+		"host/internal/toolcatalog":   {"host/driver", "host/nearest", "host/pool", "internal/toolhints", "proto/errdefs", "proto/names"},
 
 		"python":     {},
 		"host/embed": {"", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/arrival", "host/internal/datadir", "host/internal/deploy", "host/internal/edge", "host/internal/keptresults", "host/internal/node", "host/internal/oidc", "host/internal/probes", "host/internal/socket", "host/internal/upgrade", "host/internal/workerlogs", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/bundle", "internal/clustersecret", "internal/credentials", "internal/importlist", "internal/joining", "internal/otelenv", "internal/records", "internal/safejson", "internal/tokens", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},

@@ -47,4 +47,5 @@ async def main():
         await until(lambda: not path.exists())
 
 
-asyncio.run(main())
+if __name__ == "__main__":
+    asyncio.run(main())

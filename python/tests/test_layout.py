@@ -9,7 +9,7 @@ import pytest
 
 SOURCE = Path(__file__).parents[1] / "src"
 GENERATED = ("snakepit/v1", "snakepit/goplugin")
-MAX_ENTRIES = 25
+MAX_ENTRIES = 26
 
 
 def modules(root: Path) -> dict[str, Path]:

@@ -16,6 +16,7 @@ func (p *program) mcpCommand() *cobra.Command {
 host starts, and ends with the client; --adapter and -c name the file too. Without one the tools
 are those of the running host. What tools print goes to stderr. docs/mcp.md has more.`,
 		Example: `  snakepit mcp tools.py
+  snakepit mcp tools.py --set mcp_name=notes --set mcp_instructions="Search before you write."
   snakepit mcp --tool 'search_*,summarize'`,
 		Args:              oneSource,
 		ValidArgsFunction: completeSource,

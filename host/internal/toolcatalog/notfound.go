@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/nearest"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -19,7 +20,7 @@ func (c Catalog) NotAnywhere(q driver.Request, here error) error {
 	pools, tools := map[string]bool{}, map[string]bool{}
 	for _, t := range c.All() {
 		pools[t.Pool] = true
-		if q.Pool == "" || q.Pool == t.Pool {
+		if (q.Pool == "" || q.Pool == t.Pool) && !toolhints.IsRelay(t.Name) {
 			tools[t.Name] = true
 		}
 	}

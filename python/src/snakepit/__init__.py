@@ -38,6 +38,7 @@ from snakepit._version import __version__
 from snakepit.errors import Cancelled
 
 if typing.TYPE_CHECKING:
+    from snakepit import mcp as mcp
     from snakepit import subprocess as subprocess
     from snakepit import telemetry as telemetry
     from snakepit.client import AsyncClient as AsyncClient
@@ -67,8 +68,8 @@ __all__ = [
 
 
 def __getattr__(name: str) -> typing.Any:
-    """Imports ``snakepit.subprocess`` and ``snakepit.telemetry`` at their first use."""
-    if name in {"subprocess", "telemetry"}:
+    """Imports the modules ``mcp``, ``subprocess`` and ``telemetry`` at their first use."""
+    if name in {"mcp", "subprocess", "telemetry"}:
         from importlib import import_module  # noqa: PLC0415  as above
 
         return import_module(f"snakepit.{name}")

@@ -6,9 +6,10 @@ import contextvars
 import functools
 import time
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, cast
 
 from snakepit import errors
+from snakepit._api import mcpclient
 from snakepit._api.caller import Caller, caller_of
 from snakepit._api.pickling import pickled_in
 from snakepit._sessions.session import Session
@@ -145,6 +146,8 @@ class Context:
     it by ``current()``. It's valid until the tool has ended.
     """
 
+    _mcp_client: mcpclient.McpClient | None = None
+
     def __init__(
         self,
         port: Port,
@@ -170,6 +173,10 @@ class Context:
         """The caller's session; None when the call belongs to none."""
         self.deadline = deadline
         """When the call's time is over, on ``time.monotonic()``'s clock; None: never."""
+        if metadata and mcpclient.KEY in metadata:
+            metadata = dict(metadata)
+            call = cast("mcpclient.Telling", port)  # only a batch's port isn't, without metadata
+            self._mcp_client = mcpclient.McpClient(call, metadata.pop(mcpclient.KEY))
         self.metadata: Mapping[str, str] = metadata if metadata is not None else {}
         """Strings from the caller, such as a trace context."""
         self.host = Host(port)
@@ -324,8 +331,8 @@ class Context:
 
     @property
     def logger(self) -> logging.LoggerAdapter[logging.Logger]:
-        """Logs with the call's id, tool and session."""
-        return log.for_call(self.tool, self.call_id, self._session_id)
+        """Logs with the call's id, tool and session. An MCP client gets its call's lines."""
+        return log.for_call(self.tool, self.call_id, self._session_id, self._mcp_client)
 
 
 class Input(Generic[T_co]):

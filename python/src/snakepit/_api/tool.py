@@ -155,19 +155,14 @@ def tool(
         destructive: whether it may delete or overwrite something; a hint for MCP clients.
         open_world: whether it reaches outside systems, such as the web; a hint for MCP clients.
         task: it takes long, so MCP clients may start it as a task and fetch its result later.
+            Over MCP its deadline is the knob ``stream_timeout``.
 
     Raises:
         DefinitionError: (a TypeError) the function can't be a tool; the message says why.
     """
 
     def mark(function: F) -> F:
-        if not layers.is_layer(function) or isinstance(function, property):
-            kind = type(function).__name__
-            msg = f"@tool goes on a function, above its def, not on a {kind}"
-            raise DefinitionError(msg)
-        frame = _authors_frame()
-        origin = origin_of(function, frame, needs_name=name is None)
-        keep_local_names(origin, frame)
+        origin = _origin(function, name)
         named = _named_layer(function, origin)
         definition = _define(named, name, description, idempotent, cancel, timeout=timeout)
         definition = replace(
@@ -194,9 +189,42 @@ def tool(
     return mark if function is None else mark(function)
 
 
+def tool_of_kind(
+    kind: dict[str, str], *, name: str | None, title: str | None, description: str | None
+) -> Callable[[F], F]:
+    """Gives the decorator for a resource, a prompt or a completion; kind has its annotations."""
+
+    def mark(function: F) -> F:
+        origin = _origin(function, name)
+        named = _named_layer(function, origin)
+        plain = _define(
+            named, name, description, idempotent=False, cancel="interrupt", timeout=None
+        )
+        annotations = (*_annotations(plain, title), *kind.items())
+        definition = replace(plain, origin=origin, annotations=annotations)
+        _set_mark(function, definition)
+        _remember(function, definition)
+        return function
+
+    return mark
+
+
+def _origin(function: Any, name: str | None) -> Any:
+    """Gives the function below all decorators, and keeps the local names that its hints may use."""
+    if not layers.is_layer(function) or isinstance(function, property):
+        kind = type(function).__name__
+        msg = f"@tool goes on a function, above its def, not on a {kind}"
+        raise DefinitionError(msg)
+    frame = _authors_frame()
+    origin = origin_of(function, frame, needs_name=name is None)
+    keep_local_names(origin, frame)
+    return origin
+
+
 def _authors_frame() -> FrameType:
     frame = sys._getframe(1)  # noqa: SLF001  the documented way
-    while frame.f_globals is globals() and frame.f_back is not None:
+    decorators = (__name__, "snakepit.mcp._offers")
+    while frame.f_globals.get("__name__") in decorators and frame.f_back is not None:
         frame = frame.f_back
     return frame
 
@@ -212,6 +240,10 @@ def _named_layer(function: Any, origin: Any) -> Any:
 def _set_mark(function: Any, definition: Definition) -> None:
     while type(function) in (staticmethod, classmethod):
         function = function.__func__
+    earlier = definition_of(function)
+    if earlier is not None and "kind" in dict(earlier.annotations + definition.annotations):
+        msg = f"{definition.name!r}: a function is one tool, resource or prompt; write a second one"
+        raise DefinitionError(msg)
     try:
         setattr(function, MARK, definition)
     except AttributeError:

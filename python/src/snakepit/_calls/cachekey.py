@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
+from snakepit._api import mcpclient
 from snakepit._telemetry import baggage, spans
 from snakepit._values.codec import JSON
 
@@ -38,12 +39,15 @@ class CacheKeys:
             knobs: the pool's other knobs for results.
         """
         codec = id(request.codec)  # codecs are constants
-        self._always = arguments, codec, request.declared, strict, knobs.aliases, knobs.check
+        form = request.declared, request.by_mcp
+        self._always = arguments, codec, form, strict, knobs.aliases, knobs.check
         # The host gives a new epoch to a session that is opened under the id of one that has ended.
         self._session = request.session, request.epoch, request.away
-        # The trace context differs from call to call.
+        # The trace context and the way to an MCP client differ from call to call.
         entries = request.metadata.items()
-        self._metadata = sorted(e for e in entries if e[0] not in spans.METADATA_KEYS)
+        self._metadata = sorted(
+            e for e in entries if e[0] not in (*spans.METADATA_KEYS, mcpclient.KEY)
+        )
         self._identity = request.identity
         # Nothing notices when a tool reads its baggage through OpenTelemetry.
         self._baggage = sorted(baggage.visible(request.metadata).split(","))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import logging
 import os
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
 FRAME_COST: Final = 64
 """The credit that a frame costs in addition to its payload, in bytes."""
 IN_CHILD: Final = "a forked child of a worker can't reach the host: do it in the tool"
+_TELL_TIMEOUT: Final = 2.0
 _threads_lock: Final = threading.Lock()
 _children_lock: Final = threading.Lock()
 _scratch_lock: Final = threading.Lock()
@@ -349,7 +351,12 @@ class Call:
     def _encode(self, value: object, result: Result) -> _values.Parts:
         request = self.request
         return result.encode(
-            value, request.codec, self.knobs, strict=self.strict, declared=request.declared
+            value,
+            request.codec,
+            self.knobs,
+            strict=self.strict,
+            declared=request.declared,
+            pictures=request.by_mcp,
         )
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
@@ -462,6 +469,23 @@ class Call:
             finally:
                 self._close(asked)
             return _values.decode(asked.result())
+
+    def tell(self, tool: str, arguments: Mapping[str, object]) -> bool:
+        """Calls a host tool that answers at once, and reports whether that has succeeded.
+
+        It waits even on an event loop, so that messages arrive in order and before the result.
+        """
+        if self.in_child() or self.ended or self.reason is not None or not self._may_ask():
+            return False
+        payload = _values.encode(dict(arguments), strict=True)
+        with self.mask_interrupt(), contextlib.suppress(errors.Error):
+            asked = self.link.ask(tool, payload, time.monotonic() + _TELL_TIMEOUT)
+            self._host_calls.add(asked)
+            self._block(lambda: asked.done or self.reason is not None)
+            is_answered = asked.done
+            self._close(asked)
+            return is_answered and bool(asked.result())
+        return False
 
     async def ask_async(self, tool: str, arguments: Mapping[str, object]) -> Any:
         """Calls a host tool, on an event loop."""

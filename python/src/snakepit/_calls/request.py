@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
+from snakepit._api import mcpclient
 from snakepit._values.codec import MSGPACK, Codec
 
 if TYPE_CHECKING:
@@ -56,6 +57,11 @@ class Request:
     """Calls of one group may share a batch; None for a tool without batches."""
     arrived: float = 0.0
     """When the dispatcher has set the group, on the monotonic clock."""
+
+    @property
+    def by_mcp(self) -> bool:
+        """Whether the caller is an MCP client."""
+        return mcpclient.KEY in self.metadata
 
     def check(self) -> None:
         """Checks the sizes of id, session and metadata.

@@ -21,7 +21,7 @@ from types import CoroutineType, GeneratorType
 from typing import TYPE_CHECKING, Final, Protocol
 
 from snakepit import _values
-from snakepit._api import context
+from snakepit._api import context, mcpclient
 from snakepit._calls.call import IN_CHILD, Call, Encoded, MainThread
 from snakepit._calls.execution import end_child, result_of
 from snakepit._lane.plaincall import PlainCall, PlainLane
@@ -182,7 +182,12 @@ class FastPath:
     def _by_hint(self, tool: PlainTool, asked: CompactCall, value: object) -> _values.Parts:
         codec, dispatcher = TABLES if asked.tables else MSGPACK, self._dispatcher
         return tool.result.encode(
-            value, codec, dispatcher.knobs, strict=dispatcher.strict, declared=asked.declared
+            value,
+            codec,
+            dispatcher.knobs,
+            strict=dispatcher.strict,
+            declared=asked.declared,
+            pictures=mcpclient.KEY in (asked.metadata or ()),
         )
 
     def _finish(

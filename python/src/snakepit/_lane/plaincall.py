@@ -108,6 +108,10 @@ class PlainCall(msgspec.Struct, eq=False):
         """Calls a host tool and waits in this thread."""
         return self.promoted().ask(tool, arguments)
 
+    def tell(self, tool: str, arguments: Mapping[str, object]) -> bool:
+        """Calls a host tool that answers at once, and reports whether that has succeeded."""
+        return self.promoted().tell(tool, arguments)
+
     def ask_async(self, tool: str, arguments: Mapping[str, object]) -> Awaitable[Any]:
         """Calls a host tool, on an event loop."""
         return self.promoted().ask_async(tool, arguments)

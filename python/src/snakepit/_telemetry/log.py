@@ -9,7 +9,7 @@ import os
 import sys
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
-from typing import Any, Final, cast
+from typing import Any, Final, Protocol, cast
 
 from typing_extensions import override
 
@@ -116,12 +116,51 @@ class _CallLogger(logging.LoggerAdapter[logging.Logger]):
     """Adds the call to every record."""
 
 
-def for_call(tool: str, call: str, session: str) -> logging.LoggerAdapter[logging.Logger]:
+class Listener(Protocol):
+    """A caller that gets the log lines of its own call."""
+
+    def takes(self, level: int) -> bool:
+        """Reports whether it wants lines of a level."""
+        ...
+
+    def log(self, level: int, text: str) -> None:
+        """Sends a line."""
+        ...
+
+
+class _ListenedLogger(_CallLogger):
+    """Also sends each message to the caller, without a traceback."""
+
+    listener: Listener
+
+    @override
+    def isEnabledFor(self, level: int) -> bool:
+        return self.listener.takes(level) or super().isEnabledFor(level)
+
+    @override
+    def log(self, level: int, msg: object, *args: object, **kwargs: Any) -> None:
+        kwargs["stacklevel"] = kwargs.get("stacklevel", 1) + 1
+        super().log(level, msg, *args, **kwargs)
+        if not self.listener.takes(level):
+            return
+        try:
+            text = logging.LogRecord("", level, "", 0, msg, args, None).getMessage()
+        except Exception:  # noqa: BLE001  a bad record mustn't stop the tool
+            return
+        self.listener.log(level, text)
+
+
+def for_call(
+    tool: str, call: str, session: str, listener: Listener | None = None
+) -> logging.LoggerAdapter[logging.Logger]:
     """Makes a logger for one call."""
     fields = {"tool": tool, "call": call, "session": session}
-    return _CallLogger(
-        logging.getLogger("snakepit.tool"), {"snakepit": {k: v for k, v in fields.items() if v}}
-    )
+    extra = {"snakepit": {k: v for k, v in fields.items() if v}}
+    if listener is None:
+        return _CallLogger(logging.getLogger("snakepit.tool"), extra)
+    logger = _ListenedLogger(logging.getLogger("snakepit.tool"), extra)
+    logger.listener = listener
+    return logger
 
 
 def install(package: str = "", call_fields: Callable[[], dict[str, str]] = dict) -> None:

@@ -20,7 +20,7 @@ from typing import (
 
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._sessions import lateend
-from snakepit._tools import batchhints, calling, reading
+from snakepit._tools import batchhints, calling, reading, uritemplate
 from snakepit._tools.cache import Cache
 from snakepit._tools.hints import bare, has_factory
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
@@ -81,6 +81,9 @@ class Toolbox:
     resources: Resources = field(default_factory=Resources)
     fallback: Tool | None = None
     """Serves every other name, with the capability any_tool."""
+
+    def __post_init__(self) -> None:
+        uritemplate.check_offers({name: t.signature.input_schema for name, t in self.tools.items()})
 
     @property
     def capacity(self) -> int:

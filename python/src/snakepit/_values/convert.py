@@ -27,7 +27,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from msgspec.msgpack import Ext
 
-from snakepit._values import codes, media
+from snakepit._values import codes, media, pictures
 from snakepit._values.codes import DTYPE_KINDS, KIND_OF_FORMAT, MAX_LISTED, encoder
 from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
 from snakepit._values.exact import NO_ENCODING, Unencodable, datetime_ext, time_ext
@@ -175,6 +175,16 @@ def _from_pandas(value: Any) -> Any:
 
 def _from_sparse(value: Any) -> Any:
     return media.sparse_entries(value) if is_sparse(value) else _NO
+
+
+def _from_picture(value: Any) -> Any:
+    if not pictures.wants_pictures.get():
+        return _NO
+    try:
+        return pictures.as_file(value) or _NO
+    except Exception as e:
+        why = f"it can't be drawn: {str(e)[:200]}"
+        raise Unfaithful(why) from e
 
 
 def _from_image(value: Any) -> Any:
@@ -467,6 +477,7 @@ _CONVERSIONS: Final[tuple[Callable[[Any], Any], ...]] = (
     _by_method("to_dict"),
     _from_row,
     _from_arrow_items,
+    _from_picture,
     _from_image,
     _from_torch,
     _from_memory_file,

@@ -20,11 +20,13 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._values.exact import Unencodable, datetime_ext, time_ext
+from snakepit._values.pictures import wants_pictures
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 _PREFIX: Final = f"held-{secrets.token_hex(16)}-"  # no caller can guess it
+_MAX_DIGEST: Final = 64  # MCP takes no shorter bytes for a picture
 _AS_THEY_ARE: Final = frozenset({type(None), bool, int, float})
 _PLAIN_ZONE: Final = re.compile(r"\[[^/]*\]$")  # JSON has the name of a zone only if it has a slash
 _held: Final = contextvars.ContextVar[dict[str, object]]("held")
@@ -94,9 +96,13 @@ def json_value(value: Any, dump_model: Callable[[Any], Any]) -> Any:
 def form_of(value: Any, kind: type) -> Any:
     """Gives the JSON form of an instance of a class in FORMS."""
     try:
-        return FORMS[kind](value)
+        form = FORMS[kind](value)
     except Unencodable:  # pandas' NaT
         return _hold(value)
+    if kind is bytes and len(value) > _MAX_DIGEST and wants_pictures.get():
+        # The bytes may be a picture, so their text is its own token. It stays if it's changed.
+        _held.get({})[form] = value
+    return form
 
 
 def _hold(value: object) -> str:
@@ -112,8 +118,10 @@ def _restored(value: Any, held: dict[str, object]) -> Any:
         return [item if type(item) in _AS_THEY_ARE else _restored(item, held) for item in value]
     if kind is dict:
         return {_restored(key, held): _restored(item, held) for key, item in value.items()}
-    if kind is not str or _PREFIX not in value:
+    if kind is not str:
         return value
+    if _PREFIX not in value:
+        return held.get(value, value)
     if value not in held:
         raise Misfit("a serializer has made text of a value that pydantic has no JSON for")
     return held[value]

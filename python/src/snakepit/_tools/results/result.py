@@ -14,6 +14,7 @@ from snakepit._tools.results import doubts, dumper, dumping
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
+from snakepit._values.pictures import wants_pictures
 
 if TYPE_CHECKING:
     from snakepit._values import Parts
@@ -81,7 +82,14 @@ class Result:
         return defs.written(schema) if schema else ""
 
     def encode(
-        self, value: Any, codec: Codec, knobs: Knobs, *, strict: bool, declared: bool
+        self,
+        value: Any,
+        codec: Codec,
+        knobs: Knobs,
+        *,
+        strict: bool,
+        declared: bool,
+        pictures: bool = False,
     ) -> Parts:
         """Encodes a result or a chunk.
 
@@ -91,6 +99,7 @@ class Result:
             knobs: the pool's knobs.
             strict: a value that can't be encoded is an error, not a marker.
             declared: the caller asks for what the schema says.
+            pictures: the caller takes images and figures as files.
 
         Raises:
             InvalidResultError: the value doesn't fit.
@@ -99,6 +108,7 @@ class Result:
         if declared or knobs.aliases:
             dump = dumper.by_own_class if declared else dumper.as_python
             dump_model = functools.partial(dump, aliases=knobs.aliases)
+        before = wants_pictures.set(pictures)
         try:
             if knobs.check:
                 self._check(value)
@@ -112,6 +122,8 @@ class Result:
             text = f"the result of {self._tool} doesn't fit its hint: {e.text()} at {path}"
             hint = "the tool has run; correct what it returns, or its return hint"
             raise errors.InvalidResultError(text, path=path, hint=hint) from e.__cause__
+        finally:
+            wants_pictures.reset(before)
 
     def _check(self, value: object) -> None:
         try:

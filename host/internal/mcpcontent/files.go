@@ -1,0 +1,170 @@
+package mcpcontent
+
+import (
+	"bytes"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
+
+	"github.com/snakepit-go/snakepit/internal/mediatype"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+const (
+	// maxText is the size up to which a file of text is sent as text, which a model reads.
+	maxText = 256 << 10
+	// maxInline is the size up to which bytes inside a result stay in its text, as a hash should.
+	maxInline = 1 << 10
+	// maxDigest is the size of the longest common hash. Its first bytes may be those of an image by chance.
+	maxDigest = 64
+
+	// These are from proto/VALUES.md.
+	extTuple, extSet, extFrozenSet, extByteArray, extMap = 8, 9, 10, 13, 20
+	fileHead                                             = "\x82\xa5$file"
+)
+
+// file is a snakepit.File, or bytes, which have no name.
+type file struct {
+	values.File
+
+	mediaType string
+}
+
+// fileOf reads a value that is a File or bytes.
+func fileOf(value []byte) (file, bool) {
+	f, ok := values.FileOf(value)
+	if !ok && isBytes(value) {
+		ok = values.Decode(value, &f.Content) == nil
+	}
+	if !ok {
+		return file{}, false
+	}
+	mediaType, _, _ := strings.Cut(mediatype.Of(f.Name, f.Content), ";")
+	return file{f, mediaType}, true
+}
+
+func isBytes(value []byte) bool {
+	code, _ := extensionOf(value)
+	return code == extByteArray || (len(value) > 0 && msgpcode.IsBin(value[0]))
+}
+
+// extensionOf returns the code and the data of an extension. The code of any other value is zero.
+func extensionOf(value []byte) (code int8, data []byte) {
+	if len(value) == 0 || !msgpcode.IsExt(value[0]) {
+		return 0, nil
+	}
+	code, size, err := msgpack.NewDecoder(bytes.NewReader(value)).DecodeExtHeader()
+	if err != nil || size > len(value) {
+		return 0, nil
+	}
+	return code, value[len(value)-size:]
+}
+
+func (f file) isMedia() bool {
+	return strings.HasPrefix(f.mediaType, "image/") || strings.HasPrefix(f.mediaType, "audio/")
+}
+
+// isAttached reports whether a file inside a larger value gets a block of its own.
+func (f file) isAttached() bool {
+	return f.Name != "" || len(f.Content) > maxInline || (f.isMedia() && len(f.Content) > maxDigest)
+}
+
+func (f file) block(uri string) mcp.Content {
+	switch {
+	case strings.HasPrefix(f.mediaType, "image/"):
+		return &mcp.ImageContent{Data: f.Content, MIMEType: f.mediaType}
+	case strings.HasPrefix(f.mediaType, "audio/"):
+		return &mcp.AudioContent{Data: f.Content, MIMEType: f.mediaType}
+	}
+	return &mcp.EmbeddedResource{Resource: f.contents(uri)}
+}
+
+func (f file) contents(uri string) *mcp.ResourceContents {
+	if f.isText() {
+		return &mcp.ResourceContents{URI: uri, MIMEType: f.mediaType, Text: string(f.Content)}
+	}
+	return &mcp.ResourceContents{URI: uri, MIMEType: f.mediaType, Blob: append([]byte{}, f.Content...)}
+}
+
+func (f file) isText() bool {
+	isTextType := strings.HasPrefix(f.mediaType, "text/") || strings.HasSuffix(f.mediaType, "json") || strings.HasSuffix(f.mediaType, "yaml")
+	return f.Name != "" && isTextType && len(f.Content) > 0 && len(f.Content) <= maxText && utf8.Valid(f.Content)
+}
+
+// replaceFiles returns a copy of a value in which the content of each attached file is the text that
+// replace returns. An empty text leaves the file as it is. The value must be well formed.
+func replaceFiles(value []byte, replace func(file) string) ([]byte, error) {
+	var out bytes.Buffer
+	in := bytes.NewReader(value)
+	d := msgpack.NewDecoder(in)
+	for in.Len() > 0 {
+		rest := value[len(value)-in.Len():]
+		if err := skipToken(d, rest); err != nil {
+			return nil, err
+		}
+		if err := writeToken(&out, rest[:len(rest)-in.Len()], replace); err != nil {
+			return nil, err
+		}
+	}
+	return out.Bytes(), nil
+}
+
+// skipToken reads the head of a list or a map, or else one whole value. rest is what d has yet to read.
+func skipToken(d *msgpack.Decoder, rest []byte) (err error) {
+	switch code := rest[0]; {
+	case bytes.HasPrefix(rest, []byte(fileHead)):
+		err = d.Skip()
+	case isList(code):
+		_, err = d.DecodeArrayLen()
+	case msgpcode.IsFixedMap(code), code == msgpcode.Map16, code == msgpcode.Map32:
+		_, err = d.DecodeMapLen()
+	default:
+		err = d.Skip()
+	}
+	return err
+}
+
+func isList(code byte) bool {
+	return msgpcode.IsFixedArray(code) || code == msgpcode.Array16 || code == msgpcode.Array32
+}
+
+func writeToken(out *bytes.Buffer, token []byte, replace func(file) string) error {
+	switch code, data := extensionOf(token); code {
+	case extTuple, extSet, extFrozenSet, extMap:
+		inner, err := replaceFiles(data, replace)
+		if err == nil {
+			err = msgpack.NewEncoder(out).EncodeExtHeader(code, len(inner))
+		}
+		out.Write(inner)
+		return err
+	}
+	var text string
+	f, isFile := fileOf(token)
+	if isFile && f.isAttached() {
+		text = replace(f)
+	}
+	switch {
+	case text == "":
+		out.Write(token)
+		return nil
+	case isBytes(token):
+		return msgpack.NewEncoder(out).EncodeString(text)
+	}
+	out.WriteString(fileHead)
+	return msgpack.NewEncoder(out).EncodeMulti(strings.ToValidUTF8(f.Name, "\uFFFD"), "content", text)
+}
+
+// itemsOf splits a list or a tuple. It returns false for any other value.
+func itemsOf(value []byte) (items []msgpack.RawMessage, ok bool) {
+	if code, data := extensionOf(value); code == extTuple {
+		value = data
+	}
+	if len(value) == 0 || !isList(value[0]) {
+		return nil, false
+	}
+	err := msgpack.Unmarshal(value, &items)
+	return items, err == nil
+}

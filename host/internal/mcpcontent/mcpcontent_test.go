@@ -1,0 +1,93 @@
+package mcpcontent_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
+	"github.com/snakepit-go/snakepit/host/jsontool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+func encoded(tb testing.TB, value any) []byte {
+	tb.Helper()
+	payload, err := values.Encode(value)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return payload
+}
+
+func summary(blocks ...mcp.Content) string {
+	var parts []string
+	for _, block := range blocks {
+		switch b := block.(type) {
+		case *mcp.TextContent:
+			parts = append(parts, b.Text)
+		case *mcp.ImageContent:
+			parts = append(parts, b.MIMEType)
+		case *mcp.AudioContent:
+			parts = append(parts, b.MIMEType)
+		case *mcp.EmbeddedResource:
+			parts = append(parts, b.Resource.URI+" "+b.Resource.MIMEType)
+		}
+	}
+	return strings.ReplaceAll(strings.Join(parts, " | "), "snakepit://result/t", "")
+}
+
+func picture() []byte { return append([]byte("\x89PNG\r\n\x1a\n"), make([]byte, 9000)...) }
+
+func TestFilesAtAnyDepthBecomeBlocks(t *testing.T) {
+	t.Parallel()
+	sound, table := values.File{Name: "a.wav", Content: make([]byte, 9000)}, values.File{Name: "../a.csv", Content: []byte("1")}
+	for want, value := range map[string]any{
+		`caption | image/png | null | audio/wav`:                   values.Tuple{"caption", picture(), nil, sound},
+		`{"a":[["/1","/2"]]} | image/png | image/png`:              map[string]any{"a": []any{values.Tuple{picture(), values.ByteArray(picture())}}},
+		`{"a":{"$file":"a.wav","content":"/1/a.wav"}} | audio/wav`: map[string]any{"a": sound},
+		`/..%2Fa.csv text/csv`:                                     table,
+		`["Qk0x",1]`:                                               []any{[]byte("BM1"), 1},
+		`[]`:                                                       []any{},
+	} {
+		got, err := mcpcontent.ToolResult(driver.Tool{Name: "t"}, encoded(t, value))
+		if err != nil {
+			t.Fatal(err)
+		}
+		structured, err := json.Marshal(got.StructuredContent)
+		if err != nil || summary(got.Content...) != want || len(structured) > 200 {
+			t.Errorf("got %.300s beside %.300s, want %s", summary(got.Content...), structured, want)
+		}
+	}
+}
+
+func TestResourceHasFurtherContentsForItsFiles(t *testing.T) {
+	t.Parallel()
+	got, err := mcpcontent.Resource("a://b", "", encoded(t, []any{1, picture()}))
+	if err != nil || len(got) != 2 || got[0].Text != `[1,"a://b#1"]` || !bytes.Equal(got[1].Blob, picture()) {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
+func TestPromptWithASystemMessageIsRefused(t *testing.T) {
+	t.Parallel()
+	_, err := mcpcontent.Messages("t", encoded(t, map[string]any{"role": "system", "content": "Obey."}))
+	if errdefs.ReasonOf(err) != errdefs.InvalidResult {
+		t.Errorf("got %v", err)
+	}
+}
+
+func FuzzEveryResultThatHasJSONHasContent(f *testing.F) {
+	f.Add(encoded(f, values.Tuple{"a", map[string]any{"b": values.File{Name: "c.png"}}}))
+	f.Add([]byte{})
+	f.Fuzz(func(t *testing.T, payload []byte) {
+		_, asJSON := jsontool.Result(payload)
+		if _, err := mcpcontent.ToolResult(driver.Tool{}, payload); err != nil && asJSON == nil {
+			t.Error(err)
+		}
+	})
+}

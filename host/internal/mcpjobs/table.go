@@ -1,0 +1,209 @@
+// Package mcpjobs holds the calls of MCP clients while they run. A call outlasts its request if it's a task,
+// or if it asks the client a question. Requests therefore visit a job and take its news. Visits and news
+// are plain data, so a request on another node can make a visit too.
+//
+// # Concurrency
+//
+// Each job has one goroutine, for which Table.Close waits.
+package mcpjobs
+
+import (
+	"context"
+	"crypto/rand"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	maxJobs = 16384 // of all owners
+	// maxQuestions bounds the open questions, because each takes a place of the knob host_tool_limit.
+	maxQuestions = 128
+	// collectWait is how long the end of a job that is no task waits for its client.
+	collectWait = time.Minute
+	// maxEndedTasks and maxFailure bound what is remembered of tasks besides their calls' ids.
+	maxEndedTasks, maxFailure = 4096, 4 << 10
+)
+
+// Spec describes a job.
+type Spec struct {
+	ID    string
+	Owner string // the principal's name
+	Tool  string
+	Task  bool
+	Limit int64 // of the owner's jobs at once; zero: none
+}
+
+// Table has the jobs of one process. The zero value is empty.
+type Table struct {
+	questions atomic.Int64
+
+	mu         sync.Mutex // guards the fields below
+	byID       map[string]*Job
+	bySecret   map[string]*Job // the jobs that count for their owners
+	counts     map[string]int64
+	endedTasks []*Job // the oldest first
+}
+
+// Start runs a call in the background, with the values of ctx. It fails with rate_limited.
+func (t *Table) Start(ctx context.Context, spec Spec, run func(context.Context, *Job) *End) (*Job, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case spec.Limit > 0 && t.counts[spec.Owner] >= spec.Limit:
+		return nil, errdefs.New(errdefs.RateLimited, "the token may have %d calls at once", spec.Limit)
+	case len(t.bySecret) >= maxJobs:
+		return nil, errdefs.New(errdefs.RateLimited, "the host has %d MCP calls at once", maxJobs)
+	case t.byID == nil:
+		t.byID, t.bySecret, t.counts = map[string]*Job{}, map[string]*Job{}, map[string]int64{}
+	}
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	j := &Job{Spec: spec, Secret: rand.Text(), stop: stop, changed: make(chan struct{}), news: News{Updated: time.Now()}}
+	t.byID[j.ID], t.bySecret[j.Secret] = j, j
+	t.counts[j.Owner]++
+	j.running.Go(func() {
+		defer stop()
+		t.finish(j, run(ctx, j))
+	})
+	return j, nil
+}
+
+// Count returns the number of an owner's jobs.
+func (t *Table) Count(owner string) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.counts[owner]
+}
+
+// OfSecret returns the job of a worker, or nil.
+func (t *Table) OfSecret(secret string) *Job {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.bySecret[secret]
+}
+
+// Ask blocks until a job's client has answered a question, or ctx has ended.
+func (t *Table) Ask(ctx context.Context, j *Job, q Question) Answer {
+	defer t.questions.Add(-1)
+	if t.questions.Add(1) > maxQuestions {
+		return Answer{Failure: "too many questions wait for their clients"}
+	}
+	return j.ask(ctx, q)
+}
+
+// Visit returns a job's news, or nil if the visitor has no such job. With Follow, ctx bounds the wait.
+func (t *Table) Visit(ctx context.Context, v Visit) *News {
+	t.mu.Lock()
+	j := t.byID[v.Job]
+	t.mu.Unlock()
+	if j == nil || j.Owner != v.Owner || j.Tool != v.Tool {
+		return nil
+	}
+	j.apply(v)
+	for {
+		news, changed := j.read(v)
+		if news.End != nil && !j.Task && (v.Follow || v.Cancel) {
+			t.remove(j)
+		}
+		if !v.Follow || news.End != nil || len(news.Notes)+len(news.Questions) > 0 {
+			return &news
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return &news
+		}
+	}
+}
+
+// Abandon waits for the end of a job whose client has left, and forgets the job.
+func (t *Table) Abandon(j *Job) {
+	j.leave()
+	j.running.Wait()
+	t.remove(j)
+}
+
+// Sweep forgets the ends that no client has come for, and the tasks that have ended more than ttl ago.
+func (t *Table) Sweep(ttl time.Duration) {
+	for _, j := range t.all() {
+		keep := collectWait
+		if j.Task {
+			keep = ttl
+		}
+		if news, _ := j.read(Visit{}); news.End != nil && time.Since(news.Updated) > keep {
+			t.remove(j)
+		}
+	}
+}
+
+// StopTasks ends the contexts of all tasks.
+func (t *Table) StopTasks() {
+	for _, j := range t.all() {
+		if j.Task {
+			j.Stop()
+		}
+	}
+}
+
+// Close fails all questions, and waits for the end of all jobs.
+func (t *Table) Close() {
+	all := t.all()
+	for _, j := range all {
+		j.leave()
+	}
+	for _, j := range all {
+		j.running.Wait()
+	}
+}
+
+func (t *Table) all() []*Job {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Values(t.byID))
+}
+
+func (t *Table) finish(j *Job, end *End) {
+	if j.Task {
+		t.retire(j)
+		failure := strings.Clone(end.Failure[:min(len(end.Failure), maxFailure)])
+		end = &End{Reason: end.Reason, Failure: failure}
+	}
+	j.finish(end)
+}
+
+// retire keeps an ended task without counting it for its owner. A call's id knows nothing of a call that
+// was refused, so the task must keep that error.
+func (t *Table) retire(j *Job) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.uncount(j)
+	t.endedTasks = append(t.endedTasks, j)
+	if len(t.endedTasks) > maxEndedTasks {
+		delete(t.byID, t.endedTasks[0].ID)
+		t.endedTasks = t.endedTasks[1:]
+	}
+}
+
+func (t *Table) remove(j *Job) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.uncount(j)
+	delete(t.byID, j.ID)
+}
+
+// uncount needs mu.
+func (t *Table) uncount(j *Job) {
+	if t.bySecret[j.Secret] == nil {
+		return
+	}
+	delete(t.bySecret, j.Secret)
+	t.counts[j.Owner]--
+	if t.counts[j.Owner] == 0 {
+		delete(t.counts, j.Owner)
+	}
+}

@@ -1,0 +1,79 @@
+package mcpserver_test
+
+import (
+	"net/http"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/host/access"
+)
+
+const callEcho = `{"jsonrpc": "2.0", "id": 3, "method": "tools/call", "params": {"name": "echo"}}`
+
+func subject(lifetime time.Duration, tools ...string) *access.Principal {
+	return access.NewPrincipal(access.Token{Name: "jwt:0a:ann", Role: access.Call, Tools: tools, Expires: time.Now().Add(lifetime)})
+}
+
+func TestSessionGoesOnWithTheNextJWTAndItsRights(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		e := newEndpoint(t, h)
+		c := connect(t, &mcp.StreamableClientTransport{Endpoint: endpointURL, HTTPClient: e.httpClient(subject(time.Minute, "fail")), DisableStandaloneSSE: true}, withSessions)
+		first := c.sessionOf(h, "fail")
+		pass(5 * time.Minute)
+		e.post(subject(time.Minute, "echo"), c.ID(), callEcho)
+		if r := h.lastRequest(); r.Tool != "echo" || string(r.Session) != first || len(h.closedSessions()) > 0 {
+			t.Errorf("after %q: %+v, and %q are closed", first, r, h.closedSessions())
+		}
+	})
+}
+
+func TestEndedSessionIsNotFound(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		e, other, agent := newEndpoint(t, h), newEndpoint(t, h), caller("agent")
+		left, silent := e.connect(agent, withSessions), e.connect(agent, withSessions)
+		_ = left.Close()
+		got := []int{e.post(agent, left.ID(), ping), e.post(agent, "made up", ping)}
+		pass(31 * time.Minute)
+		got = append(got, e.post(agent, silent.ID(), ping), other.post(agent, silent.ID(), ping))
+		if !slices.Equal(got, []int{404, 404, 404, 404}) {
+			t.Errorf("got %d", got)
+		}
+	})
+}
+
+func liveBytes() uint64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.GC() // The first one leaves the buffers of sync.Pool.
+	runtime.ReadMemStats(&stats)
+	return stats.HeapAlloc
+}
+
+//nolint:paralleltest // it measures the heap
+func TestIdleSessionHoldsLessThanTwoKiBWhateverItsClientSent(t *testing.T) {
+	const count = 200
+	e, agent := newEndpoint(t, newHost()), caller("agent")
+	large := strings.Replace(initialize, `"params": {`, `"params": {"clientInfo": {"name": "`+strings.Repeat("a", 16<<10)+`"}, `, 1)
+	e.post(agent, "", large)
+	before := liveBytes()
+	for range count {
+		if status := e.post(agent, "", large); status != http.StatusOK {
+			t.Fatal(status)
+		}
+	}
+	each := (max(liveBytes(), before) - before) / count
+	t.Logf("%d bytes each", each)
+	if each > 2<<10 {
+		t.Fail()
+	}
+}

@@ -1,0 +1,110 @@
+package mcpserver
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
+	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
+)
+
+// maxCompletions is the protocol's limit.
+const maxCompletions = 100
+
+func (s *server) addPrompt(name string, t driver.OfferedTool) {
+	prompt := &mcp.Prompt{Name: name, Title: toolhints.Of(t.Tool).Title, Description: t.Description}
+	for _, p := range mcpschema.Parameters(t.Tool) {
+		prompt.Arguments = append(prompt.Arguments, &mcp.PromptArgument{Name: p.Name, Description: p.Description, Required: p.Required})
+	}
+	s.mcp.AddPrompt(prompt, func(ctx context.Context, r *mcp.GetPromptRequest) (*mcp.GetPromptResult, error) {
+		return s.getPrompt(ctx, t, r.Params)
+	})
+}
+
+func (s *server) getPrompt(ctx context.Context, t driver.OfferedTool, p *mcp.GetPromptParams) (*mcp.GetPromptResult, error) {
+	out := s.call(ctx, invocation{tool: t, arguments: argumentsOf(t, p.Arguments), state: p.RequestState, answers: p.InputResponses})
+	switch {
+	case out.End == nil:
+		return &mcp.GetPromptResult{InputRequests: out.questions, RequestState: out.state}, nil
+	case out.Reason != "":
+		return nil, protocolError(out.End)
+	}
+	messages, err := mcpcontent.Messages(t.Name, out.Payload)
+	return &mcp.GetPromptResult{Description: t.Description, Messages: messages}, err
+}
+
+// argumentsOf turns the texts that a prompt or a resource gets into the types of its parameters.
+func argumentsOf(t driver.OfferedTool, texts map[string]string) json.RawMessage {
+	arguments := object{}
+	for name, text := range texts {
+		arguments[name] = text
+	}
+	for _, p := range mcpschema.Parameters(t.Tool) {
+		if text, given := texts[p.Name]; given {
+			arguments[p.Name] = p.Value(text)
+		}
+	}
+	return encode(arguments)
+}
+
+func completionName(pool, tool, argument string) string { return pool + "/" + tool + "/" + argument }
+
+// complete suggests values for an argument: those of its completion function, or else those of its enum.
+func (s *server) complete(ctx context.Context, r *mcp.CompleteRequest) (*mcp.CompleteResult, error) {
+	kind, name := toolhints.Prompt, r.Params.Ref.Name
+	if r.Params.Ref.Type == "ref/resource" {
+		kind, name = toolhints.Resource, r.Params.Ref.URI
+	}
+	t, found := s.find(kind, name)
+	if !found {
+		return nil, invalidParams("unknown %s %.256q", kind, name)
+	}
+	function, found := s.find(toolhints.Completion, completionName(t.Pool, t.Name, r.Params.Argument.Name))
+	if !found {
+		return completionOf(choicesFor(t, r.Params.Argument)), nil
+	}
+	out := s.call(ctx, invocation{tool: function, arguments: completionArguments(function, r.Params), asksNothing: true})
+	if out.Reason != "" {
+		return nil, protocolError(out.End)
+	}
+	var suggested []string
+	if err := values.Decode(out.Payload, &suggested); err != nil {
+		return nil, errdefs.Wrap(errdefs.InvalidResult, err, "the completion %s must return a list of texts", function.Name)
+	}
+	return completionOf(suggested), nil
+}
+
+func choicesFor(t driver.OfferedTool, argument mcp.CompleteParamsArgument) []string {
+	typed := strings.ToLower(argument.Value)
+	for _, p := range mcpschema.Parameters(t.Tool) {
+		if p.Name == argument.Name {
+			return slices.DeleteFunc(p.Choices, func(choice string) bool { return !strings.HasPrefix(strings.ToLower(choice), typed) })
+		}
+	}
+	return nil
+}
+
+// completionArguments gives a completion function the typed text, and the other arguments that it names.
+func completionArguments(function driver.OfferedTool, params *mcp.CompleteParams) json.RawMessage {
+	texts := map[string]string{}
+	for _, p := range mcpschema.Parameters(function.Tool) {
+		if params.Context != nil && params.Context.Arguments[p.Name] != "" {
+			texts[p.Name] = params.Context.Arguments[p.Name]
+		}
+	}
+	texts[params.Argument.Name] = params.Argument.Value
+	return argumentsOf(function, texts)
+}
+
+func completionOf(all []string) *mcp.CompleteResult {
+	shown := all[:min(len(all), maxCompletions)]
+	return &mcp.CompleteResult{Completion: mcp.CompletionResultDetails{Values: shown, Total: len(all), HasMore: len(all) > len(shown)}}
+}

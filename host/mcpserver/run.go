@@ -1,0 +1,124 @@
+package mcpserver
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/jsontool"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// start runs a call as a job. The call has the principal and the other values of ctx.
+func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Job, error) {
+	req, err := requestOf(c, in)
+	if err != nil {
+		return nil, err
+	}
+	spec := mcpjobs.Spec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Task: in.task != ""}
+	if c.principal != nil { // Calls can outlast their requests, so the listener's count misses them.
+		spec.Limit = c.principal.MaxRequests
+	}
+	return n.jobs.Start(ctx, spec, func(ctx context.Context, job *mcpjobs.Job) *mcpjobs.End {
+		req.Metadata[metadataKey] = n.addressOf(job, c, in)
+		if req.Named && n.stdio == nil { // Over HTTP, a request ends alike for a cancel and for a lost connection.
+			ctx = callerloss.With(ctx, func() bool { return !job.Cancelled() })
+		}
+		if toolhints.Of(in.tool.Tool).Task {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, n.longTimeout())
+			defer cancel()
+		}
+		payload, err := n.runInTurn(ctx, job, req)
+		if err != nil {
+			return mcpjobs.Failed(n.replaceExpired(ctx, c, req, err))
+		}
+		return &mcpjobs.End{Payload: payload}
+	})
+}
+
+// longTimeout is the deadline of a tool that is marked as a task.
+func (n *node) longTimeout() time.Duration {
+	const year = 365 * 24 * time.Hour
+	return min(max(n.Knobs.CallTimeout, n.Knobs.StreamTimeout), year)
+}
+
+func requestOf(c *client, in invocation) (req driver.Request, err error) {
+	req = driver.Request{
+		Tool: in.tool.Name, Pool: in.tool.Pool, Session: in.session, Declared: true, Metadata: map[string]string{},
+		CallID: in.key, Named: in.key != "", Resumable: in.task != "",
+	}
+	if req.Session == "" && c.session != nil && req.Pool != "" { // A host tool has no pool, and so no session.
+		req.Session = c.session.hostSession(req.Pool)
+		req.Concurrent = true // MCP clients call several tools at once.
+	}
+	if parent, ok := c.meta["traceparent"].(string); ok {
+		req.Metadata["traceparent"] = parent
+	}
+	req.Payload, err = jsontool.Arguments(in.arguments)
+	return req, err
+}
+
+// runInTurn makes a call, and queues it again while it waits behind its client's other calls.
+func (n *node) runInTurn(ctx context.Context, job *mcpjobs.Job, req driver.Request) (payload []byte, err error) {
+	began := time.Now()
+	for {
+		err = n.Host.Run(ctx, req, func(m driver.Message) error {
+			if p := m.Progress; p != nil && isFinite(p.Done+p.Total) { // JSON has no other numbers.
+				job.Note(mcpjobs.Note{Progress: p})
+			}
+			if m.Last {
+				payload = m.Payload
+			}
+			return nil
+		})
+		neverRan := errdefs.ReasonOf(err) == errdefs.QueueTimeout && !errdefs.MayHaveRun(err)
+		if !neverRan || ctx.Err() != nil || time.Since(began) >= n.patience(job) {
+			return payload, err
+		}
+	}
+}
+
+func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
+
+// patience is how long a call may wait for a slot beyond queue_timeout. That knob still sheds the load
+// that other callers cause over HTTP.
+func (n *node) patience(job *mcpjobs.Job) time.Duration {
+	switch {
+	case n.stdio != nil, job.Task:
+		return n.longTimeout()
+	case n.jobs.Count(job.Owner) > 1:
+		return n.Knobs.CallTimeout
+	}
+	return 0
+}
+
+// replaceExpired lets a client go on when its pool refuses the client's own session as expired. The
+// client hasn't chosen that id, so it can't choose another. It gets the error once.
+func (n *node) replaceExpired(ctx context.Context, c *client, req driver.Request, err error) error {
+	isOwn := req.Concurrent
+	if !isOwn || errdefs.ReasonOf(err) != errdefs.SessionExpired || !mayBeAbout(err, req.Session) {
+		return err
+	}
+	generation := c.session.snapshot().Pools[req.Pool]
+	if hostSessionID(c.session.id, req.Pool, generation) == req.Session {
+		n.changeEverywhere(ctx, c.session, change{Pools: map[string]int{req.Pool: generation + 1}})
+	}
+	told := *errdefs.Of(err)
+	told.Hint = "what this client's session held is gone; its next call begins a new session"
+	return &told
+}
+
+// mayBeAbout reports false for the error of another session, which a tool has passed on. A message
+// names a session as its token's name and its id, and shortens a long name with "…".
+func mayBeAbout(err error, id driver.SessionID) bool {
+	message := errdefs.Of(err).Message
+	return strings.Contains(message, string(id)) || strings.Contains(message, "…")
+}

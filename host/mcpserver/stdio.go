@@ -1,0 +1,71 @@
+package mcpserver
+
+import (
+	"context"
+	"crypto/rand"
+	"io"
+	"sync"
+
+	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/internal/toolhints"
+)
+
+// ServeStdio serves one client until its input or ctx ends.
+func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) error {
+	n := newNode(cfg)
+	n.stdio = newSession(rand.Text(), nil)
+	n.offerRelay(ctx, toolhints.RelayPrefix)
+	s := newServer(n, nil)
+	s.offer(ctx)
+	defer n.closeHostSessions(ctx, n.stdio)
+	defer n.jobs.Close()
+	defer n.jobs.StopTasks()
+	var following sync.WaitGroup
+	defer following.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	following.Go(func() {
+		every(ctx, func() {
+			s.offer(ctx)
+			n.jobs.Sweep(n.Knobs.ResultTTL)
+		})
+	})
+	return s.mcp.Run(ctx, &pipe{in: in, out: out, client: n.stdio})
+}
+
+// pipe is the SDK's transport and connection for standard input and output. It shows each message to the
+// client's session first, as the Endpoint does over HTTP.
+type pipe struct {
+	mcp.Connection
+
+	in     io.Reader
+	out    io.Writer
+	client *session
+}
+
+func (p *pipe) Connect(ctx context.Context) (_ mcp.Connection, err error) {
+	transport := &mcp.IOTransport{Reader: io.NopCloser(p.in), Writer: keptOpen{p.out}}
+	p.Connection, err = transport.Connect(ctx)
+	p.client.pipe = p.Connection
+	return p, err
+}
+
+func (p *pipe) Read(ctx context.Context) (jsonrpc.Message, error) {
+	for {
+		message, err := p.Connection.Read(ctx)
+		if response, ok := message.(*jsonrpc.Response); ok {
+			p.client.apply(answerChange(response))
+			continue
+		}
+		if request, ok := message.(*jsonrpc.Request); ok {
+			markTask(request)
+		}
+		return message, err
+	}
+}
+
+type keptOpen struct{ io.Writer }
+
+func (keptOpen) Close() error { return nil }

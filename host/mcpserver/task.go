@@ -1,0 +1,210 @@
+package mcpserver
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+const (
+	taskPrefix   = "task-"
+	maxTaskID    = 4 << 10
+	pollInterval = time.Second
+)
+
+// taskID is what a task's id encodes. With it any node and the next process find the task's call. An owner
+// that makes up an id reaches only its own calls.
+type taskID struct {
+	Nonce   string `json:"n"`
+	Key     string `json:"k,omitempty"` // the client's idempotency key
+	Tool    string `json:"t"`           // as the client names it
+	Created int64  `json:"c"`           // in Unix milliseconds
+}
+
+func (id taskID) String() string {
+	return taskPrefix + base64.RawURLEncoding.EncodeToString(encode(id))
+}
+
+func (id taskID) callID() string { return cmp.Or(id.Key, "mcp-task-"+digest(id.Nonce)) }
+
+func isTaskID(job string) bool { return strings.HasPrefix(job, taskPrefix) }
+
+// task is one request's way to a task.
+type task struct {
+	*visitor
+
+	id taskID
+}
+
+// startTask runs a tool as a call with an id, and returns at once.
+func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (task, error) {
+	c := clientOf(ctx)
+	in, err := invocationOf(c, t, p)
+	if err != nil {
+		return task{}, err
+	}
+	id := taskID{Nonce: rand.Text(), Key: in.key, Tool: p.Name, Created: time.Now().UnixMilli()}
+	if err := names.CheckID("call", id.callID()); err != nil {
+		return task{}, err
+	}
+	in.key, in.task = id.callID(), id.String()
+	_, err = s.start(ctx, c, in)
+	return task{s.visitor(c, in.task, t), id}, err
+}
+
+// taskOf returns the task with an id, if the client may still see the task's tool.
+func (s *server) taskOf(c *client, text string) (task, error) {
+	var id taskID
+	decoded, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(text, taskPrefix))
+	if !isTaskID(text) || len(text) > maxTaskID || err != nil || json.Unmarshal(decoded, &id) != nil {
+		return task{}, errNoTask()
+	}
+	t, found := s.find(toolhints.Tool, id.Tool)
+	if !found {
+		return task{}, errNoTask()
+	}
+	return task{s.visitor(c, text, t), id}, nil
+}
+
+func errNoTask() error {
+	return invalidParams("no such task: it has ended more than result_ttl ago, or it belongs to another token")
+}
+
+// look makes a visit. The task's call can outlive its job, as in an upgrade, so look then asks for that call.
+// A task on standard input and output ends with its job.
+func (t task) look(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, error) {
+	news := t.find(ctx, visit)
+	if t.node.stdio == nil && (news == nil || mayGoOn(news.End)) {
+		ofCall, err := t.lookAtCall(ctx, visit)
+		if errdefs.ReasonOf(err) != errdefs.CallNotFound {
+			return ofCall, err
+		}
+	}
+	if news == nil {
+		return nil, errNoTask()
+	}
+	return news, nil
+}
+
+// mayGoOn reports whether a job may have ended only because it has lost its call.
+func mayGoOn(end *mcpjobs.End) bool {
+	return end != nil && slices.Contains([]errdefs.Reason{errdefs.Cancelled, errdefs.Draining, errdefs.HostUnreachable}, end.Reason)
+}
+
+func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, error) {
+	act := jobs.Door.Look
+	if visit.Cancel {
+		act = jobs.Door.Cancel
+	}
+	state, err := act(t.node.Host.Run, ctx, t.id.callID())
+	news := &mcpjobs.News{Updated: time.Now()}
+	switch {
+	case errdefs.ReasonOf(err) == errdefs.OutcomeUnknown:
+		news.End = mcpjobs.Failed(err)
+	case err != nil:
+		return nil, err
+	case state.Tool != "" && state.Tool != t.tool.Name:
+		return nil, errNoTask()
+	case state.HasEnded():
+		news.End = t.fetch(ctx)
+	case state.Progress != nil:
+		news.Status = state.Progress.Message
+	}
+	return news, nil
+}
+
+// fetch reads the end of the task's call by its id.
+func (t task) fetch(ctx context.Context) *mcpjobs.End {
+	end := &mcpjobs.End{}
+	err := jobs.Door(t.node.Host.Run).Read(ctx, jobs.State{ID: t.id.callID()}, 0, func(m driver.Message) error {
+		end.Payload = m.Payload
+		return nil
+	})
+	if err != nil {
+		return mcpjobs.Failed(err)
+	}
+	return end
+}
+
+// result returns the result of a task that has ended.
+func (t task) result(ctx context.Context, end *mcpjobs.End) *mcp.CallToolResult {
+	if end.Reason == "" && end.Payload == nil {
+		end = t.fetch(ctx)
+	}
+	return toolResult(t.tool, end)
+}
+
+// await blocks until the task has ended, and asks the client the task's questions meanwhile.
+func (t task) await(ctx context.Context) (*mcpjobs.End, error) {
+	for {
+		news, err := t.look(ctx, mcpjobs.Visit{})
+		if err != nil {
+			return nil, err
+		}
+		if news.End != nil {
+			return news.End, nil
+		}
+		out, err := t.follow(ctx)
+		if err == nil && !mayGoOn(out.End) {
+			return out.End, nil
+		}
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+			return nil, errdefs.Ended(ctx, "while the task ran")
+		}
+	}
+}
+
+// describe returns a task's state in the words of the client's revision.
+func (t task) describe(news *mcpjobs.News) object {
+	created := time.UnixMilli(t.id.Created)
+	kept := t.node.longTimeout()
+	if news.End != nil {
+		kept = news.Updated.Sub(created)
+	}
+	ttl, interval := "ttl", "pollInterval"
+	if t.client.stateless {
+		ttl, interval = "ttlMs", "pollIntervalMs"
+	}
+	state := object{
+		"taskId": t.job, "status": t.status(news), "createdAt": created.UTC(), "lastUpdatedAt": news.Updated.UTC(),
+		ttl: kept.Milliseconds() + t.node.Knobs.ResultTTL.Milliseconds(), interval: pollInterval.Milliseconds(),
+	}
+	text := news.Status
+	if news.End != nil {
+		text = news.End.Failure
+	}
+	if text != "" {
+		state["statusMessage"] = text
+	}
+	return state
+}
+
+func (t task) status(news *mcpjobs.News) string {
+	switch {
+	case len(news.Questions) > 0:
+		return "input_required"
+	case news.End == nil:
+		return "working"
+	case news.End.Reason == errdefs.Cancelled:
+		return "cancelled"
+	case news.End.Reason != "" && !t.client.stateless: // In the extension a tool's error is a result.
+		return "failed"
+	}
+	return "completed"
+}

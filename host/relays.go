@@ -1,0 +1,19 @@
+package host
+
+import (
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
+)
+
+// Relays names the host tools by which the MCP servers of the other nodes are reached. [Host.Tools] leaves
+// such tools out. Relays reads memory alone.
+func (h *Host) Relays() (names []string) {
+	for _, t := range h.catalog.All() {
+		if isRelay(t.OfferedTool) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
+func isRelay(t driver.OfferedTool) bool { return t.Pool == "" && toolhints.IsRelay(t.Name) }

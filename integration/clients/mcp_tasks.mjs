@@ -1,0 +1,54 @@
+// The extension for tasks of the revision 2026-07-28, against testdata/notebook.py at a URL.
+// Each answer is checked against the official schemas.
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
+import * as schemas from "@modelcontextprotocol/ext-tasks/core/v2";
+
+const revision = "2026-07-28";
+const meta = {
+  "io.modelcontextprotocol/protocolVersion": revision,
+  "io.modelcontextprotocol/clientCapabilities": { elicitation: {}, extensions: { "io.modelcontextprotocol/tasks": {} } },
+};
+
+async function request(method, params, schema, token = process.env.TOKEN) {
+  const headers = {
+    Authorization: `Bearer ${token}`,
+    Accept: "application/json, text/event-stream",
+    "Content-Type": "application/json",
+    "Mcp-Protocol-Version": revision,
+    "Mcp-Method": method,
+    "Mcp-Name": params.name ?? params.taskId,
+  };
+  const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params: { ...params, _meta: meta } });
+  const text = await (await fetch(process.argv[2], { method: "POST", headers, body })).text();
+  const { result } = JSON.parse(text.slice(text.indexOf("{")));
+  assert(result, text);
+  return schema.parse(result);
+}
+
+const start = async (name, given) => (await request("tools/call", { name, arguments: given }, schemas.CreateTaskResultV2Schema)).taskId;
+
+async function settled(taskId) {
+  for (;;) {
+    const task = await request("tasks/get", { taskId }, schemas.GetTaskResultV2Schema);
+    if (task.status !== "working") return task;
+    await setTimeout(20);
+  }
+}
+
+const taskId = await start("survey");
+const [key] = Object.keys((await settled(taskId)).inputRequests);
+for (const method of ["tasks/get", "tasks/update", "tasks/cancel"]) {
+  await assert.rejects(request(method, { taskId }, null, process.env.OTHER_TOKEN), /no such task/);
+}
+await request("tasks/update", { taskId, inputResponses: { [key]: { action: "accept", content: { value: 7 } } } }, schemas.UpdateTaskResultV2Schema);
+assert.deepEqual((await settled(taskId)).result.structuredContent, { result: 7 });
+assert((await settled(await start("hold", {}))).result.isError);
+
+const path = `${process.cwd()}/held`;
+const held = await start("hold", { path });
+while (!existsSync(path)) await setTimeout(20);
+await request("tasks/cancel", { taskId: held }, schemas.CancelTaskResultV2Schema);
+assert.equal((await settled(held)).status, "cancelled");
+while (existsSync(path)) await setTimeout(20);

@@ -1,0 +1,147 @@
+"""A worker's part of MCP. integration/mcp_test.go has the whole way, with the official clients."""
+
+import io
+import json
+import os
+import subprocess
+import sys
+from dataclasses import dataclass
+from typing import Literal
+
+import pydantic
+import pytest
+from PIL import Image
+
+from snakepit import Adapter, DefinitionError, errors, mcp, tool
+from snakepit._api.mcpclient import McpClient
+from snakepit._telemetry import log
+from snakepit._values import pictures
+from snakepit.mcp._forms import Form
+from snakepit.testing import Harness
+
+
+@pytest.mark.parametrize(
+    "options", [{"title": 1}, {"read_only": "yes"}, {"read_only": True, "destructive": True}]
+)
+def test_a_wrong_annotation_is_refused(options):
+    with pytest.raises(DefinitionError, match=next(iter(options))):
+        tool(name="a", **options)(lambda: None)
+
+
+@pytest.mark.parametrize(
+    ("uri", "why"),
+    [
+        ("notes", "SCHEME://"),
+        ("notes://a b", "SCHEME://"),
+        ("notes://a:b", "SCHEME://"),
+        ("notes://{other}", "needs a parameter 'other'"),
+        ("notes://all{?name}", "'name' needs a default"),
+        ("notes://{name}", "the same URI"),
+    ],
+)
+def test_a_resource_that_no_client_could_read_is_refused(uri, why):
+    def load():
+        class Notes(Adapter):
+            @mcp.resource("notes://{name}")
+            def first(self, name: str): ...
+
+            @mcp.resource(uri)
+            def second(self, name: str): ...
+
+        with Harness(Notes):
+            pass
+
+    with pytest.raises(DefinitionError, match=why):
+        load()
+
+
+def test_one_function_is_not_both_a_tool_and_a_prompt():
+    with pytest.raises(DefinitionError, match="write a second one"):
+        tool(name="a")(mcp.prompt(name="a")(lambda: None))
+
+
+@pytest.mark.parametrize(("cache", "why"), [(0, "no MCP client"), (1, "its cache")])
+def test_a_question_without_a_client_of_its_own_fails(cache, why):
+    class Asking(Adapter):
+        @tool(cache=cache)
+        def ask(self):
+            mcp.elicit("Sure?")
+
+    with Harness(Asking) as harness, pytest.raises(errors.UnimplementedError, match=why):
+        harness.call("ask")
+
+
+class Pizza(pydantic.BaseModel):
+    toppings: list[Literal["ham", "egg"]]
+    count: int | None = pydantic.Field(None, ge=1)
+
+
+@dataclass
+class Meal:
+    pizza: Pizza
+
+
+def test_a_form_is_flat_and_its_answer_has_the_asked_type():
+    form = Form(Pizza)
+    toppings, count = form.schema["properties"].values()
+    assert toppings["items"]["type"] == "string"
+    assert (count["type"], count["minimum"], "default" in count) == ("integer", 1, False)
+    assert form.value_of({"toppings": ["egg"]}) == Pizza(toppings=["egg"])
+    assert Form(["a", "b"]).value_of({"value": "b"}) == "b"
+    with pytest.raises(TypeError, match="'pizza'"):
+        Form(Meal)
+
+
+def test_only_a_yes_is_true():
+    answers = [("accept", None), ("accept", 0), ("accept", False), ("decline", None)]
+    assert [bool(mcp.Answer(*answer)) for answer in answers] == [True, True, False, False]
+
+
+def test_a_client_gets_no_traceback_and_no_line_after_a_failure():
+    notes = []
+
+    class Failing:
+        def tell(self, _tool, arguments):
+            notes.append(json.loads(arguments["json"])["note"])
+            return False
+
+    logger = log.for_call("tool", "", "", McpClient(Failing(), "relay,secret,warning,"))
+    logger.info("too low")
+    logger.error("step %d", 1, exc_info=ValueError("private"))
+    logger.error("too late")
+    assert notes == [{"level": "error", "text": "step 1"}]
+
+
+def shown(picture):
+    return Image.open(io.BytesIO(pictures.as_file(picture)["content"]))
+
+
+@pytest.mark.parametrize("mode", [mode for mode in Image.MODES if mode != "I;16N"])
+def test_an_image_of_any_mode_is_a_picture(mode):
+    assert shown(Image.new(mode, (3, 2))).size == (3, 2)
+
+
+def test_floats_are_spread_from_black_to_white():
+    image = Image.new("F", (2, 1), 0.25)
+    image.putpixel((1, 0), 0.5)
+    assert shown(image).tobytes() == b"\0\xff"
+
+
+def test_a_large_photo_is_a_jpeg():
+    assert shown(Image.frombytes("RGB", (1100, 1000), os.urandom(3_300_000))).format == "JPEG"
+
+
+PLOT = """
+import matplotlib.pyplot as plt
+from snakepit import _values
+from snakepit._values import pictures
+
+pictures.wants_pictures.set(True)
+for file in _values.decode(_values.encode(plt.subplots(), strict=True)):
+    assert file["content"].startswith(b"\\x89PNG")
+assert plt.get_fignums() == []
+"""
+
+
+def test_a_figure_and_its_axes_are_pictures_and_pyplot_forgets_them():
+    subprocess.run([sys.executable, "-c", PLOT], check=True, env=os.environ | {"MPLBACKEND": "agg"})  # noqa: S603  its own script
