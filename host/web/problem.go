@@ -147,7 +147,7 @@ func WriteJSON(w http.ResponseWriter, v any) error {
 func Write(w http.ResponseWriter, contentType string, content []byte) {
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(content)))
-	_, _ = w.Write(content) // the client may have left
+	_, _ = w.Write(content) //nolint:gosec // the caller names the type; an error says that the client has left
 }
 
 // WriteCached is Write with an ETag, by which a client can ask whether the content has changed.
