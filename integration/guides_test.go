@@ -27,6 +27,8 @@ func TestGuidesWorkAsWritten(t *testing.T) {
 		"docs/adapters.md":        (*place).usePlainPython,
 		"docs/environments.md":    (*place).useUV,
 		"docs/http.md":            (*place).useOurEnvironment,
+		"docs/http-files.md":      (*place).useOurEnvironment,
+		"docs/http-jobs.md":       (*place).useOurEnvironment,
 		"docs/modules.md":         (*place).useOurEnvironment,
 		"docs/testing.md":         (*place).useOurEnvironment,
 		"docs/migrating.md":       (*place).useOurEnvironment,

@@ -20,7 +20,7 @@ from fastapi import (
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.sse import EventSourceResponse
 
-app = FastAPI(root_path="/api")
+app = FastAPI(root_path="/tools")
 app.add_middleware(CORSMiddleware, [os.environ["ORIGIN"]], allow_methods=["*"], allow_headers=["*"])
 keys = jwt.PyJWKClient(os.environ["JWKS"])
 jobs: dict[tuple[str, str], str | None] = {}
@@ -31,7 +31,7 @@ def subject(request: Request, token: str = "") -> str:
     token = token or request.headers.get("Authorization", "").removeprefix("Bearer ")
     try:
         key = keys.get_signing_key_from_jwt(token)
-        return jwt.decode(token, key, audience="snakepit", issuer=os.environ["ISSUER"])["sub"]
+        return jwt.decode(token, key, audience="lab", issuer=os.environ["ISSUER"])["sub"]
     except jwt.PyJWTError as e:
         raise HTTPException(401) from e
 
@@ -60,7 +60,7 @@ def train(
     jobs[key] = None
     later.add_task(time.sleep, seconds)
     later.add_task(jobs.update, {key: "trained"})
-    return {"url": f"/api/v1/jobs/{key[1]}"}
+    return {"url": f"/tools/v1/jobs/{key[1]}"}
 
 
 @app.get("/v1/jobs/{job}")

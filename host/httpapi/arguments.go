@@ -30,8 +30,8 @@ func (a API) findTool(ctx context.Context, req *request) (*upload.Tool, error) {
 }
 
 // readArguments sets the request's payload, and c.upload if the arguments aren't JSON.
-func (c *toolCall) readArguments() (err error) {
-	tool, err := c.findTool(c.r.Context(), c.request)
+func (c *toolCall) readArguments(ctx context.Context) (err error) {
+	tool, err := c.findTool(ctx, c.request)
 	// Without its tool, a plain call still goes to the engine, which may have the result for its key.
 	if err != nil && (!c.isJSON() || c.async || errdefs.ReasonOf(err) == errdefs.PoolStarting) {
 		return err

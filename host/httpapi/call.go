@@ -33,11 +33,11 @@ func (a API) call(w http.ResponseWriter, r *http.Request) (err error) {
 	if c.wanted == typeEvents && r.Method != http.MethodPost && r.Header.Get(headerLastEvent) != "" {
 		return refuseReconnect(w, r)
 	}
-	if err := c.readArguments(); err != nil {
+	if err := c.readArguments(r.Context()); err != nil {
 		return err
 	}
 	if c.async {
-		return c.startJob()
+		return c.startJob(r.Context())
 	}
 	return c.run(r.Context())
 }

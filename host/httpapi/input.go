@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -33,12 +35,12 @@ func (c *toolCall) runWithChunks(ctx context.Context, r driver.Request, each fun
 	if err != nil {
 		return err
 	}
-	sent := make(chan error, 1)
-	go func() { sent <- c.sendChunks(ctx, call) }()
+	var sending errgroup.Group
+	sending.Go(func() error { return c.sendChunks(ctx, call) })
 	err = callread.Each(ctx, call, each)
 	call.Close()
 	c.body.Abandon()
-	if failure := <-sent; failure != nil && errdefs.ReasonOf(err) == errdefs.Cancelled {
+	if failure := sending.Wait(); failure != nil && errdefs.ReasonOf(err) == errdefs.Cancelled {
 		return afterStart(failure)
 	}
 	return err

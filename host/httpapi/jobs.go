@@ -23,19 +23,19 @@ const headerJob = "Snakepit-Job"
 func (a API) jobs() jobs.Door { return a.Run }
 
 // startJob answers a call with Prefer: respond-async.
-func (c *toolCall) startJob() error {
+func (c *toolCall) startJob(ctx context.Context) error {
 	if c.CallID == "." || c.CallID == ".." {
 		return web.Refusal(http.StatusBadRequest, "the %s %q can't be a part of a job's address", headerKey, c.CallID)
 	}
-	ctx, cancel := c.bound(c.r.Context())
+	bounded, cancel := c.bound(ctx)
 	defer cancel()
 	start := c.Request
 	start.Stream, start.MaxJobs = c.yields, limitsOf(ctx).MaxRequests
-	job, err := c.jobs().Start(ctx, start)
+	job, err := c.jobs().Start(bounded, start)
 	if err != nil {
 		return err
 	}
-	job = c.awaitJob(c.r.Context(), job, c.wait)
+	job = c.awaitJob(ctx, job, c.wait)
 	if c.wait > 0 && job.HasEnded() {
 		c.w.Header().Set("Content-Location", addressOf(c.r, job))
 		return c.writeJob(c.w, c.r, c.request, job)

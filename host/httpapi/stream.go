@@ -122,11 +122,11 @@ func (s *eventStream) writeLocked(event string, value any) error {
 	case s.mediaType == typeLines:
 		_, err = fmt.Fprintf(s.w, "{%q:%s}\n", event, text)
 	case event == "chunk":
-		_, err = fmt.Fprintf(s.w, "%sdata: %s\n\n", s.ids.next(event), text)
+		_, err = fmt.Fprintf(s.w, "%sdata: %s\n\n", s.ids.next(event), text) //nolint:gosec // JSON in an event, which no browser runs
 	case event == "alive":
 		_, err = fmt.Fprint(s.w, ":\n\n")
 	default:
-		_, err = fmt.Fprintf(s.w, "%sevent: %s\ndata: %s\n\n", s.ids.next(event), event, text)
+		_, err = fmt.Fprintf(s.w, "%sevent: %s\ndata: %s\n\n", s.ids.next(event), event, text) //nolint:gosec // as above
 	}
 	return cmp.Or(err, http.NewResponseController(s.w).Flush())
 }

@@ -51,7 +51,7 @@ def caller_of(identity: str) -> Caller:
     if not identity and attachment.host_tells_callers:
         return Caller("local")
     # Unlike msgspec, json takes the lone surrogates that a claim may have.
-    fields = json.loads(identity) if identity else {"kind": "unknown"}
+    fields: dict[str, Any] = json.loads(identity) if identity else {"kind": "unknown"}
     if fields["kind"] == "unknown":
         text = "ctx.caller isn't known: the call has come through an older host; upgrade all nodes"
         raise errors.UnimplementedError(text)
