@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
@@ -38,6 +39,7 @@ type Call struct {
 	span               *tracing.Span             // nil: the call isn't sampled
 	borrowsSpan        bool                      // span is that of the first caller of this run, who finishes it
 	poolOfRun          atomic.Pointer[pool.Pool] // set for that first caller
+	carried            *carry.Call               // set: the methods ask that call, and only id and target are filled in
 
 	ended      atomic.Bool
 	err        error                           // returned by Recv after the end; accessed by Recv's goroutine alone
@@ -83,6 +85,9 @@ func (c *Call) Pool() string {
 
 // Worker is the worker that runs the call; empty for a host tool.
 func (c *Call) Worker() driver.WorkerID {
+	if c.carried != nil {
+		return c.Place().Worker
+	}
 	a := c.attempt.Load()
 	switch {
 	case a.grant != nil:
@@ -95,12 +100,20 @@ func (c *Call) Worker() driver.WorkerID {
 
 // Home reports whether the call runs on its session's home, the worker that holds what the
 // session keeps in memory. It's true for a call without a session.
-func (c *Call) Home() bool { return c.attempt.Load().atHome }
+func (c *Call) Home() bool {
+	if c.carried != nil {
+		return c.Place().Home
+	}
+	return c.attempt.Load().atHome
+}
 
 // Recv blocks until the next message: progress and chunks, then the result, with Last set.
 // When ctx ends first, or the call's own context, the call is cancelled. After the end Recv
 // returns the error again, or io.EOF after a result.
 func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
+	if c.carried != nil {
+		return c.carried.Recv(ctx)
+	}
 	if c.err != nil {
 		return driver.Message{}, c.err
 	}
@@ -231,6 +244,9 @@ func (c *Call) isLookup() bool { return c.isForwarded && c.req.Tool == driver.Re
 // It fails with invalid_arguments when the request didn't set Input, and after the call has
 // ended.
 func (c *Call) Send(ctx context.Context, payload []byte) error {
+	if c.carried != nil {
+		return c.carried.Leg().Send(ctx, payload)
+	}
 	if !c.req.Input {
 		return c.locate(errNoInput())
 	}
@@ -246,6 +262,9 @@ func (c *Call) Send(ctx context.Context, payload []byte) error {
 
 // CloseSend says that no more chunks follow.
 func (c *Call) CloseSend() error {
+	if c.carried != nil {
+		return c.carried.Leg().CloseSend()
+	}
 	if !c.req.Input {
 		return nil
 	}
@@ -261,6 +280,10 @@ func (c *Call) hasTarget() bool { return c.target.pool != nil || c.target.host !
 // Close cancels the call if it hasn't ended, and doesn't wait for it: the slot stays taken
 // until the tool has stopped. It may be called any number of times.
 func (c *Call) Close() {
+	if c.carried != nil {
+		c.carried.Close()
+		return
+	}
 	if c.ended.Load() {
 		return
 	}

@@ -22,6 +22,13 @@ import (
 // higher epoch, only after half a second); fenced when it has no lease; and those of Open.
 // The call hasn't run then.
 func (h *Host) OpenForwarded(ctx context.Context, f driver.Forwarded) (*Call, error) {
+	if h.carrier == nil || len(f.Callers) > 0 { // A call that another call waits for is never held back.
+		return h.startForwarded(ctx, f)
+	}
+	return h.standInFor(h.carrier.Receive(ctx, forwardedEngine{carriedEngine{h}, f}, f.Request))
+}
+
+func (h *Host) startForwarded(ctx context.Context, f driver.Forwarded) (*Call, error) {
 	ctx = h.findCallers(WithCallers(WithAncestors(ctx, f.Ancestors), f.Callers))
 	ctx, c := h.newCall(ctx, f.Request)
 	c.isForwarded = true
@@ -42,6 +49,9 @@ func (h *Host) openForwarded(ctx context.Context, c *Call, f driver.Forwarded) e
 
 // Place says where the call runs, for the answer to the node that has forwarded it.
 func (c *Call) Place() driver.Place {
+	if c.carried != nil {
+		return c.carried.Leg().Place()
+	}
 	a := c.attempt.Load()
 	if a.place != nil {
 		return *a.place

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/endedstate"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
@@ -62,6 +63,7 @@ type Host struct {
 	callIDs    *callids.Table
 	resumables callids.Resumables // the calls in the gate that can be left to the next host
 	callsLeft  chan struct{}      // closed when LeaveCalls has closed the pools
+	carrier    *carry.Carrier     // nil: no upgrade hands an HTTP port on
 }
 
 // New makes a host; nothing runs before [Host.Run]. It fails with invalid_config, and names

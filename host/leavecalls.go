@@ -18,11 +18,32 @@ func (h *Host) LeaveCalls() bool {
 	if !h.leaving.Load() || pool.IsDone(h.callsLeft) {
 		return false
 	}
-	if n := h.resumables.Count(); n == 0 || n != h.gate.inside.Load() {
+	if calls, can := h.CanLeaveCalls(); calls == 0 || !can || h.callIDs.QueuedJobBytes() > 0 {
 		return false
 	}
-	if slices.ContainsFunc(h.pools.All(), func(p *pool.Pool) bool { return !p.CanLeaveCalls() }) {
-		return false
+	h.closeForNextHost()
+	return true
+}
+
+// CanLeaveCalls counts the calls that are under way, and reports whether all can go on under the next host.
+func (h *Host) CanLeaveCalls() (calls int64, can bool) {
+	calls = h.gate.inside.Load()
+	if calls != h.resumables.Count() || h.callIDs.QueuedJobBytes() > maxPassedJobs {
+		return calls, false
+	}
+	return calls, !slices.ContainsFunc(h.pools.All(), func(p *pool.Pool) bool { return !p.CanLeaveCalls() })
+}
+
+// LeaveCallsNow is LeaveCalls without its condition. A call that can't go on ends as it would in a crash.
+// Queued jobs go to [Host.PassedJobs].
+func (h *Host) LeaveCallsNow() {
+	h.callIDs.PassJobsOn()
+	h.closeForNextHost()
+}
+
+func (h *Host) closeForNextHost() {
+	if pool.IsDone(h.callsLeft) {
+		return
 	}
 	h.resumables.Leave()
 	h.gate.shut(gateClosed)
@@ -30,7 +51,6 @@ func (h *Host) LeaveCalls() bool {
 		p.LeaveCalls()
 	}
 	close(h.callsLeft)
-	return true
 }
 
 // keep says why a run outlives this host.

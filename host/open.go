@@ -7,6 +7,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
@@ -30,6 +31,9 @@ import (
 // be those of the other node, and no_quorum when the call's time is over before this node
 // has a lease again. A call that the other node never answered may have run.
 func (h *Host) Open(ctx context.Context, req driver.Request) (*Call, error) {
+	if carrier := carry.Of(ctx); carrier != nil {
+		return h.standInFor(carrier.Open(ctx, carriedEngine{h}, req))
+	}
 	ctx, c := h.newCall(ctx, req)
 	c.id = req.CallID
 	if c.id == "" {

@@ -10,7 +10,7 @@ import (
 // edgeConfig reads the knobs about proxies, browsers and JWTs. The loader has checked them with the same parsers.
 func (h *Host) edgeConfig() edge.Config {
 	k := h.set.host
-	cfg := edge.Config{AddressRate: k.HTTPAddressRate, AddressRequests: k.HTTPAddressMaxRequests}
+	cfg := edge.Config{AddressRate: k.HTTPAddressRate, AddressRequests: k.HTTPAddressMaxRequests, Port: h.http.port}
 	cfg.Proxies.Trusted, _ = arrival.ParseNetworks(k.HTTPTrustedProxies)
 	cfg.Proxies.Origin, cfg.Proxies.Prefix, _ = arrival.ParsePublic(k.HTTPPublicURL)
 	cfg.Origins, _ = arrival.ParseOrigins(k.HTTPCORSOrigins)

@@ -58,6 +58,7 @@ type Host struct {
 	telemetry *telemetry.Hub
 	web       *web.Server    // nil: no HTTP listener
 	probes    *probes.Server // nil: no listener for health checks
+	http      httpUpgrade
 	tokens    hostTokens
 	logPolicy *logging.Policy
 	auditing  sync.Mutex // held while the audit log is written
@@ -153,6 +154,7 @@ func (h *Host) awaitPredecessor(ctx context.Context) error {
 	if h.inherited == nil {
 		return nil
 	}
+	h.inherited.WantsPort = h.mayHandPortOn() && datadir.OffersPort(h.dirs.Data())
 	if err := h.inherited.AwaitRelease(ctx); err != nil {
 		return errors.Join(err, h.inherited.Listener.Close())
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/crashes"
 	"github.com/snakepit-go/snakepit/host/httpapi"
+	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/page"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/host/web"
@@ -32,6 +33,9 @@ func (h *Host) openHTTP(ctx context.Context) (err error) {
 	if h.set.host.HTTPListen == "" {
 		return nil
 	}
+	if err := h.openPort(); err != nil {
+		return err
+	}
 	cfg := h.set.webConfig()
 	cfg.Dir, cfg.Tokens, cfg.MaxConnections = h.dirs.Data(), h.dirs.InData(access.Folder), h.httpConnections()
 	cfg.Edge = h.edgeConfig()
@@ -39,13 +43,20 @@ func (h *Host) openHTTP(ctx context.Context) (err error) {
 	return err
 }
 
-// serveHTTP answers until ctx ends.
+// serveHTTP answers until ctx ends, or until the last connection has ended after an upgrade.
 func (h *Host) serveHTTP(ctx context.Context) {
 	if h.web == nil {
 		return
 	}
 	var parts sync.WaitGroup
 	defer parts.Wait()
+	defer h.http.end()
+	var predecessors sync.WaitGroup
+	defer predecessors.Wait()
+	if port := h.http.port; port != nil {
+		ctx = carry.With(ctx, port.Carrier)
+	}
+	predecessors.Go(func() { h.servePredecessors(ctx) })
 	routes, background := h.httpRoutes()
 	for _, run := range background {
 		parts.Go(func() { run(ctx) })

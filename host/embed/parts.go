@@ -50,6 +50,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 		return err
 	}
 	h.openResults()
+	h.attachPort()
 	h.caller = h.newCaller()
 	if h.node != nil {
 		if err := h.node.Bind(ctx, h.engine); err != nil {
@@ -99,6 +100,7 @@ func (h *Host) lostPort() <-chan error {
 // the new process wants the host to stop.
 func (h *Host) abandon(ctx context.Context) error {
 	errs := []error{h.watch(ended(ctx)), h.web.Close()}
+	h.http.port.Close()
 	if h.launcher != nil {
 		if h.inherited == nil || ctx.Err() == nil {
 			errs = append(errs, h.launcher.Leave(h.set.host.OrphanGrace))

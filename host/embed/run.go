@@ -14,21 +14,41 @@ func (h *Host) launchParts(ctx context.Context) {
 	h.force = force
 	h.backups = h.scheduleBackups()
 	var all sync.WaitGroup
-	all.Go(func() { h.run(forced) })
+	serving, endHTTP := context.WithCancel(forced)
+	h.http.end, h.http.forced = endHTTP, forced.Done()
+	all.Go(func() {
+		defer close(h.done)
+		defer h.force()
+		h.runWithHTTP(forced, serving)
+	})
+}
+
+// runWithHTTP is run with the HTTP listener beside it, whose connections outlast the other parts in an upgrade.
+func (h *Host) runWithHTTP(forced, serving context.Context) {
+	defer h.http.port.Close()
+	var listener sync.WaitGroup
+	listener.Go(func() { h.serveHTTP(serving) })
+	h.run(forced, func() {
+		if !h.http.port.HasLeft() || h.Heir() == 0 {
+			h.http.end()
+			listener.Wait()
+		}
+	})
+	if h.http.port.HasLeft() {
+		h.linger(serving)
+	}
+	listener.Wait()
 }
 
 // run starts the parts and ends them in order: the API, the engine with its workers,
 // the launcher, the files.
-func (h *Host) run(forced context.Context) {
-	defer close(h.done)
+func (h *Host) run(forced context.Context, endHTTP func()) {
 	defer h.probes.Close()
 	defer h.buffers.releaseAll()
-	defer h.force()
 	var parts sync.WaitGroup
 	launching, endLaunching := context.WithCancel(forced)
 	observing, endObserving := context.WithCancel(forced)
 	parts.Go(func() { h.telemetry.Run(observing, h.record.Node) })
-	parts.Go(func() { h.serveHTTP(launching) })
 	parts.Go(func() { h.runJournal(launching) })
 	parts.Go(func() { h.followTokens(launching) })
 	parts.Go(func() {
@@ -95,6 +115,7 @@ func (h *Host) run(forced context.Context) {
 		err = errors.Join(err, h.launcher.Leave(max(h.set.host.OrphanGrace, successorGrace)))
 	}
 	endLaunching()
+	endHTTP()
 	parts.Wait()
 	h.err = errors.Join(err, h.closeFiles(), h.releaseSuccessor())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/internal/porthandover"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -16,7 +17,8 @@ const successorGrace = 30 * time.Second
 // checked its configuration and built its environments, and returns its pid; ctx bounds
 // that, and this host serves meanwhile. From then on this
 // host accepts no calls, and new calls wait for the new process. This host ends by
-// itself after its running calls, or after upgrade_wait.
+// itself after its running calls, or after upgrade_wait. Its HTTP port serves without a gap, and
+// this host ends only when its own HTTP connections have.
 //
 // Errors: invalid_config for a host without a data directory, an API or a Successor;
 // conflict while another upgrade runs; start_failed when the new process gives up.
@@ -33,6 +35,7 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	case h.upgrading.Swap(true):
 		return 0, errdefs.New(errdefs.Conflict, "an upgrade is under way already")
 	}
+	h.awaitPort(ctx)
 	next, err := h.startSuccessor(ctx)
 	if err != nil {
 		h.upgrading.Store(false)
@@ -63,7 +66,10 @@ func (h *Host) startSuccessor(ctx context.Context) (*upgrade.Successor, error) {
 	if err != nil && h.stopping() {
 		return nil, errdefs.New(errdefs.Draining, "this host was told to stop: no process takes over")
 	}
-	return next, err
+	if err != nil {
+		return nil, err
+	}
+	return next, h.preparePort(ctx, next)
 }
 
 // awaitStartingSuccessor returns when no startSuccessor runs. The host has begun to stop, so a new
@@ -87,8 +93,14 @@ func (h *Host) Heir() int {
 // the death of a process that it kills. If that process has no workers yet, this host keeps them,
 // and they end with it at [Host.Shutdown]; otherwise that process stops them, as at SIGTERM.
 // An upgrade that is still starting its process fails with draining, and so do later ones.
+//
+// A process that only finishes HTTP requests after an upgrade cancels those, and leaves the host running.
 func (h *Host) StopHeir() {
 	h.heirless.Store(true)
+	if h.isSuperseded() {
+		h.http.end()
+		return
+	}
 	if next := h.successor.Load(); next != nil && next.End() {
 		h.engine.Stay()
 	}
@@ -109,7 +121,8 @@ func (h *Host) releaseSuccessor() error {
 	if h.cfg.OnHandOver != nil {
 		h.cfg.OnHandOver(h.Heir())
 	}
-	return h.successor.Load().Release(h.engine.KeptResults().Export)
+	port := h.http.port.Parcel(porthandover.Engine{Jobs: h.engine.PassedJobs(), HostTools: h.http.hostTools})
+	return h.successor.Load().Release(port, h.engine.KeptResults().Export)
 }
 
 // announcePause tells the other nodes that this node restarts, so that they leave its
@@ -118,5 +131,9 @@ func (h *Host) announcePause(ctx context.Context) error {
 	if h.node == nil {
 		return nil
 	}
-	return h.node.Pause(ctx, h.set.host.UpgradeWait+successorGrace)
+	wait := h.set.host.UpgradeWait
+	if h.http.handsOn { // An HTTP call that begins meanwhile gets upgrade_wait too.
+		wait *= 2
+	}
+	return h.node.Pause(ctx, wait+successorGrace)
 }

@@ -41,6 +41,9 @@ func (p *Pool) takeKept(m *Member, worker driver.Worker) {
 // MayOutliveHost notes that the grant's call can be left to the next host.
 func (g *Grant) MayOutliveHost() { g.outlives.Store(true) }
 
+// OutlivesHost reports whether that was noted, and still holds.
+func (g *Grant) OutlivesHost() bool { return g.outlives.Load() }
+
 // CanLeaveCalls reports whether every call on a worker can be left to the next host. A call that has
 // called a host tool can't be left, because it may be calling one again at that moment.
 func (p *Pool) CanLeaveCalls() bool {

@@ -64,6 +64,10 @@ type Config struct {
 	// StopTimeout returns how long running calls may use the API after Serve's ctx has
 	// ended; nil: 2 s.
 	StopTimeout func() time.Duration
+	// Settle is called when the server begins to stop, and blocks while other doors need the engine and the
+	// tools that clients offer. It reports whether it has made the engine leave its calls. clientsAllow says
+	// whether this server's clients can bear that now, given the number of the engine's calls. It may be nil.
+	Settle func(ctx context.Context, clientsAllow func(calls int64) bool) (left bool)
 	// MaxClients returns how many clients may be connected. At that limit, idle
 	// clients have to connect again with their next request, and then calls over further
 	// connections fail with rate_limited. Nil: there's no limit.
@@ -211,7 +215,11 @@ func (a *api) stop(ctx context.Context, g *grpc.Server, listeners []*drainingLis
 	defer context.AfterFunc(ctx, g.Stop)()
 	var polite sync.WaitGroup
 	polite.Go(g.GracefulStop)
-	polite.Go(func() { a.leaveCalls(cancel) })
+	if a.cfg.Settle != nil && a.cfg.Settle(context.WithoutCancel(ctx), a.mayLeave) {
+		defer time.AfterFunc(leaveWait, cancel).Stop()
+	} else {
+		polite.Go(func() { a.leaveCalls(cancel) })
+	}
 	a.calls.wait(ctx)
 	close(a.ending)
 	polite.Wait()
@@ -239,6 +247,12 @@ func (r *requestCount) end() {
 		close(r.idle)
 		r.idle = nil
 	}
+}
+
+func (r *requestCount) isZero() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.n == 0
 }
 
 // wait blocks until no request is running, or ctx ends.

@@ -45,6 +45,11 @@ func (a *api) leaveCalls(stop func()) {
 	}
 }
 
+// mayLeave has the conditions of leaveCalls. Without calls, it waits for the other requests too.
+func (a *api) mayLeave(calls int64) bool {
+	return a.plainStreams.Load() == 0 && (calls > 0 || a.calls.isZero())
+}
+
 func (a *api) endsWithin(d time.Duration) bool {
 	select {
 	case <-a.ending:

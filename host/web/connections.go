@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"crypto/tls"
 	"math"
 	"net"
@@ -86,4 +87,45 @@ func closeAtOnce(c net.Conn) {
 		c = secured.NetConn() // the Close of TLS would write, and may wait
 	}
 	_ = c.Close() // its client may have been first
+}
+
+const (
+	// lastIdleTimeout is how long a connection may stay idle once another process has the port.
+	lastIdleTimeout = 5 * time.Second
+	drainPoll       = 20 * time.Millisecond
+)
+
+// drain returns when all connections have ended. http.Server.Shutdown won't do: it closes a connection
+// between two requests, when the next request may be on its way.
+func (cs *connections) drain(ctx context.Context) {
+	began := time.Now()
+	for {
+		limit := time.Now().Add(-lastIdleTimeout)
+		idle, open := cs.idleBefore(limit)
+		if open == 0 {
+			return
+		}
+		if limit.After(began) {
+			for _, c := range idle {
+				closeAtOnce(c)
+			}
+		}
+		select {
+		case <-time.After(drainPoll):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// idleBefore lists the connections that have had no request since a time, and counts all connections.
+func (cs *connections) idleBefore(limit time.Time) (idle []net.Conn, open int) {
+	cs.mu.RLock()
+	defer cs.mu.RUnlock()
+	for c, since := range cs.idleSince {
+		if since.Load() < limit.UnixNano() {
+			idle = append(idle, c)
+		}
+	}
+	return idle, len(cs.idleSince)
 }

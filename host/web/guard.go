@@ -50,6 +50,11 @@ func (s *Server) guard(routes []Route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		paced := &pacedWriter{ResponseWriter: w, control: http.NewResponseController(w)}
 		defer paced.allow(writeTimeout) // for what net/http writes at the end
+		restoreRelayed(r)
+		if s.cfg.Edge.Port.HasLeft() {
+			s.relay(paced, r)
+			return
+		}
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		r = r.WithContext(arrival.With(r.Context(), s.cfg.Edge.Proxies.Examine(r)))
@@ -102,7 +107,7 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) erro
 		if err := readBody(w, r, s.publicBodyLimit()); err != nil {
 			return err
 		}
-		return s.answer(route, w, r)
+		return s.answerOrRelay(route, w, r)
 	}
 	p, err := s.admit(route, r)
 	if err != nil {
@@ -121,7 +126,7 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) erro
 	} else if err := readBody(w, r, p.MaxBody); err != nil {
 		return err
 	}
-	return s.answer(route, w, r.WithContext(access.With(r.Context(), p)))
+	return s.answerOrRelay(route, w, r.WithContext(access.With(r.Context(), p)))
 }
 
 // isOpen reports whether a request needs no token. Metrics are open only to programs on this machine,

@@ -53,6 +53,13 @@ func (l *logins) add(secret string, c caller, life time.Duration) {
 	})
 }
 
+// list returns all logins, the newest first.
+func (l *logins) list() []login {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.all)
+}
+
 // find returns no principal for an unknown secret.
 func (l *logins) find(secret string) caller { return l.use(secret, repeatedly) }
 

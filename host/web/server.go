@@ -4,10 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"errors"
 	"net"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -64,6 +62,8 @@ type Server struct {
 	addresses *quota.Table   // nil: addresses have no limits
 	refusals  *rate.Limiter  // of lines in the log
 	mux       *http.ServeMux // set by Serve
+
+	passedLogins []passedLogin // from the last process, until Serve has restored them
 }
 
 // Listen checks the configuration, and binds its address.
@@ -77,7 +77,7 @@ func Listen(ctx context.Context, cfg Config, log hclog.Logger) (_ *Server, err e
 			return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "http_tls_auto")
 		}
 	}
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", cfg.Address)
+	l, err := cfg.Edge.Port.Listen(ctx, cfg.Address)
 	if err != nil {
 		e := errdefs.Wrap(errdefs.InvalidConfig, err, "http_listen")
 		e.Hint = "name an address of this machine, and a port that nothing else uses"
@@ -101,6 +101,10 @@ func newServer(cfg Config, log hclog.Logger) *Server {
 	}
 	if cfg.Edge.AddressRate > 0 || cfg.Edge.AddressRequests > 0 {
 		s.addresses = quota.New(cfg.Edge.AddressRate, cfg.Edge.AddressRequests)
+	}
+	if port := cfg.Edge.Port; port != nil {
+		port.Export = s.export
+		s.inherit(port.Inherited)
 	}
 	return s
 }
@@ -138,47 +142,4 @@ func (s *Server) Close() error {
 		return nil
 	}
 	return s.listener.Close()
-}
-
-// Serve answers requests until ctx ends, which cancels the running requests. It returns when the last
-// request has ended.
-func (s *Server) Serve(ctx context.Context, routes []Route) error {
-	conns := connections{most: s.cfg.MaxConnections}
-	var parts sync.WaitGroup
-	defer parts.Wait()
-	defer conns.open.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	server := &http.Server{
-		Handler: s.guard(routes), MaxHeaderBytes: maxHeaders, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout,
-		ErrorLog: s.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}), DisableGeneralOptionsHandler: true,
-		BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: callerloss.WithConn, ConnState: conns.note, Protocols: new(http.Protocols),
-	}
-	server.Protocols.SetHTTP1(true)
-	server.Protocols.SetHTTP2(true)
-	server.Protocols.SetUnencryptedHTTP2(true)
-	if s.cfg.Edge.Records != nil {
-		s.tickets.Shared = s.cfg.Edge.Records()
-	}
-	parts.Go(func() { s.tokens.Run(ctx) })
-	parts.Go(func() { s.followIssuer(ctx) })
-	parts.Go(func() {
-		<-ctx.Done()
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
-		defer cancel()
-		_ = server.Shutdown(last) // Close ends the connections that are left
-		_ = server.Close()        // Serve returns the listener's error
-	})
-	if err := server.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
-		return err
-	}
-	return nil
-}
-
-func (s *Server) followIssuer(ctx context.Context) {
-	if s.jwts != nil {
-		s.jwts.Run(ctx, func(err error) {
-			s.log.Error("the keys of jwt_issuer can't be fetched; only JWTs with known keys are accepted", "error", err)
-		})
-	}
 }

@@ -125,7 +125,11 @@ func startTime(c *config.Config) time.Duration {
 
 // upgradeTime is how long it may take until another process serves.
 func upgradeTime(c *config.Config) time.Duration {
-	return c.UpgradeWait + cancelGrace(c) + startTime(c)
+	wait := c.UpgradeWait
+	if c.HTTPListen != "" { // An HTTP call that begins meanwhile gets upgrade_wait too.
+		wait *= 2
+	}
+	return wait + cancelGrace(c) + startTime(c)
 }
 
 func cancelGrace(c *config.Config) (longest time.Duration) {

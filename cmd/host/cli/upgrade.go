@@ -21,9 +21,9 @@ path, which may now be a newer version, with the same command line, environment 
 
 Workers keep their memory, and sessions keep their state. New calls of Go clients and commands wait
 for the new process, and their running calls are resumed by it. A call that can't be resumed may
-finish within the knob upgrade_wait. New HTTP requests are refused for a moment. If the new process
-can't take over, for example because its configuration is wrong, the command fails and nothing
-changes.
+finish within the knob upgrade_wait. The HTTP port refuses no request, and the old process stays until
+its last HTTP connection has ended. If the new process can't take over, for example because its
+configuration is wrong, the command fails and nothing changes.
 
 If the new process has to build a Python environment, the command waits for that, and the running
 host goes on serving. Ctrl-C ends the build, and nothing changes.

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/results"
@@ -73,7 +74,7 @@ func (t *Table) resumeRunning(call results.Call, deadline time.Time, g *pool.Gra
 			end(nil, err)
 			return
 		}
-		unclaimed := time.AfterFunc(claimWait, func() {
+		unclaimed := time.AfterFunc(t.claimWaitOf(call.ID), func() {
 			if !e.Named && !e.Claimed() {
 				detached.Cancel()
 			}
@@ -82,6 +83,18 @@ func (t *Table) resumeRunning(call results.Call, deadline time.Time, g *pool.Gra
 		defer run.Close()
 		end(t.record(ctx, e, run.Recv))
 	})
+}
+
+// ExpectCarriers says that an earlier process will ask for the calls of its HTTP callers. It's called
+// before any worker is reattached.
+func (t *Table) ExpectCarriers() { t.hasCarriers = true }
+
+// claimWaitOf is zero for a call whose HTTP connection has ended with a crash of the last host.
+func (t *Table) claimWaitOf(id string) time.Duration {
+	if carry.HasMade(id) && !t.hasCarriers && t.cfg.Nodes == nil {
+		return 0
+	}
+	return claimWait
 }
 
 // addRunning returns the entry of a resumed call, and the function that ends it. If two workers run an

@@ -26,6 +26,7 @@ type namedRun struct {
 	entry       *results.Entry
 	key         claims.Key
 	ticket      uint64 // of its claim; zero: this host has made none
+	since       time.Time
 	idempotent  bool
 	hasBegun    bool         // none of its errors is a refusal, whatever the error says
 	lostCallers atomic.Int64 // callers that have left without a cancel, and haven't come back
@@ -36,7 +37,7 @@ type namedRun struct {
 // addRun gives a new call its entry and its first reader.
 func (l *lookup) addRun(ticket uint64) (admission, error) {
 	r := ownCopy(l.Request)
-	run := &namedRun{table: l.Table, key: l.key, ticket: ticket, idempotent: l.idempotent}
+	run := &namedRun{table: l.Table, key: l.key, ticket: ticket, since: time.Now(), idempotent: l.idempotent}
 	run.ctx, run.Detached = detach(callerloss.With(l.Whole, nil), r, l.Deadline)
 	run.Digest, run.Number = l.Digest, runNumber(ticket)
 	run.isQueued.Store(true)
@@ -165,7 +166,9 @@ func isRefusal(err error) bool {
 // caller will ask for.
 func (r *namedRun) free(err error) {
 	if !r.answer.CompareAndSwap(unanswered, refused) {
-		r.keep(nil, err)
+		if !r.passOn(err) {
+			r.keep(nil, err)
+		}
 		return
 	}
 	r.remove()

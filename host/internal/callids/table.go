@@ -49,6 +49,9 @@ type Table struct {
 	running  runningCalls
 	quick    quickTools
 	jobs     jobCounts
+	passed   passedJobs
+
+	hasCarriers bool // the last host has handed over, and still has its HTTP connections
 
 	allClaimSince atomic.Pointer[time.Time] // from then on all nodes claim their ids; nil: not known
 

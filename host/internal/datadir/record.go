@@ -10,7 +10,7 @@ import (
 
 // WriteRecord replaces host.json in one step.
 func (d *Dirs) WriteRecord(r discover.Record) error {
-	b, err := json.Marshal(storedRecord{Record: r, AwaitsBuilds: r.OwnProcess})
+	b, err := json.Marshal(storedRecord{Record: r, AwaitsBuilds: r.OwnProcess, OffersPort: r.OwnProcess})
 	if err != nil {
 		return err
 	}
@@ -30,15 +30,21 @@ type storedRecord struct {
 
 	// AwaitsBuilds says that the host, in an upgrade, understands its successor's lines about builds.
 	AwaitsBuilds bool `json:"awaits_builds,omitempty"`
+	// OffersPort says that the host understands a successor that asks for the HTTP port.
+	OffersPort bool `json:"offers_port,omitempty"`
 }
 
 // AwaitsBuilds reports whether the host of a data directory waits for a successor that builds an
 // environment. It's false for older versions, and if host.json can't be read.
-func AwaitsBuilds(data string) bool {
+func AwaitsBuilds(data string) bool { return readStored(data).AwaitsBuilds }
+
+// OffersPort is like AwaitsBuilds, for a successor that asks for the HTTP port.
+func OffersPort(data string) bool { return readStored(data).OffersPort }
+
+func readStored(data string) (r storedRecord) {
 	text, err := os.ReadFile(filepath.Join(data, recordFile))
-	if err != nil {
-		return false
+	if err != nil || json.Unmarshal(text, &r) != nil {
+		return storedRecord{}
 	}
-	var r storedRecord
-	return json.Unmarshal(text, &r) == nil && r.AwaitsBuilds
+	return r
 }

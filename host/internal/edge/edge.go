@@ -5,6 +5,7 @@ package edge
 import (
 	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/internal/oidc"
+	"github.com/snakepit-go/snakepit/host/internal/porthandover"
 	"github.com/snakepit-go/snakepit/internal/records"
 )
 
@@ -18,4 +19,6 @@ type Config struct {
 	JWT             oidc.Config
 	// Records returns what the cluster's nodes share. It's asked once the listener serves. Nil: the host is by itself.
 	Records func() records.Store
+	// Port passes the listener from process to process. Nil: the host can't be upgraded.
+	Port *porthandover.Port
 }

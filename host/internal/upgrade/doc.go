@@ -13,6 +13,9 @@
 // line, so the new process sends these lines only if the old process has said in host.json that it
 // awaits builds.
 //
+// If host.json offers the HTTP port, a new process with such a port sends "prepared for the port". The
+// listeners of a [Parcel] then come with "go", and its state is the next line.
+//
 // A [Successor] owns the new process until Release, and the connection to it.
 //
 // # Concurrency

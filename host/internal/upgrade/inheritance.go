@@ -37,6 +37,10 @@ func (h Handover) optional() (all []net.Listener) {
 type Inheritance struct {
 	Handover
 
+	// WantsPort asks the old process for its HTTP port. Only set it if that process's host.json offers the port.
+	WantsPort bool
+	Port      Parcel // set by AwaitRelease
+
 	control net.Conn
 	results []byte
 }
@@ -95,13 +99,18 @@ const lastLook = 100 * time.Millisecond
 // AwaitRelease reports to the old process that this one is prepared, then waits until
 // that process has handed over or died. ctx bounds the wait.
 func (in *Inheritance) AwaitRelease(ctx context.Context) error {
-	if _, err := in.control.Write([]byte(preparedLine)); err != nil {
+	prepared := preparedLine
+	if in.WantsPort {
+		prepared = preparedForPortLine
+	}
+	if _, err := in.control.Write([]byte(prepared)); err != nil {
 		return fmt.Errorf("the old process is gone: %w", err)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = in.control.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
 	// An error is the old process's death: what it left is ours all the same.
-	from := bufio.NewReader(in.control)
+	received := &fileReader{conn: in.control}
+	from := bufio.NewReader(received)
 	line, _ := from.ReadString('\n')
 	if ctx.Err() != nil && line != goLine {
 		// The old process may ask this one to stop right after the line, which then hasn't been read.
@@ -112,6 +121,10 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 		return errors.Join(context.Cause(ctx), in.control.Close())
 	}
 	_ = in.control.SetReadDeadline(time.Now().Add(resultsWait))
+	if in.WantsPort {
+		in.Port.Files = received.files
+		in.Port.State, _ = from.ReadBytes('\n') // Its reader notices a state that is cut off.
+	}
 	in.results, _ = io.ReadAll(from) // their reader notices a list that is cut off
 	return in.control.Close()
 }

@@ -7,6 +7,9 @@ const (
 	// is the answer of the old process once everything belongs to the successor.
 	preparedLine = "prepared\n"
 	goLine       = "go\n"
+	// preparedForPortLine replaces preparedLine in a successor that takes the HTTP port. goLine then comes
+	// with the files of a Parcel, and the next line is its state.
+	preparedForPortLine = "prepared for the port\n"
 	// buildingPrefix and a pool's name are the line that a successor sends every buildingEvery while
 	// it builds that pool's environment. builtLine follows when the build has ended.
 	buildingPrefix = "building "

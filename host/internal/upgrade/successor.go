@@ -21,10 +21,11 @@ import (
 
 // Successor is the process that takes over from this host.
 type Successor struct {
-	process  *os.Process
-	pid      int
-	control  net.Conn
-	building bool // The process builds an environment. Only Start uses this.
+	process   *os.Process
+	pid       int
+	control   net.Conn
+	building  bool // The process builds an environment. Only Start uses this.
+	takesPort bool
 
 	mu    sync.Mutex // guards phase and stop
 	phase phase
@@ -82,6 +83,9 @@ func Start(ctx context.Context, with Handover, start func(files []*os.File) (*os
 // PID is the id of the successor's process.
 func (s *Successor) PID() int { return s.pid }
 
+// TakesPort reports whether the successor has asked for the HTTP port.
+func (s *Successor) TakesPort() bool { return s.takesPort }
+
 // awaitPrepared waits for preparedLine, and tells the observer of ctx of the builds before that.
 func (s *Successor) awaitPrepared(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { _ = s.control.SetReadDeadline(time.Unix(1, 0)) })
@@ -95,7 +99,8 @@ func (s *Successor) awaitPrepared(ctx context.Context) error {
 			}
 			continue
 		}
-		if err == nil && line != preparedLine {
+		s.takesPort = line == preparedForPortLine
+		if err == nil && line != preparedLine && !s.takesPort {
 			err = fmt.Errorf("it sent %.40q", line)
 		}
 		if err != nil {
@@ -173,13 +178,17 @@ func (s *Successor) Dropped() bool {
 }
 
 // Release tells the successor that everything belongs to it.
-// It then sends what results writes.
-func (s *Successor) Release(results func(io.Writer) error) error {
-	_, err := s.control.Write([]byte(goLine))
+// It then sends the port, which it closes, and what results writes.
+func (s *Successor) Release(port Parcel, results func(io.Writer) error) error {
+	err := writeWithFiles(s.control, goLine, port.Files)
+	port.Close()
 	if err != nil {
 		err = fmt.Errorf("the process that was to take over, %d, has ended: the workers wait for another host: %w", s.pid, err)
 	}
 	_ = s.control.SetWriteDeadline(time.Now().Add(resultsWait))
+	if s.takesPort {
+		_, _ = s.control.Write(append(port.State, '\n')) // The successor does without a state that is cut off.
+	}
 	_ = results(s.control) // an earlier version doesn't read them, and any other reports what is missing
 	err = errors.Join(err, s.control.Close())
 	s.mu.Lock()

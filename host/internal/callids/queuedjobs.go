@@ -1,0 +1,85 @@
+package callids
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// QueuedJob is a job that waits for a worker. No worker and no caller would bring it to the next host, so
+// an upgrade passes it on. That host may be of another version, so the fields keep their names.
+type QueuedJob struct {
+	Request  driver.Request
+	Deadline time.Time
+	Digest   uint64
+	Ticket   uint64 // of its claim, which stays as it is
+	Since    time.Time
+}
+
+// passedJobs are the jobs that a host has taken out of its queues for the next host.
+type passedJobs struct {
+	wanted atomic.Bool
+
+	mu  sync.Mutex // guards all
+	all []QueuedJob
+}
+
+// QueuedJobBytes is the size of the arguments of all jobs that wait for a worker.
+func (t *Table) QueuedJobBytes() (size int) {
+	for _, value := range t.runs.Range {
+		if run, _ := value.(*namedRun); run.isQueued.Load() && run.isJob() {
+			size += run.Request.PayloadSize()
+		}
+	}
+	return size
+}
+
+// PassJobsOn says that the queues are about to close, and that their jobs are for [Table.PassedJobs].
+func (t *Table) PassJobsOn() { t.passed.wanted.Store(true) }
+
+// PassedJobs lists those jobs, the oldest first, once no call runs any more.
+func (t *Table) PassedJobs() []QueuedJob {
+	t.passed.mu.Lock()
+	defer t.passed.mu.Unlock()
+	return slices.SortedFunc(slices.Values(t.passed.all), func(a, b QueuedJob) int { return a.Since.Compare(b.Since) })
+}
+
+// passOn ends an accepted job that a closing queue has refused, and reports whether err was such a refusal.
+func (r *namedRun) passOn(err error) bool {
+	passed := &r.table.passed
+	if !passed.wanted.Load() || errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) {
+		return false
+	}
+	r.remove()
+	r.entry.End(nil, err)
+	passed.mu.Lock()
+	defer passed.mu.Unlock()
+	passed.all = append(passed.all, QueuedJob{Request: r.Request, Deadline: r.Deadline, Digest: r.Digest, Ticket: r.ticket, Since: r.since})
+	return true
+}
+
+// AdoptJob enters a job of the last host, which callers find from then on. run blocks until the job has ended.
+func (t *Table) AdoptJob(job QueuedJob, start func(context.Context, Detached) (Run, error)) (run func()) {
+	job.Request.Job, job.Request.MaxJobs = driver.JobStart, 0
+	l := &lookup{
+		Table: t, key: claims.KeyOf(job.Request.CallID), inPool: true, isLost: func() bool { return false },
+		Caller: Caller{Request: job.Request, Deadline: job.Deadline, Whole: context.Background(), Digest: job.Digest, Start: start},
+	}
+	a, err := l.addRun(job.Ticket)
+	if err != nil { // The id has a call already.
+		return func() {}
+	}
+	a.run.answer.Store(accepted)
+	a.reading.Cancel(context.Canceled) // Nobody reads here.
+	_ = t.jobs.add(job.Request)        // It has no limit.
+	return func() {
+		defer t.jobs.remove(job.Request)
+		l.runJob(a.run)
+	}
+}

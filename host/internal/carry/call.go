@@ -1,0 +1,198 @@
+package carry
+
+import (
+	"context"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Call is one call as its caller sees it, whichever hosts run it.
+type Call struct {
+	carrier *Carrier
+	engine  Engine
+	ctx     context.Context //nolint:containedctx // It bounds each leg, also one that begins in Recv.
+	req     driver.Request
+	began   time.Time
+	// isVisitor says that an earlier process or another node has the caller, and follows it to the next host itself.
+	isVisitor bool
+
+	leg    atomic.Pointer[Leg] // nil: none has begun yet
+	queued atomic.Int64        // the time.Duration from began to that leg
+	closed atomic.Bool
+	chunks atomic.Uint64 // how many the caller has got
+
+	// Only Open and Recv use these.
+	losses losses
+	run    uint64 // the run that has given the chunks; zero: not known
+	err    error  // what Recv returns after the end
+}
+
+// Open is host.Open for a call that goes on under later hosts.
+func (c *Carrier) Open(ctx context.Context, engine Engine, r driver.Request) (*Call, error) {
+	return c.open(With(ctx, nil), &Call{engine: engine, req: resumable(r, engine), isVisitor: isVisitor(ctx)})
+}
+
+// Receive is Open for another node's call, which is only counted and held back.
+func (c *Carrier) Receive(ctx context.Context, engine Engine, r driver.Request) (*Call, error) {
+	return c.open(ctx, &Call{engine: engine, req: r, isVisitor: true})
+}
+
+func (c *Carrier) open(ctx context.Context, call *Call) (*Call, error) {
+	if err := c.awaitTurn(ctx, call.req); err != nil {
+		return nil, err
+	}
+	call.carrier, call.ctx, call.began = c, ctx, time.Now()
+	call.losses.sent = call.began
+	c.calls.Store(call, nil)
+	if err := call.goOn(ctx, call.openLeg()); err != nil {
+		call.end(err)
+		return nil, err
+	}
+	return call, nil
+}
+
+// resumable lets a call outlive its host, if it can. An id that the caller has chosen needn't be unique,
+// so such a call stays as it is.
+func resumable(r driver.Request, engine Engine) driver.Request {
+	switch {
+	case r.Input || engine.ResumeWait() == 0:
+	case r.Named || r.Tool == driver.Result:
+		r.Resumable = true
+	case r.CallID == "":
+		r.Resumable, r.CallID = true, idPrefix+engine.NewCallID()
+	}
+	return r
+}
+
+// ID is empty if the call's host has made the id.
+func (c *Call) ID() string { return c.req.CallID }
+
+// Tool is the name that the caller has given.
+func (c *Call) Tool() string { return c.req.Tool }
+
+// Leg returns the present leg. A call that sends chunks never has another.
+func (c *Call) Leg() Leg { return *c.leg.Load() }
+
+// Recv is host.Call.Recv. It gives each chunk once.
+func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
+	for c.err == nil {
+		m, err := c.Leg().Recv(ctx)
+		if err == nil {
+			c.note(m)
+			return m, nil
+		}
+		if !c.req.Input {
+			err = c.goOn(ctx, err)
+		}
+		if err != nil {
+			c.end(err)
+		}
+	}
+	return driver.Message{}, c.err
+}
+
+// Close is host.Call.Close.
+func (c *Call) Close() {
+	c.closed.Store(true)
+	c.Leg().Close()
+	c.abandon()
+}
+
+func (c *Call) note(m driver.Message) {
+	switch {
+	case m.Last:
+		if leg, isOwn := c.Leg().(ownLeg); isOwn && leg.NeedsHost() {
+			c.carrier.needHost.LoadOrStore(c.req.Tool, nil)
+		}
+		c.end(io.EOF)
+	case m.Progress == nil && c.chunks.Add(1) == 1:
+		c.run = c.Leg().Place().Run
+	}
+}
+
+func (c *Call) end(err error) {
+	c.err = err
+	if c.ctx.Err() != nil {
+		c.abandon()
+	}
+	c.carrier.calls.Delete(c)
+}
+
+// abandon notes that the caller has left. Its cancel reaches no worker while the call is between two hosts.
+func (c *Call) abandon() {
+	_, wasRunning := c.carrier.calls.LoadAndDelete(c)
+	if wasRunning && c.carrier.HasLeft() && c.isOnlyOurs() {
+		c.carrier.abandoned.Store(c, nil)
+	}
+}
+
+// isOnlyOurs reports whether the call outlives its host, and no caller but this one can ask for it.
+func (c *Call) isOnlyOurs() bool {
+	return !c.isVisitor && c.req.Resumable && !c.req.Named && c.req.Tool != driver.Result
+}
+
+// goOn opens further legs after an error, until one runs or the call has failed.
+func (c *Call) goOn(ctx context.Context, err error) error {
+	for err != nil {
+		if c.isVisitor || c.closed.Load() {
+			return err
+		}
+		if !c.mayGoOn(errdefs.Of(err)) {
+			return c.failure(err)
+		}
+		if !pause(ctx, c.losses.retryWait()) {
+			return c.failure(errdefs.Ended(ctx, "while its host was away"))
+		}
+		err = c.openLeg()
+	}
+	return nil
+}
+
+// openLeg starts the call or asks for it, at the host that serves now.
+func (c *Call) openLeg() error {
+	r := c.req
+	if c.losses.first != nil || c.chunks.Load() > 0 {
+		r = c.resumption()
+	}
+	open := c.engine.Open
+	c.losses.isAtNextHost = c.carrier.HasLeft()
+	if c.losses.isAtNextHost && c.isVisitor {
+		return errLeft()
+	}
+	if c.losses.isAtNextHost {
+		open = c.carrier.openNext
+	}
+	leg, err := open(c.ctx, r)
+	if err != nil {
+		return err
+	}
+	if c.run != 0 && leg.Place().Run != 0 && leg.Place().Run != c.run {
+		leg.Close()
+		return errOtherRun()
+	}
+	c.queued.Store(int64(time.Since(c.began)))
+	c.leg.Store(&leg)
+	if c.closed.Load() { // Close may have found the last leg.
+		leg.Close()
+	}
+	return nil
+}
+
+// resumption is the request that asks for the call, and never runs it.
+func (c *Call) resumption() driver.Request {
+	r := c.req
+	r.Skip += c.chunks.Load()
+	if r.Tool == driver.Result || r.Job != "" { // These can be repeated as they are.
+		return r
+	}
+	r.ResumedTool, r.ResumedNamed = r.Tool, r.Named
+	r.Tool, r.Named, r.Idempotent = driver.Result, false, true
+	if !r.ResumedNamed { // Only a named call's arguments are compared.
+		r.Payload, r.MorePayload = []byte("0"), nil
+	}
+	return r
+}

@@ -1,0 +1,54 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/host/internal/callids"
+)
+
+const (
+	// maxPassedJobs bounds the arguments of the queued jobs with which an upgrade goes ahead at once.
+	maxPassedJobs = 256 << 20
+	// adoptPause lets an adopted job reach its queue before the next job does.
+	adoptPause = time.Millisecond
+)
+
+// PassedJobs gives package embed the jobs that LeaveCallsNow has taken out of the queues, once Run has returned.
+func (h *Host) PassedJobs() []byte {
+	data, _ := msgpack.Marshal(h.callIDs.PassedJobs()) // Every field has an encoding.
+	return data
+}
+
+// Succeed says that the last host still has HTTP callers, and takes its PassedJobs. It's called before
+// Run. start queues the jobs, and is called once while the host runs.
+func (h *Host) Succeed(passedJobs []byte) (start func(context.Context)) {
+	h.callIDs.ExpectCarriers()
+	var jobs []callids.QueuedJob
+	if err := msgpack.Unmarshal(passedJobs, &jobs); err != nil {
+		h.log.Warn("the jobs that waited under the last process are lost", "error", err)
+		jobs = nil
+	}
+	var runs []func()
+	for _, job := range jobs {
+		runs = append(runs, h.callIDs.AdoptJob(job, h.startAdoptedJob))
+	}
+	return func(ctx context.Context) {
+		if h.gate.enter(alsoWhileDraining) != nil {
+			return
+		}
+		defer h.gate.leave()
+		for i, run := range runs {
+			_ = h.awaitOwnSession(ctx, jobs[i].Request) // A job whose session has moved fails with that error.
+			h.work.Go(run)
+			h.sleep(ctx, adoptPause)
+		}
+	}
+}
+
+func (h *Host) startAdoptedJob(ctx context.Context, d callids.Detached) (callids.Run, error) {
+	run := h.newDetached(d)
+	return run.opened(h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, run))
+}

@@ -1,0 +1,119 @@
+package web
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/oidc"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// memory is what a server passes to the next process, which may be of another version.
+type memory struct {
+	TicketKey string         `json:"ticket_key"`
+	Logins    []passedLogin  `json:"logins"`
+	Keys      oidc.Published `json:"keys"`
+}
+
+type passedLogin struct {
+	Secret string    `json:"secret"`
+	Caller string    `json:"caller"` // a reference
+	Until  time.Time `json:"until"`
+}
+
+func (s *Server) export() json.RawMessage {
+	m := memory{TicketKey: s.tickets.Own}
+	if s.jwts != nil {
+		m.Keys = s.jwts.Published()
+	}
+	for _, l := range s.logins.list() {
+		if l.caller.Valid() == nil {
+			m.Logins = append(m.Logins, passedLogin{Secret: l.secret, Caller: l.caller.reference(), Until: l.until})
+		}
+	}
+	text, _ := json.Marshal(m) //nolint:gosec // The secrets are meant for the next process, and every field has an encoding.
+	return text
+}
+
+// inherit takes what the last process has exported. The logins wait for restoreLogins, which needs the tokens.
+func (s *Server) inherit(text json.RawMessage) {
+	var m memory
+	if json.Unmarshal(text, &m) != nil || m.TicketKey == "" {
+		return
+	}
+	s.tickets.Own, s.passedLogins = m.TicketKey, m.Logins
+	if s.jwts != nil {
+		s.jwts.Restore(m.Keys)
+	}
+}
+
+func (s *Server) restoreLogins(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for _, l := range slices.Backward(s.passedLogins) {
+		if c, err := s.byReference(ctx, l.Caller); err == nil {
+			s.logins.add(l.Secret, c, time.Until(l.Until))
+		}
+	}
+	s.passedLogins = nil
+}
+
+// answerOrRelay gives a request to its route, unless the engine has left. A call goes on under the next
+// process, and a subscription ends for its client to renew it. Any other request keeps the engine here.
+func (s *Server) answerOrRelay(route Route, w http.ResponseWriter, r *http.Request) error {
+	if s.cfg.Edge.Port == nil {
+		return s.answer(route, w, r)
+	}
+	carrier := s.cfg.Edge.Port.Carrier
+	switch {
+	case !carrier.EnterRequest():
+		s.relay(w, r)
+		return nil
+	case isSubscription(r):
+		carrier.LeaveRequest()
+		return s.answerUntil(carrier.Left(), route, w, r)
+	case isCall(route, r):
+		carrier.LeaveRequest()
+	default:
+		defer carrier.LeaveRequest()
+	}
+	return s.answer(route, w, r)
+}
+
+func (s *Server) answerUntil(end <-chan struct{}, route Route, w http.ResponseWriter, r *http.Request) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	watching.Go(func() {
+		defer cancel()
+		select {
+		case <-end:
+		case <-ctx.Done():
+		}
+	})
+	return s.answer(route, w, r.WithContext(ctx))
+}
+
+// isSubscription reports whether a request lasts for as long as its client wants.
+func isSubscription(r *http.Request) bool {
+	switch r.URL.Path {
+	case snakepitv1.Events_Read_FullMethodName, snakepitv1.Host_Serve_FullMethodName, healthv1.Health_Watch_FullMethodName:
+		return true
+	case mcpPath:
+		return r.Method == http.MethodGet || r.Header.Get("Mcp-Method") == "subscriptions/listen"
+	}
+	return false
+}
+
+// isCall reports whether a request needs the engine only for calls and for its list of tools.
+func isCall(route Route, r *http.Request) bool {
+	return route.Role == access.Call && r.Method != http.MethodDelete && r.URL.Path != snakepitv1.Host_CloseSession_FullMethodName
+}
