@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
@@ -29,7 +30,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 	return n.jobs.Start(ctx, spec, func(ctx context.Context, job *mcpjobs.Job) *mcpjobs.End {
 		req.Metadata[metadataKey] = n.addressOf(job, c, in)
 		if req.Named && n.stdio == nil { // Over HTTP, a request ends alike for a cancel and for a lost connection.
-			ctx = callerloss.With(ctx, func() bool { return !job.Cancelled() })
+			ctx = callerloss.With(ctx, func() bool { return true })
 		}
 		if toolhints.Of(in.tool.Tool).Task {
 			var cancel context.CancelFunc
@@ -68,9 +69,13 @@ func requestOf(c *client, in invocation) (req driver.Request, err error) {
 
 // runInTurn makes a call, and queues it again while it waits behind its client's other calls.
 func (n *node) runInTurn(ctx context.Context, job *mcpjobs.Job, req driver.Request) (payload []byte, err error) {
+	run := n.Host.Run
+	if job.Task && n.stdio == nil {
+		run = n.runDetached
+	}
 	began := time.Now()
 	for {
-		err = n.Host.Run(ctx, req, func(m driver.Message) error {
+		err = run(ctx, req, func(m driver.Message) error {
 			if p := m.Progress; p != nil && isFinite(p.Done+p.Total) { // JSON has no other numbers.
 				job.Note(mcpjobs.Note{Progress: p})
 			}
@@ -86,14 +91,29 @@ func (n *node) runInTurn(ctx context.Context, job *mcpjobs.Job, req driver.Reque
 	}
 }
 
+// runDetached is Host.Run for a call that goes on when ctx ends. An upgrade passes it on, even from the queue.
+func (n *node) runDetached(ctx context.Context, req driver.Request, each func(driver.Message) error) error {
+	door := jobs.Door(n.Host.Run)
+	deadline, _ := ctx.Deadline()
+	// The client has the task's id already, so the end of this process mustn't keep the call from starting.
+	starting, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
+	defer cancel()
+	state, err := door.Start(starting, req)
+	if err != nil {
+		return err
+	}
+	return door.Read(ctx, state, 0, each)
+}
+
 func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
 
 // patience is how long a call may wait for a slot beyond queue_timeout. That knob still sheds the load
 // that other callers cause over HTTP.
 func (n *node) patience(job *mcpjobs.Job) time.Duration {
 	switch {
-	case n.stdio != nil, job.Task:
+	case n.stdio != nil:
 		return n.longTimeout()
+	case job.Task: // Its host lets it wait until its deadline.
 	case n.jobs.Count(job.Owner) > 1:
 		return n.Knobs.CallTimeout
 	}

@@ -85,6 +85,7 @@ func errNoTask() error {
 }
 
 // look makes a visit. The task's call can outlive its job, as in an upgrade, so look then asks for that call.
+// A cancel ends the job first, and so reaches the call in the same way.
 // A task on standard input and output ends with its job.
 func (t task) look(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, error) {
 	news := t.find(ctx, visit)
@@ -121,6 +122,8 @@ func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.New
 		return nil, errNoTask()
 	case state.HasEnded():
 		news.End = t.fetch(ctx)
+	case visit.Cancel: // Its tool is slow to stop.
+		news.End = mcpjobs.Failed(errdefs.New(errdefs.Cancelled, "the task was cancelled"))
 	case state.Progress != nil:
 		news.Status = state.Progress.Message
 	}

@@ -162,7 +162,7 @@ func cancelTask(ctx context.Context, t task, _ *taskParams) (object, error) {
 	if before.End != nil && !t.client.stateless {
 		return nil, invalidParams("the task is %s already", t.status(before))
 	}
-	after, err := t.look(ctx, mcpjobs.Visit{Cancel: true})
+	after, err := t.look(context.WithoutCancel(ctx), mcpjobs.Visit{Cancel: true})
 	if err != nil || t.client.stateless {
 		return object{}, err
 	}

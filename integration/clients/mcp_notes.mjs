@@ -77,6 +77,7 @@ await assert.rejects(tasks.cancelTask(cancelled), /cancelled already/);
 
 const held = await startTask("hold", { path });
 await until(() => existsSync(path));
+const queued = await startTask("double", { n: 4 });
 if (process.env.UPGRADE) {
   const [command, ...words] = JSON.parse(process.env.UPGRADE);
   await promisify(execFile)(command, words);
@@ -84,6 +85,7 @@ if (process.env.UPGRADE) {
 assert.equal((await tasks.getTask(held)).status, "working");
 rmSync(path);
 assert.equal((await tasks.getTaskResult(held, types.CallToolResultSchema)).content[0].text, "released");
+assert.equal((await tasks.getTaskResult(queued, types.CallToolResultSchema)).content[0].text, "8");
 assert.equal(await result("visit"), 5);
 
 assert.deepEqual(await result("whoami"), args.length ? ["", ""] : ["agent", "127.0.0.1"]);

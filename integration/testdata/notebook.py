@@ -94,6 +94,10 @@ class Notes(Adapter):
         return (await mcp.aelicit("How many?", int)).data
 
     @tool(task=True)
+    def double(self, n: int) -> int:
+        return 2 * n
+
+    @tool(task=True)
     def hold(self, ctx: Context, path: str) -> str:
         """Makes a file, and runs until that is removed."""
         try:

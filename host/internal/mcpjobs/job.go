@@ -89,15 +89,7 @@ type Job struct {
 	noteBytes int
 	dropped   int // the log lines for which there was no room
 	asked     int
-	cancelled bool
 	left      bool // no client will come for the job any more
-}
-
-// Cancelled reports whether a visit has cancelled the job.
-func (j *Job) Cancelled() bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.cancelled
 }
 
 // Note keeps a note for the client. It never waits, and drops what a slow client has no room for.
@@ -126,8 +118,9 @@ func (j *Job) ask(ctx context.Context, q Question) Answer {
 	case a := <-q.answer:
 		return a
 	case <-ctx.Done():
-		j.apply(Visit{Answers: map[int]Answer{number: {Failure: "the call has ended"}}})
-		return <-q.answer
+		none := Answer{Failure: "the call has ended"}
+		j.apply(Visit{Answers: map[int]Answer{number: none}})
+		return none
 	}
 }
 
@@ -173,7 +166,6 @@ func (j *Job) Stop() {
 // apply takes the answers and the cancel of a visit.
 func (j *Job) apply(v Visit) {
 	j.mu.Lock()
-	j.cancelled = j.cancelled || v.Cancel
 	j.news.Questions = slices.DeleteFunc(j.news.Questions, func(q Question) bool {
 		answer, isAnswered := v.Answers[q.Number]
 		if isAnswered {
@@ -211,8 +203,8 @@ func (j *Job) finish(end *End) {
 	if end.Reason == errdefs.Deadline && j.asked > 0 {
 		end.Failure += "; the wait for the client's answers counts, and @tool(task=True) gives a tool the time of stream_timeout"
 	}
-	j.failQuestions()
-	j.stop = nil // It holds the values of the request's context.
+	j.news.Questions = nil // A detached call may still run, and mustn't take its cancel for a refusal.
+	j.stop = nil           // It holds the values of the request's context.
 	j.news.End = end
 	j.announce()
 }
