@@ -5,6 +5,7 @@ package integration_test
 import (
 	"cmp"
 	"encoding/json"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"slices"
@@ -33,11 +34,16 @@ func serveMCP(t *testing.T, adapter string, set ...string) doors {
 func roundRobin(t *testing.T, token string, hosts ...string) (address string) {
 	t.Helper()
 	var turn atomic.Int64
-	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.Out.URL.Scheme = "http"
 		r.Out.URL.Host = strings.TrimPrefix(hosts[int(turn.Add(1))%len(hosts)], "http://")
 		r.Out.Header.Set("Authorization", cmp.Or(r.In.Header.Get("Authorization"), "Bearer "+token))
-	}})
+	}}
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Otherwise the first event closes the request's body, which the proxy may still be reading.
+		_ = http.NewResponseController(w).EnableFullDuplex()
+		forward.ServeHTTP(w, r)
+	}))
 	t.Cleanup(proxy.Close)
 	return proxy.URL + "/mcp"
 }

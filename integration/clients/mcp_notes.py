@@ -29,9 +29,9 @@ async def pictures(client):
     assert str(table.resource.uri).endswith("/a%20b.csv")
     assert [c.type for c in (await client.call_tool("frames")).content] == ["text", "image"] * 2
     assert [c.type for c in (await client.call_tool("scan")).content] == ["text", "image"]
-    first, second = [(await client.call_tool("cached")).content for _ in "ab"]
-    assert first == second
-    assert (first[1].text, first[2].type) == ("0", "image")
+    runs = [(await client.call_tool("cached")).content for _ in range(8)]
+    assert len({made.text for made, _, _ in runs}) < 8  # each worker has a cache
+    assert {(entries.text, image.type) for _, entries, image in runs} == {("0", "image")}
     assert [c.type for c in (await client.call_tool("batched", {"n": 1})).content] == ["image"]
 
 
