@@ -308,6 +308,13 @@ func (n *Node) Dial(ctx context.Context, id string) (grpc.ClientConnInterface, e
 	return n.membership.callPeers.reach(ctx, peer{id, address})
 }
 
+// KeepCallsOpen lets the present connections of Dial outlast Close. They end with the process.
+func (n *Node) KeepCallsOpen() {
+	if n.membership != nil {
+		n.membership.callPeers.disown()
+	}
+}
+
 // NodeAt returns the id of the node at an address, or "" if this node doesn't know it. Transports need
 // that id.
 func (n *Node) NodeAt(address string) string {

@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"context"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -150,6 +152,14 @@ func (p *peers) end(to peer, c *connection, answered bool) {
 	if unused {
 		_ = c.Close() // it's closed either way
 	}
+}
+
+// disown forgets the connections that are up, so that close leaves them open.
+func (p *peers) disown() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.conns, func(_ peer, c *connection) bool { return c.GetState() == connectivity.Ready })
+	p.silent = slices.DeleteFunc(p.silent, func(c *connection) bool { return c.GetState() == connectivity.Ready })
 }
 
 func (p *peers) close() {

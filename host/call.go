@@ -28,6 +28,7 @@ type Call struct {
 	deadline           time.Time
 	hasDefaultDeadline bool   // the deadline is call_timeout's or stream_timeout's
 	isForwarded        bool   // another node has forwarded the call, so it isn't forwarded again
+	isCarriedLeg       bool   // its caller's connection stays with this process in an upgrade
 	spilled            bool   // it was offered to another node because too many calls wait here
 	isClaimed          bool   // its id is claimed before it runs, so this node may send it again
 	digest             uint64 // is driver.Forwarded.Digest, or that of a named call's own run
@@ -59,6 +60,7 @@ type attempt struct {
 	turn      *session.Turn
 	atHome    bool
 	resumable bool                        // it counts in Host.resumables
+	outlasts  bool                        // it's a carried leg on another node, which needs nothing of this engine
 	isHook    bool                        // it runs a session's hook, for which the tool's timeout and Cancel don't hold
 	onRelease func()                      // called by release; may be nil
 	reopen    func(context.Context) error // set for a caller that has joined another caller's named call
@@ -319,6 +321,9 @@ func (a *attempt) watch(ctx context.Context) {
 	cause := a.awaitEnd(ctx)
 	if cause == nil {
 		return
+	}
+	if a.outlasts && cause.Reason == errdefs.Draining && pool.IsDone(a.call.host.callsLeft) {
+		return // The run still ends with ctx.
 	}
 	a.cancel(cause)
 	if a.grant != nil {

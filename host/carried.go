@@ -27,7 +27,9 @@ func (h *Host) standInFor(carried *carry.Call, err error) (*Call, error) {
 type carriedEngine struct{ host *Host }
 
 func (e carriedEngine) Open(ctx context.Context, r driver.Request) (carry.Leg, error) {
-	c, err := e.host.Open(ctx, r)
+	ctx, c := e.host.newCall(ctx, r)
+	c.isCarriedLeg = true
+	c, err := e.host.start(ctx, c)
 	return carriedLeg{c}, err
 }
 
@@ -52,7 +54,7 @@ type carriedLeg struct{ *Call }
 // IsRunning reports false once only the caller's reading is left.
 func (l carriedLeg) IsRunning() bool { return !pool.IsDone(l.attempt.Load().run.Done()) }
 
-// IsResumable reports whether the next host would find the call.
+// IsResumable reports whether the call would go on without this engine.
 func (l carriedLeg) IsResumable() bool { return l.attempt.Load().resumable }
 
 // NeedsHost reports whether a resumable call has used a host tool or its session's state, or has a worker that keeps no calls.

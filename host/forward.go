@@ -35,6 +35,10 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 		return err
 	}
 	r.forwardedCalls.Add(1)
+	if c.isCarriedLeg && to.node != "" {
+		a.outlasts, a.resumable = true, true
+		h.resumables.Add()
+	}
 	c.attempt.Store(a)
 	h.work.Go(func() {
 		defer watchdog.stop()

@@ -34,8 +34,12 @@ func (h *Host) Open(ctx context.Context, req driver.Request) (*Call, error) {
 	if carrier := carry.Of(ctx); carrier != nil {
 		return h.standInFor(carrier.Open(ctx, carriedEngine{h}, req))
 	}
-	ctx, c := h.newCall(ctx, req)
-	c.id = req.CallID
+	return h.start(h.newCall(ctx, req))
+}
+
+// start is Open for a call of newCall.
+func (h *Host) start(ctx context.Context, c *Call) (*Call, error) {
+	c.id = c.req.CallID
 	if c.id == "" {
 		c.id = h.newCallID()
 	}

@@ -254,12 +254,14 @@ func TestNodesUpgradeFailsNoHTTPRequestAndTicketsHoldOnAllNodes(t *testing.T) {
 	}
 	running := []func(){
 		a.hold("own"), a.meanwhile(a.ticks("{}")), a.visits("v"), a.visits("b1"), b.visits("a1"),
+		a.hold("sent", "Snakepit-Session: b2"), a.meanwhile(a.ticks("{}", "Snakepit-Session: b3")),
 		b.hold("forwarded", "Snakepit-Session: a2"), b.meanwhile(b.ticks("{}", "Snakepit-Session: a3")),
 	}
 	b.expect("202", "POST /v1/tools/visit", "Prefer: respond-async", "Snakepit-Session: a2", "Idempotency-Key: j")
 	running = append(running, b.repeat(func(int) { b.expect("20", "GET /v1/jobs/j") }))
 	for range 3 {
 		a.upgrade()
+		b.upgrade()
 	}
 	a.release(running...)
 	b.expect("200 1", "GET /v1/results/j")

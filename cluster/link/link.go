@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"maps"
 	"net"
 	"sync"
 	"time"
@@ -48,6 +49,8 @@ type Link struct {
 	listeners   map[protocol]*protocolListener
 	pending     *pendingConns
 	withoutRole clientsWithoutRole
+
+	dialledNodes sync.Map // the set of those in open that DialNode has made
 
 	mu     sync.Mutex // guards the fields below
 	closed bool
@@ -196,7 +199,12 @@ func (l *Link) dial(ctx context.Context, p protocol, addr, node string) (net.Con
 		l.discard(raw)
 		return nil, err
 	}
-	return &trackedConn{Conn: conn, raw: raw, link: l}, nil
+	tracked := &trackedConn{Conn: conn, raw: raw, link: l}
+	if p == protocolNode {
+		l.dialledNodes.Store(raw, nil)
+		tracked.release = func() { l.dialledNodes.Delete(raw) }
+	}
+	return tracked, nil
 }
 
 // clientHandshake tells the other side the protocol, and checks its certificate.
@@ -221,6 +229,16 @@ func (l *Link) ended() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.closed
+}
+
+// KeepDialledOpen lets the present connections of DialNode outlast Run. Their users close them.
+func (l *Link) KeepDialledOpen() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.open, func(c net.Conn, _ struct{}) bool {
+		_, isDialled := l.dialledNodes.Load(c)
+		return isDialled
+	})
 }
 
 // track records an open connection. It returns false if the link has ended.

@@ -117,5 +117,8 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	endLaunching()
 	endHTTP()
 	parts.Wait()
+	if h.node != nil && h.http.port.HasLeft() {
+		h.node.KeepForwardedCalls()
+	}
 	h.err = errors.Join(err, h.closeFiles(), h.releaseSuccessor())
 }

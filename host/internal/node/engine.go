@@ -78,3 +78,9 @@ func (n *Node) newReaper() *takeover.Reaper {
 		Registry: n.registry(), Launcher: n.cfg.Launcher, Machine: n.cfg.Machine, Bases: n.cfg.RunBases, Log: n.cfg.Logger.Named("neighbours"),
 	}
 }
+
+// KeepForwardedCalls lets the calls that this process has sent to other nodes go on after Stop.
+func (n *Node) KeepForwardedCalls() {
+	n.registry().KeepCallsOpen()
+	n.link.KeepDialledOpen()
+}
