@@ -287,3 +287,15 @@ func TestUpgradesFailNoCallThatUsesAHostToolUnderOverload(t *testing.T) {
 	}
 	s.release(running...)
 }
+
+func TestUpgradesLoseNoLargeResult(t *testing.T) {
+	t.Parallel()
+	s := newSteady(t)
+	call := func(int) { s.expect("200", "POST /v1/tools/large") }
+	call(0)
+	running := []func(){s.repeat(call), s.repeat(call), s.repeat(call), s.repeat(call)}
+	for range 10 {
+		s.upgrade()
+	}
+	s.release(running...)
+}

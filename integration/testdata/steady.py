@@ -61,3 +61,9 @@ def visit(ctx: Context) -> int:
 def lookup(ctx: Context) -> int:
     time.sleep(0.05)
     return ctx.host.offered()
+
+
+@tool
+def large() -> bytes:
+    time.sleep(0.15)
+    return bytes(8 << 20)

@@ -105,9 +105,7 @@ func (c *Call) Close() {
 func (c *Call) note(m driver.Message) {
 	switch {
 	case m.Last:
-		if leg, isOwn := c.Leg().(ownLeg); isOwn && leg.NeedsHost() {
-			c.carrier.needHost.LoadOrStore(c.req.Tool, nil)
-		}
+		c.learnFrom(m)
 		c.end(io.EOF)
 	case m.Progress == nil && c.chunks.Add(1) == 1:
 		c.run = c.Leg().Place().Run

@@ -48,8 +48,7 @@ type Carrier struct {
 	left      chan struct{}        // closed when new calls go to the next host
 	finishing atomic.Bool          // new calls are refused
 
-	// needHost is the set of the tools whose calls have needed their host. A later call may do so at any moment.
-	needHost  sync.Map
+	fragile   sync.Map // the set of FragileTools
 	abandoned sync.Map // the set of *Call whose callers have left, and which the next host may still run
 }
 

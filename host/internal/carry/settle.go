@@ -132,10 +132,9 @@ func (c *Call) isYoung() bool { return time.Since(c.began)-time.Duration(c.queue
 
 // isPinned reports whether the call is expected to need this process's engine until its end.
 func (c *Call) isPinned() bool {
-	_, mayNeedHost := c.carrier.needHost.Load(c.req.Tool)
 	if c.leg.Load() == nil {
-		return mayNeedHost || !c.req.Resumable
+		return c.isFragile() || !c.req.Resumable
 	}
 	leg, isOwn := c.Leg().(ownLeg)
-	return isOwn && leg.IsRunning() && (mayNeedHost || leg.NeedsHost() || !leg.IsResumable())
+	return isOwn && leg.IsRunning() && (c.isFragile() || leg.NeedsHost() || !leg.IsResumable())
 }

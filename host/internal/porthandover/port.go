@@ -57,6 +57,7 @@ type state struct {
 	Address string          `json:"address"`
 	Server  json.RawMessage `json:"server"`
 	Engine  Engine          `json:"engine"`
+	Fragile []string        `json:"fragile_tools"`
 }
 
 // New returns the port of a host with a run folder. The parcel is empty unless the last process has sent one.
@@ -77,6 +78,7 @@ func New(dir string, from upgrade.Parcel) (*Port, error) {
 	var s state
 	_ = json.Unmarshal(from.State, &s) // Without it, the port is bound anew, and browsers sign in again.
 	p.address, p.Inherited, p.Engine = s.Address, s.Server, s.Engine
+	p.Carrier.AddFragileTools(s.Fragile...)
 	return p, nil
 }
 
@@ -110,7 +112,7 @@ func (p *Port) Parcel(engine Engine) upgrade.Parcel {
 		return upgrade.Parcel{}
 	}
 	parcel := p.takeCopies()
-	parcel.State, _ = json.Marshal(state{Address: p.address, Server: p.Export(), Engine: engine}) // Export returns JSON.
+	parcel.State, _ = json.Marshal(state{Address: p.address, Server: p.Export(), Engine: engine, Fragile: p.Carrier.FragileTools()}) // Export returns JSON.
 	return parcel
 }
 
