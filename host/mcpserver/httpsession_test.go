@@ -61,9 +61,9 @@ func liveBytes() uint64 {
 
 //nolint:paralleltest // it measures the heap
 func TestIdleSessionHoldsLessThanTwoKiBWhateverItsClientSent(t *testing.T) {
-	const count = 200
+	const count = 1000
 	e, agent := newEndpoint(t, newHost()), caller("agent")
-	large := strings.Replace(initialize, `"params": {`, `"params": {"clientInfo": {"name": "`+strings.Repeat("a", 16<<10)+`"}, `, 1)
+	large := strings.Replace(initialize, `"params": {`, `"params": {"clientInfo": {"name": "`+strings.Repeat("a", 8<<10)+`"}, `, 1)
 	e.post(agent, "", large)
 	before := liveBytes()
 	for range count {
