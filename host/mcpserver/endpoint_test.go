@@ -1,6 +1,7 @@
 package mcpserver_test
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -22,7 +23,9 @@ const (
 
 // post sends one message without a client, and returns the status of the answer.
 func (e endpoint) post(p *access.Principal, session, message string) int {
-	r := httptest.NewRequestWithContext(access.With(e.t.Context(), p), http.MethodPost, endpointURL, strings.NewReader(message))
+	ctx, cancel := context.WithCancel(e.t.Context())
+	defer cancel() // A server ends each request's context too.
+	r := httptest.NewRequestWithContext(access.With(ctx, p), http.MethodPost, endpointURL, strings.NewReader(message))
 	r.Header = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json, text/event-stream"}, "Mcp-Session-Id": {session}}
 	w := httptest.NewRecorder()
 	if err := e.Serve(w, r); err != nil {

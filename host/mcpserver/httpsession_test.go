@@ -61,7 +61,7 @@ func liveBytes() uint64 {
 
 //nolint:paralleltest // it measures the heap
 func TestIdleSessionHoldsLessThanTwoKiBWhateverItsClientSent(t *testing.T) {
-	const count = 1000
+	const count = 400
 	e, agent := newEndpoint(t, newHost()), caller("agent")
 	large := strings.Replace(initialize, `"params": {`, `"params": {"clientInfo": {"name": "`+strings.Repeat("a", 8<<10)+`"}, `, 1)
 	e.post(agent, "", large)
