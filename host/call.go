@@ -230,8 +230,10 @@ func (c *Call) count(err error) {
 		now := c.host.clock()
 		p.Calls().End(c.arrived, c.began, now, err)
 		p.ToolCalls().End(c.target.tool.Name, c.began, now, err)
+		c.reportFailure(err)
 	} else if err != nil && !c.attempt.Load().isRemote() && !c.isLookup() {
 		c.host.refused.Add(errdefs.ReasonOf(err))
+		c.reportFailure(err)
 	}
 	if err != nil {
 		c.attempt.Load().countError(err)

@@ -56,3 +56,10 @@ func (c *Call) countOutput(m driver.Message) {
 		p.Calls().Output(len(m.Payload))
 	}
 }
+
+// reportFailure passes the error of a failed call to Config.OnFailure.
+func (c *Call) reportFailure(err error) {
+	if err != nil && c.host.cfg.OnFailure != nil {
+		c.host.cfg.OnFailure(c.where(), err)
+	}
+}

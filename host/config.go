@@ -52,6 +52,8 @@ type Config struct {
 	ResultMemory    int64            // bytes of such results; zero: 64 MiB
 	// OnCall is called at the end of each call, which waits for it; may be nil.
 	OnCall func(where errdefs.Where, took time.Duration, err error)
+	// OnFailure is called for each failed call, on the node that counts it. It mustn't block; it may be nil.
+	OnFailure func(where errdefs.Where, err error)
 
 	MaxCallIDs  int  // ids of named calls that are remembered at once; zero: a million
 	IDsInMemory bool // ids aren't claimed in Registry, so that a repeat may run after a stop or the loss of a node

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/sessionpage"
 )
 
 // SessionStatus is the state of a session.
@@ -20,18 +21,36 @@ type SessionStatus struct {
 // SessionStatuses lists the sessions of one pool, or with an empty name of all pools,
 // sorted by id. A call under way counts as a use.
 func (h *Host) SessionStatuses(ctx context.Context, pool string) ([]SessionStatus, error) {
-	records, err := h.cfg.Registry.Sessions(ctx)
+	list, _, err := h.SessionPage(ctx, sessionpage.Query{Pool: pool})
+	return list, err
+}
+
+// SessionPage is SessionStatuses for one page. It's for the doors of this module.
+func (h *Host) SessionPage(ctx context.Context, q sessionpage.Query) ([]SessionStatus, sessionpage.Counts, error) {
+	records, counts, err := h.findSessions(ctx, q)
 	if err != nil {
-		return nil, err
+		return nil, counts, err
 	}
-	list := []SessionStatus{}
+	list := make([]SessionStatus, len(records))
 	now := time.Now()
-	for _, r := range records {
-		if pool == "" || pool == r.Pool {
-			list = append(list, h.sessionStatus(r, now))
-		}
+	for i, r := range records {
+		list[i] = h.sessionStatus(r, now)
 	}
-	return list, nil
+	return list, counts, nil
+}
+
+// pagingRegistry is a registry that finds a page without listing all sessions.
+type pagingRegistry interface {
+	SessionPage(ctx context.Context, q sessionpage.Query) ([]driver.Session, sessionpage.Counts, error)
+}
+
+func (h *Host) findSessions(ctx context.Context, q sessionpage.Query) ([]driver.Session, sessionpage.Counts, error) {
+	if r, ok := h.cfg.Registry.(pagingRegistry); ok && q.Limit > 0 {
+		return r.SessionPage(ctx, q)
+	}
+	all, err := h.cfg.Registry.Sessions(ctx)
+	page, counts := sessionpage.Select(all, q, func(s driver.Session) (id, pool string) { return string(s.ID), s.Pool })
+	return page, counts, err
 }
 
 func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {

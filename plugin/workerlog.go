@@ -48,7 +48,21 @@ func (l *workerLog) line(raw []byte, cut bool) {
 	if l.output == nil {
 		l.logger.Log(e.level, text, e.fields...)
 		l.notice(e, raw)
+	} else if keeper, ok := l.logger.(lineKeeper); ok && l.bypassesLogger(raw) {
+		keeper.Keep(e.level, text, e.fields...)
 	}
+}
+
+// lineKeeper is a logger that can remember a line for the web page, without writing it.
+type lineKeeper interface {
+	Keep(level hclog.Level, message string, pairs ...any)
+}
+
+// bypassesLogger reports whether output shows a line itself. An output without a log gives records to logger.
+func (l *workerLog) bypassesLogger(raw []byte) bool {
+	_, hasLog := l.output.shared.to.(recordLogger)
+	_, _, isRecord := decodeRecord(raw)
+	return hasLog || !isRecord
 }
 
 // notice passes an entry on if it's an error of the SDK's own logger.

@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/backups"
 	"github.com/snakepit-go/snakepit/host/inprocess"
+	"github.com/snakepit-go/snakepit/host/internal/activity"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
@@ -59,6 +60,7 @@ type Host struct {
 	web       *web.Server    // nil: no HTTP listener
 	probes    *probes.Server // nil: no listener for health checks
 	http      httpUpgrade
+	activity  activity.Server
 	tokens    hostTokens
 	logPolicy *logging.Policy
 	auditing  sync.Mutex // held while the audit log is written
@@ -209,6 +211,7 @@ func prepare(ctx context.Context, cfg Config, set settings) (*Host, error) {
 		complete: make(chan struct{}), quit: make(chan struct{}), done: make(chan struct{}),
 		configLock: make(chan struct{}, 1), overridesChanged: make(chan struct{}, 1), addedWatchers: make(chan watched),
 	}
+	h.keepRecentLog()
 	h.builds.observer = buildwatch.Of(ctx)
 	identify(&h.record)
 	if h.shared, err = h.openSharedSocket(); err != nil {

@@ -24,9 +24,10 @@ import (
 // leastRoles has a row for every route and RPC.
 var leastRoles = map[access.Role][]string{
 	"public": {"GET /{$}", "GET /assets/{name}", "GET /docs", "POST /login", "GET /.well-known/oauth-protected-resource", "GET /.well-known/oauth-protected-resource/{resource...}"},
-	"any":    {"POST /logout", "POST /v1/tickets", "GET /v1/whoami", "GET /v1/tools", "GET /openapi.json", "GET /v1/status", "Host/Ping", "Host/Status", "Host/ListTools"},
+	"any":    {"POST /logout", "POST /v1/tickets", "GET /v1/whoami", "GET /v1/tools", "GET /v1/forms", "GET /openapi.json", "GET /v1/status", "Host/Ping", "Host/Status", "Host/ListTools"},
 	"read": {
 		"GET /metrics", "GET /livez", "GET /readyz", "GET /readyz/{part...}", "GET /v1/charts", "GET /v1/cluster", "GET /v1/workers", "GET /v1/sessions",
+		"GET /v1/nodes", "GET /v1/activity/workers", "GET /v1/activity/tools",
 		"Host/ListWorkers", "Host/ListSessions", "Cluster/Status", "Cluster/Events", "Health/Check", "Health/Watch", "Deploys/ListDeploys",
 	},
 	"call": {
@@ -37,7 +38,8 @@ var leastRoles = map[access.Role][]string{
 	},
 	"operate": {
 		"GET /v1/crashes", "PATCH /v1/pools/{pool}", "POST /v1/pools/{pool}/reload", "GET /v1/workers/{worker}/stacks", "POST /v1/workers/{worker}/drain",
-		"POST /v1/workers/{worker}/kill", "POST /v1/sessions/{session}/move",
+		"POST /v1/workers/{worker}/kill", "POST /v1/sessions/{session}/move", "GET /v1/activity/errors", "GET /v1/activity/logs",
+		"GET /v1/nodes/{node}/workers/{worker}/stacks", "POST /v1/nodes/{node}/workers/{worker}/drain", "POST /v1/nodes/{node}/workers/{worker}/kill",
 		"Host/Reload", "Host/DrainWorker", "Host/KillWorker", "Host/SetPoolOverrides", "Host/GetSession", "Debug/Stacks", "Events/Read", "Cluster/MoveSession", "Cluster/Rebalance",
 	},
 	"admin": {

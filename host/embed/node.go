@@ -43,7 +43,7 @@ func (h *Host) nodeConfig() node.Config {
 		SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.dirs.InData("tls"), NamedByMachine: h.set.loaded.Origin("node").Kind == config.Derived,
 		Dir: h.dirs.Registry(), RunBases: h.dirs.RunBases(), Launcher: h.launcher, Logger: h.logger,
 		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.onOverrides, Upgrading: h.upgrading.Load, StopHost: h.beginShutdown,
-		Services: h.set.deployed.store.RegisterBundles, FailingPools: h.failingPools,
+		Services: h.registerPeerServices, FailingPools: h.failingPools,
 	}
 }
 

@@ -49,6 +49,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	if h.engine, err = h.newEngine(); err != nil {
 		return err
 	}
+	h.activity.Bind(h.engine)
 	h.openResults()
 	h.attachPort()
 	h.caller = h.newCaller()

@@ -187,6 +187,9 @@ func (h *Host) engineConfig(l host.Launcher) host.Config {
 		LaunchLimit: k.LaunchLimit, HostToolLimit: k.HostToolLimit,
 		Machine: h.machine(), SaveTimeout: k.SaveTimeout, MaxSaved: orNone(int(k.MaxSaved)),
 	}
+	if h.hasPage() {
+		cfg.OnFailure = h.activity.Journal.AddFailure
+	}
 	if h.registry != nil {
 		cfg.Registry = h.registry
 	}

@@ -1,14 +1,18 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
+	"net/url"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/host/web"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -40,10 +44,10 @@ func (a API) methodRoutes() (routes []web.Route) {
 			return web.WriteJSON(w, json.RawMessage(text))
 		}})
 	}
-	return routes
+	return append(routes, web.Route{Pattern: "GET /v1/forms", Role: access.Any, Serve: a.listForms})
 }
 
-// readMessage fills a request from the body, and then from the path.
+// readMessage fills a request from the body, and then from the path and the query.
 func readMessage(r *http.Request, m proto.Message) error {
 	text, err := jsonText(r, web.Body(r))
 	if err != nil {
@@ -58,5 +62,23 @@ func readMessage(r *http.Request, m proto.Message) error {
 			m.ProtoReflect().Set(field, protoreflect.ValueOfString(strings.ToValidUTF8(value, "?")))
 		}
 	}
+	if list, ok := m.(*snakepitv1.ListSessionsRequest); ok {
+		return readPage(r.URL.Query(), list)
+	}
 	return nil
+}
+
+func readPage(query url.Values, list *snakepitv1.ListSessionsRequest) error {
+	limit, err := numberIn(query, "limit")
+	proto.Merge(list, &snakepitv1.ListSessionsRequest{Pool: query.Get("pool"), Search: query.Get("search"), After: query.Get("after"), Limit: limit})
+	return err
+}
+
+// numberIn returns zero if the query lacks the name.
+func numberIn(query url.Values, name string) (uint32, error) {
+	n, err := strconv.ParseUint(cmp.Or(query.Get(name), "0"), 10, 31)
+	if err != nil {
+		return 0, web.Refusal(http.StatusBadRequest, "%s in the query must be a whole number from 0 to 2147483647", name)
+	}
+	return uint32(n), nil
 }

@@ -15,7 +15,7 @@ func TestEachRouteNeedsTheRoleOfTheManual(t *testing.T) {
 	t.Parallel()
 	everyone, callers, readers, operators := []string{"read", "call", "operate"}, []string{"call", "operate"}, []string{"read", "operate"}, []string{"operate"}
 	allowed := map[string][]string{
-		"GET /v1/tools": everyone, "GET /openapi.json": everyone, "GET /v1/status": everyone,
+		"GET /v1/tools": everyone, "GET /v1/forms": everyone, "GET /openapi.json": everyone, "GET /v1/status": everyone,
 		"POST /v1/tools/{tool}": callers, "POST /v1/pools/{pool}/tools/{tool}": callers, "GET /v1/results/{id}": callers, "DELETE /v1/sessions/{session}": callers,
 		"GET /v1/tools/{tool}": callers, "GET /v1/pools/{pool}/tools/{tool}": callers, "GET /v1/jobs/{id}": callers, "DELETE /v1/jobs/{id}": callers,
 		"OPTIONS /v1/tools/{tool}": callers, "OPTIONS /v1/pools/{pool}/tools/{tool}": callers,

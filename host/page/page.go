@@ -5,6 +5,7 @@ import (
 	"embed"
 	"net/http"
 	"path"
+	"strings"
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/web"
@@ -14,7 +15,7 @@ import (
 var assets embed.FS
 
 // policy lets no text become code: there are no inline scripts, and no markup is made of strings.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; media-src data:; " +
 	"frame-ancestors 'none'; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
 
 // Routes lists the page's routes. The assets need no token: they hold no data, and show where to sign in.
@@ -22,9 +23,21 @@ func (p *Page) Routes() []web.Route {
 	return []web.Route{
 		{Pattern: "GET /{$}", Role: web.Public, Serve: serveAsset},
 		{Pattern: "GET /assets/{name}", Role: web.Public, Serve: serveAsset},
-		{Pattern: "GET /docs", Role: web.Public, Serve: web.Handle(http.RedirectHandler("/#tools", http.StatusFound))},
+		{Pattern: "GET /docs", Role: web.Public, Serve: redirectToTools},
 		{Pattern: "GET /v1/charts", Role: access.Read, Serve: func(w http.ResponseWriter, _ *http.Request) error { return web.WriteJSON(w, p.points.Load()) }},
 	}
+}
+
+// redirectToTools sends a relative address, which is right under any sub-path. http.Redirect would make it absolute.
+func redirectToTools(w http.ResponseWriter, r *http.Request) error {
+	location := "./#tools"
+	asked, _, _ := strings.Cut(r.RequestURI, "?")
+	if strings.HasSuffix(asked, "/") {
+		location = "../#tools"
+	}
+	w.Header().Set("Location", location)
+	w.WriteHeader(http.StatusFound)
+	return nil
 }
 
 func serveAsset(w http.ResponseWriter, r *http.Request) error {

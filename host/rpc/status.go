@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/sessionpage"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -94,11 +95,15 @@ func workerOf(w host.WorkerStatus) *snakepitv1.WorkerStatus {
 
 // ListSessions implements snakepitv1.HostServer.
 func (a *api) ListSessions(ctx context.Context, req *snakepitv1.ListSessionsRequest) (*snakepitv1.ListSessionsResponse, error) {
-	list, err := a.engine.SessionStatuses(ctx, req.GetPool())
+	q := sessionpage.Query{Pool: req.GetPool(), Search: req.GetSearch(), After: req.GetAfter(), Limit: int(req.GetLimit())}
+	list, n, err := a.engine.SessionPage(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	resp := &snakepitv1.ListSessionsResponse{}
+	if q.Limit > 0 {
+		resp.Total, resp.Offset = new(count(n.Total)), new(count(n.Before))
+	}
 	for _, s := range list {
 		resp.Sessions = append(resp.Sessions, sessionStatusOf(s))
 	}

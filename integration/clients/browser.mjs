@@ -2,32 +2,7 @@
 // With SNAKEPIT_TEST_SCREENSHOTS it puts load on the host, and writes pictures to that folder.
 
 import assert from "node:assert/strict";
-import axe from "axe-core";
-import { chromium } from "playwright-core";
-
-const [executablePath, address] = process.argv.slice(2);
-const { origin } = new URL(address);
-const pictures = process.env.SNAKEPIT_TEST_SCREENSHOTS;
-const browser = await chromium.launch({ executablePath, args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"] });
-const page = await browser.newPage({ viewport: { width: 1280, height: 820 } });
-page.setDefaultTimeout(60_000);
-const faults = [];
-page.on("pageerror", (e) => faults.push(e.message));
-page.on("dialog", (d) => faults.push(`text became code: ${d.message()}`));
-page.on("request", (r) => r.url().startsWith(origin) || faults.push(`asked for ${r.url()}`));
-
-const press = (role, name, within = page) => within.getByRole(role, { name, exact: true }).press("Enter");
-const see = (text) => page.getByText(text).first().waitFor();
-
-async function check(name) {
-  await page.evaluate(axe.source);
-  for (const colorScheme of ["dark", "light"]) {
-    await page.emulateMedia({ colorScheme });
-    const { violations } = await page.evaluate(() => axe.run());
-    faults.push(...violations.map((v) => `${name}, ${colorScheme}: ${v.id}: ${v.nodes[0].html}`));
-    if (pictures) await page.screenshot({ path: `${pictures}/${name}-${colorScheme}.png` });
-  }
-}
+import { address, browser, check, faults, origin, page, pictures, press, see } from "./browser_page.mjs";
 
 async function run(tool, values, expected) {
   await press("link", tool);
@@ -51,10 +26,13 @@ try {
   await see("1 of 1 ready");
   assert.ok(!page.url().includes("code"));
   await press("button", "Resize default");
-  await page.getByLabel("Workers").fill("3");
+  await page.getByLabel("Workers", { exact: true }).fill("3");
   await press("button", "Resize");
   await see("3 of 3 ready");
-  const drain = await page.getByRole("button", { name: /^Drain / }).first().getAttribute("aria-label");
+  assert.match(await page.title(), /^Overview · 127.0.0.1:\d+ · Snakepit$/);
+  assert.doesNotMatch(await page.locator("main").innerText(), /[0-9a-f]{8}-[0-9a-f]{4}-/);
+  const ofOtherNode = page.getByRole("row").filter({ hasText: process.env.OTHER });
+  const drain = await ofOtherNode.getByRole("button", { name: /^Drain / }).first().getAttribute("aria-label");
   await press("button", drain);
   await press("button", "Drain");
   await page.getByRole("button", { name: drain, exact: true }).waitFor({ state: "detached" });
@@ -62,6 +40,7 @@ try {
   await press("button", "Reload");
   await see("Reload default: done.");
   if (pictures) await load(60);
+  await page.setViewportSize({ width: 1280, height: 940 });
   await check("overview");
 
   await press("link", "Tools");

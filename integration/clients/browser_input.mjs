@@ -23,7 +23,7 @@ const see = (text) => page.getByText(text).first().waitFor();
 const role = (kind, name) => page.getByRole(kind, { name, exact: true });
 const selection = () => page.evaluate(() => getSelection().toString().trim());
 const hasFocus = (locator) => locator.evaluate((element) => element === document.activeElement);
-const workers = (...ids) => ({ workers: ids.map((id) => worker(id)) });
+const workers = (...ids) => ({ missing: [], workers: ids.map((id) => worker(id)) });
 
 /** Brings the next refresh forward, and waits for a text that it shows. */
 async function refresh(text) {
@@ -47,12 +47,12 @@ async function open(t, view, answers = {}) {
 test("a form keeps its values and focus when the answer to the choice of its tool comes late", async (t) => {
   const host = await open(t, "tools");
   await see("POST /v1/tools/add");
-  const list = host.hold("/v1/tools");
+  const list = host.hold("/v1/forms");
   await role("link", "add").press("Enter");
   await list.asked;
   await page.getByLabel(/^exact /).selectOption("true");
   await page.getByLabel(/^a /).fill("41");
-  host.answers["/v1/tools"].tools.unshift(tool("abs"));
+  host.tools.unshift(tool("abs"));
   list.release();
   await role("link", "abs").waitFor();
   assert.ok(await hasFocus(page.getByLabel(/^a /)));
@@ -68,7 +68,7 @@ for (const [kind, name, path, next] of [["link", "count", "/v1/whoami", "POST /v
     const answer = host.hold(path);
     await role(kind, name).press("Enter");
     await answer.asked;
-    assert.equal(await page.locator("input").count(), 0);
+    assert.equal(await page.locator("form input").count(), 0);
     if (path === "/logout") host.answers["/v1/whoami"] = problem(401, "no token");
     answer.release();
     await see(next);
@@ -107,7 +107,7 @@ test("a button keeps the focus when rows around it come, go and move", async (t)
   await role("button", "Kill w2").focus();
   for (const ids of [["w2", "w3", "w4"], ["w5", "w4", "w3", "w2"], ["w2", "w6", "w3"]]) {
     const added = ids.toSorted().at(-1);
-    host.answers["/v1/workers"] = workers(...ids);
+    host.answers["/v1/activity/workers"] = workers(...ids);
     await refresh(added);
     assert.ok(await hasFocus(role("button", "Kill w2")), added);
     assert.deepEqual(await page.getByRole("rowheader").allTextContents(), ["default", ...ids]);
@@ -117,15 +117,15 @@ test("a button keeps the focus when rows around it come, go and move", async (t)
 test("the focus never passes to the button of another worker", async (t) => {
   const host = await open(t, "overview");
   await role("button", "Kill w2").focus();
-  host.answers["/v1/workers"] = workers("w1", "w4", "w3");
+  host.answers["/v1/activity/workers"] = workers("w1", "w4", "w3");
   await refresh("w4");
   assert.equal(await page.locator("button:focus").count(), 0);
 });
 
 test("selected text stays as it is, and follows the host again afterwards", async (t) => {
-  const host = await open(t, "overview", { "/v1/workers": { workers: [worker("w1", { calls: 123 })] } });
+  const host = await open(t, "overview", { "/v1/activity/workers": { missing: [], workers: [worker("w1", { calls: 123 })] } });
   await page.getByText("123", { exact: true }).selectText();
-  host.answers["/v1/workers"] = { workers: [worker("w0"), worker("w1", { calls: 456, state: "draining" })] };
+  host.answers["/v1/activity/workers"] = { missing: [], workers: [worker("w0"), worker("w1", { calls: 456, state: "draining" })] };
   await refresh("draining");
   assert.equal(await selection(), "123");
   await page.evaluate(() => getSelection().removeAllRanges());
@@ -141,7 +141,7 @@ test("a crash's log stays selected when a newer crash comes", async (t) => {
 });
 
 test("a session's button keeps the focus when the number of sessions changes", async (t) => {
-  const sessions = (...ids) => ({ sessions: ids.map((id) => ({ id, pool: "default", node: "n1", opened_at: null })) });
+  const sessions = (...ids) => ({ offset: 0, total: ids.length, sessions: ids.map((id) => ({ id, pool: "default", node: "n1", opened_at: null })) });
   const host = await open(t, "sessions", { "/v1/sessions": sessions("b") });
   await role("button", "End b").focus();
   host.answers["/v1/sessions"] = sessions("a", "b");
@@ -152,32 +152,50 @@ test("a session's button keeps the focus when the number of sessions changes", a
 test("the focus stays while the host fails and when it's back", async (t) => {
   const host = await open(t, "overview");
   await role("button", "Drain w2").focus();
-  host.answers["/v1/workers"] = problem(503, "the host is away");
+  host.answers["/v1/activity/workers"] = problem(503, "the host is away");
   await refresh("the host is away");
-  host.answers["/v1/workers"] = workers("w1", "w2", "w3", "w4");
+  host.answers["/v1/activity/workers"] = workers("w1", "w2", "w3", "w4");
   await refresh("w4");
   assert.ok(await hasFocus(role("button", "Drain w2")));
 });
 
 test("a dialog keeps its value through a refresh and a late stack, and gives the focus back", async (t) => {
-  const host = await open(t, "overview", { "/v1/workers/w1/stacks": { stacks: [] } });
-  const stacks = host.hold("/v1/workers/w1/stacks");
+  const host = await open(t, "overview", { "/v1/nodes/n1/workers/w1/stacks": { stacks: [] } });
+  const stacks = host.hold("/v1/nodes/n1/workers/w1/stacks");
   await role("button", "Stack w1").press("Enter");
   await stacks.asked;
   assert.equal(await role("dialog", "w1").count(), 1, "the dialog opens before its answer");
   await role("button", "Close").press("Enter");
   await role("button", "Resize default").press("Enter");
-  await page.getByLabel("Workers").fill("7");
+  await page.getByLabel("Workers", { exact: true }).fill("7");
   const answered = page.waitForResponse(/stacks$/);
   stacks.release();
   await (await answered).finished();
   host.answers["/v1/status"].pools = [{ ...host.answers["/v1/status"].pools[0], size: 2 }];
   await refresh("1 of 2 ready");
-  assert.equal(await page.getByLabel("Workers").inputValue(), "7");
-  assert.ok(await hasFocus(page.getByLabel("Workers")));
+  assert.equal(await page.getByLabel("Workers", { exact: true }).inputValue(), "7");
+  assert.ok(await hasFocus(page.getByLabel("Workers", { exact: true })));
   await role("button", "Cancel").press("Enter");
   await page.locator("dialog").waitFor({ state: "detached" });
   assert.ok(await hasFocus(role("button", "Resize default")));
+});
+
+test("a search and an opened traceback stay through a refresh", async (t) => {
+  const entry = (number) => ({ number, node: "first", at: "2020-01-01T00:00:00Z", tool: "add", reason: "deadline", message: `error ${number}`, detail: `trace ${number}` });
+  const host = await open(t, "errors", { "/v1/activity/errors": { entries: [entry(1)], missing: [] } });
+  await page.getByText("Details").click();
+  await role("searchbox", "Search errors").fill("add ");
+  host.answers["/v1/activity/errors"] = { entries: [entry(2), entry(1)], missing: [{ node: "second", why: "doesn't answer" }] };
+  await refresh("Node second doesn't answer");
+  assert.ok(await page.getByText("trace 1").isVisible());
+  assert.equal(await role("searchbox", "Search errors").inputValue(), "add ");
+  assert.ok(await hasFocus(role("searchbox", "Search errors")));
+});
+
+test("a proxy's own error page is reported with its status", async (t) => {
+  await open(t, "tools", { "/v1/tools/add": (response) => response.writeHead(413).end("<html>too large</html>") });
+  await role("button", "Run").press("Enter");
+  await see(/413 .* a proxy has answered/);
 });
 
 test("a selected chunk stays when later chunks push the oldest out", async (t) => {

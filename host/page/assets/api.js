@@ -1,3 +1,10 @@
+/** A proxy may serve the host under a sub-path, and other hosts beside it. */
+const BASE = new URL("..", import.meta.url);
+const LOGIN = `login ${BASE.pathname}`;
+
+/** @param {string} path as the host's routes have it */
+export const addressOf = (path) => new URL(`.${path}`, BASE).href;
+
 /** An error that the host has answered with. */
 export class Problem extends Error {
   /** @param {Record<string, any>} details */
@@ -12,10 +19,19 @@ export class Problem extends Error {
 
 /** @param {string} method @param {string} path @param {RequestInit} options @returns {Promise<Response>} */
 export async function send(method, path, options = {}) {
-  const headers = { "Content-Type": "application/json", "Snakepit-Login": localStorage.getItem("login") ?? "", ...options.headers };
-  const response = await fetch(path, { ...options, method, headers });
-  if (!response.ok) throw new Problem(await response.json());
+  const headers = { "Content-Type": "application/json", "Snakepit-Login": localStorage.getItem(LOGIN) ?? "", ...options.headers };
+  const response = await fetch(addressOf(path), { ...options, method, headers }).catch((cause) => {
+    throw new Error("The host doesn't answer, or the connection broke; the request may have run.", { cause });
+  });
+  if (!response.ok) throw new Problem(await problemOf(response));
   return response;
+}
+
+/** @param {Response} response */
+async function problemOf(response) {
+  const problem = await response.json().catch(() => undefined);
+  if (problem?.reason) return problem;
+  return { status: response.status, reason: `${response.status} ${response.statusText}`.trim(), detail: "a proxy has answered in place of the host" };
 }
 
 /** @param {string} path */
@@ -24,22 +40,27 @@ export const get = async (path) => (await send("GET", path)).json();
 /** @param {string} secret a token, or a code of `snakepit serve` */
 export async function signIn(secret) {
   const { key } = await (await send("POST", "/login", { body: secret })).json();
-  localStorage.setItem("login", key);
+  localStorage.setItem(LOGIN, key);
 }
 
-/** Yields the objects of a stream. Numbers that JavaScript would round keep their text.
- * @param {Response} response */
-export async function* events(response) {
+/** Reads JSON. Numbers that JavaScript would round keep their text. @param {string} text */
+export function parse(text) {
   const exact = (_, value, context) => {
     const isRounded = typeof value === "number" && Math.abs(value) >= 2 ** 53;
     return isRounded && context ? JSON.rawJSON(context.source) : value;
   };
+  const mayRound = /\d{16}/.test(text); // the check of each value is slow for a picture's pixels
+  return mayRound ? JSON.parse(text, exact) : JSON.parse(text);
+}
+
+/** Yields the objects of a stream. @param {Response} response */
+export async function* events(response) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let part = await reader.read(); !part.done; part = await reader.read()) {
     const lines = part.value.split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop();
-    for (const line of lines) yield JSON.parse(line, exact);
+    for (const line of lines) yield parse(line);
   }
 }

@@ -7,7 +7,7 @@ export function charts(points) {
     chart("Calls a second", points, count, { calls: "all", errors: "failed" }),
     chart("Latency", points, span, { p50: "median", p99: "p99" }),
     chart("Queue", points, count, { busy: "running", queued: "waiting" }),
-    chart("Memory", points, bytes, { memory: "of all workers" }));
+    chart("Memory", points, bytes, { memory: "on this node" }));
 }
 
 /** @param {string} title @param {Record<string, number>[]} points @param {(n: number) => string} format @param {Record<string, string>} series */

@@ -3,7 +3,6 @@
 import { patch } from "./patch.js";
 
 const SVG = new Set(["svg", "g", "polyline", "polygon"]);
-const MAX_ROWS = 200;
 
 /** Makes an element. Attributes and children that are false or undefined are left out.
  * @param {string} tag @param {Record<string, any>} attributes @param {...any} children */
@@ -36,6 +35,19 @@ export const badge = (text, good) => h("span", { class: good ? "badge good" : "b
 /** @param {string} text */
 export const pre = (text) => h("pre", { tabindex: 0 }, text);
 
+/** @param {string} text */
+export const warning = (text) => h("p", { class: "card bad", "data-key": text }, text);
+
+/** @param {string} title @param {any} content shown when the user opens it */
+export const more = (title, content) => h("details", {}, h("summary", {}, title), content);
+
+/** Saves a file, under a type that no browser runs. @param {string} name @param {BlobPart} content */
+export function save(name, content) {
+  const href = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
+  h("a", { href, download: name }).click();
+  URL.revokeObjectURL(href);
+}
+
 /** The first column names a row.
  * @param {any[]} items @param {Record<string, false | ((item: any) => any)>} columns @param {string} empty */
 export function table(items, columns, empty) {
@@ -43,12 +55,8 @@ export function table(items, columns, empty) {
   const shown = Object.entries(columns).filter(([, cell]) => cell);
   const [[, nameOf]] = shown;
   const row = (item) => h("tr", { "data-key": nameOf(item) }, shown.map(([, cell], i) => h(i ? "td" : "th", { scope: !i && "row" }, cell(item))));
-  return [
-    h("table", {},
-      h("thead", {}, h("tr", {}, shown.map(([name]) => h("th", { scope: "col" }, name)))),
-      h("tbody", {}, items.slice(0, MAX_ROWS).map(row))),
-    items.length > MAX_ROWS && h("p", { class: "quiet" }, `The first ${MAX_ROWS} of ${items.length}.`),
-  ];
+  const head = h("thead", {}, h("tr", {}, shown.map(([name]) => h("th", { scope: "col" }, name))));
+  return h("div", { class: "wide", tabindex: 0, "data-key": "table" }, h("table", {}, head, h("tbody", {}, items.map(row))));
 }
 
 /** Shows a dialog. With a verb it gives the form's values, unless it's cancelled.

@@ -1,52 +1,123 @@
 // The fields of a tool's arguments. Each gives JSON as text, so that no number is rounded.
 
 import { h } from "./dom.js";
+import { exampleOf, exampleOfChunk, SOME_FILE } from "./example.js";
+import { fileKind, holdsFiles, optionsOf, partOf, resolve } from "./schema.js";
 
-/** @typedef {Record<string, any>} Schema */
-/** @typedef {{name: string, label: HTMLElement, input: HTMLElement, json: () => Promise<string>}} Field */
+/** @typedef {import("./schema.js").Schema} Schema */
+/** @typedef {{name: string, schema: Schema, json?: string, files: File[]}} Argument with both json and files, the JSON names the files */
+/** @typedef {{name: string, element: HTMLElement, input: HTMLElement, example?: string, read: () => any}} Field */
 
-/** Follows a reference, and takes the other side of "or null". @param {Schema} schema @param {Schema} root @returns {Schema} */
-function resolve(schema, root) {
-  const options = (schema.anyOf ?? []).filter((s) => s.type !== "null");
-  const one = options.length === 1 ? options[0] : schema;
-  return { ...root.$defs?.[one.$ref?.split("/").at(-1)], ...one, ...schema };
-}
+/** A text field is never an <input>, which would turn pasted line breaks into spaces. */
+const textArea = (placeholder) => h("textarea", { rows: Math.min(placeholder.split("\n").length, 12), placeholder, spellcheck: "false" });
 
-/** @param {File} file @returns {Promise<string>} */
-const base64 = (file) => new Promise((resolve, reject) => {
-  const reader = Object.assign(new FileReader(), { onload: () => resolve(reader.result.split(",").at(-1)), onerror: () => reject(reader.error) });
-  reader.readAsDataURL(file);
-});
+const picker = (multiple, kind) => h("input", { type: "file", multiple: multiple && "", accept: kind === "image" && "image/*" });
 
-/** @param {Schema} schema @returns {[HTMLElement, (input: any) => string | Promise<string>]} */
-function control(schema) {
-  const choices = schema.type === "boolean" ? [true, false] : schema.enum;
-  if (choices) return [h("select", {}, h("option"), choices.map((c) => h("option", { value: JSON.stringify(c) }, String(c)))), (i) => i.value];
-  if (schema.contentEncoding === "base64") return [h("input", { type: "file" }), async (i) => JSON.stringify({ $bytes: await base64(i.files[0]) })];
-  if (schema.type === "string") return [h("input"), (i) => JSON.stringify(i.value)];
-  const checked = ({ value }) => {
-    try {
-      JSON.parse(value);
-      return value.trim();
-    } catch {
-      return JSON.stringify(value); // the tool says what it wants instead
-    }
-  };
-  return [["integer", "number"].includes(schema.type) ? h("input") : h("textarea", { rows: 3, placeholder: "JSON" }), checked];
-}
+const labelled = (name, notes, input) => h("label", {}, h("code", {}, name), " ", h("small", {}, notes.filter(Boolean).join(" · ")), input);
 
-/** @param {Schema} root @returns {Field[]} */
+/** Gives the fields of the parameters. Their read gives an Argument, or undefined if it's left out. @param {Schema} root @returns {Field[]} */
 export function fieldsOf(root) {
   return Object.entries(root.properties ?? {}).map(([name, given]) => {
     const schema = resolve(given, root);
-    const [input, read] = control(schema);
     const required = root.required?.includes(name);
-    const notes = [schema.format ?? schema.type, required && "required", "default" in schema && `default ${JSON.stringify(schema.default)}`, schema.description];
-    const label = h("label", {}, h("code", {}, name), " ", h("small", {}, notes.filter(Boolean).join(" · ")), input);
-    const isGiven = () => input.value !== "" || (required && schema.type === "string" && input.type === "text");
-    return { name, label, input, json: async () => (isGiven() ? `${JSON.stringify(name)}: ${await read(input)}` : "") };
+    const control = fileControl(schema, root, required) ?? choiceControl(schema) ?? textControl(schema, root, required) ?? jsonControl(schema, root, required);
+    const description = fileKind(schema) === "file" ? given.description : schema.description;
+    const notes = [control.note ?? schema.format ?? schema.type, required && "required", "default" in schema && `default ${JSON.stringify(schema.default)}`, description];
+    const read = () => {
+      const value = control.read();
+      return value && { name, schema, files: [], ...value };
+    };
+    return { ...control, name, read, element: h("div", {}, labelled(name, notes, control.input), control.more) };
   });
 }
 
-/** @param {Field[]} fields */
-export const bodyOf = async (fields) => `{${(await Promise.all(fields.map((f) => f.json()))).filter(Boolean).join(", ")}}`;
+function fileControl(schema, root, required) {
+  const isList = schema.type === "array" && !schema.prefixItems;
+  const kind = fileKind(isList ? partOf(schema, 0, root) : schema);
+  if (!kind) return undefined;
+  const input = picker(isList, kind);
+  const read = () => {
+    if (input.files.length > 0) return { files: [...input.files] };
+    return isList && required ? { json: "[]" } : undefined;
+  };
+  return { input, read, note: isList ? "files" : kind };
+}
+
+function choiceControl(schema) {
+  const choices = schema.type === "boolean" ? [true, false] : schema.enum;
+  if (!choices) return undefined;
+  const input = h("select", {}, h("option"), choices.map((c) => h("option", { value: JSON.stringify(c) }, String(c))));
+  return { input, example: JSON.stringify(exampleOf(schema, {})), read: () => (input.value ? { json: input.value } : undefined) };
+}
+
+function textControl(schema, root, required) {
+  if (schema.type !== "string") return undefined;
+  const example = String(exampleOf(schema, root));
+  const input = textArea(example);
+  if (required && schema.examples) input.value = example;
+  return { input, example, read: () => (input.value || required ? { json: JSON.stringify(input.value) } : undefined) };
+}
+
+function jsonControl(schema, root, required) {
+  const value = exampleOf(schema, root) ?? undefined;
+  const short = JSON.stringify(value);
+  const example = short?.length > 40 ? JSON.stringify(value, null, 2) : short;
+  const isNumber = ["integer", "number"].includes(schema.type);
+  const input = isNumber ? h("input", { placeholder: example }) : textArea(example ?? "JSON");
+  if (required && example && (schema.examples || typeof value === "object")) input.value = example;
+  const files = new Map();
+  const isStructured = optionsOf(schema, root).every((s) => ["object", "array"].includes(s.type));
+  const read = () => (input.value ? { json: asJSON(input.value, isStructured), files: [...files.values()] } : undefined);
+  return { input, example, read, note: schema.$ref && schema.title, more: holdsFiles(schema, root) && innerPicker(input, files) };
+}
+
+/** Takes a text that isn't JSON for a string, unless only JSON can be meant. @param {string} text @param {boolean} isStructured */
+function asJSON(text, isStructured) {
+  try {
+    JSON.parse(text);
+    return text.trim();
+  } catch (e) {
+    if (isStructured) throw e;
+    return JSON.stringify(text); // the tool says what it wants instead
+  }
+}
+
+/** Picks the files inside a class or a dict, and writes their names into its JSON. @param {HTMLTextAreaElement} json @param {Map<string, File>} files */
+function innerPicker(json, files) {
+  const input = picker(true);
+  input.onchange = () => {
+    for (const file of input.files) {
+      files.set(file.name, file);
+      json.value = (json.value || json.placeholder).replace(JSON.stringify(SOME_FILE), () => JSON.stringify(`@${file.name}`));
+    }
+  };
+  return h("label", {}, h("small", {}, 'Files, which the JSON above names as "@NAME"'), input);
+}
+
+/** Gives the field of an Input. Its read gives the files, or a file of what was typed.
+ * @param {{name: string, kind: string, type: object, structs: object[]}} stream @returns {Field} */
+export function streamField({ name, kind, type, structs }) {
+  const files = picker(kind === "files", type.kind);
+  if (kind === "bytes" || kind === "files") {
+    return { name, input: files, element: labelled(name, [`stream of ${kind}`, "required"], files), read: () => atLeastOne([...files.files]) };
+  }
+  const example = kind === "lines" ? "one line\nanother line" : JSON.stringify(exampleOfChunk(type, structs));
+  const input = textArea(example);
+  files.onchange = () => {
+    input.disabled = files.files.length > 0;
+  };
+  const read = () => {
+    const typed = input.value ? [new File([input.value], `${name}.txt`)] : [];
+    const [file] = atLeastOne([...files.files, ...typed]);
+    const ofValues = file.name.endsWith(".json") ? "application/json" : "application/x-ndjson";
+    return [new File([file], file.name, { type: kind === "lines" ? "text/plain" : ofValues })];
+  };
+  const notes = [kind === "lines" ? "stream of lines" : "stream of JSON, one value a line", "required"];
+  return { name, input, example, read, element: h("div", {}, labelled(name, notes, input), h("label", {}, h("small", {}, "Or from a file"), files)) };
+}
+
+/** A forgotten field mustn't run the tool with an empty stream. @param {File[]} files */
+function atLeastOne(files) {
+  if (files.length === 0) throw new Error("The stream is missing. For an empty stream, choose an empty file.");
+  return files;
+}

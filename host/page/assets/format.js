@@ -2,7 +2,13 @@
 export const count = (n) => Number(n).toLocaleString("en", { maximumFractionDigits: n < 10 ? 1 : 0 });
 
 /** @param {number | string} n */
-export const bytes = (n) => (n < 2 ** 30 ? `${count(n / 2 ** 20)} MiB` : `${count(n / 2 ** 30)} GiB`);
+export function bytes(n) {
+  const [size, unit] = [[2 ** 30, "GiB"], [2 ** 20, "MiB"], [2 ** 10, "KiB"]].find(([least]) => n >= least) ?? [1, "B"];
+  return `${count(n / size)} ${unit}`;
+}
+
+/** @param {Record<string, number | string>} counts */
+export const sum = (counts) => Object.values(counts).reduce((total, n) => total + Number(n), 0);
 
 /** @param {number} seconds */
 export function span(seconds) {

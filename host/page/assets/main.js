@@ -3,14 +3,15 @@
 // What the user leaves is taken away at once, before the host is asked for what comes next. An answer only
 // fills an empty view or patches the one that is shown, so it discards nothing, however late it comes.
 
+import { calls, errors, logs } from "./activity.js";
 import { get, send, signIn } from "./api.js";
 import { h, show } from "./dom.js";
 import { ToolsView } from "./tools.js";
 import { crashes, nodes, overview, sessions } from "./views.js";
 
 const REFRESH_MS = 2000;
-const VIEWS = { call: ["tools"], read: ["overview", "tools", "sessions", "nodes"] };
-const DRAW = { overview, sessions, nodes, crashes };
+const VIEWS = { call: ["tools"], read: ["overview", "tools", "calls", "sessions", "nodes"] };
+const DRAW = { overview, calls, sessions, nodes, errors, logs, crashes };
 const SIGN_IN = "sign-in";
 
 const [nav, who, trouble, view] = ["header nav", "#who", "#trouble", "#view"].map((s) => document.querySelector(s));
@@ -51,13 +52,14 @@ async function route() {
   const { signal } = following;
   const [wanted, argument, next = ""] = address();
   if (wanted === "code") {
-    history.replaceState(null, "", `/#${next}`);
+    history.replaceState(null, "", `#${next}`);
     return signIn(argument).then(route, () => signInForm("This address works once, for 15 minutes. Sign in with a token."));
   }
   try {
     await follow(wanted, argument, signal);
   } catch (e) {
     if (signal.aborted) return;
+    // A tool's own 401 never comes here, since its form shows the errors of a call.
     if (e.details?.status === 401) return signInForm("");
     show(trouble, e.details ? e.message : "The host doesn't answer. What is shown may be out of date.");
     setTimeout(() => {
@@ -69,11 +71,12 @@ async function route() {
 /** @param {string} wanted @param {string | undefined} argument @param {AbortSignal} left */
 async function follow(wanted, argument, left) {
   const me = await get("/v1/whoami");
+  const members = me.role === "call" ? [] : (await get("/v1/nodes")).nodes;
   if (left.aborted) return;
-  allowed = VIEWS[me.role] ?? [...VIEWS.read, "crashes"];
+  allowed = VIEWS[me.role] ?? [...VIEWS.read, "errors", "logs", "crashes"];
   const name = viewFor(wanted);
   enter(name);
-  showHeader(me);
+  showHeader(me, members.find((node) => node.self)?.name);
   if (name === "tools") return showTools(argument, left);
   for (let first = true; !left.aborted; first = false) {
     if (first || !document.hidden) {
@@ -87,20 +90,18 @@ async function follow(wanted, argument, left) {
   }
 }
 
-/** @param {{name: string, role: string}} me */
-function showHeader(me) {
+/** @param {{name: string, role: string}} me @param {string | undefined} hostName */
+function showHeader(me, hostName) {
   const title = (name) => name[0].toUpperCase() + name.slice(1);
-  document.title = `${title(shown)} · Snakepit`;
+  document.title = [title(shown), hostName, "Snakepit"].filter(Boolean).join(" · ");
   show(nav, allowed.map((name) => h("a", { href: `#${name}`, "data-key": name, "aria-current": name === shown && "page" }, title(name))));
   show(who, `${me.name} · ${me.role}`, h("button", { onclick: signOut }, "Sign out"));
 }
 
 /** @param {string | undefined} path @param {AbortSignal} left */
 async function showTools(path, left) {
-  const answer = await get("/v1/tools");
-  if (left.aborted) return;
-  tools.show(answer.tools, path);
-  show(trouble);
+  await tools.load(path, left);
+  if (!left.aborted) show(trouble);
 }
 
 function signOut() {
@@ -135,4 +136,5 @@ function tokenForm() {
 }
 
 addEventListener("hashchange", navigate);
+addEventListener("refresh", route);
 route();

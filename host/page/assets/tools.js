@@ -1,25 +1,21 @@
-// The view in which tools are read about and tried.
+// The view in which tools are found, read about and tried.
 
-import { events, Problem, send } from "./api.js";
-import { card, h, pre, show } from "./dom.js";
-import { bodyOf, fieldsOf } from "./form.js";
-import { span } from "./format.js";
-import { inUse } from "./patch.js";
-
-const MAX_CHUNKS = 200;
-const MAX_TEXT = 100_000;
-const ARGS = /\n+Args:(\n +.*)+/; // the fields show that part of a docstring
-const IMAGES = { iVBORw0KGg: "png", "/9j/": "jpeg", R0lGOD: "gif" }; // how they begin in base64
+import { get, send } from "./api.js";
+import { h, notify, save, show } from "./dom.js";
+import { PAGE, pager, searchBox } from "./lists.js";
+import { Trial } from "./trial.js";
 
 /** The list of tools beside the form of one. Only the user's choice of another tool or view removes a form. */
 export class ToolsView {
   #parent;
   #heading = h("div", { class: "row spread" }, h("h1", {}, "Tools"), h("button", { onclick: saveDocument }, "Save openapi.json"));
-  #links = h("nav", { class: "card", "aria-label": "Tools" });
-  #columns = h("div", { class: "tools" }, this.#links);
+  #list = h("nav", { class: "card", "aria-label": "Tools" });
+  #columns = h("div", { class: "tools" }, this.#list);
   #none = h("p", { class: "card quiet" }, "There is no tool for this token.");
   #firstPath;
-  /** @type {{path: string, cards: HTMLElement[], left: AbortController} | undefined} */
+  /** Without an offset, the host gives the page that has the chosen tool. @type {{search: string, offset?: number}} */
+  #query = { search: "" };
+  /** @type {Trial | undefined} */
   #trial;
 
   /** @param {HTMLElement} parent */
@@ -29,158 +25,66 @@ export class ToolsView {
 
   /** Removes the form, unless it's the chosen tool's. @param {string | undefined} path undefined: the first tool */
   choose(path) {
+    delete this.#query.offset;
     if (this.#trial?.path !== (path ?? this.#firstPath)) this.close();
   }
 
   /** Removes the form, and cancels its call. */
   close() {
-    if (!this.#trial) return;
-    this.#trial.left.abort();
-    for (const part of this.#trial.cards) part.remove();
+    this.#trial?.close();
     this.#trial = undefined;
   }
 
-  /** Lists the tools. If no form is shown, it shows that of the chosen tool.
-   * @param {Record<string, any>[]} all @param {string | undefined} path */
-  show(all, path) {
-    this.#firstPath = all[0]?.path;
-    if (!this.#trial && all.length > 0) {
-      const chosen = all.find((tool) => tool.path === path);
-      this.#open(chosen ?? all[0]);
+  /** Lists a page of tools. If no form is shown, it shows that of the chosen tool. @param {string | undefined} path @param {AbortSignal} left */
+  async load(path, left) {
+    const page = await get(`/v1/forms?${new URLSearchParams({ ...this.#query, chosen: path ?? "" })}`);
+    if (left.aborted) return;
+    if (!path) this.#firstPath = page.chosen?.path;
+    const opens = !this.#trial && page.chosen;
+    if (opens) {
+      this.#trial = new Trial(page.chosen);
+      this.#columns.append(...this.#trial.cards);
+      if (path && path !== page.chosen.path) notify(`There is no tool at ${path}.`);
     }
-    this.#showLinks(all);
+    this.#showList(page);
     const body = this.#trial ? this.#columns : this.#none;
     if (!body.isConnected) this.#parent.replaceChildren(this.#heading, body);
+    if (opens) this.#reveal();
   }
 
-  /** Lists the tools under the names of their pools. @param {Record<string, any>[]} all */
-  #showLinks(all) {
+  /** Lists the tools under the names of their pools. @param {{tools: Record<string, any>[], offset: number, total: number}} page */
+  #showList(page) {
     const rows = [];
-    for (const [pool, tools] of Map.groupBy(all, (tool) => tool.pool || "host")) {
-      rows.push(h("h2", { "data-key": pool }, pool));
-      for (const tool of tools) rows.push(this.#link(tool));
+    for (const [pool, tools] of Map.groupBy(page.tools, (tool) => tool.pool || "host")) {
+      rows.push(h("h2", { "data-key": pool }, pool), tools.map((tool) => this.#link(tool)));
     }
-    show(this.#links, rows);
+    const onSearch = (search) => {
+      this.#query = { search, offset: 0 };
+    };
+    const turn = (pages) => {
+      this.#query.offset = page.offset + pages * PAGE;
+    };
+    show(this.#list, searchBox("tools", this.#query.search, onSearch),
+      h("div", { class: "links", "data-key": page.offset }, rows, page.total === 0 && h("p", { class: "quiet" }, "Nothing fits the search.")),
+      pager("tools", page, turn));
   }
 
   /** @param {Record<string, any>} tool */
-  #link(tool) {
-    const attributes = { href: `#tools=${tool.path}`, "data-key": tool.path };
-    if (tool.path === this.#trial.path) attributes["aria-current"] = "page";
-    return h("a", attributes, tool.name);
+  #link({ name, title, path }) {
+    return h("a", { href: `#tools=${path}`, "data-key": path, "aria-current": path === this.#trial.path && "page" }, name, title !== "" && h("small", {}, title));
   }
 
-  /** @param {Record<string, any>} tool */
-  #open(tool) {
-    const left = new AbortController();
-    this.#trial = { path: tool.path, cards: trial(tool, left.signal), left };
-    this.#columns.append(...this.#trial.cards);
+  #reveal() {
+    this.#list.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest" });
+    this.#trial.cards[0].querySelector("h2").scrollIntoView({ block: "nearest" });
   }
 }
 
 async function saveDocument() {
-  const response = await send("GET", "/openapi.json");
-  const href = URL.createObjectURL(await response.blob());
-  h("a", { href, download: "openapi.json" }).click();
-  URL.revokeObjectURL(href);
-}
-
-/** @param {Record<string, any>} tool @param {AbortSignal} left */
-function trial(tool, left) {
-  const fields = fieldsOf(tool.input_schema);
-  const session = h("input");
-  const state = h("p", { role: "status", class: "quiet" }, "Nothing has run yet.");
-  const output = h("div");
-  const command = pre("Run the tool first.");
-  let running = new AbortController();
-  const submit = async (event) => {
-    event.preventDefault();
-    running.abort();
-    const own = new AbortController();
-    running = own;
-    const signal = AbortSignal.any([own.signal, left]);
-    const body = await bodyOf(fields);
-    if (running !== own) return;
-    const began = performance.now();
-    command.textContent = curl(tool, body, session.value);
-    state.textContent = "Running …";
-    const headers = { Accept: "application/x-ndjson", "Snakepit-Session": asHeader(session.value) };
-    const failure = await run(tool, { body, headers, signal }, output).catch((e) => e);
-    if (running !== own) return; // the result's card belongs to a later run
-    const refused = refusedArgument(failure);
-    for (const field of fields) field.input.ariaInvalid = field.name === refused ? "true" : null;
-    const traceback = failure?.details?.exception?.traceback;
-    if (traceback) output.append(pre(traceback));
-    const seconds = (performance.now() - began) / 1000;
-    state.className = failure ? "bad" : "good";
-    if (signal.aborted) state.textContent = "Cancelled.";
-    else state.textContent = failure?.message ?? `Done in ${span(seconds)}.`;
-  };
-  const more = (title, content) => h("details", {}, h("summary", {}, title), content);
-  return [
-    card(tool.name, h("code", { class: "quiet" }, `POST ${tool.path}`), h("p", { class: "prose" }, tool.description.replace(ARGS, "")),
-      h("form", { onsubmit: submit }, fields.map((f) => f.label), h("label", {}, "Session ", h("small", {}, "optional"), session),
-        h("div", { class: "row" }, h("button", { class: "primary" }, "Run"), h("button", { type: "button", onclick: () => running.abort() }, "Cancel"))),
-      more("Schema of the arguments", pre(JSON.stringify(tool.input_schema, null, 2))),
-      more("Schema of the result", pre(JSON.stringify(tool.output_schema, null, 2)))),
-    card("Result", state, output, more("With curl", command)),
-  ];
-}
-
-/** Gives a text's UTF-8 with one character for each byte, because a header can't hold other characters. @param {string} text */
-function asHeader(text) {
-  return String.fromCharCode(...new TextEncoder().encode(text));
-}
-
-/** Names the argument that an error's path leads into: "pixels" for $.pixels[3]. @param {any} failure */
-function refusedArgument(failure) {
-  return failure?.details?.path?.split(/[.[]/)[1];
-}
-
-/** @param {Record<string, any>} tool @param {RequestInit} request @param {HTMLElement} output */
-async function run(tool, request, output) {
-  const progress = h("div");
-  const chunks = h("div");
-  output.replaceChildren(progress, chunks);
-  const response = await send("POST", tool.path, request);
-  for await (const event of events(response)) {
-    if (event.done) return;
-    if (event.error) throw new Problem(event.error);
-    const p = event.progress;
-    if (p) show(progress, h("label", {}, p.message || "Progress", h("progress", p.total ? { value: p.done, max: p.total } : {})));
-    if ("chunk" in event) chunks.append(shown(tool, event.chunk));
-    if (chunks.childElementCount > MAX_CHUNKS) dropOldest(chunks);
+  try {
+    const response = await send("GET", "/openapi.json");
+    save("openapi.json", await response.blob());
+  } catch (e) {
+    notify(e.message);
   }
-  throw new Error("The connection broke; the call may have run.");
-}
-
-/** Removes the oldest chunk that has neither the focus nor a part of the selection. @param {HTMLElement} chunks */
-function dropOldest(chunks) {
-  [...chunks.children].find((chunk) => !inUse(chunk))?.remove();
-}
-
-/** @param {Record<string, any>} tool @param {unknown} value */
-function shown(tool, value) {
-  const file = value?.$file;
-  if (file) return shownBytes(tool, String(value.content), file);
-  const text = typeof value === "string" ? value : JSON.stringify(value, null, 2);
-  const schema = tool.stream ? tool.output_schema.items : tool.output_schema;
-  if (schema.contentEncoding === "base64") return shownBytes(tool, text, file ?? tool.name);
-  return pre(text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)} …` : text);
-}
-
-/** Shows bytes as an image, or else as a link that saves them. @param {Record<string, any>} tool @param {string} base64 @param {string} fileName */
-function shownBytes(tool, base64, fileName) {
-  const start = Object.keys(IMAGES).find((s) => base64.startsWith(s));
-  if (start) return h("img", { src: `data:image/${IMAGES[start]};base64,${base64}`, alt: `The image from ${tool.name}` });
-  return h("a", { href: `data:application/octet-stream;base64,${base64}`, download: fileName }, "Save the file");
-}
-
-/** @param {{path: string}} tool @param {string} body @param {string} session */
-function curl(tool, body, session) {
-  const quoted = (text) => `'${text.replaceAll("'", "'\\''")}'`;
-  const parts = [`curl ${quoted(location.origin + tool.path)}`, '-H "Authorization: Bearer $TOKEN"'];
-  if (session) parts.push(`-H ${quoted(`Snakepit-Session: ${session}`)}`);
-  parts.push(body.length > MAX_TEXT ? "--json @arguments.json" : `--json ${quoted(body)}`);
-  return parts.join(" \\\n  ");
 }

@@ -1,9 +1,16 @@
 // The views that are drawn again every few seconds. operates says whether they have buttons.
 
+import { absences } from "./activity.js";
 import { get, send } from "./api.js";
 import { charts } from "./charts.js";
-import { ask, badge, card, h, keyed, notify, pre, table } from "./dom.js";
-import { age, bytes, count, span, stacksText } from "./format.js";
+import { ask, badge, card, h, keyed, notify, pre, table, warning } from "./dom.js";
+import { age, bytes, count, span, stacksText, sum } from "./format.js";
+import { PAGE, PagedTable, pager, searchBox } from "./lists.js";
+
+const workerTable = new PagedTable("workers");
+
+/** ends has the last id of each page before the one that is shown. */
+let sessionQuery = { search: "", ends: [] };
 
 /** @param {string} verb @param {string} name @param {() => Promise<unknown>} run */
 const button = (verb, name, run) =>
@@ -33,49 +40,55 @@ function poolActions(pool) {
     action("Reload", pool.name, "Every worker is recycled, and the new ones run the adapter as it is now. No call fails.", "POST /v1/pools/*/reload"));
 }
 
-/** Opens the dialog before the host answers: a dialog that opened later would take the focus from the user. @param {string} id */
-async function showStacks(id) {
+/** Opens the dialog before the host answers: a dialog that opened later would take the focus from the user. @param {string} id @param {string} workers the path of its node's workers */
+async function showStacks(id, workers) {
   const text = pre("Reading …");
   ask(id, text);
   try {
-    const { stacks } = await get(`/v1/workers/${id}/stacks`);
+    const { stacks } = await get(`${workers}/${id}/stacks`);
     text.textContent = stacksText(stacks.reverse());
   } catch (e) {
     text.textContent = e.message;
   }
 }
 
-/** @param {{id: string}} worker */
-const workerActions = ({ id }) => h("div", { class: "row" },
-  button("Stack", id, () => showStacks(id)),
-  action("Drain", id, "The worker is recycled: a new one starts, and this one ends after its calls. No call fails.", "POST /v1/workers/*/drain"),
-  action("Kill", id, "Its running calls fail, and what its sessions have in memory is lost.", "POST /v1/workers/*/kill"));
+/** @param {{id: string, node: string}} worker */
+function workerActions({ id, node }) {
+  const workers = `/v1/nodes/${encodeURIComponent(node)}/workers`;
+  return h("div", { class: "row" },
+    button("Stack", id, () => showStacks(id, workers)),
+    action("Drain", id, "The worker is recycled: a new one starts, and this one ends after its calls. No call fails.", `POST ${workers}/*/drain`),
+    action("Kill", id, "Its running calls fail, and what its sessions have in memory is lost.", `POST ${workers}/*/kill`));
+}
 
-/** @param {string} text */
-const warning = (text) => h("p", { class: "card bad", "data-key": text }, text);
+/** @param {{id: string, name: string}[]} members @param {string} id */
+const nameOf = (members, id) => members.find((n) => n.id === id)?.name ?? id;
 
 /** @param {boolean} operates */
 export async function overview(operates) {
-  const [status, { workers }, points] = await Promise.all(["/v1/status", "/v1/workers", "/v1/charts"].map(get));
+  const [status, { workers, missing }, { nodes: members }, points] = await Promise.all(["/v1/status", "/v1/activity/workers", "/v1/nodes", "/v1/charts"].map(get));
+  const isCluster = members.length > 1;
   const troubles = [...status.warnings, ...status.pools.map((p) => p.last_start_error).filter(Boolean)];
   return [
     h("div", { class: "row" }, h("h1", {}, "Overview"), badge(status.state, status.state === "ready"),
-      h("span", { class: "quiet" }, `node ${status.node} · up ${age(status.started_at)} · version ${status.version}`)),
+      h("span", { class: "quiet" }, `node ${nameOf(members, status.node)} · up ${age(status.started_at)} · version ${status.version}`)),
     h("div", {}, troubles.map(warning)),
+    absences(missing, "workers"),
     charts(points ?? []),
-    card("Pools", table(status.pools, {
+    card(isCluster ? "Pools of this node" : "Pools", table(status.pools, {
       Pool: (p) => p.name,
       Adapter: (p) => p.adapter.split("/").at(-1),
       Workers: (p) => (p.breaker?.state === "open" ? badge("breaker open", false) : badge(`${p.ready} of ${p.size} ready`, p.ready >= p.size)),
       Busy: (p) => `${p.busy} / ${p.slots}`,
       Waiting: (p) => count(p.queued),
       Calls: (p) => count(p.calls),
-      Errors: (p) => count(Object.values(p.errors).reduce((sum, n) => sum + Number(n), 0)),
+      Errors: (p) => count(sum(p.errors)),
       p99: (p) => span(p.run_time?.p99_us / 1e6),
       Actions: operates && poolActions,
     }, "This host has no pools.")),
-    card("Workers", table(workers, {
+    card(isCluster ? "Workers of all nodes" : "Workers", workerTable.draw(workers, (w) => `${w.id} ${nameOf(members, w.node)} ${w.state} ${w.pid}`, {
       Worker: (w) => w.id,
+      Node: isCluster && ((w) => nameOf(members, w.node)),
       State: (w) => badge(w.state, w.state === "ready"),
       PID: (w) => w.pid || "–",
       Busy: (w) => `${w.busy} / ${w.slots}`,
@@ -90,20 +103,38 @@ export async function overview(operates) {
 
 const cluster = async () => ((await get("/v1/status")).is_node ? get("/v1/cluster") : { nodes: [], warnings: [] });
 
+/** Asks for one page. If its sessions have all ended, it gives the page before. @param {{search: string, ends: string[]}} query */
+async function sessionPage({ search, ends }) {
+  const list = await get(`/v1/sessions?${new URLSearchParams({ search, after: ends.at(-1) ?? "", limit: PAGE })}`);
+  if (list.sessions.length === 0 && ends.length > 0) return sessionPage({ search, ends: ends.slice(0, Math.min(ends.length - 1, list.total / PAGE)) });
+  return { ...list, search, ends };
+}
+
+/** @param {Record<string, any>} list from sessionPage */
+function sessionControls(list) {
+  const onSearch = (search) => {
+    sessionQuery = { search, ends: [] };
+  };
+  const turn = (pages) => {
+    sessionQuery.ends = pages > 0 ? [...list.ends, list.sessions.at(-1).id] : list.ends.slice(0, -1);
+  };
+  return h("div", { class: "row spread" }, searchBox("sessions", list.search, onSearch), pager("sessions", list, turn));
+}
+
 /** @param {boolean} operates */
 export async function sessions(operates) {
-  const [list, { nodes }] = await Promise.all([get("/v1/sessions"), cluster()]);
-  const choice = () => h("label", {}, "To node", h("select", { name: "node" }, nodes.map((n) => h("option", { value: n.id }, n.address))));
-  return [h("h1", {}, "Sessions"), card(`${count(list.sessions.length)} open`, table(list.sessions, {
+  const [list, { nodes: members }] = await Promise.all([sessionPage(sessionQuery), get("/v1/nodes")]);
+  const choice = () => h("label", {}, "To node", h("select", { name: "node" }, members.map((n) => h("option", { value: n.id }, n.name))));
+  return [h("h1", {}, "Sessions"), card(`${count(list.total)} ${list.search ? "found" : "open"}`, sessionControls(list), table(list.sessions, {
     Session: (s) => s.id,
     Pool: (s) => s.pool,
-    Node: (s) => nodes.find((n) => n.id === s.node)?.address ?? s.node,
+    Node: (s) => nameOf(members, s.node),
     Worker: (s) => s.worker || "–",
     Age: (s) => age(s.opened_at),
     Actions: operates && ((s) => h("div", { class: "row" },
-      nodes.length > 1 && action("Move", s.id, choice(), "POST /v1/sessions/*/move"),
+      members.length > 1 && action("Move", s.id, choice(), "POST /v1/sessions/*/move"),
       action("End", s.id, "The session ends after its calls, and its state is lost.", "DELETE /v1/sessions/*"))),
-  }, "A call that names a session opens it."))];
+  }, list.search ? "Nothing fits the search." : "A call that names a session opens it."))];
 }
 
 /** @param {{leader: boolean, voter: boolean}} node */

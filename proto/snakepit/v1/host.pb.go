@@ -2592,7 +2592,13 @@ func (x *WorkerStatus) GetNotForked() string {
 type ListSessionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Only this pool's; empty for all.
-	Pool          string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// Only those whose id contains this text, in upper or lower case.
+	Search string `protobuf:"bytes,2,opt,name=search,proto3" json:"search,omitempty"`
+	// Only those whose id sorts after this one, which is the last id of the page before.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// At most so many; 0 for all.
+	Limit         uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2634,11 +2640,36 @@ func (x *ListSessionsRequest) GetPool() string {
 	return ""
 }
 
+func (x *ListSessionsRequest) GetSearch() string {
+	if x != nil {
+		return x.Search
+	}
+	return ""
+}
+
+func (x *ListSessionsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListSessionsRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
 // ListSessionsResponse lists sessions.
 type ListSessionsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Sorted by id.
-	Sessions      []*SessionStatus `protobuf:"bytes,1,rep,name=sessions,proto3" json:"sessions,omitempty"`
+	Sessions []*SessionStatus `protobuf:"bytes,1,rep,name=sessions,proto3" json:"sessions,omitempty"`
+	// How many sessions fit pool and search. Set if the request has a limit, and the host knows of limits.
+	Total *uint32 `protobuf:"varint,2,opt,name=total,proto3,oneof" json:"total,omitempty"`
+	// How many of them come before this page. Set with total.
+	Offset        *uint32 `protobuf:"varint,3,opt,name=offset,proto3,oneof" json:"offset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2678,6 +2709,20 @@ func (x *ListSessionsResponse) GetSessions() []*SessionStatus {
 		return x.Sessions
 	}
 	return nil
+}
+
+func (x *ListSessionsResponse) GetTotal() uint32 {
+	if x != nil && x.Total != nil {
+		return *x.Total
+	}
+	return 0
+}
+
+func (x *ListSessionsResponse) GetOffset() uint32 {
+	if x != nil && x.Offset != nil {
+		return *x.Offset
+	}
+	return 0
 }
 
 // SessionStatus is how a session is.
@@ -4351,11 +4396,18 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"executable\x18\x12 \x01(\tR\n" +
 	"executable\x12\x1d\n" +
 	"\n" +
-	"not_forked\x18\x13 \x01(\tR\tnotForked\")\n" +
+	"not_forked\x18\x13 \x01(\tR\tnotForked\"m\n" +
 	"\x13ListSessionsRequest\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\"N\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06search\x18\x02 \x01(\tR\x06search\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\"\x9b\x01\n" +
 	"\x14ListSessionsResponse\x126\n" +
-	"\bsessions\x18\x01 \x03(\v2\x1a.snakepit.v1.SessionStatusR\bsessions\"\xfd\x01\n" +
+	"\bsessions\x18\x01 \x03(\v2\x1a.snakepit.v1.SessionStatusR\bsessions\x12\x19\n" +
+	"\x05total\x18\x02 \x01(\rH\x00R\x05total\x88\x01\x01\x12\x1b\n" +
+	"\x06offset\x18\x03 \x01(\rH\x01R\x06offset\x88\x01\x01B\b\n" +
+	"\x06_totalB\t\n" +
+	"\a_offset\"\xfd\x01\n" +
 	"\rSessionStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -4673,6 +4725,7 @@ func file_snakepit_v1_host_proto_init() {
 		(*ServeResponse_Refused)(nil),
 		(*ServeResponse_Withdrawn)(nil),
 	}
+	file_snakepit_v1_host_proto_msgTypes[28].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

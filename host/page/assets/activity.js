@@ -1,0 +1,79 @@
+// The views of what all nodes have done: figures by tool, recent errors and logs.
+
+import { get } from "./api.js";
+import { badge, card, h, more, pre, warning } from "./dom.js";
+import { count, span, sum } from "./format.js";
+import { PagedTable, refresh, searchBox } from "./lists.js";
+
+const MAX_ENTRIES = 200; // of one answer
+const LEVELS = { "": "All lines", info: "Info and above", warn: "Warnings and errors", error: "Errors" };
+
+const figures = new PagedTable("tools");
+const errorQuery = { search: "" };
+const logQuery = { search: "", level: "" };
+
+/** Names the nodes whose part a list lacks. @param {{node: string, why: string}[]} missing @param {string} what */
+export const absences = (missing, what) => h("div", { "data-key": "missing" }, missing.map((m) => warning(`Node ${m.node} ${m.why}, so its ${what} are missing here.`)));
+
+export async function calls() {
+  const { tools, missing } = await get("/v1/activity/tools");
+  const reasons = (t) => Object.entries(t.errors).map(([reason, n]) => `${count(n)} ${reason}`).join(", ");
+  return [h("h1", {}, "Calls"), absences(missing, "calls"), card("By tool, since each node started", figures.draw(tools, (t) => `${t.tool} ${t.pool} ${reasons(t)}`, {
+    Tool: (t) => t.tool,
+    Pool: (t) => t.pool,
+    Calls: (t) => count(t.calls),
+    Errors: (t) => count(sum(t.errors)),
+    Median: (t) => span(t.p50),
+    p99: (t) => span(t.p99),
+    "Total time": (t) => span(t.time),
+    Reasons: (t) => reasons(t) || "–",
+  }, "No tool has been called."))];
+}
+
+export async function errors() {
+  const { entries, missing } = await get(`/v1/activity/errors?${new URLSearchParams(errorQuery)}`);
+  return [h("h1", {}, "Errors"), absences(missing, "errors"),
+    card("Failed calls, newest first", searchOf("errors", errorQuery), listOf(entries, failure, errorQuery.search ? "Nothing fits the search." : "No call has failed."))];
+}
+
+export async function logs() {
+  const { entries, missing } = await get(`/v1/activity/logs?${new URLSearchParams(logQuery)}`);
+  const onchange = (event) => {
+    logQuery.level = event.target.value;
+    refresh();
+  };
+  const level = h("select", { "aria-label": "Level", onchange }, Object.entries(LEVELS).map(([value, text]) => h("option", { value }, text)));
+  level.value = logQuery.level;
+  return [h("h1", {}, "Logs"), absences(missing, "lines"),
+    card("Hosts and workers, newest first", h("div", { class: "row" }, searchOf("logs", logQuery), level), listOf(entries, line, "There is no such line."))];
+}
+
+const searchOf = (what, query) => searchBox(what, query.search, (search) => Object.assign(query, { search }));
+
+const time = (entry) => h("time", { datetime: entry.at, class: "quiet" }, new Date(entry.at).toLocaleString());
+
+function listOf(entries, draw, empty) {
+  if (entries.length === 0) return h("p", { class: "quiet" }, empty);
+  return [
+    h("ol", { class: "entries" }, entries.map((entry) => h("li", { "data-key": `${entry.node} ${entry.number}` }, draw(entry)))),
+    entries.length >= MAX_ENTRIES && h("p", { class: "quiet" }, `These are the newest ${MAX_ENTRIES}. A search also finds older entries.`),
+  ];
+}
+
+function failure(e) {
+  const where = ["node", "pool", "worker", "session", "call"].filter((name) => e[name]).map((name) => `${name} ${e[name]}`);
+  return [
+    h("div", { class: "row" }, h("b", {}, e.tool), badge(e.reason, false), time(e), e.count > 1 && `${count(e.count)} times`),
+    h("code", {}, e.message),
+    h("div", {}, h("small", {}, where.join(" · "))),
+    e.detail !== "" && more("Details", pre(e.detail)),
+  ];
+}
+
+function line(e) {
+  const source = [e.node, e.worker || e.pool].filter(Boolean).join(" · ");
+  return [
+    h("small", { class: "row" }, time(e), badge(e.level, !["warn", "error"].includes(e.level)), source),
+    h("code", {}, e.message, " ", h("span", { class: "quiet" }, e.detail)),
+  ];
+}

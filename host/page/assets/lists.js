@@ -1,0 +1,67 @@
+// Search and paging for long lists.
+
+import { h, table } from "./dom.js";
+import { count } from "./format.js";
+
+export const PAGE = 50;
+const TYPING_MS = 150;
+
+let typing;
+
+/** Has the view drawn again at once. */
+export const refresh = () => dispatchEvent(new Event("refresh"));
+
+/** @param {string} what @param {string} value the text that a new box begins with @param {(text: string) => void} onChange */
+export function searchBox(what, value, onChange) {
+  const oninput = (event) => {
+    onChange(event.target.value.trim());
+    clearTimeout(typing);
+    typing = setTimeout(refresh, TYPING_MS);
+  };
+  const label = `Search ${what}`;
+  return Object.assign(h("input", { type: "search", placeholder: label, "aria-label": label, maxlength: 256, oninput }), { value });
+}
+
+/** @param {string} what @param {{offset: number, total: number}} place @param {(pages: 1 | -1) => void} turn */
+export function pager(what, { offset, total }, turn) {
+  const end = Math.min(offset + PAGE, total);
+  // A button that is really disabled would lose the focus.
+  const button = (name, sign, pages, isPossible) => {
+    const onclick = () => {
+      if (!isPossible) return;
+      turn(pages);
+      refresh();
+    };
+    return h("button", { "aria-label": `${name} ${what}`, "aria-disabled": !isPossible, onclick }, sign);
+  };
+  return (offset > 0 || end < total) && h("div", { class: "row pager", "data-key": "pager" },
+    button("Previous", "‹", -1, offset > 0), h("small", {}, `${count(offset + 1)}–${count(end)} of ${count(total)}`), button("Next", "›", 1, end < total));
+}
+
+/** A table whose items the page has in full. It remembers its search and its page. */
+export class PagedTable {
+  #search = "";
+  #offset = 0;
+
+  /** @param {string} what */
+  constructor(what) {
+    this.what = what;
+  }
+
+  /** @param {any[]} items @param {(item: any) => string} textOf what the search reads @param {object} columns @param {string} empty */
+  draw(items, textOf, columns, empty) {
+    const found = items.filter((item) => textOf(item).toLowerCase().includes(this.#search.toLowerCase()));
+    const offset = this.#offset < found.length ? this.#offset : 0;
+    const onSearch = (text) => {
+      this.#search = text;
+      this.#offset = 0;
+    };
+    const turn = (pages) => {
+      this.#offset = offset + pages * PAGE;
+    };
+    return [
+      h("div", { class: "row spread" }, searchBox(this.what, this.#search, onSearch), pager(this.what, { offset, total: found.length }, turn)),
+      table(found.slice(offset, offset + PAGE), columns, items.length > 0 ? "Nothing fits the search." : empty),
+    ];
+  }
+}

@@ -1,0 +1,141 @@
+// A tool's form, and the card with its result.
+
+import { events, parse, Problem, send } from "./api.js";
+import { card, h, more, pre, show } from "./dom.js";
+import { fieldsOf, streamField } from "./form.js";
+import { span } from "./format.js";
+import { inUse } from "./patch.js";
+import { bodyOf, curl } from "./request.js";
+import { resultOf } from "./result.js";
+
+const MAX_CHUNKS = 200;
+const ARGS = /\n+Args:(\n +.*)+/; // the fields show that part of a docstring
+
+/** A browser reads no answer until it has sent the body. A tool that answers a larger stream piece by piece would wait for ever. */
+const MAX_DUPLEX = 64 * 1024;
+
+export class Trial {
+  #tool;
+  #fields;
+  #stream;
+  #session = h("input");
+  #state = h("p", { role: "status", class: "quiet" }, "Nothing has run yet.");
+  #output = h("div");
+  #command = pre("Run the tool first.");
+  #running = new AbortController();
+
+  /** @param {Record<string, any>} tool */
+  constructor(tool) {
+    this.#tool = tool;
+    this.#fields = fieldsOf(tool.input_schema);
+    this.#stream = tool.input && streamField(tool.input);
+    this.path = tool.path;
+    this.cards = [
+      card(tool.title || tool.name, h("code", { class: "quiet" }, `POST ${tool.path}`), h("p", { class: "prose" }, tool.description.replace(ARGS, "")),
+        this.#form(),
+        more("Schema of the arguments", pre(JSON.stringify(tool.input_schema, null, 2))),
+        more("Schema of the result", pre(JSON.stringify(tool.output_schema, null, 2)))),
+      card("Result", this.#state, this.#output, more("With curl", this.#command)),
+    ];
+  }
+
+  /** Removes the cards, and cancels the call. */
+  close() {
+    this.#running.abort();
+    for (const part of this.cards) part.remove();
+  }
+
+  get #allFields() {
+    return [...this.#fields, this.#stream].filter(Boolean);
+  }
+
+  #form() {
+    const onsubmit = (event) => {
+      event.preventDefault();
+      this.#submit();
+    };
+    const onkeydown = (event) => {
+      if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) onsubmit(event);
+    };
+    const withExample = this.#allFields.filter((field) => field.example);
+    const fill = () => {
+      for (const field of withExample) field.input.value ||= field.example;
+    };
+    return h("form", { onsubmit, onkeydown }, this.#allFields.map((field) => field.element),
+      h("label", {}, "Session ", h("small", {}, "optional"), this.#session),
+      h("div", { class: "row" },
+        h("button", { class: "primary", title: "Ctrl+Enter" }, "Run"),
+        h("button", { type: "button", onclick: () => this.#running.abort() }, "Cancel"),
+        withExample.length > 0 && h("button", { type: "button", onclick: fill }, "Fill in examples")));
+  }
+
+  async #submit() {
+    this.#running.abort();
+    const own = new AbortController();
+    this.#running = own;
+    this.#output.replaceChildren();
+    this.#tell("quiet", "Running …");
+    this.#state.scrollIntoView({ block: "nearest" });
+    const began = performance.now();
+    const failure = await this.#call(own.signal).catch((e) => e);
+    if (this.#running !== own) return; // the result's card belongs to a later run
+    this.#showFaults(failure?.details ?? {});
+    if (own.signal.aborted) this.#tell("bad", "Cancelled.");
+    else if (failure) this.#tell("bad", failure.message);
+    else this.#tell("good", `Done in ${span((performance.now() - began) / 1000)}.`);
+  }
+
+  #tell(className, textContent) {
+    Object.assign(this.#state, { className, textContent });
+  }
+
+  /** @param {AbortSignal} signal */
+  async #call(signal) {
+    const tool = this.#tool;
+    const body = await bodyOf(this.#fields, this.#stream, tool.input_schema);
+    signal.throwIfAborted();
+    this.#command.textContent = curl(tool.path, body, this.#session.value);
+    const isLive = !this.#stream || body.content.size <= MAX_DUPLEX;
+    const headers = { Accept: isLive ? "application/x-ndjson" : "application/json", "Content-Type": body.type, "Snakepit-Session": asHeader(this.#session.value) };
+    const response = await send("POST", tool.path, { body: body.content, headers, signal });
+    if (isLive) return showEvents(tool, response, this.#output);
+    this.#output.append(resultOf({ ...tool, stream: false }, parse(await response.text())));
+  }
+
+  /** Lists all faults of the arguments, and marks their fields. @param {Record<string, any>} problem */
+  #showFaults({ errors = [], more_errors: hasMore, data, exception }) {
+    const refused = errors.map((fault) => argumentOf(fault.path));
+    for (const field of this.#allFields) field.input.ariaInvalid = refused.includes(field.name) ? "true" : null;
+    const items = errors.map((fault) => h("li", {}, h("code", {}, fault.path), ": ", fault.detail));
+    if (items.length > 0) this.#output.append(h("ul", {}, items, hasMore && h("li", {}, "There are more faults.")));
+    if (data !== undefined) this.#output.append(pre(JSON.stringify(data, null, 2)));
+    if (exception?.traceback) this.#output.append(pre(exception.traceback));
+  }
+}
+
+/** Gives a text's UTF-8 with one character for each byte, because a header can't hold other characters. @param {string} text */
+const asHeader = (text) => String.fromCharCode(...new TextEncoder().encode(text));
+
+/** Names the argument that a path leads into: "pixels" for $.pixels[3]. @param {string} path */
+const argumentOf = (path) => path.split(/[.[]/)[1];
+
+/** @param {Record<string, any>} tool @param {Response} response @param {HTMLElement} output */
+async function showEvents(tool, response, output) {
+  const progress = h("div");
+  const chunks = h("div");
+  output.append(progress, chunks);
+  for await (const event of events(response)) {
+    if (event.done) return;
+    if (event.error) throw new Problem(event.error);
+    const p = event.progress;
+    if (p) show(progress, h("label", {}, p.message || "Progress", h("progress", p.total ? { value: p.done, max: p.total } : {})));
+    if ("chunk" in event) chunks.append(resultOf(tool, event.chunk));
+    if (chunks.childElementCount > MAX_CHUNKS) dropOldest(chunks);
+  }
+  throw new Error("The connection broke; the call may have run.");
+}
+
+/** Removes the oldest chunk that has neither the focus nor a part of the selection. @param {HTMLElement} chunks */
+function dropOldest(chunks) {
+  [...chunks.children].find((chunk) => !inUse(chunk))?.remove();
+}

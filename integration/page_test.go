@@ -1,0 +1,85 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestPageFormsAndListsUnderASubPath(t *testing.T) {
+	chromium := chromiumPath(t)
+	p := newPlace(t)
+	d := doors{p, observe(t, p.serve(t, p.adapter(t, "forms.py"), append(knobs("env.MORE_TOOLS=2000"), "--workers", "1", "-o", "json")...))}
+	token := d.token(t, "shop")
+	for i := range 120 {
+		d.want(t, token, "POST /v1/tools/weigh_0000", fmt.Sprintf("Snakepit-Session: cart-%03d", i), "200")
+	}
+	target, _ := url.Parse(d.URL)
+	proxy := httptest.NewServer(http.StripPrefix("/api", httputil.NewSingleHostReverseProxy(target)))
+	defer proxy.Close()
+	address := strings.Replace(decode[struct{ Page string }](t, d.ready).Page, d.URL, proxy.URL+"/api", 1)
+	p.foreign(t, "TOKEN="+token, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS")).exec(t, "node", "browser_forms.mjs", chromium, address)
+}
+
+func TestActivityCoversAllNodesWithinATokensPools(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	at := seat{adapter: p.adapter(t, "forms.py"), machine: "a", address: "127.0.0.1:0", more: knobs("timing=wan")}
+	first := p.memberOn(t, "n1", at)
+	second := p.memberOn(t, "n2", at, first)
+	here, there := doors{p, observe(t, first.server)}, doors{p, observe(t, second.server)}
+	operator := func(args ...string) string {
+		return here.token(t, append(args, "--role", "operate", "--data-dir", filepath.Join(p.dir, "n1"))...)
+	}
+	own, otherPool := operator("own", "--pool", "default"), operator("pool", "--pool", "other")
+	oneTool := here.token(t, "tool", "--tool", "lines", "--data-dir", filepath.Join(p.dir, "n1"))
+	here.want(t, own, "POST /v1/tools/private", "", "401")
+	if there.Call(t.Context(), "private", nil, nil) == nil || there.Call(t.Context(), "lines", map[string]string{"source": ""}, nil) != nil {
+		t.Fatal("private must fail, and lines must succeed")
+	}
+	eventually(t, "the other node's line arrives", func() bool {
+		return strings.Contains(here.ask(t.Context(), own, "GET /v1/activity/logs"), "printed by lines")
+	})
+	workers, err := there.Workers(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	id := workers[0].GetId()
+	worker := " /v1/nodes/" + second.ID + "/workers/" + id
+	for _, c := range [][3]string{
+		{own, "GET /v1/activity/workers", `200…"missing":[]…` + id},
+		{own, "GET /v1/activity/tools", `200…"tool":"private","calls":2`},
+		{own, "GET /v1/activity/errors?search=SHOP", "200…" + first.Address + "…" + second.Address},
+		{own, "GET /v1/activity/errors?search=%ff%fe1", `200…"entries":[]…"missing":[]`},
+		{own, "GET /v1/activity/logs?level=warn", `200…counting…!printed`},
+		{own, "GET /v1/activity/logs", `200…!"pool":""`},
+		{own, "GET /v1/activity/logs?level=loud", "400"},
+		{own, "GET /v1/sessions?limit=-1", "400"},
+		{own, "GET /v1/sessions", "200…!total"},
+		{own, "GET /v1/forms?offset=2147483647", `200…"offset":0`},
+		{oneTool, "GET /v1/forms?chosen=/v1/tools/private", "200…lines…!private"},
+		{otherPool, "GET /v1/activity/errors", `200…"entries":[]`},
+		{otherPool, "GET /v1/activity/logs", `200…"entries":[]`},
+		{otherPool, "GET /v1/activity/tools", `200…"tools":[]`},
+		{otherPool, "GET" + worker + "/stacks", "403"},
+		{otherPool, "POST" + worker + "/kill", "403"},
+		{own, "POST /v1/nodes/none/workers/" + id + "/kill", "404"},
+		{own, "GET" + worker + "/stacks", "200…frames"},
+		{own, "POST" + worker + "/drain", "200"},
+	} {
+		here.want(t, c[0], c[1], "", c[2])
+	}
+	if audit, _ := os.ReadFile(filepath.Join(p.dir, "n1", "audit.log")); !strings.Contains(string(audit), `"action":"DrainWorker","outcome":"ok"`) {
+		t.Errorf("the audit log: %s", audit)
+	}
+	second.killWhole(t)
+	here.want(t, own, "GET /v1/activity/workers", "", `200…{"node":"`+second.Address+`","why":"doesn't answer"}…`+first.ID)
+}
