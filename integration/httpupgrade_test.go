@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/cookiejar"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -298,4 +299,26 @@ func TestUpgradesLoseNoLargeResult(t *testing.T) {
 		s.upgrade()
 	}
 	s.release(running...)
+}
+
+func TestUpgradeMovesToAnotherPortOnlyIfThatIsFree(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	steady{place: p, t: t}.write("host.yaml", "http_listen: "+freeAddress(t))
+	s := p.steadyAt(t, "n1", p.serve(t, p.adapter(t, "steady.py"), "-c", p.dir+"/host.yaml", "-o", "json", "--data-dir", p.dir+"/n1"))
+	s.token = doors{place: p}.token(t, "shop", s.dataDir)
+	running := s.hold("a")
+	s.upgrade()
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
+	s.write("host.yaml", "http_listen: "+other.Listener.Addr().String())
+	if s.run(t, "upgrade", s.dataDir).code == 0 {
+		t.Error("the upgrade hasn't failed")
+	}
+	s.expect("200", "POST /v1/tools/who")
+	other.Close()
+	s.upgrade()
+	s.url = other.URL
+	s.expect("200", "POST /v1/tools/who")
+	s.release(running)
 }

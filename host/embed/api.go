@@ -39,6 +39,7 @@ func (h *Host) listen() error {
 	if h.cfg.DataDir == "" {
 		return nil
 	}
+	h.dirs.HTTPPort = h.http.port.Number()
 	if err := h.dirs.WriteRecord(h.record); err != nil {
 		return errors.Join(err, l.Close())
 	}

@@ -156,7 +156,9 @@ func (h *Host) awaitPredecessor(ctx context.Context) error {
 	if h.inherited == nil {
 		return nil
 	}
-	h.inherited.WantsPort = h.mayHandPortOn() && datadir.OffersPort(h.dirs.Data())
+	if err := h.askForPort(ctx); err != nil {
+		return errors.Join(err, h.inherited.Listener.Close())
+	}
 	if err := h.inherited.AwaitRelease(ctx); err != nil {
 		return errors.Join(err, h.inherited.Listener.Close())
 	}

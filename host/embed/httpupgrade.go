@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
+	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/internal/porthandover"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -34,6 +35,18 @@ type httpUpgrade struct {
 // mayHandPortOn reports whether the host has an HTTP port, and can be upgraded.
 func (h *Host) mayHandPortOn() bool {
 	return h.set.host.HTTPListen != "" && h.cfg.Successor != nil && h.dirs.Data() != ""
+}
+
+// askForPort fails for an address that can't be bound, while the last process can still go on.
+func (h *Host) askForPort(ctx context.Context) error {
+	h.inherited.WantsPort = h.mayHandPortOn() && datadir.OffersPort(h.dirs.Data())
+	if !h.inherited.WantsPort {
+		return nil
+	}
+	if err := porthandover.CheckAddress(ctx, h.set.loaded.HTTPAddress(), datadir.HTTPPort(h.dirs.Data())); err != nil {
+		return errdefs.Wrap(errdefs.InvalidConfig, err, "http_listen")
+	}
+	return nil
 }
 
 func (h *Host) openPort() (err error) {

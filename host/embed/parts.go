@@ -51,7 +51,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	}
 	h.activity.Bind(h.engine)
 	h.openResults()
-	h.attachPort()
+	h.attachPort() //nolint:contextcheck // The jobs that it adopts outlive the start.
 	h.caller = h.newCaller()
 	if h.node != nil {
 		if err := h.node.Bind(ctx, h.engine); err != nil {

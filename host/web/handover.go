@@ -38,7 +38,7 @@ func (s *Server) export() json.RawMessage {
 			m.Logins = append(m.Logins, passedLogin{Secret: l.secret, Caller: l.caller.reference(), Until: l.until})
 		}
 	}
-	text, _ := json.Marshal(m) //nolint:gosec // The secrets are meant for the next process, and every field has an encoding.
+	text, _ := json.Marshal(m) // Every field has an encoding.
 	return text
 }
 

@@ -34,6 +34,8 @@ const (
 // folder is for sockets, whose paths must be short; it outlives the host only while
 // workers live on in it.
 type Dirs struct {
+	HTTPPort string // goes into host.json, for a successor
+
 	data     string // empty: the host is private
 	run      string
 	instance string

@@ -10,7 +10,7 @@ import (
 
 // WriteRecord replaces host.json in one step.
 func (d *Dirs) WriteRecord(r discover.Record) error {
-	b, err := json.Marshal(storedRecord{Record: r, AwaitsBuilds: r.OwnProcess, OffersPort: r.OwnProcess})
+	b, err := json.Marshal(storedRecord{Record: r, AwaitsBuilds: r.OwnProcess, OffersPort: r.OwnProcess, HTTPPort: d.HTTPPort})
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,8 @@ type storedRecord struct {
 	// AwaitsBuilds says that the host, in an upgrade, understands its successor's lines about builds.
 	AwaitsBuilds bool `json:"awaits_builds,omitempty"`
 	// OffersPort says that the host understands a successor that asks for the HTTP port.
-	OffersPort bool `json:"offers_port,omitempty"`
+	OffersPort bool   `json:"offers_port,omitempty"`
+	HTTPPort   string `json:"http_port,omitempty"`
 }
 
 // AwaitsBuilds reports whether the host of a data directory waits for a successor that builds an
@@ -40,6 +41,9 @@ func AwaitsBuilds(data string) bool { return readStored(data).AwaitsBuilds }
 
 // OffersPort is like AwaitsBuilds, for a successor that asks for the HTTP port.
 func OffersPort(data string) bool { return readStored(data).OffersPort }
+
+// HTTPPort returns the number of the port that such a host has; empty: none.
+func HTTPPort(data string) string { return readStored(data).HTTPPort }
 
 func readStored(data string) (r storedRecord) {
 	text, err := os.ReadFile(filepath.Join(data, recordFile))

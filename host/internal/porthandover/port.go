@@ -96,6 +96,25 @@ func (p *Port) Listen(ctx context.Context, address string) (_ net.Listener, err 
 	return p.tcp, err
 }
 
+// Number is that of the bound port. It's empty for a nil Port.
+func (p *Port) Number() string {
+	if p == nil {
+		return ""
+	}
+	_, number, _ := net.SplitHostPort(p.tcp.Addr().String()) // An address of TCP always has a port.
+	return number
+}
+
+// CheckAddress fails if a successor couldn't bind an address once the last process has freed its port.
+func CheckAddress(ctx context.Context, address, lastPort string) error {
+	if host, port, _ := net.SplitHostPort(address); port == lastPort {
+		address = net.JoinHostPort(host, "0")
+	}
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	closeAll(l)
+	return err
+}
+
 // Prepare copies the listeners, so that this process can close its own without refusing a connection.
 // The first upgrade makes the Unix sockets.
 func (p *Port) Prepare(ctx context.Context) error {
