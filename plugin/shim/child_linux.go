@@ -162,7 +162,8 @@ func (c *child) begin(files *streams, r Spawn) {
 	c.pipes = []*os.File{files.out, files.err}
 	c.reading = len(c.pipes)
 	c.shim.goroutines.Go(func() { c.read(Stdout, files.out, &LogFile{}) })
-	c.shim.goroutines.Go(func() { c.read(Stderr, files.err, &LogFile{Path: r.Log, Max: c.shim.settings.LogBytes}) })
+	log := &LogFile{Path: r.Log, Max: c.shim.settings.LogBytes} // The next host replaces the settings.
+	c.shim.goroutines.Go(func() { c.read(Stderr, files.err, log) })
 }
 
 // streams are a process's first three descriptors, and the shim's ends of two of them.
