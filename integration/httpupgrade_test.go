@@ -270,7 +270,7 @@ func TestNodesUpgradeFailsNoHTTPRequestAndTicketsHoldOnAllNodes(t *testing.T) {
 
 func TestUpgradesFailNoCallThatUsesAHostToolUnderOverload(t *testing.T) {
 	t.Parallel()
-	s := newSteady(t, "slots=1")
+	s := newSteady(t, "slots=1", "queue_timeout=60")
 	c, err := client.Dial(t.Context(), decode[readyLine](t, s.ready).Socket)
 	if err != nil {
 		t.Fatal(err)
