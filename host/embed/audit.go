@@ -19,16 +19,16 @@ const maxAudit = 8 << 20
 
 type auditLine struct {
 	At      time.Time      `json:"at"`
+	Address string         `json:"address,omitempty"`
 	Who     string         `json:"who"`
 	Action  string         `json:"action"`
 	Outcome errdefs.Reason `json:"outcome"`
-	Address string         `json:"address,omitempty"`
 	rpc.Target
 }
 
 // audit records what an operator has done, in the log and in the data directory.
 func (h *Host) audit(ctx context.Context, action string, t rpc.Target, err error) {
-	line := auditLine{time.Now().UTC(), clientName(ctx), action, "ok", arrival.Address(ctx), t}
+	line := auditLine{time.Now().UTC(), arrival.Address(ctx), clientName(ctx), action, "ok", t}
 	if err != nil {
 		line.Outcome = errdefs.Of(err).Reason
 	}
@@ -43,7 +43,7 @@ func (h *Host) audit(ctx context.Context, action string, t rpc.Target, err error
 // auditRollout records how a deploy, rollback or removal has ended. Its request only begins the rollout.
 func (h *Host) auditRollout(v *snakepitv1.DeployVersion) {
 	target := rpc.Target{Bundle: v.GetBundle(), Version: v.GetNumber()}
-	h.writeAudit(auditLine{time.Now().UTC(), v.GetBy(), "EndRollout", errdefs.Reason(v.GetOutcome()), "", target})
+	h.writeAudit(auditLine{time.Now().UTC(), "", v.GetBy(), "EndRollout", errdefs.Reason(v.GetOutcome()), target})
 }
 
 func (h *Host) writeAudit(line auditLine) {
