@@ -9,7 +9,6 @@ from typing import Annotated, Literal
 
 from PIL import Image, ImageOps
 from pydantic import BaseModel, Field
-
 from snakepit import File, Input, tool
 from snakepit.errors import DeniedError
 
@@ -22,6 +21,7 @@ class Item(BaseModel):
 class Order(BaseModel):
     items: list[Item]
     due: date
+    notes: dict[int, str] | None = None
     speed: Literal["normal", "express"] = "normal"
     replaces: "Order | None" = None
 

@@ -24,7 +24,7 @@ export function exampleOf(given, root, within = []) {
   if (within.length > MAX_DEPTH || (schema.$ref && within.includes(schema.$ref))) return undefined;
   const inner = (part) => exampleOf(part, root, [...within, schema.$ref]);
   if (schema.anyOf || schema.oneOf) return optionsOf(schema, root).map(inner).find((value) => value !== undefined);
-  switch (schema.type) {
+  switch ([schema.type].flat()[0]) {
     case "string": return TEXTS[schema.format] ?? "text".padEnd(Math.min(schema.minLength ?? 0, 1000), "x").slice(0, schema.maxLength);
     case "boolean": return true;
     case "integer":
@@ -52,7 +52,7 @@ function listOf(schema, inner) {
 function objectOf(schema, inner, withOptional) {
   if (!schema.properties) {
     const value = inner(schema.additionalProperties) ?? null;
-    const key = schema.propertyNames ? (inner(schema.propertyNames) ?? 1) : "key";
+    const key = inner(schema.propertyNames) ?? "1"; // a schema doesn't say whether keys are texts or numbers
     return value === null ? {} : { [key]: value };
   }
   const members = [];

@@ -59,16 +59,17 @@ function textControl(schema, root, required) {
 }
 
 function jsonControl(schema, root, required) {
-  const value = exampleOf(schema, root) ?? undefined;
+  const value = exampleOf(schema, root) ?? "text";
   const short = JSON.stringify(value);
-  const example = short?.length > 40 ? JSON.stringify(value, null, 2) : short;
+  const example = short.length > 40 ? JSON.stringify(value, null, 2) : short;
   const isNumber = ["integer", "number"].includes(schema.type);
-  const input = isNumber ? h("input", { placeholder: example }) : textArea(example ?? "JSON");
-  if (required && example && (schema.examples || typeof value === "object")) input.value = example;
+  const input = isNumber ? h("input", { placeholder: example }) : textArea(example);
+  if (required && (schema.examples || typeof value === "object")) input.value = example;
   const files = new Map();
   const isStructured = optionsOf(schema, root).every((s) => ["object", "array"].includes(s.type));
   const read = () => (input.value ? { json: asJSON(input.value, isStructured), files: [...files.values()] } : undefined);
-  return { input, example, read, note: schema.$ref && schema.title, more: holdsFiles(schema, root) && innerPicker(input, files) };
+  const note = schema.$ref ? schema.title : (schema.type ?? "JSON");
+  return { input, example, read, note, more: holdsFiles(schema, root) && innerPicker(input, files) };
 }
 
 /** Takes a text that isn't JSON for a string, unless only JSON can be meant. @param {string} text @param {boolean} isStructured */

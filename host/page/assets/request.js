@@ -45,7 +45,7 @@ function read(field) {
 /** In a form, a parameter that takes a string gets any part as a string. @param {Argument} argument */
 function fitsForm({ schema, json }, root) {
   if (json === undefined) return true;
-  const takesText = optionsOf(schema, root).some((s) => s.type === "string");
+  const takesText = optionsOf(schema, root).some((s) => [s.type].flat().includes("string") && s.format !== "duration");
   return !holdsFiles(schema, root) && (json.startsWith('"') || !takesText);
 }
 
