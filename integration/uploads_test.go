@@ -102,14 +102,12 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 	} {
 		d.want(t, token, c[0], c[1], c[2])
 	}
-	t.Run("a body that is cut off never ends its stream", func(t *testing.T) { checkCutBodies(t, d, token) })
-	t.Run("chunks come back while the body is sent", func(t *testing.T) { checkDuplex(t, d, token) })
-	t.Run("a client can't choose its identity", func(t *testing.T) {
-		got, err := snakepit.Call[string](t.Context(), d.Client, "who", nil, snakepit.As("shop"), snakepit.Metadata(map[string]string{"identity": "shop"}))
-		if got != "local  " {
-			t.Errorf("%q, %v", got, err)
-		}
-	})
+	checkCutBodies(t, d, token)
+	checkDuplex(t, d, token)
+	got, err := snakepit.Call[string](t.Context(), d.Client, "who", nil, snakepit.As("shop"), snakepit.Metadata(map[string]string{"identity": "shop"}))
+	if got != "local  " {
+		t.Errorf("a client has chosen its identity: %q, %v", got, err)
+	}
 }
 
 func checkCutBodies(t *testing.T, d doors, token string) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/subject"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -216,6 +217,9 @@ func (p *Principal) admit(r *driver.Request, address string, tools func(pool str
 	}
 	if r.Tool != driver.Result && (!p.HasPool(r.Pool) || !Matches(p.Tools, r.Tool)) {
 		return errdefs.New(errdefs.PermissionDenied, "token %s is narrowed to other pools or tools", p.Name)
+	}
+	if toolhints.IsRelay(r.Tool) {
+		return errdefs.New(errdefs.PermissionDenied, "only workers may call the tool by which they reach MCP's clients")
 	}
 	return p.Require(Call)
 }

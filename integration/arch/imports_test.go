@@ -58,7 +58,7 @@ func mayImport() map[string][]string {
 		"host/results":         {"host/driver", "proto/errdefs"},
 		"host/stacks":          {"host/driver", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"host/crashes":         {"host/driver", "host/stacks"},
-		"host/access":          {"host/driver", "host/internal/arrival", "host/internal/subject", "host/userfile", "internal/identity", "proto/errdefs", "proto/names"},
+		"host/access":          {"host/driver", "host/internal/arrival", "host/internal/subject", "host/userfile", "internal/identity", "internal/toolhints", "proto/errdefs", "proto/names"},
 		"host/jsontool":        {"host/driver", "internal/mediatype", "internal/toolhints", "proto/errdefs", "proto/values"},
 		"host/httpapi":         {"host", "host/access", "host/config", "host/crashes", "host/driver", "host/internal/arrival", "host/internal/callerloss", "host/internal/jobs", "host/internal/openapi", "host/internal/upload", "host/jsontool", "host/rpc", "host/userfile", "host/web", "internal/callread", "internal/mediatype", "internal/pixels", "internal/tooltypes", "proto/errdefs", "proto/snakepit/v1", "proto/values"},
 		"host/mcpserver":       {"", "host/access", "host/config", "host/driver", "host/internal/callerloss", "host/internal/jobs", "host/internal/mcpcontent", "host/internal/mcpjobs", "host/internal/mcpschema", "host/jsontool", "internal/toolhints", "proto/errdefs", "proto/names", "proto/values"},

@@ -28,7 +28,7 @@ async function use({ base, jwt, hasTickets }) {
 }
 
 const [executablePath, address, base, twin] = process.argv.slice(2);
-const browser = await chromium.launch({ executablePath, args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"] });
+const browser = await chromium.launch({ executablePath, args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"] });
 const page = await browser.newPage();
 await page.goto(address);
 process.stdout.write(await page.evaluate(use, { base, jwt: process.env.JWT, hasTickets: twin === "snakepit" }));

@@ -83,7 +83,9 @@ func (f field) valueOf(t *tooltypes.Type) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.isJSON && has(t, tooltypes.Any) {
+	options, _ := t.Options()
+	takesOnlyText := len(options) == 1 && has(t, tooltypes.Str)
+	if f.isJSON && !takesOnlyText && json.Valid([]byte(text)) {
 		return json.RawMessage(text), nil
 	}
 	return valueOfText(t, text), nil
