@@ -17,7 +17,7 @@ import (
 )
 
 func notesKnobs(more ...string) (flags []string) {
-	for _, knob := range append(more, "mcp_name=notes", "mcp_instructions=Be brief.") {
+	for _, knob := range append(more, "mcp_name=notes", "mcp_log=all", "mcp_instructions=Be brief.") {
 		flags = append(flags, "--set", knob)
 	}
 	return flags

@@ -70,7 +70,7 @@ type Settings struct {
 	MCPTools         []string
 	MCPName          string
 	MCPInstructions  string
-	MCPLog           bool
+	MCPLog           string
 	OTLPEndpoint     string // empty: nothing is pushed
 	OTLPProtocol     string
 	OTLPInterval     time.Duration // zero: no metrics are pushed

@@ -74,9 +74,9 @@ func httpKnobs() []Knob {
 			slot: in(func(s *Settings) *string { return &s.MCPInstructions }),
 		},
 		{
-			Name: "mcp_log", Kind: Bool, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "true",
-			Text: "Whether an MCP client gets the lines that its own calls write to ctx.logger.",
-			slot: in(func(s *Settings) *bool { return &s.MCPLog }),
+			Name: "mcp_log", Kind: Choice, Choices: []string{"none", "operators", "all"}, Scope: OfHost, Layer: layer, Effect: ByRestart, Default: "operators",
+			Text: "Which MCP clients get the lines that their own calls write to ctx.logger. A client of `snakepit mcp` counts as an operator.",
+			slot: in(func(s *Settings) *string { return &s.MCPLog }),
 		},
 	}
 }

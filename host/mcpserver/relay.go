@@ -84,13 +84,18 @@ func (n *node) offerRelay(ctx context.Context, prefix string) {
 // abilities. snakepit/_api/mcpclient.py reads it.
 func (n *node) addressOf(job *mcpjobs.Job, c *client, in invocation) string {
 	level, abilities := c.logLevel(), c.abilities
-	if job.Task || !n.Knobs.MCPLog {
+	if job.Task || !readsLog(n.Knobs.MCPLog, c.principal) {
 		level = ""
 	}
 	if in.asksNothing {
 		abilities = ""
 	}
 	return strings.Join([]string{strings.TrimPrefix(n.relay, toolhints.RelayPrefix), job.Secret, level, abilities}, ",")
+}
+
+// readsLog applies the knob mcp_log.
+func readsLog(knob string, p *access.Principal) bool {
+	return knob == "all" || (knob == "operators" && p.Has(access.Operate))
 }
 
 func (n *node) serveRelay(ctx context.Context, args []byte) ([]byte, error) {

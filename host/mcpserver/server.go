@@ -53,7 +53,7 @@ type node struct {
 
 func newNode(cfg Config) *node {
 	if cfg.Knobs == nil {
-		cfg.Knobs = &config.Settings{MCPLog: true, CallTimeout: 30 * time.Second, StreamTimeout: 15 * time.Minute, ResultTTL: 10 * time.Minute}
+		cfg.Knobs = &config.Settings{MCPLog: "operators", CallTimeout: 30 * time.Second, StreamTimeout: 15 * time.Minute, ResultTTL: 10 * time.Minute}
 	}
 	return &node{Config: cfg}
 }

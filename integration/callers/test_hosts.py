@@ -61,7 +61,7 @@ def test_calls_outlive_their_host(version, door, event, log):
         chunks = pool.submit(list, client.stream("count", to=5, log=log))
         until(lambda: len(log.words()) == 2)
         with load(client, Log(log + "2")) as failed:
-            if (door, event) == ("url", "upgrade"):  # the old process waits for these calls
+            if (version, door, event) == ("released", "url", "upgrade"):  # it waits for these calls
                 threading.Timer(2, log.open_gate).start()
             getattr(host, event)()
         log.open_gate()
@@ -69,7 +69,7 @@ def test_calls_outlive_their_host(version, door, event, log):
         assert log.words() == ["began", "began"]
         assert idle.call("add", a=1, b=2) == 3
         # A crash may lose the calls that were on their way, and so may an HTTP port that closes.
-        may_lose = event == "restart" or door == "url"
+        may_lose = event == "restart" or (version, door) == ("released", "url")
         assert len(failed) <= (4 if may_lose else 0), failed
 
 
