@@ -161,7 +161,7 @@ func (c *Call) afterError(ctx context.Context, a *attempt, err error) error {
 		return nil
 	}
 	if !a.isRemote() { // the node that has the tool has marked its error
-		err = outcome.MarkRun(err)
+		err = outcome.MarkRun(a.markOwnRefusal(err))
 	}
 	err = c.failure(ctx, c.markFenced(ctx, c.host.resumables.Explain(err)))
 	a.run.Cancel(err)

@@ -181,6 +181,18 @@ func (a *attempt) distrustRefusal(err error) error {
 	return err
 }
 
+// markOwnRefusal sets Ran on what looks like a refusal, but may be what the tool has returned. A door
+// would otherwise send the call again.
+func (a *attempt) markOwnRefusal(err error) error {
+	isUnmarked := a.call.target.host != nil || (a.grant != nil && !marksRuns(a.grant.Worker().Description()))
+	if !isUnmarked || !outcome.Refused(err) || outcome.NeverReached(err) {
+		return err
+	}
+	e := *errdefs.Of(err)
+	e.Ran = true
+	return &e
+}
+
 // marksRuns reports whether a worker marks its tools' errors as having run. Every Python SDK does.
 func marksRuns(d driver.Description) bool {
 	return strings.HasPrefix(d.Runtime, "cpython") || slices.Contains(d.Capabilities, "marks_runs")

@@ -85,7 +85,7 @@ func (n *node) runInTurn(ctx context.Context, job *mcpjobs.Job, req driver.Reque
 			return nil
 		})
 		neverRan := errdefs.ReasonOf(err) == errdefs.QueueTimeout && !errdefs.MayHaveRun(err) && !errdefs.Of(err).Ran
-		if !neverRan || ctx.Err() != nil || time.Since(began) >= n.patience(job) {
+		if !neverRan || req.Pool == "" || ctx.Err() != nil || time.Since(began) >= n.patience(job) {
 			return payload, err
 		}
 	}

@@ -54,10 +54,10 @@ func (c *Call) mayGoOn(e *errdefs.Error) bool {
 // isLoss reports whether the call's host has left the call to the next host, or has died.
 func (c *Call) isLoss(e *errdefs.Error) bool {
 	switch {
-	case e.Exception != nil: // The tool has raised it.
+	case e.Exception != nil || e.Ran: // The tool has raised it.
 		return false
 	case e.Reason == errdefs.HostUnreachable && e.RetryAfter > 0:
-		return true
+		return e.RetryAfter <= time.Second/2 // A longer time is a tool's, which a node of an earlier release doesn't mark.
 	case e.Reason == errdefs.Draining:
 		return !c.losses.isAtNextHost && c.carrier.HasLeft()
 	}

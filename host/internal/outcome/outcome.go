@@ -32,6 +32,12 @@ func OwnerChanged(err error) bool {
 // Interrupted reports whether a run was ended by what happened to its node. Callers take such an
 // error for a reason to try again.
 func Interrupted(err error) bool {
+	if err == nil {
+		return false
+	}
+	if e := errdefs.Of(err); e.Ran && (e.RetryAfter > 0 || e.Response != nil) { // the tool has chosen this answer
+		return false
+	}
 	return OwnerChanged(err) || errdefs.ReasonOf(err) == errdefs.Draining
 }
 
