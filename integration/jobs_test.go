@@ -3,11 +3,17 @@
 package integration_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const asJob = "Prefer: respond-async|Idempotency-Key: "
@@ -73,7 +79,7 @@ func TestRunningAndWaitingJobsOutliveAnUpgrade(t *testing.T) {
 	d := newOffice(t)
 	token := d.token(t, "ann")
 	held, release := d.heldJob(t)
-	d.want(t, token, held, asJob+"running", "202")
+	d.want(t, token, strings.Replace(held, "}", `, "mib": 12}`, 1), asJob+"running", "202")
 	d.awaitProgress(t, token, "running")
 	d.want(t, token, held, asJob+"waiting", "202…queued")
 	for range 2 {
@@ -82,8 +88,26 @@ func TestRunningAndWaitingJobsOutliveAnUpgrade(t *testing.T) {
 		d.want(t, token, "GET /v1/jobs/waiting", "", "202…queued")
 	}
 	release()
-	for _, id := range []string{"running", "waiting"} {
-		d.want(t, token, "GET /v1/jobs/"+id, "Prefer: wait=50", `200 application/json ["begun","token:ann"]`)
+	d.want(t, token, "GET /v1/jobs/waiting", "Prefer: wait=50", `200 application/json ["begun","token:ann"]`)
+	got := strings.ReplaceAll(d.ask(t.Context(), token, "GET /v1/jobs/running", "Prefer: wait=50"), " ", "")
+	if !strings.Contains(got, `["begun","0","1","2","3","4","5","6","7","8","9","10","11","token:ann"]`) {
+		t.Error(got)
 	}
 	d.must(t, "stop")
+}
+
+func TestHostToolThatReturnsARefusalRunsOnce(t *testing.T) {
+	t.Parallel()
+	d := newDoors(t)
+	var runs atomic.Int64
+	err := d.Offer(t.Context(), snakepit.HostTool{Name: "pay", Func: func(context.Context, []byte) ([]byte, error) {
+		runs.Add(1)
+		e := errdefs.New(errdefs.HostUnreachable, "the bank is away")
+		e.RetryAfter = time.Millisecond
+		return nil, e
+	}})
+	d.want(t, d.token(t), "POST /v1/tools/pay", "", `503…"may_have_run":true`)
+	if err != nil || runs.Load() != 1 {
+		t.Errorf("%d runs, %v", runs.Load(), err)
+	}
 }

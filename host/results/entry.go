@@ -34,6 +34,7 @@ type Entry struct {
 	first     uint64 // the number of chunks[0]
 	chunks    [][]byte
 	size      int64
+	borrowed  int64 // of the table's jobRoom
 	progress  *driver.Progress
 	ended     bool
 	over      chan struct{} // of Ended; nil: nothing waits for the end
@@ -71,9 +72,9 @@ func (e *Entry) tryPut(m driver.Message) (changed <-chan struct{}) {
 		e.wake()
 		return nil
 	}
-	for e.size >= max(window, e.Backlog) {
+	for !e.hasRoom() {
 		e.unread = e.unread && len(e.readers) == 0
-		awaitsReader := len(e.readers) == 0 && !e.unread && e.Backlog == 0
+		awaitsReader := len(e.readers) == 0 && !e.unread && !e.IsJob
 		if awaitsReader || slices.ContainsFunc(e.readers, func(r *Reader) bool { return r.next <= e.first }) {
 			return e.await()
 		}
@@ -88,6 +89,28 @@ func (e *Entry) tryPut(m driver.Message) (changed <-chan struct{}) {
 	return nil
 }
 
+// hasRoom reports whether a chunk may be added without dropping one. A job that has dropped a chunk can't
+// be read whole any more, so it takes no further room from other jobs.
+func (e *Entry) hasRoom() bool {
+	missing := e.size + 1 - window - e.borrowed
+	if missing <= 0 || !e.IsJob || e.first > 0 {
+		return missing <= 0
+	}
+	if e.table.jobRoom.Add(-missing) < 0 {
+		e.table.jobRoom.Add(missing)
+		return false
+	}
+	e.borrowed += missing
+	return true
+}
+
+func (e *Entry) giveBack() {
+	if e.borrowed > 0 {
+		e.table.jobRoom.Add(e.borrowed)
+		e.borrowed = 0
+	}
+}
+
 func cost(chunk []byte) int64 { return int64(chunkCost + len(chunk)) }
 
 // End sets the call's result or error. Its writer calls it once.
@@ -97,6 +120,7 @@ func (e *Entry) End(result []byte, err error) {
 	defer e.mu.Unlock()
 	e.ended, e.result, e.err = true, result, err
 	e.size += size
+	e.giveBack()
 	e.closeOver()
 	if e.expiry == nil && !e.forgotten {
 		e.expiry = time.AfterFunc(e.TTL, e.Forget)

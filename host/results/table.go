@@ -17,6 +17,7 @@ type Table struct {
 	entries sync.Map // by id
 	named   atomic.Int64
 	room    atomic.Int64 // bytes
+	jobRoom atomic.Int64 // bytes that all running jobs together may hold beyond their windows
 }
 
 // Call describes an entry's call.
@@ -29,9 +30,8 @@ type Call struct {
 	Run        uint64        // is driver.Place.Run
 	FirstChunk uint64        // the number of the first chunk that its writer gives
 	TTL        time.Duration // for how long its end is kept
-	// Backlog is how many bytes of chunks a job keeps for later readers. A job never waits for a reader to
-	// come. It's zero for other calls.
-	Backlog int64
+	// IsJob says that the call never waits for a reader to come, and keeps its chunks for later readers.
+	IsJob bool
 	// Cancel stops it when its last caller has left; nil: nothing runs.
 	Cancel func(cause error)
 	// Fetch starts the entry's writer when the first reader comes, and makes TTL run from Add. It's nil
@@ -44,6 +44,7 @@ type Call struct {
 func NewTable(bytes int64) *Table {
 	t := &Table{}
 	t.room.Store(bytes)
+	t.jobRoom.Store(bytes)
 	return t
 }
 

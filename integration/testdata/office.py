@@ -132,7 +132,7 @@ def who(ctx: Context) -> str:
     return f"{ctx.caller.id} {ctx.caller.role} {ctx.caller.address}"
 
 
-# These take paths, so the tokens of generated input leave them out.
+# These take paths or fail, so the tokens of generated input leave them out.
 
 
 @tool
@@ -141,9 +141,16 @@ def local_save(data: Input[bytes], path: str) -> int:
 
 
 @tool
-def local_await(ctx: Context, path: str) -> Iterator[str]:
+def local_await(ctx: Context, path: str, mib: int = 0) -> Iterator[str]:
     yield "begun"
+    for n in range(mib):
+        yield f"{n:<{1 << 20}}"
     ctx.progress(1, 2)
     while not Path(path).exists():
         time.sleep(0.01)
     yield ctx.caller.id
+
+
+@tool
+def local_away() -> None:
+    raise errors.UnavailableError("the bank is away", retry_after=5)

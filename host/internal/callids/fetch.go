@@ -2,6 +2,7 @@ package callids
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -29,6 +30,11 @@ func (t *Table) collect(ctx context.Context, call results.Call, expiry time.Time
 	kept, err := readEnded(ctx, call, worker)
 	if err != nil && !keptresults.IsMissing(t.kept.Find(key)) {
 		return // two workers may have run an idempotent call, and a result counts before an error
+	}
+	if kept != nil {
+		whole := call
+		kept.Chunks = slices.Concat(t.inherit(&whole), kept.GetChunks())
+		kept.FirstChunk = whole.FirstChunk
 	}
 	isOwnEnd := ctx.Err() == nil && !outcome.Interrupted(err)
 	if !isOwnEnd || !t.kept.Add(key, kept, time.Until(expiry)) {

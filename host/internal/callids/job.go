@@ -57,6 +57,14 @@ func (c *jobCounts) remove(r driver.Request) {
 	}
 }
 
+// CheckJob refuses a job's action while a node may ignore it.
+func (t *Table) CheckJob(r driver.Request) error {
+	if r.Job == "" || t.cfg.Claims == nil || t.cfg.Claims.Supported() {
+		return nil
+	}
+	return errdefs.New(errdefs.Unimplemented, "jobs need all nodes of the cluster to be upgraded; this request has done nothing")
+}
+
 // startJob runs a new call in the background, and answers with its state.
 func (l *lookup) startJob(a admission) (Reading, error) {
 	run := a.run

@@ -20,6 +20,7 @@ type QueuedJob struct {
 	Digest   uint64
 	Ticket   uint64 // of its claim, which stays as it is
 	Since    time.Time
+	Running  *Backlog // set: a worker has the job, and Request has only its id
 }
 
 // passedJobs are the jobs that a host has taken out of its queues for the next host.
@@ -66,6 +67,10 @@ func (r *namedRun) passOn(err error) bool {
 
 // AdoptJob enters a job of the last host, which callers find from then on. run blocks until the job has ended.
 func (t *Table) AdoptJob(job QueuedJob, start func(context.Context, Detached) (Run, error)) (run func()) {
+	if job.Running != nil {
+		t.backlogs.Store(job.Request.CallID, job.Running)
+		return func() {}
+	}
 	job.Request.Job, job.Request.MaxJobs = driver.JobStart, 0
 	l := &lookup{
 		Table: t, key: claims.KeyOf(job.Request.CallID), inPool: true, isLost: func() bool { return false },

@@ -67,8 +67,12 @@ func (t *Table) resumeRunning(call results.Call, deadline time.Time, g *pool.Gra
 		resumed.released()
 		return
 	}
+	earlier := t.inherit(&call)
 	e, end := t.addRunning(call, detached, g.Worker())
 	t.engine.Go(func() {
+		for _, chunk := range earlier {
+			_ = e.Put(ctx, driver.Message{Payload: chunk}) // fails only with ctx, which ends the call too
+		}
 		run, err := begin(ctx)
 		if err != nil {
 			end(nil, err)
@@ -102,6 +106,9 @@ func (t *Table) claimWaitOf(id string) time.Duration {
 func (t *Table) addRunning(call results.Call, d Detached, w driver.Worker) (_ *results.Entry, end func([]byte, error)) {
 	run := &namedRun{Detached: d, table: t, key: claims.KeyOf(call.ID), hasBegun: true}
 	run.idempotent = slices.ContainsFunc(w.Description().Tools, func(tool driver.Tool) bool { return tool.Name == call.Tool && tool.Idempotent })
+	if call.IsJob {
+		run.answer.Store(accepted)
+	}
 	if call.Named && run.add(call) {
 		run.lostCallers.Add(1) // with the last host
 		return run.entry, run.end

@@ -42,9 +42,7 @@ func (l *lookup) addRun(ticket uint64) (admission, error) {
 	run.Digest, run.Number = l.Digest, runNumber(ticket)
 	run.isQueued.Store(true)
 	call := results.Call{ID: r.CallID, Tool: r.Tool, Session: r.Session, Stream: r.Stream, Named: true, Digest: l.Digest, Run: run.Number}
-	if r.Job == driver.JobStart {
-		call.Backlog = l.cfg.ResultMemory
-	}
+	call.IsJob = r.Job == driver.JobStart
 	if !run.add(call) {
 		run.Cancel() // an adopted worker has just listed the id
 		return admission{}, unknown("a worker of a lost node has a call with this id; repeat the id for its result")
@@ -145,6 +143,7 @@ func (r *namedRun) end(result []byte, err error) {
 	case isRefusal(err) && !r.hasBegun:
 		r.free(err)
 	case outcome.Interrupted(err) && r.table.engine.Leaving(): // the next host gets the end from the worker
+		r.passRunning()
 		r.remove()
 		r.entry.End(nil, err)
 	case outcome.Interrupted(err) && r.idempotent:

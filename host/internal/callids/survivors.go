@@ -19,6 +19,7 @@ func (t *Table) Settle(ctx context.Context, survivors []*pool.Member) {
 	}
 	if len(survivors) == 0 {
 		close(t.settled)
+		t.backlogs.Clear()
 		return
 	}
 	t.engine.Go(func() {
@@ -26,6 +27,7 @@ func (t *Table) Settle(ctx context.Context, survivors []*pool.Member) {
 			m.Pool().AwaitStart(ctx, m) // a worker lists its calls before it's ready
 		}
 		close(t.settled)
+		t.backlogs.Clear()
 	})
 }
 

@@ -43,6 +43,7 @@ type Table struct {
 	results  *results.Table     // the calls that run, and those whose ends are with their workers
 	kept     *keptresults.Store // the named calls that have ended
 	runs     sync.Map           // the *namedRun of each id that runs
+	backlogs sync.Map           // the *Backlog of each job that ran under the last host, until its worker lists it
 	runCount atomic.Int64
 	locks    sync.Map // by claims.Key: a channel that is closed when the id's lock is free
 	horizon  horizon
