@@ -80,6 +80,17 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 		{post + `size {"data": "YQ=="}`, "Content-Type: text/plain", "415…--json"},
 		{post + "size " + packed(`{"data": "YQ=="}`), asGzip, "200 application/json 1"},
 		{post + "size " + packed(strings.Repeat(" ", 1<<20+1)), asGzip, "413…unpacked"},
+		{post + `size {"n": 1, "data": "YQ=="}`, "Content-Type: application/vnd.api+json", "415"},
+		{post + "size \ufeff{\"data\": 1}", "Content-Type: ", "415"},
+		{post + "size x=1&data=YQ", "Content-Type: application/x-www-form-urlencoded", "415"},
+		{post + "size a", "Content-Type: multipart/form-data; boundary=a; boundary=b", "400"},
+		{post + "upper a\x81\n", "Content-Type: text/plain; charset=shift_jis", "400…line 1"},
+		{post + "upper " + strings.Repeat("\x82\xa0", 9000), "Content-Type: text/plain; charset=shift_jis", "200…\"" + strings.Repeat("あ", 9000) + `"`},
+		{post + "upper \xff\xfe\x00\x00a\x00\x00\x00", "Content-Type: text/plain", `200…["A"]`},
+		{post + "upper \xff\xfea\x00b", "Content-Type: text/plain", "400"},
+		{post + "upper a\xff", "Content-Type: text/plain; charset=us-ascii", "400"},
+		{post + "shout " + formOf(`file; filename="a%22b"`, "a", "times", ""), asForm + "|Accept: application/json", `200…"a\"b"…"QQ=="`},
+		{post + "local_away", "Idempotency-Key: away", "503…the bank"},
 		{post + "size {}", asGzip, "400…gzip"},
 
 		{post + "digest?label=x abc", asBytes, `200…"x3 ba7816bf"`},
@@ -171,5 +182,18 @@ func TestUploadOfAGibibyteIsNeverHeld(t *testing.T) {
 		if peak>>10 > 400 {
 			t.Error("it has held much of the upload")
 		}
+	}
+}
+
+func TestNginxPassesLargeUploadsAndTheirRefusals(t *testing.T) {
+	d := newOffice(t, "http_public_url=/tools")
+	token, address := d.token(t), freeAddress(t)
+	d.manualsNginx(t, address, d.URL)
+	d.URL = "http://" + address + "/tools"
+	lines := strings.Repeat(strings.Repeat("a", 64<<10)+"\n", 200)
+	d.want(t, token, "POST /v1/tools/upper "+lines, "Content-Type: text/plain|Accept: application/x-ndjson", `200…{"done":{}}`)
+	for range 8 {
+		d.want(t, token, "POST /v1/tools/size "+lines+lines, asBytes, "413")
+		d.want(t, "wrong", "POST /v1/tools/size "+lines+lines, asBytes, "401")
 	}
 }

@@ -5,8 +5,10 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/arrival"
 	"github.com/snakepit-go/snakepit/host/internal/upload"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/userfile"
@@ -18,6 +20,7 @@ import (
 func (a API) findTool(ctx context.Context, req *request) (*upload.Tool, error) {
 	ctx, cancel := req.bound(ctx)
 	defer cancel()
+	defer req.spendSince(time.Now())
 	p, own := access.Of(ctx), req.Request
 	if err := p.Admit(&own, a.Engine.Tools); err != nil {
 		return nil, err
@@ -32,6 +35,9 @@ func (a API) findTool(ctx context.Context, req *request) (*upload.Tool, error) {
 // readArguments sets the request's payload, and c.upload if the arguments aren't JSON.
 func (c *toolCall) readArguments(ctx context.Context) (err error) {
 	tool, err := c.findTool(ctx, c.request)
+	if c.r.Method == http.MethodOptions {
+		return c.refuseMethod(err == nil && tool.TakesGet())
+	}
 	// Without its tool, a plain call still goes to the engine, which may have the result for its key.
 	if err != nil && (!c.isJSON() || c.async || errdefs.ReasonOf(err) == errdefs.PoolStarting) {
 		return err
@@ -46,7 +52,13 @@ func (c *toolCall) readArguments(ctx context.Context) (err error) {
 	if c.isJSON() && tool.InputStream == "" && !c.isEmptyFile(tool) {
 		return c.readJSON()
 	}
+	return c.readUpload(tool)
+}
+
+func (c *toolCall) readUpload(tool *upload.Tool) (err error) {
 	c.upload = upload.FromQuery(tool, c.query)
+	// nginx stops sending a body once the answer has begun.
+	c.upload.WholeFirst = tool.InputStream != "" && c.Stream && arrival.IsForwarded(c.r)
 	if c.r.Method == http.MethodPost {
 		if err := c.upload.ReadBody(c.r.Header, c.body); err != nil {
 			return err
@@ -62,10 +74,11 @@ func (c *toolCall) isJSON() bool {
 	return c.r.Method == http.MethodPost && (mediaTypeOf(c.r) == typeJSON || c.body.IsEmpty())
 }
 
-// isEmptyFile reports whether a request without a body is the upload of a file that the tool needs.
+// isEmptyFile reports whether a request without a body is the upload of a file, which has a name or is required.
 func (c *toolCall) isEmptyFile(tool *upload.Tool) bool {
 	mediaType := mediaTypeOf(c.r)
-	return mediaType != typeJSON && mediaType != "" && tool.NeedsFile()
+	isNamed := c.r.Header.Get("Content-Disposition") != "" && tool.RawParameter() != ""
+	return mediaType != typeJSON && mediaType != "" && (isNamed || tool.NeedsFile())
 }
 
 // checkTool refuses a request that would give the tool less than it asks for, or more than it allows.
@@ -75,13 +88,7 @@ func (c *toolCall) checkTool(tool *upload.Tool) error {
 	case !tool.IsOffered():
 		return errdefs.New(errdefs.ToolNotFound, "%s isn't a tool that HTTP offers; resources and prompts are at /mcp", tool.Name)
 	case isGet && !tool.TakesGet():
-		c.w.Header().Set("Allow", http.MethodPost)
-		e := web.Refusal(http.StatusMethodNotAllowed, "this path takes POST")
-		e.Hint = "GET calls a tool with @tool(read_only=True), unless it has an Input"
-		return e
-	case c.r.Method == http.MethodOptions:
-		c.w.Header().Set("Allow", "GET, POST")
-		return web.Refusal(http.StatusMethodNotAllowed, "this path takes GET or POST")
+		return c.refuseMethod(tool.TakesGet())
 	case isGet && !c.body.IsEmpty():
 		return web.Refusal(http.StatusBadRequest, "a GET has its arguments in the query, and no body")
 	case tool.InputStream != "" && (c.async || c.Named):
@@ -90,6 +97,17 @@ func (c *toolCall) checkTool(tool *upload.Tool) error {
 		return e
 	}
 	return nil
+}
+
+func (c *toolCall) refuseMethod(takesGet bool) error {
+	if takesGet {
+		c.w.Header().Set("Allow", "GET, POST")
+		return web.Refusal(http.StatusMethodNotAllowed, "this path takes GET or POST")
+	}
+	c.w.Header().Set("Allow", http.MethodPost)
+	e := web.Refusal(http.StatusMethodNotAllowed, "this path takes POST")
+	e.Hint = "GET calls a tool with @tool(read_only=True), unless it has an Input"
+	return e
 }
 
 func (c *toolCall) readJSON() error {

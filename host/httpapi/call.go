@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -86,4 +87,11 @@ func (req *request) bound(ctx context.Context) (context.Context, context.CancelF
 		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, req.timeout)
+}
+
+// spendSince takes the wait for a starting pool off the request's timeout.
+func (req *request) spendSince(began time.Time) {
+	if req.timeout > 0 {
+		req.timeout = max(req.timeout-time.Since(began), time.Nanosecond)
+	}
 }

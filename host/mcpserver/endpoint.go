@@ -44,6 +44,11 @@ type httpServer struct {
 
 // Serve answers a request that has an access.Principal.
 func (e *Endpoint) Serve(w http.ResponseWriter, r *http.Request) error {
+	if r.Method != http.MethodGet && r.Method != http.MethodPost && r.Method != http.MethodDelete {
+		w.Header().Set("Allow", "GET, POST, DELETE")
+		http.Error(w, "Method Not Allowed", http.StatusMethodNotAllowed)
+		return nil
+	}
 	ctx := r.Context()
 	e.start(ctx)
 	s := e.acquire(access.Of(ctx))

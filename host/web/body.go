@@ -157,7 +157,7 @@ func (b *BodyReader) tooLarge() error {
 	if b.isPacked {
 		e.Message += " when it's unpacked"
 	}
-	e.Hint = "`snakepit token create --max-body` sets a token's limit"
+	e.Hint = "`snakepit token create --max-body` sets a token's limit, and the knob jwt_max_body that of a JWT"
 	return e
 }
 

@@ -47,6 +47,7 @@ func (s *Server) guard(routes []Route) http.Handler {
 	if s.cors != nil {
 		dispatch = s.cors.Handler(dispatch)
 	}
+	dispatch = lingering(dispatch)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		paced := &pacedWriter{ResponseWriter: w, control: http.NewResponseController(w)}
 		defer paced.allow(writeTimeout) // for what net/http writes at the end

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -23,7 +22,8 @@ import (
 const (
 	maxJobs = 16384 // of all owners
 	// maxQuestions bounds the open questions, because each takes a place of the knob host_tool_limit.
-	maxQuestions = 128
+	maxQuestions    = 128
+	maxOwnQuestions = 32 // of one owner, so that it leaves places to others
 	// collectWait is how long the end of a job that is no task waits for its client.
 	collectWait = time.Minute
 	// maxEndedTasks and maxFailure bound what is remembered of tasks besides their calls' ids.
@@ -41,13 +41,12 @@ type Spec struct {
 
 // Table has the jobs of one process. The zero value is empty.
 type Table struct {
-	questions atomic.Int64
-
 	mu         sync.Mutex // guards the fields below
 	byID       map[string]*Job
 	bySecret   map[string]*Job // the jobs that count for their owners
 	counts     map[string]int64
-	endedTasks []*Job // the oldest first
+	askers     []string // the owner of each open question
+	endedTasks []*Job   // the oldest first
 }
 
 // Start runs a call in the background, with the values of ctx. It fails with rate_limited.
@@ -89,11 +88,29 @@ func (t *Table) OfSecret(secret string) *Job {
 
 // Ask blocks until a job's client has answered a question, or ctx has ended.
 func (t *Table) Ask(ctx context.Context, j *Job, q Question) Answer {
-	defer t.questions.Add(-1)
-	if t.questions.Add(1) > maxQuestions {
+	if !t.addAsker(j.Owner) {
 		return Answer{Failure: "too many questions wait for their clients"}
 	}
+	defer t.removeAsker(j.Owner)
 	return j.ask(ctx, q)
+}
+
+func (t *Table) addAsker(owner string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	own := slices.DeleteFunc(slices.Clone(t.askers), func(asker string) bool { return asker != owner })
+	if len(t.askers) >= maxQuestions || len(own) >= maxOwnQuestions {
+		return false
+	}
+	t.askers = append(t.askers, owner)
+	return true
+}
+
+func (t *Table) removeAsker(owner string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	i := slices.Index(t.askers, owner)
+	t.askers = slices.Delete(t.askers, i, i+1)
 }
 
 // Visit returns a job's news, or nil if the visitor has no such job. With Follow, ctx bounds the wait.

@@ -88,13 +88,27 @@ func isFlat(t *tooltypes.Type, orList bool) bool {
 }
 
 // streamBody describes the body that is the tool's stream.
-func (t tool) streamBody() object {
+func (t tool) streamBody(schemas object) object {
 	chunk := t.Signature.Input
 	content := object{typeBytes: object{"schema": binary()}}
 	if !t.TakesBytes() && chunk.Kind != tooltypes.Any {
-		content = object{typeJSON: object{"schema": object{"type": "array", "items": schemaOf(chunk, 0)}}}
+		content = object{typeJSON: object{"schema": object{"type": "array", "items": chunkSchema(chunk, schemas)}}}
 	}
 	return object{"required": true, "description": "The stream " + t.InputStream + ", which the tool reads while it arrives.", "content": content}
+}
+
+// chunkSchema refers to the component of a chunk's class, if the document has one with that name and those fields.
+func chunkSchema(chunk *tooltypes.Type, schemas object) object {
+	own := schemaOf(chunk, 0)
+	fields, isClass := own["properties"].(object)
+	for _, name := range []string{chunk.Resolved().Name, chunk.Resolved().Name + "-" + string(asArgument)} {
+		class, _ := schemas[name].(object)
+		theirs, exists := class["properties"].(object)
+		if isClass && exists && slices.Equal(slices.Sorted(maps.Keys(fields)), slices.Sorted(maps.Keys(theirs))) {
+			return refTo(name)
+		}
+	}
+	return own
 }
 
 // maxDepth bounds the walks through classes, which may contain themselves.

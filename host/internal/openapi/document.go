@@ -69,7 +69,7 @@ func Document(endpoints []Endpoint, version, server string) map[string]any {
 
 func (t tool) post(schemas object) object {
 	if t.InputStream != "" {
-		return t.operation(t.id, t.query(), t.streamBody())
+		return t.operation(t.id, t.query(), t.streamBody(schemas))
 	}
 	return t.operation(t.id, idHeaders(), t.argumentsBody(schemas))
 }

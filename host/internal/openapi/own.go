@@ -6,10 +6,12 @@ func header(name, description string, schema object) object {
 
 func callHeaders() []object {
 	timeout := object{"type": "string", "pattern": `^([1-9][0-9]{0,4}(\.[0-9]{1,3})?[smh]?|0\.[1-9][0-9]{0,2}s?|[1-9][0-9]{2,6}ms)?$`, "examples": []string{"30s"}}
+	priority := refTo("SnakepitPriority")
+	priority["type"] = "string"
 	return []object{
 		header("Snakepit-Session", "The call's session, which is opened if needed.", object{"type": "string"}),
 		header("Snakepit-Timeout", "How long the call may take: 30s, 2m, or seconds.", timeout),
-		header("Snakepit-Priority", "The call's priority in the queue.", refTo("SnakepitPriority")),
+		header("Snakepit-Priority", "The call's priority in the queue.", priority),
 	}
 }
 

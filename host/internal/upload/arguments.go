@@ -12,9 +12,11 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/mediatype"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -34,6 +36,8 @@ const (
 type Arguments struct {
 	// Chunks is set by ReadBody if the tool takes chunks.
 	Chunks Chunks
+	// WholeFirst makes ReadBody put the tool's stream on the disk, so that the body has ended when the tool begins.
+	WholeFirst bool
 
 	tool   *Tool
 	fields map[string][]field
@@ -54,7 +58,10 @@ func FromQuery(t *Tool, query url.Values) *Arguments {
 
 // ReadBody adds the arguments of a form or a raw body. It leaves what Chunks will read.
 func (a *Arguments) ReadBody(h http.Header, body io.Reader) error {
-	mediaType, params, _ := mime.ParseMediaType(h.Get("Content-Type")) // a malformed type counts as none
+	mediaType, params, err := mime.ParseMediaType(h.Get("Content-Type"))
+	if err != nil && h.Get("Content-Type") != "" {
+		return web.Refusal(http.StatusBadRequest, "the Content-Type is malformed: %v", err)
+	}
 	if mediaType == "multipart/form-data" {
 		return a.readForm(body, params["boundary"])
 	}
@@ -67,7 +74,12 @@ func (a *Arguments) ReadBody(h http.Header, body io.Reader) error {
 	if a.tool.InputStream == "" {
 		return a.add(a.tool.RawParameter(), file)
 	}
-	var err error
+	if a.WholeFirst {
+		file, err = a.putOnDisk(file)
+		if err != nil {
+			return err
+		}
+	}
 	a.Chunks, err = chunksOf(a.tool.Signature.Input, file)
 	return err
 }
@@ -77,6 +89,9 @@ func (a *Arguments) Payload() ([]byte, error) {
 	all := map[string]any{}
 	for _, name := range slices.Sorted(maps.Keys(a.fields)) {
 		t, _ := a.tool.typeOf(name)
+		if a.isLeftBlank(name) {
+			continue
+		}
 		value, err := valueOfAll(t, a.fields[name])
 		if err != nil {
 			e := errdefs.New(errdefs.InvalidArguments, "the argument %q: %v", names.Cut(name), err)
@@ -91,6 +106,18 @@ func (a *Arguments) Payload() ([]byte, error) {
 		return nil, web.Refusal(http.StatusBadRequest, "the arguments: %.300v", err)
 	}
 	return payload, nil
+}
+
+// isLeftBlank reports whether an optional parameter has one empty text, which means nothing for its type.
+func (a *Arguments) isLeftBlank(name string) bool {
+	fields := a.fields[name]
+	if len(fields) != 1 || len(fields[0].content) > 0 || fields[0].fileName != "" || fields[0].inQuery {
+		return false
+	}
+	return slices.ContainsFunc(a.tool.Signature.Args.Fields, func(f tooltypes.Field) bool {
+		_, nullable := f.Type.Options()
+		return f.Key == name && f.Default != tooltypes.Required && !nullable && !has(f.Type, tooltypes.Str, tooltypes.Any, tooltypes.List, tooltypes.Enum, kindBytes)
+	})
 }
 
 // Close removes what was put on the disk.
@@ -109,33 +136,43 @@ func (a *Arguments) checkRaw(mediaType string, in *bufio.Reader) error {
 	head, _ := in.Peek(in.Buffered()) // can't fail
 	t := a.tool
 	isDefaultType := mediaType == "" || mediaType == typeURLEncoded
-	isMistaken := (isDefaultType && len(head) == 0) || ((isDefaultType || mediaType == "text/plain") && a.looksLikeArguments(head))
+	mayBeArguments := isDefaultType || mediaType == "text/plain" || mediaType == "text/json" || strings.HasSuffix(mediaType, "+json")
+	isMistaken := (isDefaultType && len(head) == 0) || (mayBeArguments && a.looksLikeArguments(head)) || strings.HasPrefix(mediaType, "multipart/")
 	var e *errdefs.Error
 	switch {
 	case t.InputStream != "" && (isMistaken || (mediaType == typeJSON && !isListOfChunks(t, head))):
-		e = web.Refusal(http.StatusUnsupportedMediaType, "tool %s takes the body as its stream %s, and its other arguments in the query", t.Name, t.InputStream)
+		e = web.Refusal(http.StatusUnsupportedMediaType, "tool %s takes the body as its stream %s, and its other arguments in the query; "+
+			"a body like this with the Content-Type %.60q may be meant as arguments", t.Name, t.InputStream, mediaType)
 		e.Hint = "send the Content-Type application/octet-stream for a file, text/plain for lines, or application/x-ndjson for values"
 	case t.InputStream == "" && (isMistaken || t.RawParameter() == ""):
 		e = web.Refusal(http.StatusUnsupportedMediaType, "the arguments must have the Content-Type %s or multipart/form-data", typeJSON)
-		e.Hint = "with curl, use --json or -F instead of -d; a raw body is for a tool with one parameter of the type File or bytes; JSON has bytes as base64"
+		e.Hint = "with curl, use --json or -F instead of -d; a tool with one File or bytes also takes a raw body as application/octet-stream; JSON has bytes as base64"
 	default:
 		return nil
 	}
 	return e
 }
 
-var firstName = regexp.MustCompile(`^\s*\{\s*"([^"]+)"\s*:|^([\w.-]+)=|^\s*\{\s*\}\s*$`)
+var (
+	nameInJSON = regexp.MustCompile(`[{,]\s*["']?([\w.-]+)["']?\s*:|^\{\s*\}$`)
+	formStart  = regexp.MustCompile(`^[\w.-]+=.*`)
+	nameInForm = regexp.MustCompile(`(?:^|&)([\w.-]+)=`)
+)
 
 // looksLikeArguments reports whether a body begins like JSON or a form with one of the tool's parameters.
 // Clients give such a body a default type if its sender has forgotten the header.
 func (a *Arguments) looksLikeArguments(head []byte) bool {
-	found := firstName.FindSubmatch(head)
-	if found == nil {
-		return false
+	text := strings.ToValidUTF8(strings.ReplaceAll(string(head), "\x00", ""), "") // enough to read UTF-16
+	text = strings.Trim(text, "\ufeff' \t\r\n")
+	pattern := nameInJSON
+	if !strings.HasPrefix(text, "{") {
+		pattern = nameInForm
+		text = formStart.FindString(text)
 	}
-	name := string(found[1]) + string(found[2])
-	_, isDeclared := a.tool.typeOf(name)
-	return isDeclared || name == "" || name == a.tool.InputStream
+	return slices.ContainsFunc(pattern.FindAllStringSubmatch(text, -1), func(found []string) bool {
+		_, isDeclared := a.tool.typeOf(found[1])
+		return isDeclared || found[1] == "" || found[1] == a.tool.InputStream
+	})
 }
 
 // source is a raw body, or a part of a form.

@@ -46,7 +46,7 @@ func (a *Arguments) readForm(body io.Reader, boundary string) error {
 		case err != nil:
 		case name != a.tool.InputStream:
 			err = a.addPart(name, part)
-		case len(spooled) == 0 && a.isComplete():
+		case len(spooled) == 0 && a.isComplete() && !a.WholeFirst:
 			return a.stream(part, func() (source, error) { return f.nextOf(name) })
 		default:
 			part, err = a.putOnDisk(part)
@@ -184,6 +184,7 @@ func sourceOf(part *multipart.Part) (source, error) {
 	from := source{Reader: in, mediaType: mediaType, charset: params["charset"], isPart: true}
 	fileName, isFile := disposition["filename"]
 	if isFile || mediaType == mediatype.Unknown {
+		fileName = strings.ReplaceAll(fileName, "%22", `"`) // as HTML's forms write it
 		from.fileName = cmp.Or(mediatype.BaseName(fileName), unnamed)
 	}
 	if _, err := in.Peek(1); errors.Is(err, io.EOF) && isFile && fileName == "" {
