@@ -41,18 +41,8 @@ func (s *server) getPrompt(ctx context.Context, t driver.OfferedTool, p *mcp.Get
 	return &mcp.GetPromptResult{Description: t.Description, Messages: messages}, err
 }
 
-// argumentsOf turns the texts that a prompt or a resource gets into the types of its parameters.
 func argumentsOf(t driver.OfferedTool, texts map[string]string) json.RawMessage {
-	arguments := object{}
-	for name, text := range texts {
-		arguments[name] = text
-	}
-	for _, p := range mcpschema.Parameters(t.Tool) {
-		if text, given := texts[p.Name]; given {
-			arguments[p.Name] = p.Value(text)
-		}
-	}
-	return encode(arguments)
+	return encode(mcpschema.Arguments(t.Tool, texts))
 }
 
 func completionName(pool, tool, argument string) string { return pool + "/" + tool + "/" + argument }

@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -134,7 +135,7 @@ func (n *node) serveWorker(ctx context.Context, m message) mcpjobs.Answer {
 	}
 	answer := n.jobs.Ask(ctx, job, *m.Question)
 	if err := checkForm(*m.Question, answer); err != nil {
-		return mcpjobs.Answer{Failure: fmt.Sprintf("its answer doesn't fit the form: %.1000s", err)}
+		return mcpjobs.Answer{Failure: fmt.Sprintf("its answer doesn't fit the form: %.1000s", mcpschema.Misfit(err))}
 	}
 	return answer
 }

@@ -2,16 +2,18 @@ package mcpserver
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
-	"github.com/yosida95/uritemplate/v3"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
+	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 )
 
@@ -25,66 +27,88 @@ const (
 // panic. The Python SDK refuses such an address where it's written.
 func (s *server) addResource(t driver.OfferedTool) {
 	hints := toolhints.Of(t.Tool)
-	template, err := uritemplate.New(hints.URI)
+	template, err := mcpschema.NewTemplate(hints.URI)
 	if err != nil {
 		return
 	}
-	read := func(ctx context.Context, r *mcp.ReadResourceRequest) (*mcp.ReadResourceResult, error) {
-		return s.readResource(ctx, t, template, r.Params)
-	}
-	if len(template.Varnames()) > 0 {
-		s.mcp.AddResourceTemplate(&mcp.ResourceTemplate{URITemplate: hints.URI, Name: t.Name, Title: hints.Title, Description: t.Description, MIMEType: hints.MediaType}, read)
+	s.templates[hints.URI] = template
+	if template.HasVariables() {
+		s.mcp.AddResourceTemplate(&mcp.ResourceTemplate{URITemplate: hints.URI, Name: t.Name, Title: hints.Title, Description: t.Description, MIMEType: hints.MediaType}, s.readResource)
 	} else if _, err := url.Parse(hints.URI); err == nil {
-		s.mcp.AddResource(&mcp.Resource{URI: hints.URI, Name: t.Name, Title: hints.Title, Description: t.Description, MIMEType: hints.MediaType}, read)
+		s.mcp.AddResource(&mcp.Resource{URI: hints.URI, Name: t.Name, Title: hints.Title, Description: t.Description, MIMEType: hints.MediaType}, s.readResource)
 	}
 }
 
-func (s *server) readResource(ctx context.Context, t driver.OfferedTool, template *uritemplate.Template, p *mcp.ReadResourceParams) (*mcp.ReadResourceResult, error) {
-	texts, err := variablesOf(template, p.URI)
-	if err != nil {
-		return nil, err
+// reading is the resource that a request asks for.
+type reading struct {
+	uri      string
+	tool     driver.OfferedTool
+	template *mcpschema.Template
+}
+
+type readingKey struct{}
+
+// withResource chooses a request's resource, since the SDK takes the first template that fits strictly.
+// The SDK gets a URI that it's sure to pass on to readResource.
+func (s *server) withResource(next mcp.MethodHandler) mcp.MethodHandler {
+	return func(ctx context.Context, method string, r mcp.Request) (mcp.Result, error) {
+		p, isRead := r.GetParams().(*mcp.ReadResourceParams)
+		if !isRead {
+			return next(ctx, method, r)
+		}
+		s.mu.Lock()
+		all := slices.Collect(maps.Values(s.templates))
+		s.mu.Unlock()
+		template := mcpschema.MostSpecific(all, p.URI)
+		if template == nil {
+			return next(ctx, method, r)
+		}
+		if t, found := s.find(toolhints.Resource, template.String()); found {
+			ctx = context.WithValue(ctx, readingKey{}, reading{p.URI, t, template})
+			p.URI = template.Example()
+		}
+		return next(ctx, method, r)
 	}
-	out := s.call(ctx, invocation{tool: t, arguments: argumentsOf(t, texts), state: p.RequestState, answers: p.InputResponses})
+}
+
+func (s *server) readResource(ctx context.Context, r *mcp.ReadResourceRequest) (*mcp.ReadResourceResult, error) {
+	asked, found := ctx.Value(readingKey{}).(reading)
+	if !found {
+		return nil, mcp.ResourceNotFoundError(r.Params.URI)
+	}
+	arguments, err := asked.arguments()
+	if err != nil {
+		return nil, invalidParams("%v", err)
+	}
+	out := s.call(ctx, invocation{tool: asked.tool, arguments: encode(arguments), state: r.Params.RequestState, answers: r.Params.InputResponses})
 	switch {
 	case out.End == nil:
 		return &mcp.ReadResourceResult{InputRequests: out.questions, RequestState: out.state}, nil
 	case out.Reason == "":
-		contents, err := mcpcontent.Resource(p.URI, toolhints.Of(t.Tool).MediaType, out.Payload)
+		contents, err := mcpcontent.Resource(asked.uri, toolhints.Of(asked.tool.Tool).MediaType, out.Payload)
 		return &mcp.ReadResourceResult{Contents: contents}, err
 	case isNotFound(out.Reason) && !clientOf(ctx).stateless:
-		return nil, &jsonrpc.Error{Code: codeResourceNotFound, Message: out.Failure, Data: encode(object{"uri": p.URI})}
+		return nil, &jsonrpc.Error{Code: codeResourceNotFound, Message: out.Failure, Data: encode(object{"uri": asked.uri})}
 	}
 	return nil, protocolError(out.End)
 }
 
-// variablesOf returns the values that a URI gives to a template's variables. A query may have any order.
-func variablesOf(template *uritemplate.Template, uri string) (map[string]string, error) {
-	texts := map[string]string{}
-	if len(template.Varnames()) == 0 {
-		return texts, nil
+func (r reading) arguments() (object, error) {
+	path, query, err := r.template.Values(r.uri)
+	if err != nil {
+		return nil, err
 	}
-	var rawQuery string
-	if strings.Contains(template.Raw(), "{?") {
-		uri, rawQuery, _ = strings.Cut(uri, "?")
-	}
-	query, err := url.ParseQuery(rawQuery)
-	matched := template.Match(uri)
-	if err != nil || matched == nil {
-		return nil, invalidParams("the URI doesn't fit the template %s", template.Raw())
-	}
-	for name, value := range matched {
-		texts[name] = strings.Join(value.V, ",")
-		if leavesFolder(texts[name]) {
-			return nil, invalidParams("the part {%s} of the URI is an absolute path, or has the segment ..", name)
+	for name, text := range path {
+		if leavesFolder(text) {
+			return nil, fmt.Errorf("the part {%s} of the URI has the segment .. or is an absolute path", name)
 		}
 	}
-	for name := range query {
-		if _, inPath := matched[name]; inPath || !slices.Contains(template.Varnames(), name) {
-			return nil, invalidParams("the template %s has no query parameter %.64q", template.Raw(), name)
-		}
-		texts[name] = query.Get(name)
+	arguments, err := mcpschema.QueryArguments(r.tool.Tool, query)
+	if err != nil {
+		return nil, err
 	}
-	return texts, nil
+	maps.Copy(arguments, mcpschema.Arguments(r.tool.Tool, path))
+	return arguments, nil
 }
 
 // leavesFolder reports whether a text, joined to a folder's path, could name a file outside of that folder.

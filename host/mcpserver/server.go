@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
 )
 
 const (
@@ -65,12 +66,13 @@ type server struct {
 	mcp    *mcp.Server
 	rights *access.Principal // has only Pools and Tools; nil on standard input and output
 
-	mu      sync.Mutex // guards offered, and is held while mcp gets the changes
-	offered map[offerKey]driver.OfferedTool
+	mu        sync.Mutex // guards the maps, and is held while mcp gets the changes
+	offered   map[offerKey]driver.OfferedTool
+	templates map[string]*mcpschema.Template // of all resources
 }
 
 func newServer(n *node, rights *access.Principal) *server {
-	s := &server{node: n, rights: rights}
+	s := &server{node: n, rights: rights, templates: map[string]*mcpschema.Template{}}
 	capabilities := &mcp.ServerCapabilities{
 		Tools:      &mcp.ToolCapabilities{ListChanged: true},
 		Resources:  &mcp.ResourceCapabilities{ListChanged: true},
@@ -83,7 +85,7 @@ func newServer(n *node, rights *access.Principal) *server {
 		SetCacheable: func(_ context.Context, _ mcp.Request, c *mcp.Cacheable) { c.CacheScope = "private" },
 	})
 	s.addTaskMethods()
-	s.mcp.AddReceivingMiddleware(s.withClient, s.withTasks)
+	s.mcp.AddReceivingMiddleware(s.withClient, s.withTasks, s.withResource)
 	return s
 }
 

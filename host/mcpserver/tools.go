@@ -97,6 +97,7 @@ func (s *server) remove(key offerKey) {
 	case toolhints.Tool:
 		s.mcp.RemoveTools(key.name)
 	case toolhints.Resource:
+		delete(s.templates, key.name)
 		s.mcp.RemoveResources(key.name)
 		s.mcp.RemoveResourceTemplates(key.name)
 	case toolhints.Prompt:

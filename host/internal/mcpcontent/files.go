@@ -67,6 +67,15 @@ func (f file) isMedia() bool {
 	return strings.HasPrefix(f.mediaType, "image/") || strings.HasPrefix(f.mediaType, "audio/")
 }
 
+// isPicture reports whether the content, whatever its name, is of a format that the providers of models take.
+func (f file) isPicture() bool {
+	switch mediatype.Of("", f.Content) {
+	case "image/png", "image/jpeg", "image/gif", "image/webp":
+		return true
+	}
+	return false
+}
+
 // isAttached reports whether a file inside a larger value gets a block of its own.
 func (f file) isAttached() bool {
 	return f.Name != "" || len(f.Content) > maxInline || (f.isMedia() && len(f.Content) > maxDigest)
@@ -74,9 +83,9 @@ func (f file) isAttached() bool {
 
 func (f file) block(uri string) mcp.Content {
 	switch {
-	case strings.HasPrefix(f.mediaType, "image/"):
+	case f.isPicture():
 		return &mcp.ImageContent{Data: f.Content, MIMEType: f.mediaType}
-	case strings.HasPrefix(f.mediaType, "audio/"):
+	case strings.HasPrefix(f.mediaType, "audio/") && len(f.Content) > 0:
 		return &mcp.AudioContent{Data: f.Content, MIMEType: f.mediaType}
 	}
 	return &mcp.EmbeddedResource{Resource: f.contents(uri)}

@@ -71,10 +71,12 @@ func withoutMedia(tool string, payload []byte) (json.RawMessage, error) {
 }
 
 // Resource returns a result as the contents of a resource, followed by the files inside it. An empty
-// mediaType is taken from the result.
+// mediaType is taken from the result, and a picture always has its true type.
 func Resource(uri, mediaType string, payload []byte) ([]*mcp.ResourceContents, error) {
 	if f, ok := fileOf(payload); ok {
-		f.mediaType = cmp.Or(mediaType, f.mediaType)
+		if !f.isPicture() {
+			f.mediaType = cmp.Or(mediaType, f.mediaType)
+		}
 		return []*mcp.ResourceContents{f.contents(uri)}, nil
 	}
 	if _, err := jsontool.Result(payload); err != nil {

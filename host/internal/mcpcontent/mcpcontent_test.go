@@ -91,3 +91,17 @@ func FuzzEveryResultThatHasJSONHasContent(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyWhatProvidersTakeIsAnImage(t *testing.T) {
+	t.Parallel()
+	for name, content := range map[string]string{"a.tiff": "II*\x00", "a.bmp": "BM", "empty.png": "", "text.png": "text", "empty.wav": ""} {
+		result, err := mcpcontent.ToolResult(driver.Tool{Name: "t"}, encoded(t, values.File{Name: name, Content: []byte(content)}))
+		if err != nil || !strings.HasPrefix(summary(result.Content...), "/"+name) {
+			t.Errorf("%s: %v, %v", name, result, err)
+		}
+	}
+	contents, err := mcpcontent.Resource("a://b", "image/jpeg", encoded(t, picture()))
+	if err != nil || contents[0].MIMEType != "image/png" {
+		t.Errorf("a PNG that is declared as JPEG: %v, %v", contents, err)
+	}
+}

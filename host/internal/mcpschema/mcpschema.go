@@ -34,7 +34,9 @@ func Output(t driver.Tool) jsontool.Schema {
 	}
 	result := jsontool.Output(t)
 	jsontool.Walk(result, func(part schema) {
-		dropTimeFormat(part)
+		// Clients refuse a result that doesn't fit its format, and their checks are stricter than Python's
+		// types: they take no naive time, and no URL with brackets in its query.
+		delete(part, "format")
 		allowPicture(part)
 		makePlain(part)
 	})
@@ -51,14 +53,6 @@ func IsStructured(t driver.Tool) bool {
 func makePlain(part schema) {
 	giveItems(part)
 	giveEnumType(part)
-}
-
-// dropTimeFormat removes the formats of times. Clients refuse a result that doesn't fit its format,
-// and these formats allow neither a naive time nor the name of a zone.
-func dropTimeFormat(part schema) {
-	if format, _ := part["format"].(string); format == "date-time" || format == "time" {
-		delete(part, "format")
-	}
 }
 
 // allowPicture adds the form of an image in an MCP call, which is a file.

@@ -15,7 +15,10 @@ type Parameter struct {
 	Description string
 	Required    bool
 	Choices     []string // of an enum or a bool
-	takesText   bool
+
+	takesText, takesEmpty, takesBool, takesNumber bool
+
+	item *Parameter // of a list
 }
 
 // Parameters lists a tool's parameters in the order of their declaration, in which some clients fill them.
@@ -35,14 +38,6 @@ func Parameters(t driver.Tool) (all []Parameter) {
 	return all
 }
 
-// Value turns an argument's text into JSON. A text that can't fit stays a text, which the worker refuses.
-func (p *Parameter) Value(text string) any {
-	if p.takesText || !json.Valid([]byte(text)) {
-		return text
-	}
-	return json.RawMessage(text)
-}
-
 func (p *Parameter) read(part schema) {
 	options, isUnion := part["anyOf"].([]any)
 	for _, option := range options {
@@ -50,7 +45,27 @@ func (p *Parameter) read(part schema) {
 		p.read(inner)
 	}
 	takesAnything := !isUnion && part["type"] == nil && part["$ref"] == nil && part["oneOf"] == nil
-	p.takesText = p.takesText || takesAnything || hasType(part, "string")
+	isText := takesAnything || hasType(part, "string")
+	p.takesText = p.takesText || isText
+	p.takesEmpty = p.takesEmpty || (isText && allowsEmpty(part))
+	p.takesBool = p.takesBool || hasType(part, "boolean")
+	p.takesNumber = p.takesNumber || hasType(part, "integer") || hasType(part, "number")
+	if items, isList := part["items"].(schema); isList {
+		p.item = cmp.Or(p.item, &Parameter{})
+		p.item.read(items)
+	}
+	p.readChoices(part)
+}
+
+// allowsEmpty reports whether the empty text is among the values of a schema for texts.
+func allowsEmpty(part schema) bool {
+	if choices := choicesOf(part); len(choices) > 0 {
+		return slices.Contains(choices, any(""))
+	}
+	return part["format"] == nil && part["pattern"] == nil && (part["minLength"] == nil || jsonOf(part["minLength"]) == "0")
+}
+
+func (p *Parameter) readChoices(part schema) {
 	choices := choicesOf(part)
 	if len(choices) == 0 && hasType(part, "boolean") {
 		choices = []any{true, false}
