@@ -255,3 +255,11 @@ def test_the_manuals_examples_run(host):
     blocks = re.findall(r"^```python\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)
     assert len(blocks) > 3
     exec("".join(blocks), {})
+
+
+@pytest.mark.parametrize("option", ["session", "call_id"])
+def test_an_empty_id_is_refused(host, option):
+    with Client(host.socket) as client:
+        with pytest.raises(ValueError, match="can't be empty"):
+            client.using(**{option: ""})
+        assert client.using(**{option: None}).call("add", a=1, b=2) == 3

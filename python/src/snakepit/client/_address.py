@@ -45,6 +45,8 @@ class Address:
     is_https: bool = False
     ca_file: str = ""
     tls_dir: str = ""
+    path: str = ""
+    """The sub-path of a URL, without a slash at its end."""
 
     def target(self, ending: contextlib.ExitStack) -> str:
         """Gives the address in gRPC's form, which is valid until ending is closed."""
@@ -122,20 +124,21 @@ def _of_socket(path: str) -> Address:
 
 
 def _of_url(text: str, access: Access) -> Address:
-    wrong = _wrong("a host's URL is http://HOST:PORT or https://HOST:PORT, without a path or user")
+    wrong = _wrong("a host's URL is http[s]://HOST[:PORT][/PATH], without a user or a query")
     try:
         url = urlsplit(text)
         port = url.port
     except ValueError:
         raise wrong from None
-    if not url.hostname or url.path.strip("/") or url.query or "@" in url.netloc:
+    if not url.hostname or url.query or "@" in url.netloc:
         raise wrong
     token = access.token or os.getenv("SNAKEPIT_TOKEN", "")
     if not token:
         raise _wrong("a host's URL needs a token: pass token=…, or set SNAKEPIT_TOKEN")
     is_https = url.scheme == "https"
     name = url.netloc if port is not None else f"{url.netloc}:{443 if is_https else 80}"
-    return Address(name, token=token, is_https=is_https, ca_file=_whole(access.ca_file))
+    path = quote(url.path.rstrip("/"), safe="/%:@+")
+    return Address(name, token=token, is_https=is_https, ca_file=_whole(access.ca_file), path=path)
 
 
 def _without_comma(path: str, ending: contextlib.ExitStack) -> str:

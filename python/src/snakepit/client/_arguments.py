@@ -16,13 +16,15 @@ class Arguments:
     """Encodes arguments at once, so that later changes to them don't reach the tool.
 
     Only the host knows which parameter is an Input. It's asked if an argument is a stream, if the
-    tool is known to have an Input, or after it has refused a call that has a list, since a reload
-    may have changed the tool. So a plain call needs one request.
+    tool is new or known to have an Input, or after it has refused a call that has a list, since a
+    reload may have changed the tool. So a plain call needs one request.
     """
 
     def __init__(self, given: dict[str, object]) -> None:
         self.chunks: object = None
         """The argument of the Input parameter, once that is known."""
+        self.has_no_input = False
+        """The host was asked, and has named no Input parameter."""
         self._given = given
         self._streams = [name for name, value in given.items() if _inputs.is_stream(value)]
         self._has_asked = False
@@ -47,6 +49,9 @@ class Arguments:
             return
         name = await query.input_of(tool, pool)
         self._has_asked = True
+        self.has_no_input = not name and not self._streams
+        if self.has_no_input:
+            return
         if name is None and self._streams:  # the call will say why the tool isn't known
             name = self._streams[0]
         if name and _inputs.has_chunks(self._given.get(name)):

@@ -103,6 +103,8 @@ class Call:
         if answer.HasField("chunk"):
             return self._settings.decoder.decode(answer.chunk)
         self._is_whole = True
+        if self._exchange is not None and self._arguments.has_no_input:
+            self._exchange.connection.note_plain(self._invocation.tool)
         self._end_exchange()
         result = answer.result
         return self._settings.decoder.decode(result) if result or self._gather else END
@@ -148,7 +150,7 @@ class Call:
 
     async def _send(self, exchange: Exchange) -> bytes | None:
         """Gives the result of a plain call. For any other call it opens a stream."""
-        if self._invocation.tool in exchange.connection.input_tools and not self._is_sent:
+        if exchange.connection.may_take_input(self._invocation.tool) and not self._is_sent:
             await self._find_input()
         chunks = self._arguments.chunks
         has_input = chunks is not None

@@ -89,7 +89,7 @@ class Configured:
         return made
 
     def _in_session(self, session: str | None) -> Self:
-        return self.using(session=session or secrets.token_hex(16))
+        return self.using(session=secrets.token_hex(16) if session is None else session)
 
     def _lookup(self, call_id: str, *, gather: bool) -> Call:
         if not call_id:
@@ -101,9 +101,9 @@ class Configured:
         return Query(nodes, self._waiter, Patience(nodes, self._settings.options.get("timeout")))
 
     async def _close_session(self, session: str | None) -> None:
-        session = session or self.session_id
+        session = self.session_id if session is None else session
         if not session:
-            raise ValueError("name the session to close: this client has none")
+            raise ValueError("name the session to close: its id is missing or empty")
         await self._query().close_session(session)
 
     async def _leave_session(self, session: str, *, has_failed: bool) -> None:

@@ -37,8 +37,8 @@ class Connection:
         self.address = address
         self.status = host_pb2.StatusResponse()
         """Empty until greet has returned."""
-        self.input_tools: set[str] = set()
-        """The tools that had an Input parameter when the connection was made."""
+        self._plain_tools: set[str] | None = None  # those without an Input; None without a list
+        self._input_tools: set[str] = set()
         self.is_greeted = False
         self.is_retired = False
         self._is_closed = False
@@ -47,7 +47,7 @@ class Connection:
         options = {"timeout": timeout, "metadata": address.metadata()}
         self._ending = contextlib.ExitStack()
         self._channel = _channel(address, address.target(self._ending))
-        self.stub: Any = host_pb2_grpc.HostStub(self._channel)  # type: ignore[no-untyped-call]
+        self.stub: Any = host_pb2_grpc.HostStub(_Below(self._channel, address.path))  # type: ignore[no-untyped-call]
         self._greeting = self.stub.Status.future(host_pb2.StatusRequest(), **options)
         self._listing = self.stub.ListTools.future(host_pb2.ListToolsRequest(), **options)
 
@@ -88,8 +88,20 @@ class Connection:
             self.status = await waiter.result(self._greeting)
         with contextlib.suppress(grpc.RpcError):  # calls work without the list
             listed = await waiter.result(self._listing)
-            self.input_tools = {t.tool.name for t in listed.tools if t.tool.input_stream}
+            self._input_tools = {t.tool.name for t in listed.tools if t.tool.input_stream}
+            self._plain_tools = {t.tool.name for t in listed.tools} - self._input_tools
         self.is_greeted = True
+
+    def may_take_input(self, tool: str) -> bool:
+        """Tells whether a tool has an Input parameter, or is newer than the connection."""
+        if self._plain_tools is None:
+            return False
+        return tool not in self._plain_tools and not tool.startswith("snakepit.")
+
+    def note_plain(self, tool: str) -> None:
+        """Notes that a tool has run without an Input, so that its next call needs no question."""
+        if self._plain_tools is not None and tool not in self._input_tools:
+            self._plain_tools.add(tool)
 
     @contextlib.contextmanager
     def translating(self, *, runs: bool) -> Iterator[None]:
@@ -102,6 +114,18 @@ class Connection:
             if isinstance(e, ValueError):
                 raise
             raise _failures.translate(e, self.address.name, runs=runs) from None
+
+
+class _Below:
+    """Stands for a channel in a stub, and puts a sub-path before the path of each method."""
+
+    def __init__(self, channel: grpc.Channel, path: str) -> None:
+        self._channel = channel
+        self._path = path
+
+    def __getattr__(self, kind: str) -> Any:
+        make = getattr(self._channel, kind)
+        return lambda method, **options: make(self._path + method, **options)
 
 
 def _channel(address: Address, target: str) -> grpc.Channel:

@@ -27,8 +27,8 @@ class Options(TypedDict, total=False):
     """The keywords of ``using``; docs/python-client.md describes them."""
 
     timeout: float | None
-    session: str
-    call_id: str
+    session: str | None
+    call_id: str | None
     pool: str
     returns: Any
     on_progress: Callable[[Progress], object] | None
@@ -56,6 +56,10 @@ def invocation_of(options: Options) -> host_pb2.Invocation:
     for name in options.keys() - Options.__optional_keys__:
         msg = f"there is no option {name!r}; there are {', '.join(Options.__annotations__)}"
         raise TypeError(msg)
+    for name in ("session", "call_id"):
+        if options.get(name) == "":
+            msg = f"the option {name} can't be empty; pass None for a call without one"
+            raise ValueError(msg)
     timeout = options.get("timeout")
     if timeout is not None and not math.isfinite(timeout):
         raise ValueError("timeout is a number of seconds, or None for the host's default")

@@ -54,7 +54,9 @@ class RealHost:
 
     def _configured(self) -> Client:
         # Released tests rely on a File being a map, and on an Input that may be left out.
-        client = self._stub.using(session=self.session, timeout=self.timeout or None, returns=Any)
+        client = self._stub.using(
+            session=self.session or None, timeout=self.timeout or None, returns=Any
+        )
         client._settings = replace(client._settings, requires_input=False)  # noqa: SLF001  the SDK's own
         return client
 
