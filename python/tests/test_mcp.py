@@ -92,6 +92,19 @@ def test_a_form_is_flat_and_its_answer_has_the_asked_type():
         Form(Meal)
 
 
+def test_choices_of_any_type_are_texts_in_the_form():
+    @dataclass
+    class Order:
+        sizes: list[Literal[1, 2]]
+        tip: Literal[10, 20] = 20
+
+    form = Form(Order)
+    tip = form.schema["properties"]["tip"]
+    assert (tip["type"], tip["enum"], tip["default"]) == ("string", ["10", "20"], "20")
+    assert form.value_of({"sizes": ["2"], "tip": "10"}) == Order([2], 10)
+    assert Form([1, "1"]).value_of({"value": "'1'"}) == "1"
+
+
 def test_only_a_yes_is_true():
     answers = [("accept", None), ("accept", 0), ("accept", False), ("decline", None)]
     assert [bool(mcp.Answer(*answer)) for answer in answers] == [True, True, False, False]
@@ -112,13 +125,14 @@ def test_a_client_gets_no_traceback_and_no_line_after_a_failure():
     assert notes == [{"level": "error", "text": "step 1"}]
 
 
-def shown(picture):
-    return Image.open(io.BytesIO(pictures.as_file(picture)["content"]))
+def shown(picture, media_type=""):
+    return Image.open(io.BytesIO(pictures.as_file(picture, media_type)["content"]))
 
 
 @pytest.mark.parametrize("mode", [mode for mode in Image.MODES if mode != "I;16N"])
 def test_an_image_of_any_mode_is_a_picture(mode):
     assert shown(Image.new(mode, (3, 2))).size == (3, 2)
+    assert shown(Image.new(mode, (3, 2)), "image/jpeg").format == "JPEG"
 
 
 def test_floats_are_spread_from_black_to_white():
@@ -132,16 +146,38 @@ def test_a_large_photo_is_a_jpeg():
 
 
 PLOT = """
+import contextlib, dataclasses
 import matplotlib.pyplot as plt
-from snakepit import _values
-from snakepit._values import pictures
+from snakepit import Adapter, errors, tool
+from snakepit.testing import Harness
 
-pictures.wants_pictures.set(True)
-for file in _values.decode(_values.encode(plt.subplots(), strict=True)):
-    assert file["content"].startswith(b"\\x89PNG")
+@dataclasses.dataclass
+class Report:
+    figure: plt.Figure
+    axes: object
+
+class Plots(Adapter):
+    @tool
+    def grid(self) -> Report:
+        return Report(*plt.subplots(2, 2))
+
+    @tool
+    def frames(self, fails: bool):
+        figure = plt.figure()
+        for n in range(3):
+            plt.plot([0, n])
+            yield figure
+        assert not fails
+
+with Harness(Plots, declared=True) as harness:
+    report = harness.call("grid")
+    assert "PNG" in str(report["figure"]) and report["axes"] == "figure.png", report
+    assert len(set(map(str, harness.call("frames", fails=False)))) == 3
+    with contextlib.suppress(errors.Error, AssertionError):
+        harness.call("frames", fails=True)
 assert plt.get_fignums() == []
 """
 
 
-def test_a_figure_and_its_axes_are_pictures_and_pyplot_forgets_them():
+def test_a_figure_is_sent_once_and_closed_at_the_end_of_its_call():
     subprocess.run([sys.executable, "-c", PLOT], check=True, env=os.environ | {"MPLBACKEND": "agg"})  # noqa: S603  its own script

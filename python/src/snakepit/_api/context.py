@@ -176,7 +176,8 @@ class Context:
         if metadata and mcpclient.KEY in metadata:
             metadata = dict(metadata)
             call = cast("mcpclient.Telling", port)  # only a batch's port isn't, without metadata
-            self._mcp_client = mcpclient.McpClient(call, metadata.pop(mcpclient.KEY))
+            address = metadata.pop(mcpclient.KEY)
+            self._mcp_client = mcpclient.McpClient(call, address) if address else None
         self.metadata: Mapping[str, str] = metadata if metadata is not None else {}
         """Strings from the caller, such as a trace context."""
         self.host = Host(port)

@@ -12,7 +12,10 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 KEY: Final = "snakepit-mcp"
-"""The entry of a call's metadata in which host/mcpserver/relay.go says how to reach the client."""
+"""The entry of a call's metadata in which host/mcpserver/relay.go says how to reach the client.
+
+It's empty for an HTTP caller, such as the web page, that only wants images as files.
+"""
 
 _MAX_LINE: Final = 8000
 _LEVELS: Final = {
@@ -69,6 +72,6 @@ def answer_in(reply: Mapping[str, bytes]) -> dict[str, Any]:
     answer = json.loads(reply["json"])["answer"]
     result: object = answer.get("result")
     if answer["failure"] or not isinstance(result, dict):
-        text = f"the MCP client hasn't answered: {answer['failure'] or 'its result is no object'}"
+        text = f"asking the MCP client failed: {answer['failure'] or 'its result is no object'}"
         raise errors.InvalidArgumentsError(text)
     return result

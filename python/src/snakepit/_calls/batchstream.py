@@ -65,6 +65,7 @@ class _Reader:
                 strict=call.strict,
                 declared=request.declared,
                 pictures=request.by_mcp,
+                sent_figures=call.sent_figures,
             )
         except Exception as e:  # noqa: BLE001  the item's own methods may raise
             return e

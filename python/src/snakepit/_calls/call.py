@@ -23,6 +23,7 @@ from snakepit._calls.threads import Threads
 from snakepit._tools import check
 from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
 from snakepit._tools.toolloop import call_in_loop
+from snakepit._values import figures
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -216,6 +217,8 @@ class Call:
         """Set by prepare, if the tool has a cache."""
         self.host_tools: set[str] = set()
         """The host tools that the run of a cached tool has called."""
+        self.sent_figures: list[Any] = []
+        """They stay open until the call's end, since a stream may go on drawing into them."""
         self._pid = os.getpid()
         self._host_calls: set[HostCall] = set()
         self._watchers: list[Callable[[], None]] = []
@@ -357,6 +360,7 @@ class Call:
             strict=self.strict,
             declared=request.declared,
             pictures=request.by_mcp,
+            sent_figures=None if self.ended else self.sent_figures,
         )
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
@@ -399,6 +403,8 @@ class Call:
             except Exception as e:  # noqa: BLE001  the result's own methods may raise
                 payload, failure = b"", e
         self.ended = True
+        if self.sent_figures:
+            figures.close(self.sent_figures)
         return payload, failure
 
     def end(self, value: Any, failure: BaseException | None) -> None:

@@ -60,7 +60,7 @@ class Request:
 
     @property
     def by_mcp(self) -> bool:
-        """Whether the caller is an MCP client."""
+        """Whether the caller is an MCP client, or takes images as one does."""
         return mcpclient.KEY in self.metadata
 
     def check(self) -> None:

@@ -144,6 +144,7 @@ def make_tool(
         s = replace(s, is_async=False)  # a thread gathers it, and waits for the event loop
         s = replace(s, whole_batch=batchhints.of_items(shape))
     s = _with_annotations(s, d)
+    s.result.media_type = str(dict(d.annotations).get("mime_type", ""))
     made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from msgspec.msgpack import Ext
 
-from snakepit._values import codes
+from snakepit._values import codes, pictures
 from snakepit._values.codes import MAX_DEPTH, Marker, encoder
 from snakepit._values.convert import simpler
 from snakepit._values.exact import EXACT, SCALARS, TOO_DEEP, Unencodable
@@ -57,6 +57,7 @@ class Builder:
         self._tables = tables
         self._path: list[object] = []
         self._open: set[int] = set()  # the ids of what is being built
+        self._figures: dict[Any, str] = {}  # the names of their files
         self._depth = 0  # of containers, as the reader counts them
 
     def build(self, value: object) -> Any:
@@ -99,6 +100,9 @@ class Builder:
         try:
             if self._dump_model is not None and _is_of_pydantic(value):
                 return self._build(self._dump_model(value))
+            figure = pictures.figure_once(value, self._figures)
+            if figure is not None:
+                return self._build(figure)
             frame = frame_of(value)
             if frame is not None and self._tables:
                 if self._depth > MAX_DEPTH - TABLE_DEPTH:

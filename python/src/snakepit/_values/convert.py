@@ -178,13 +178,13 @@ def _from_sparse(value: Any) -> Any:
 
 
 def _from_picture(value: Any) -> Any:
-    if not pictures.wants_pictures.get():
+    wanted = pictures.wish.get()
+    if wanted is None or not wanted.images:
         return _NO
     try:
-        return pictures.as_file(value) or _NO
+        return pictures.as_file(value, wanted.media_type) or _NO
     except Exception as e:
-        why = f"it can't be drawn: {str(e)[:200]}"
-        raise Unfaithful(why) from e
+        raise pictures.undrawable(e) from e
 
 
 def _from_image(value: Any) -> Any:

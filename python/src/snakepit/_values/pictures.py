@@ -1,37 +1,103 @@
-"""Images of Pillow and figures of matplotlib as files, for callers that show them to a model."""
+"""Images of Pillow and figures of matplotlib as files, for callers that show them."""
 
 from __future__ import annotations
 
 import contextvars
 import io
+from dataclasses import dataclass
 from typing import Any, Final
 
+from snakepit._values import figures
+from snakepit._values.contents import Unfaithful
 from snakepit._values.libraries import imported
-
-wants_pictures: Final = contextvars.ContextVar("snakepit.pictures", default=False)
-"""Whether the value that is being encoded is the result of an MCP call."""
 
 _MAX_PNG: Final = 3 << 20
 """A larger PNG is a photo, and in base64 it nears the size at which providers refuse an image."""
 
 
-def as_file(value: Any) -> dict[str, Any] | None:
-    """Gives a picture in the form of a ``snakepit.File``; None for any other value."""
-    if isinstance(value, getattr(imported("PIL.Image"), "Image", ())):
-        return _of_image(value)
-    is_axes = isinstance(value, getattr(imported("matplotlib.axes"), "Axes", ()))
-    if is_axes:
-        value = value.figure  # The plots of pandas and seaborn return their axes.
-    if isinstance(value, getattr(imported("matplotlib.figure"), "Figure", ())):
-        return _of_figure(value)
-    return None
+@dataclass(slots=True)
+class Wish:
+    """Asks for figures as files."""
+
+    images: bool
+    """Images become files too, and not arrays."""
+    media_type: str
+    """The format that the tool declares; empty for none."""
+    sent_figures: list[Any]
+    """Gets the figures, which the call closes at its end."""
 
 
-def _of_image(image: Any) -> dict[str, Any]:
+wish: Final = contextvars.ContextVar[Wish | None]("snakepit.pictures", default=None)
+"""What the caller wants of the result that is being encoded."""
+
+
+def wants_images() -> bool:
+    """Tells whether the caller takes images as files."""
+    wanted = wish.get()
+    return wanted is not None and wanted.images
+
+
+def figure_once(value: Any, names: dict[Any, str]) -> dict[str, Any] | str | None:
+    """Gives a figure as a file, or that file's name if names has it; None for any other value.
+
+    Raises:
+        Unfaithful: the figure can't be drawn.
+    """
+    wanted = wish.get()
+    figure = None if wanted is None else figures.figure_of(value)
+    if wanted is None or figure is None:
+        return None
+    if figure in names:
+        return names[figure]
+    figures.note(wanted.sent_figures, figure)
+    try:
+        file = figures.as_file(figure, len(names) + 1, wanted.media_type)
+    except Exception as e:
+        raise undrawable(e) from e
+    names[figure] = file["$file"]
+    return file
+
+
+def undrawable(cause: Exception) -> Unfaithful:
+    """Makes the error for a picture that its library can't write."""
+    return Unfaithful(f"it can't be drawn: {str(cause)[:200]}")
+
+
+def as_file(image: Any, media_type: str = "") -> dict[str, Any] | None:
+    """Gives an image in the form of a ``snakepit.File``; None for any other value."""
+    if not isinstance(image, getattr(imported("PIL.Image"), "Image", ())):
+        return None
+    kind = _format_of(media_type) if media_type else None
+    if kind is None or kind == "PNG":
+        return _as_png(image, may_be_jpeg=kind is None)
+    options = {"quality": 90} if kind == "JPEG" else {}
+    try:
+        content = _saved(image, format=kind, **options)
+    except (OSError, ValueError):  # The format lacks the image's mode.
+        content = _saved(_on_white(image), format=kind, **options)
+    return {"$file": f"image.{kind.lower()}", "content": content}
+
+
+def _format_of(media_type: str) -> str | None:
+    pillow = imported("PIL.Image")
+    pillow.init()
+    return next((kind for kind in pillow.SAVE if pillow.MIME.get(kind) == media_type), None)
+
+
+def _on_white(image: Any) -> Any:
+    if image.mode not in ("1", "L", "LA", "P", "RGBA"):
+        image = _in_mode_of_png(image)
+    ground = imported("PIL.Image").new("RGBA", image.size, "white")
+    ground.alpha_composite(image.convert("RGBA"))
+    return ground.convert("RGB")
+
+
+def _as_png(image: Any, *, may_be_jpeg: bool) -> dict[str, Any]:
     if image.mode not in ("1", "L", "LA", "P", "RGB", "RGBA", "I;16"):
         image = _in_mode_of_png(image)
     content = _saved(image, format="PNG", compress_level=3)
-    if len(content) > _MAX_PNG and image.mode in ("L", "RGB") and "transparency" not in image.info:
+    is_opaque = image.mode in ("L", "RGB") and "transparency" not in image.info
+    if may_be_jpeg and is_opaque and len(content) > _MAX_PNG:
         return {"$file": "image.jpg", "content": _saved(image, format="JPEG", quality=90)}
     return {"$file": "image.png", "content": content}
 
@@ -52,15 +118,3 @@ def _saved(image: Any, **options: Any) -> bytes:
     content = io.BytesIO()
     image.save(content, **options)
     return content.getvalue()
-
-
-def _of_figure(figure: Any) -> dict[str, Any]:
-    content = io.BytesIO()
-    try:
-        figure.savefig(content, format="png")
-    finally:
-        # pyplot keeps a figure until it's closed, and the next caller's plot would draw into it.
-        pyplot = imported("matplotlib.pyplot")
-        if pyplot is not None:
-            pyplot.close(figure)
-    return {"$file": "figure.png", "content": content.getvalue()}

@@ -10,7 +10,7 @@ from snakepit._tools import reading
 if TYPE_CHECKING:
     from snakepit._tools.signature import Signature
 
-_TYPES: Final = {str: "string", int: "integer", float: "number", bool: "boolean"}
+_TYPES: Final = ("string", "integer", "number", "boolean")
 _FORMATS: Final = ("email", "uri", "date", "date-time")
 _KEYWORDS: Final = (
     *("type", "title", "description", "default", "enum", "format", "items"),
@@ -31,6 +31,7 @@ class Form:
         self._kind = kind
         self._signature: Signature | None = None
         self._has_fields = False
+        self._choices: dict[str, dict[str, Any]] = {}  # by field, and then by their texts
         if isinstance(kind, dict):
             self.schema = kind
         elif isinstance(kind, list):
@@ -46,6 +47,7 @@ class Form:
         """
         if self._signature is None:
             return None if self._kind is None else content
+        content = {name: self._chosen(name, answer) for name, answer in content.items()}
         _, named = self._signature.bind({"value": content} if self._has_fields else content)
         return named["value"]
 
@@ -62,7 +64,29 @@ class Form:
         form = value if self._has_fields else whole
         self.schema["required"] = form.get("required", [])
         for name, field in form["properties"].items():
-            self.schema["properties"][name] = _field(name, field, definitions)
+            self.schema["properties"][name] = self._with_texts(
+                name, _field(name, field, definitions)
+            )
+
+    def _with_texts(self, name: str, field: dict[str, Any]) -> dict[str, Any]:
+        """Writes a field's choices as texts, since MCP's forms have no other choices."""
+        part = field.get("items", field)
+        choices = part.get("enum")
+        if not choices:
+            return field
+        write = str if len(set(map(str, choices))) == len(choices) else repr
+        self._choices[name] = {write(choice): choice for choice in choices}
+        part["enum"] = list(self._choices[name])
+        if "default" in field:
+            default = field["default"]
+            field["default"] = write(default) if part is field else list(map(write, default))
+        return field
+
+    def _chosen(self, name: str, answer: Any) -> Any:
+        if isinstance(answer, list):
+            return [self._chosen(name, item) for item in answer]
+        choices = self._choices.get(name, {})
+        return choices.get(answer, answer) if isinstance(answer, str) else answer
 
 
 def _plain(schema: dict[str, Any], definitions: dict[str, Any]) -> dict[str, Any]:
@@ -80,13 +104,13 @@ def _field(name: str, schema: dict[str, Any], definitions: dict[str, Any]) -> di
     if "const" in schema:
         field["enum"] = [schema["const"]]
     if field.get("enum"):
-        field["type"] = _TYPES.get(type(field["enum"][0]))
+        field["type"] = "string"
     if field.get("format") not in _FORMATS:
         field.pop("format", None)
-    if field.get("type") in _TYPES.values():
+    if field.get("type") in _TYPES:
         return field
     choices = _plain(field.get("items") or {}, definitions).get("enum")
-    if choices and all(type(choice) is str for choice in choices):
+    if choices:
         return field | {"items": {"type": "string", "enum": choices}}
     msg = f"elicit: the field {name!r} must be a text, number, bool, choice or list of choices"
     raise TypeError(msg)

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._values.exact import Unencodable, datetime_ext, time_ext
-from snakepit._values.pictures import wants_pictures
+from snakepit._values.pictures import wants_images
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -99,7 +99,7 @@ def form_of(value: Any, kind: type) -> Any:
         form = FORMS[kind](value)
     except Unencodable:  # pandas' NaT
         return _hold(value)
-    if kind is bytes and len(value) > _MAX_DIGEST and wants_pictures.get():
+    if kind is bytes and len(value) > _MAX_DIGEST and wants_images():
         # The bytes may be a picture, so their text is its own token. It stays if it's changed.
         _held.get({})[form] = value
     return form

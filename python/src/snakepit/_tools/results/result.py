@@ -14,7 +14,8 @@ from snakepit._tools.results import doubts, dumper, dumping
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
-from snakepit._values.pictures import wants_pictures
+from snakepit._values import figures
+from snakepit._values.pictures import Wish, wish
 
 if TYPE_CHECKING:
     from snakepit._values import Parts
@@ -58,6 +59,8 @@ class Result:
             written: the tool's return hint, unless it's that of an iterator.
             code: the code that makes the results.
         """
+        self.media_type = ""
+        """The type that a resource declares, in which its pictures are written."""
         self._code = code
         self._tool = tool
         self._plans: dict[bool, Plan] = {}  # by Knobs.aliases
@@ -90,6 +93,7 @@ class Result:
         strict: bool,
         declared: bool,
         pictures: bool = False,
+        sent_figures: list[Any] | None = None,
     ) -> Parts:
         """Encodes a result or a chunk.
 
@@ -99,7 +103,8 @@ class Result:
             knobs: the pool's knobs.
             strict: a value that can't be encoded is an error, not a marker.
             declared: the caller asks for what the schema says.
-            pictures: the caller takes images and figures as files.
+            pictures: the caller takes images as files. With this or declared, figures are files.
+            sent_figures: gets the figures, to be closed later. Without it they are closed at once.
 
         Raises:
             InvalidResultError: the value doesn't fit.
@@ -108,7 +113,8 @@ class Result:
         if declared or knobs.aliases:
             dump = dumper.by_own_class if declared else dumper.as_python
             dump_model = functools.partial(dump, aliases=knobs.aliases)
-        before = wants_pictures.set(pictures)
+        sent = [] if sent_figures is None else sent_figures
+        before = wish.set(Wish(pictures, self.media_type, sent) if declared or pictures else None)
         try:
             if knobs.check:
                 self._check(value)
@@ -123,7 +129,9 @@ class Result:
             hint = "the tool has run; correct what it returns, or its return hint"
             raise errors.InvalidResultError(text, path=path, hint=hint) from e.__cause__
         finally:
-            wants_pictures.reset(before)
+            wish.reset(before)
+            if sent and sent_figures is None:
+                figures.close(sent)
 
     def _check(self, value: object) -> None:
         try:
