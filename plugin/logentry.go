@@ -23,19 +23,33 @@ const (
 type logEntry struct {
 	level   hclog.Level
 	message string
-	fields  []any // key, value, key, value
+	lines   string // the message with its line breaks
+	fields  []any  // key, value, key, value
 }
 
 // parseEntry reads a line that a worker wrote to standard error. hclog's JSON is
 // taken apart; everything else, broken JSON included, is a message at debug
 // level. go-plugin's own parser panics on {"@message":123}, so it never gets a line.
 func parseEntry(line []byte) logEntry {
-	raw := logEntry{level: hclog.Debug, message: clean(string(line), maxLine)}
-	fields, message, ok := decodeRecord(line)
-	if !ok {
-		return raw
+	e := logEntry{level: hclog.Debug}
+	fields, message, isRecord := decodeRecord(line)
+	if isRecord {
+		e.level, e.fields = levelOf(fields), fieldsOf(fields)
+	} else {
+		message = string(line)
 	}
-	return logEntry{level: levelOf(fields), message: clean(message, maxLine), fields: fieldsOf(fields)}
+	e.lines = cleanLines(message, maxLine)
+	e.message = strings.ReplaceAll(e.lines, "\n", " ")
+	return e
+}
+
+// logTo writes the entry as one line. Only the web page gets its line breaks.
+func (e logEntry) logTo(logger recordLogger) {
+	if keeper, ok := logger.(lineKeeper); ok {
+		keeper.LogLines(e.level, e.lines, e.fields...)
+		return
+	}
+	logger.Log(e.level, e.message, e.fields...)
 }
 
 // decodeRecord reads a line of hclog's JSON.
@@ -81,12 +95,15 @@ func fieldsOf(m map[string]any) []any {
 
 // clean makes text safe to print: valid UTF-8, nothing that drives a terminal, and at most
 // limit bytes.
-func clean(s string, limit int) string {
+func clean(s string, limit int) string { return strings.ReplaceAll(cleanLines(s, limit), "\n", " ") }
+
+// cleanLines does what clean does, but keeps line breaks.
+func cleanLines(s string, limit int) string {
 	if len(s) > limit {
 		s = s[:limit] + "…"
 	}
 	return strings.Map(func(r rune) rune {
-		if r == '\n' || names.DrivesTerminal(r) {
+		if r != '\n' && names.DrivesTerminal(r) {
 			return ' '
 		}
 		return r

@@ -127,7 +127,7 @@ func (o *toolOutput) record(line []byte) bool {
 	logger, ok := o.shared.to.(recordLogger)
 	if !ok {
 		e := parseEntry(line)
-		o.log.logger.Log(e.level, e.message, e.fields...)
+		e.logTo(o.log.logger)
 		o.log.notice(e, line)
 		return true
 	}

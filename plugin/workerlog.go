@@ -39,23 +39,25 @@ type workerLog struct {
 // line takes one line of standard error.
 func (l *workerLog) line(raw []byte, cut bool) {
 	e := parseEntry(raw)
-	text := e.message
 	if cut {
-		text += " …"
+		e.message += " …"
+		e.lines += " …"
 	}
-	l.remember(text)
+	l.remember(e.message)
 	l.write(raw)
 	if l.output == nil {
-		l.logger.Log(e.level, text, e.fields...)
+		e.logTo(l.logger)
 		l.notice(e, raw)
 	} else if keeper, ok := l.logger.(lineKeeper); ok && l.bypassesLogger(raw) {
-		keeper.Keep(e.level, text, e.fields...)
+		keeper.Keep(e.level, e.lines, e.fields...)
 	}
 }
 
 // lineKeeper is a logger that can remember a line for the web page, without writing it.
 type lineKeeper interface {
 	Keep(level hclog.Level, message string, pairs ...any)
+	// LogLines keeps a message with its line breaks, and writes it as one line.
+	LogLines(level hclog.Level, message string, pairs ...any)
 }
 
 // bypassesLogger reports whether output shows a line itself. An output without a log gives records to logger.

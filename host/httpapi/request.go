@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"maps"
 	"mime"
 	"net/http"
 	"net/url"
@@ -30,6 +31,7 @@ const (
 	headerPriority = "Snakepit-Priority"
 	headerTimeout  = "Snakepit-Timeout"
 	headerKey      = "Idempotency-Key"
+	headerPictures = "Snakepit-Pictures"
 	headerGoOn     = "Snakepit-Keep-Running"
 )
 
@@ -62,7 +64,7 @@ func requestOf(r *http.Request) (_ *request, err error) {
 	req.Request = driver.Request{
 		Tool: cmp.Or(r.PathValue("tool"), driver.Result), Pool: cmp.Or(r.PathValue("pool"), h.Get(headerPool)),
 		Session: driver.SessionID(req.option(h, headerSession, "snakepit_session")),
-		CallID:  cmp.Or(r.PathValue("id"), strings.Trim(h.Get(headerKey), `"`)), Metadata: traceOf(h), Declared: true,
+		CallID:  cmp.Or(r.PathValue("id"), strings.Trim(h.Get(headerKey), `"`)), Metadata: metadataOf(h), Declared: true,
 		Stream: req.wanted == typeEvents || req.wanted == typeLines,
 	}
 	req.Named = req.CallID != ""
@@ -81,6 +83,17 @@ func requestOf(r *http.Request) (_ *request, err error) {
 		return nil, web.Refusal(http.StatusBadRequest, "%s must be true or false, and needs an %s", headerGoOn, headerKey)
 	}
 	return req, nil
+}
+
+// metadataOf returns the trace, and the wish for images as files. A worker gives those to an MCP client, so
+// the wish is that client's entry without a way to a client.
+func metadataOf(h http.Header) map[string]string {
+	if h.Get(headerPictures) != "true" {
+		return traceOf(h)
+	}
+	metadata := map[string]string{"snakepit-mcp": ""}
+	maps.Copy(metadata, traceOf(h))
+	return metadata
 }
 
 // option takes an option out of the query, where an EventSource has to put it, or else reads its header.

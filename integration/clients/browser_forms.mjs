@@ -92,6 +92,13 @@ test("images are shown as pictures, small or large, declared or not", async () =
   await check("files");
 });
 
+test("None can be sent, and a result keeps its order, its numbers and its small pictures", async () => {
+  await open("exact");
+  await page.getByLabel("None for text").check();
+  await run(/"10": null,\s+"2": 2\.0,\s+"~1"/);
+  assert.deepEqual(await widths(), [3]);
+});
+
 test("an Input takes a file, and the command for curl gives the same", async () => {
   await open("size");
   await run("The stream is missing");
@@ -142,7 +149,7 @@ test("tools are searched and paged, and the form keeps its content", async () =>
   await open("lines");
   await field("source").fill("kept");
   await press("button", "Next tools");
-  await see("51–100 of 2,011");
+  await see("51–100 of 2,012");
   await page.getByRole("searchbox").fill("HISTOGRAM picture");
   await see("Tint a picture");
   assert.equal(await page.locator(".links a").count(), 1);
@@ -168,7 +175,7 @@ test("calls, errors and logs are listed", async () => {
   }
   await page.getByLabel("Level").selectOption("warn");
   await page.getByText("printed by lines").waitFor({ state: "detached" });
-  await see("counting <b>lines</b>");
+  assert.match(await page.getByText("counting <b>lines</b>").first().innerText(), /\nof a text/);
 });
 
 test("the page had no fault", () => assert.deepEqual(faults, []));

@@ -33,7 +33,7 @@ def order(order: Order, copies: Annotated[int, Field(examples=[3])] = 1) -> str:
 
 @tool
 def lines(source: str) -> str:
-    logging.getLogger("forms").warning("counting <b>lines</b>")
+    logging.getLogger("forms").warning("counting <b>lines</b>\nof a text")
     print("printed by lines", flush=True)
     return f"got {len(source.splitlines())} lines"
 
@@ -93,6 +93,11 @@ class Mail:
 @tool
 def mail(mail: Mail, cover: bytes) -> str:
     return f"mail {mail.number} has {mail.attachments[0].name} and {cover!r}"
+
+
+@tool
+def exact(text: str | None):
+    return {"10": text, "2": 2.0, "~1": [Image.new("L", (3, 2))]}
 
 
 def numbered(number: int):

@@ -33,6 +33,12 @@ func (t tee) Log(level hclog.Level, message string, pairs ...any) {
 	t.Keep(level, message, pairs...)
 }
 
+// LogLines keeps a message with its line breaks. The log gets one line, so that no text can forge an entry.
+func (t tee) LogLines(level hclog.Level, message string, pairs ...any) {
+	t.Logger.Log(level, strings.ReplaceAll(message, "\n", " "), pairs...)
+	t.Keep(level, message, pairs...)
+}
+
 // Keep gives a line to the journal alone. Package plugin calls it for output that goes to a terminal.
 func (t tee) Keep(level hclog.Level, message string, pairs ...any) {
 	if level >= hclog.Info || t.where.Worker != "" {

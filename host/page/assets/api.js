@@ -1,3 +1,5 @@
+import { parse } from "./json.js";
+
 /** A proxy may serve the host under a sub-path, and other hosts beside it. */
 const BASE = new URL("..", import.meta.url);
 const LOGIN = `login ${BASE.pathname}`;
@@ -29,7 +31,7 @@ export async function send(method, path, options = {}) {
 
 /** @param {Response} response */
 async function problemOf(response) {
-  const problem = await response.json().catch(() => undefined);
+  const problem = await response.text().then(parse).catch(() => undefined);
   if (problem?.reason) return problem;
   return { status: response.status, reason: `${response.status} ${response.statusText}`.trim(), detail: "a proxy has answered in place of the host" };
 }
@@ -41,16 +43,6 @@ export const get = async (path) => (await send("GET", path)).json();
 export async function signIn(secret) {
   const { key } = await (await send("POST", "/login", { body: secret })).json();
   localStorage.setItem(LOGIN, key);
-}
-
-/** Reads JSON. Numbers that JavaScript would round keep their text. @param {string} text */
-export function parse(text) {
-  const exact = (_, value, context) => {
-    const isRounded = typeof value === "number" && Math.abs(value) >= 2 ** 53;
-    return isRounded && context ? JSON.rawJSON(context.source) : value;
-  };
-  const mayRound = /\d{16}/.test(text); // the check of each value is slow for a picture's pixels
-  return mayRound ? JSON.parse(text, exact) : JSON.parse(text);
 }
 
 /** Yields the objects of a stream. @param {Response} response */

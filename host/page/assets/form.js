@@ -2,7 +2,7 @@
 
 import { h } from "./dom.js";
 import { exampleOf, exampleOfChunk, SOME_FILE } from "./example.js";
-import { fileKind, holdsFiles, optionsOf, partOf, resolve } from "./schema.js";
+import { fileKind, holdsFiles, optionsOf, partOf, resolve, takesNull } from "./schema.js";
 
 /** @typedef {import("./schema.js").Schema} Schema */
 /** @typedef {{name: string, schema: Schema, json?: string, files: File[]}} Argument with both json and files, the JSON names the files */
@@ -23,12 +23,21 @@ export function fieldsOf(root) {
     const control = fileControl(schema, root, required) ?? choiceControl(schema) ?? textControl(schema, root, required) ?? jsonControl(schema, root, required);
     const description = fileKind(schema) === "file" ? given.description : schema.description;
     const notes = [control.note ?? schema.format ?? schema.type, required && "required", "default" in schema && `default ${JSON.stringify(schema.default)}`, description];
+    const none = takesNull(given) && schema.default !== null ? noneBox(name, control.input) : undefined;
     const read = () => {
-      const value = control.read();
+      const value = none?.control.checked ? { json: "null" } : control.read();
       return value && { name, schema, files: [], ...value };
     };
-    return { ...control, name, read, element: h("div", {}, labelled(name, notes, control.input), control.more) };
+    return { ...control, name, read, element: h("div", {}, labelled(name, notes, control.input), control.more, none) };
   });
+}
+
+/** Makes the labelled box that sends None in the place of a field's value. @param {string} name @param {HTMLElement} input */
+function noneBox(name, input) {
+  const onchange = (event) => {
+    input.disabled = event.target.checked;
+  };
+  return h("label", { class: "none" }, h("input", { type: "checkbox", "aria-label": `None for ${name}`, onchange }), h("small", {}, "None"));
 }
 
 function fileControl(schema, root, required) {

@@ -1,6 +1,7 @@
 // Makes a PNG of a Pillow image, which JSON has as rows of pixels, or as an $array if it's large.
 
 import { h } from "./dom.js";
+import { plain } from "./json.js";
 
 const LEAST_GUESSED = 16; // pixels of each side
 
@@ -12,7 +13,7 @@ export function pngOf(value, isDeclared) {
   const [height, width, channels = 1] = shape;
   const isLikely = channels >= 3 && Math.min(height, width) >= LEAST_GUESSED;
   if (channels > 4 || !(isDeclared || isLikely)) return undefined;
-  const samples = value.$array ? unpacked(value.$array) : value.flat(2);
+  const samples = value.$array ? unpacked(value.$array) : value.flat(2).map(plain);
   if (!samples?.length || samples.length !== height * width * channels) return undefined;
   const isBytes = samples.every((n) => Number.isInteger(n) && n >= 0 && n <= 255);
   if (!isBytes && !isDeclared) return undefined;

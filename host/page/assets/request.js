@@ -2,6 +2,7 @@
 // from the disk while it sends. They go as base64 in JSON only beside a value that a form can't express.
 
 import { addressOf, Problem } from "./api.js";
+import { parse } from "./json.js";
 import { fileKind, holdsFiles, mapParts, optionsOf, partOf } from "./schema.js";
 
 const MAX_COMMAND = 100_000;
@@ -93,8 +94,7 @@ async function jsonOf({ name, schema, json, files }, root) {
     if (takesText) return value;
     throw fault(name, `No file is chosen for ${value}.`);
   };
-  const keepNumber = (_, value, context) => (typeof value === "number" && context ? JSON.rawJSON(context.source) : value);
-  return JSON.stringify(withFiles(JSON.parse(json, keepNumber), schema));
+  return JSON.stringify(withFiles(parse(json), schema));
 }
 
 /** @param {File} file @returns {Promise<string>} */

@@ -1,5 +1,7 @@
 // Reads JSON Schemas. root is the schema that has the definitions.
 
+import { ordered } from "./json.js";
+
 /** @typedef {Record<string, any>} Schema */
 
 /** Follows a reference, and takes the other side of "or null". @param {Schema | undefined} schema @param {Schema} root @returns {Schema} */
@@ -14,6 +16,9 @@ export function resolve(schema, root) {
   if (types.length === 1) found.type = types[0];
   return found;
 }
+
+/** @param {Schema} schema not resolved */
+export const takesNull = (schema) => [schema.type].flat().includes("null") || (schema.anyOf ?? schema.oneOf ?? []).some(takesNull);
 
 /** Lists the options of a union, or else the schema alone. @param {Schema} schema resolved @param {Schema} root */
 export const optionsOf = (schema, root) => (schema.anyOf ?? schema.oneOf)?.map((s) => resolve(s, root)) ?? [schema];
@@ -46,5 +51,5 @@ export function holdsFiles(schema, root, seen = new Set()) {
 export function mapParts(value, change) {
   if (Array.isArray(value)) return value.map(change);
   if (typeof value !== "object" || value === null || JSON.isRawJSON?.(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, change(part, key)]));
+  return ordered(Object.entries(value).map(([key, part]) => [key, change(part, key)]));
 }

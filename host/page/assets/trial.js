@@ -1,9 +1,10 @@
 // A tool's form, and the card with its result.
 
-import { events, parse, Problem, send } from "./api.js";
+import { events, Problem, send } from "./api.js";
 import { card, h, more, pre, show } from "./dom.js";
 import { fieldsOf, streamField } from "./form.js";
 import { span } from "./format.js";
+import { parse, plain } from "./json.js";
 import { inUse } from "./patch.js";
 import { bodyOf, curl } from "./request.js";
 import { resultOf } from "./result.js";
@@ -97,6 +98,7 @@ export class Trial {
     this.#command.textContent = curl(tool.path, body, this.#session.value);
     const isLive = !this.#stream || body.content.size <= MAX_DUPLEX;
     const headers = { Accept: isLive ? "application/x-ndjson" : "application/json", "Content-Type": body.type, "Snakepit-Session": asHeader(this.#session.value) };
+    headers["Snakepit-Pictures"] = "true";
     const response = await send("POST", tool.path, { body: body.content, headers, signal });
     if (isLive) return showEvents(tool, response, this.#output);
     this.#output.append(resultOf({ ...tool, stream: false }, parse(await response.text())));
@@ -128,7 +130,7 @@ async function showEvents(tool, response, output) {
     if (event.done) return;
     if (event.error) throw new Problem(event.error);
     const p = event.progress;
-    if (p) show(progress, h("label", {}, p.message || "Progress", h("progress", p.total ? { value: p.done, max: p.total } : {})));
+    if (p) show(progress, h("label", {}, p.message || "Progress", h("progress", plain(p.total) ? { value: plain(p.done), max: plain(p.total) } : {})));
     if ("chunk" in event) chunks.append(resultOf(tool, event.chunk));
     if (chunks.childElementCount > MAX_CHUNKS) dropOldest(chunks);
   }
