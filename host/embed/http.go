@@ -70,6 +70,10 @@ func (h *Host) serveHTTP(ctx context.Context) {
 func (h *Host) httpRoutes() (routes []web.Route, background []func(context.Context)) {
 	api := httpapi.API{Engine: h.engine, RPC: h.newAPI(), Version: h.record.Version, CrashDir: h.dirs.InData(crashes.Folder)}
 	mcp := h.newMCP(api)
+	if port := h.http.port; port != nil {
+		mcp.Inherit(port.Engine.MCP)
+		h.http.mcpSessions.Store(new(mcp.Sessions))
+	}
 	routes = append(api.Routes(), web.Route{Pattern: "/mcp", Role: access.Call, Serve: mcp.Serve})
 	grpc, methods := api.RPC.HTTP()
 	for _, method := range methods {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -30,6 +31,8 @@ type httpUpgrade struct {
 	forced    <-chan struct{}       // closed when the workers are to be killed at once
 	startJobs func(context.Context) // queues the jobs of the last process
 	hostTools []string              // that the engine had when it left
+
+	mcpSessions atomic.Pointer[func() []byte] // nil: the port isn't served yet
 }
 
 // mayHandPortOn reports whether the host has an HTTP port, and can be upgraded.

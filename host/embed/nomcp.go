@@ -27,6 +27,12 @@ func (absentMCP) Serve(http.ResponseWriter, *http.Request) error {
 // Run has nothing to do.
 func (absentMCP) Run(context.Context) {}
 
+// Inherit has nothing to do.
+func (absentMCP) Inherit([]byte) {}
+
+// Sessions returns none.
+func (absentMCP) Sessions() []byte { return nil }
+
 // checkMCP refuses the knob mcp_tools, unless it's empty as by default.
 func (s *settings) checkMCP() error {
 	if len(s.host.MCPTools) == 0 {

@@ -121,7 +121,11 @@ func (h *Host) releaseSuccessor() error {
 	if h.cfg.OnHandOver != nil {
 		h.cfg.OnHandOver(h.Heir())
 	}
-	port := h.http.port.Parcel(porthandover.Engine{Jobs: h.engine.PassedJobs(), HostTools: h.http.hostTools})
+	passed := porthandover.Engine{Jobs: h.engine.PassedJobs(), HostTools: h.http.hostTools}
+	if sessions := h.http.mcpSessions.Load(); sessions != nil {
+		passed.MCP = (*sessions)()
+	}
+	port := h.http.port.Parcel(passed)
 	return h.successor.Load().Release(port, h.engine.KeptResults().Export)
 }
 

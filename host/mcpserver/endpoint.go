@@ -25,6 +25,8 @@ const (
 type Endpoint struct {
 	Config
 
+	inherited map[string]inheritedSession // by id; only Inherit changes it
+
 	starting sync.Once // sets the fields up to mu
 	node     *node
 	started  time.Time

@@ -136,3 +136,19 @@ func TestNarrowedTokenHasOnlyItsResourcesAndPrompts(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyOpenSessionsPassToASuccessorAndNoneOutlivesARestart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h, agent := newHost(), caller("agent")
+		first, second, third := newEndpoint(t, h), newEndpoint(t, h), newEndpoint(t, h)
+		open, closed := first.connect(agent, withSessions), first.connect(agent, withSessions)
+		_ = closed.Close()
+		afterRestart := second.post(agent, open.ID(), ping)
+		second.Inherit(first.Sessions())
+		third.Inherit(second.Sessions())
+		if got := [3]int{afterRestart, third.post(agent, open.ID(), ping), third.post(agent, closed.ID(), ping)}; got != [3]int{404, 200, 404} {
+			t.Errorf("after a restart, after two upgrades, and when closed: %v", got)
+		}
+	})
+}

@@ -94,14 +94,19 @@ func (e *Endpoint) sessionOf(ctx context.Context, id sessionID) (*session, error
 		return nil, errNoSession()
 	}
 	own = newSession(strings.Clone(id.text), sessionOwner(access.Of(ctx)))
-	isKnown := false
-	for _, r := range e.node.broadcast(ctx, message{Session: id.text}) {
+	last := e.inherited[id.text]
+	own.apply(last.State)
+	isKnown := time.Since(last.Used) < sessionTimeout
+	replies := e.node.broadcast(ctx, message{Session: id.text})
+	for _, r := range replies {
 		if r.Session != nil {
 			own.apply(*r.Session)
 			isKnown = true
 		}
 	}
-	mayBeAlive := isKnown || time.Since(id.begun) < sessionTimeout || time.Since(e.started) < sessionTimeout
+	// A cluster keeps the state of a session whose node is lost. A single host's restart may have dropped it.
+	isRecent := time.Since(id.begun) < sessionTimeout || time.Since(e.started) < sessionTimeout
+	mayBeAlive := isKnown || (isRecent && len(replies) > 0)
 	if !mayBeAlive || own.snapshot().End {
 		return nil, errNoSession()
 	}

@@ -50,6 +50,7 @@ type Port struct {
 type Engine struct {
 	Jobs      []byte   `json:"jobs"`       // that waited in queues
 	HostTools []string `json:"host_tools"` // that clients will offer again
+	MCP       []byte   `json:"mcp"`        // the sessions of its clients
 }
 
 // state is what travels beside the listeners.
