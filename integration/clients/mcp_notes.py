@@ -23,7 +23,8 @@ async def pictures(client):
     assert (hints.title, hints.read_only_hint, hints.open_world_hint) == ("A report", True, False)
     report = await client.call_tool("report")
     text, image, table = report.content
-    assert len(text.text) + len(json.dumps(report.structured_content)) < 600, report
+    assert len(text.text) < 300, report
+    assert "iVBOR" in json.dumps(report.structured_content), report
     assert image.mime_type == "image/png"
     assert (table.resource.mime_type, table.resource.text) == ("text/csv", "a,b\n")
     assert str(table.resource.uri).endswith("/a%20b.csv")

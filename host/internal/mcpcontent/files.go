@@ -104,7 +104,7 @@ func (f file) isText() bool {
 }
 
 // replaceFiles returns a copy of a value in which the content of each attached file is the text that
-// replace returns. An empty text leaves the file as it is. The value must be well formed.
+// replace returns. The value must be well formed.
 func replaceFiles(value []byte, replace func(file) string) ([]byte, error) {
 	var out bytes.Buffer
 	in := bytes.NewReader(value)

@@ -20,8 +20,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// ToolResult returns a result as blocks, and as structured content without the bytes of images and audio.
-// Some clients show the structured content to the model.
+// ToolResult returns a result as blocks, and as structured content, in which programs find all its bytes.
 func ToolResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 	if picture := pictureOf(t, payload); picture != nil {
 		return &mcp.CallToolResult{Content: []mcp.Content{picture}}, nil
@@ -37,10 +36,7 @@ func ToolResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 	if err := b.add(payload); err != nil {
 		return nil, err
 	}
-	if b.files > 0 {
-		structured, err = withoutMedia(t.Name, payload)
-	}
-	return &mcp.CallToolResult{Content: b.blocks, StructuredContent: map[string]json.RawMessage{"result": structured}}, err
+	return &mcp.CallToolResult{Content: b.blocks, StructuredContent: map[string]json.RawMessage{"result": structured}}, nil
 }
 
 // pictureOf returns the image of a tool that declares one and has sent pixels, or nil.
@@ -53,21 +49,6 @@ func pictureOf(t driver.Tool, payload []byte) mcp.Content {
 		return nil
 	}
 	return &mcp.ImageContent{Data: picture, MIMEType: pixels.MediaType}
-}
-
-func withoutMedia(tool string, payload []byte) (json.RawMessage, error) {
-	b := builder{tool: tool}
-	payload, err := replaceFiles(payload, func(f file) string {
-		uri := b.nextURI(f)
-		if !f.isMedia() {
-			return ""
-		}
-		return uri
-	})
-	if err != nil {
-		return nil, err
-	}
-	return jsontool.Result(payload)
 }
 
 // Resource returns a result as the contents of a resource, followed by the files inside it. An empty

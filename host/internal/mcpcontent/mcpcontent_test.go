@@ -59,7 +59,7 @@ func TestFilesAtAnyDepthBecomeBlocks(t *testing.T) {
 			t.Fatal(err)
 		}
 		structured, err := json.Marshal(got.StructuredContent)
-		if err != nil || summary(got.Content...) != want || len(structured) > 200 {
+		if err != nil || summary(got.Content...) != want || bytes.Contains(structured, []byte("snakepit://")) {
 			t.Errorf("got %.300s beside %.300s, want %s", summary(got.Content...), structured, want)
 		}
 	}
