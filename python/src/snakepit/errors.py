@@ -161,11 +161,13 @@ class Error(Exception):
     more_faults: bool = False
     """The arguments may have further faults."""
     http_status: int = 0
-    """The status that the tool has chosen, or 0. A subclass may set it for all its errors."""
+    """The status that the tool has chosen, or 0."""
     http_headers: Mapping[str, str] | None = None
     """The headers that the tool has chosen, such as Retry-After."""
     http_detail: Any = None
     """The ``detail`` of the HTTPException that the tool has raised."""
+    _snakepit_response: tuple[int, Mapping[str, str] | None, Any] = (0, None, None)
+    """What is sent of these three. A subclass may use their names for its own data."""
 
     def __init__(
         self,
@@ -219,6 +221,8 @@ class Error(Exception):
                 msg = f"the status of an error is from 400 to 599, not {http_status!r}"
                 raise ValueError(msg)
             self.http_status = http_status
+        if http_status or http_headers:
+            self._snakepit_response = http_status or 0, http_headers, None
 
     @override
     def __str__(self) -> str:

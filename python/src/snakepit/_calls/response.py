@@ -34,15 +34,28 @@ def adopt_http_exception(error: errors.Error, raised: Any) -> None:
     if status not in _STATUSES:
         error.hint = "a tool's error can have a status from 400 to 599 only"
         return
-    error.http_status = int(status)
-    error.http_headers = _safe_headers(getattr(raised, "headers", None))
-    error.http_detail = getattr(raised, "detail", None)
-    for name, value in error.http_headers.items():
+    headers = _safe_headers(getattr(raised, "headers", None))
+    _choose(error, int(status), headers, getattr(raised, "detail", None))
+    for name, value in headers.items():
         if name.lower() == "retry-after" and value.isdigit():
             error.retry_after = float(value)
 
 
-def status_by_class(error: errors.Error) -> int:
+def _choose(
+    error: errors.Error, status: int, headers: Mapping[str, str] | None, detail: Any
+) -> None:
+    error.http_status, error.http_headers, error.http_detail = status, headers, detail
+    error._snakepit_response = status, headers, detail  # noqa: SLF001  the SDK's own
+
+
+def choose_by_class(error: errors.Error) -> None:
+    """Gives a tool's error the status of its class, unless the tool has chosen one."""
+    status, headers, detail = error._snakepit_response  # noqa: SLF001  the SDK's own
+    if not status and _status_by_class(error):
+        _choose(error, _status_by_class(error), headers, detail)
+
+
+def _status_by_class(error: errors.Error) -> int:
     """Gives the status of an error by which a tool asks its caller to come back; 0 for others.
 
     Proxies repeat a request after 503, so a tool gets that status only if it names a time.
@@ -56,8 +69,8 @@ def status_by_class(error: errors.Error) -> int:
 
 def to_proto(error: errors.Error) -> error_pb2.ErrorResponse | None:
     """Converts what the tool has chosen; None if it has chosen nothing."""
-    status = int(error.http_status) if error.http_status in _STATUSES else 0
-    headers, detail = _safe_headers(error.http_headers), error.http_detail
+    chosen, given, detail = error._snakepit_response  # noqa: SLF001  the SDK's own
+    status, headers = int(chosen) if chosen in _STATUSES else 0, _safe_headers(given)
     if not status and not headers and detail is None:
         return None
     out = error_pb2.ErrorResponse(status=status, headers=headers)
@@ -73,12 +86,11 @@ def to_proto(error: errors.Error) -> error_pb2.ErrorResponse | None:
 
 def read_into(error: errors.Error, response: error_pb2.ErrorResponse) -> None:
     """Is the inverse of to_proto."""
-    error.http_status = response.status
-    error.http_headers = dict(response.headers)
     try:
-        error.http_detail = json.loads(response.data)
+        detail = json.loads(response.data)
     except (ValueError, RecursionError):
-        error.http_detail = response.detail or None
+        detail = response.detail or None
+    _choose(error, response.status, dict(response.headers), detail)
 
 
 def _cut(text: bytes) -> str:

@@ -151,8 +151,8 @@ def as_error(raised: BaseException, *, tool: str = "", call: str = "") -> errors
         if raised.where == errors.Where():
             raised.where = where
         if raised.class_name in _RETRIED_CLASSES:
-            if not raised.http_status and _is_raised_by_user(raised):
-                raised.http_status = response.status_by_class(raised)
+            if _is_raised_by_user(raised):
+                response.choose_by_class(raised)
             raised.may_have_run = True
         return raised
     described = describe(raised)

@@ -59,6 +59,9 @@ class Configured:
             UnavailableError: no address is given, and no host is found.
             InvalidError: the address or the credentials can't be used.
         """
+        if token == "":
+            msg = "the token is empty; pass None to use SNAKEPIT_TOKEN"
+            raise ValueError(msg)
         access = Access(token or "", os.fspath(ca_file or ""), os.fspath(tls_dir or ""))
         found = resolve(os.fspath(address or ""), os.fspath(data_dir or ""), instance or "", access)
         nodes = Nodes(found, reconnect_wait)
