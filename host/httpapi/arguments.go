@@ -58,7 +58,7 @@ func (c *toolCall) readArguments(ctx context.Context) (err error) {
 func (c *toolCall) readUpload(tool *upload.Tool) (err error) {
 	c.upload = upload.FromQuery(tool, c.query)
 	// nginx stops sending a body once the answer has begun.
-	c.upload.WholeFirst = tool.InputStream != "" && c.Stream && arrival.IsForwarded(c.r)
+	c.upload.WholeFirst = tool.InputStream != "" && c.Stream && c.r.ProtoMajor == 1 && arrival.IsForwarded(c.r)
 	if c.r.Method == http.MethodPost {
 		if err := c.upload.ReadBody(c.r.Header, c.body); err != nil {
 			return err

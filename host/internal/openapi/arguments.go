@@ -104,11 +104,19 @@ func chunkSchema(chunk *tooltypes.Type, schemas object) object {
 	for _, name := range []string{chunk.Resolved().Name, chunk.Resolved().Name + "-" + string(asArgument)} {
 		class, _ := schemas[name].(object)
 		theirs, exists := class["properties"].(object)
-		if isClass && exists && slices.Equal(slices.Sorted(maps.Keys(fields)), slices.Sorted(maps.Keys(theirs))) {
+		if isClass && exists && maps.EqualFunc(fields, theirs, mayBeSame) {
 			return refTo(name)
 		}
 	}
 	return own
+}
+
+// mayBeSame compares two schemas as far as schemaOf has described the first.
+func mayBeSame(own, theirs any) bool {
+	a, _ := own.(object)
+	b, _ := theirs.(object)
+	kind, _ := a["type"].(string)
+	return kind == "" || (b["type"] == kind && mayBeSame(a["items"], b["items"]) && mayBeSame(a["additionalProperties"], b["additionalProperties"]))
 }
 
 // maxDepth bounds the walks through classes, which may contain themselves.

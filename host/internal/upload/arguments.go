@@ -3,6 +3,7 @@ package upload
 import (
 	"bufio"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"io"
 	"maps"
@@ -143,7 +144,7 @@ func (a *Arguments) checkRaw(mediaType string, in *bufio.Reader) error {
 	case t.InputStream != "" && (isMistaken || (mediaType == typeJSON && !isListOfChunks(t, head))):
 		e = web.Refusal(http.StatusUnsupportedMediaType, "tool %s takes the body as its stream %s, and its other arguments in the query; "+
 			"a body like this with the Content-Type %.60q may be meant as arguments", t.Name, t.InputStream, mediaType)
-		e.Hint = "send the Content-Type application/octet-stream for a file, text/plain for lines, or application/x-ndjson for values"
+		e.Hint = "send the Content-Type application/octet-stream for a file or lines, or application/x-ndjson for values"
 	case t.InputStream == "" && (isMistaken || t.RawParameter() == ""):
 		e = web.Refusal(http.StatusUnsupportedMediaType, "the arguments must have the Content-Type %s or multipart/form-data", typeJSON)
 		e.Hint = "with curl, use --json or -F instead of -d; a tool with one File or bytes also takes a raw body as application/octet-stream; JSON has bytes as base64"
@@ -164,6 +165,9 @@ var (
 func (a *Arguments) looksLikeArguments(head []byte) bool {
 	text := strings.ToValidUTF8(strings.ReplaceAll(string(head), "\x00", ""), "") // enough to read UTF-16
 	text = strings.Trim(text, "\ufeff' \t\r\n")
+	if first, _, isSeveral := strings.Cut(text, "\n{"); isSeveral && json.Valid([]byte(first)) { // lines of JSON
+		return false
+	}
 	pattern := nameInJSON
 	if !strings.HasPrefix(text, "{") {
 		pattern = nameInForm

@@ -98,7 +98,7 @@ func diskError(err error) error {
 		return err
 	}
 	e := errdefs.New(errdefs.DiskFull, "the host can't keep the upload in its temporary folder: %v", ofFile.Err)
-	e.Hint = "a raw body needs no disk, and neither does a form that has all other arguments before the file"
+	e.Hint = "a raw body needs no disk, unless it comes through a proxy and its answer is a stream"
 	return e
 }
 

@@ -97,8 +97,10 @@ function innerPicker(json, files) {
   const input = picker(true);
   input.onchange = () => {
     for (const file of input.files) {
-      files.set(file.name, file);
-      json.value = (json.value || json.placeholder).replace(JSON.stringify(SOME_FILE), () => JSON.stringify(`@${file.name}`));
+      let name = file.name;
+      for (let n = 2; files.has(name) && json.value.includes(JSON.stringify(SOME_FILE)); n++) name = `${file.name} (${n})`;
+      files.set(name, file);
+      json.value = (json.value || json.placeholder).replace(JSON.stringify(SOME_FILE), () => JSON.stringify(`@${name}`));
     }
   };
   return h("label", {}, h("small", {}, 'Files, which the JSON above names as "@NAME"'), input);
