@@ -40,3 +40,14 @@ def test_a_caller_behind_an_older_host_is_not_taken_for_local(monkeypatch, ident
     monkeypatch.setattr(caller.attachment, "host_tells_callers", False)
     with pytest.raises(errors.UnimplementedError, match="older host"):
         caller.caller_of(identity)
+
+
+def test_a_cached_batch_that_reads_its_callers_is_not_shared():
+    @tool(cache=8, batch=4)
+    def who(ctx: Context, x: list[int]) -> list[str]:
+        return [c.name * n for c, n in zip(ctx.callers, x, strict=True)]
+
+    with Harness(who) as tools:
+        for name in ("ann", "bob", "ann"):
+            tools.caller = Caller("token", name)
+            assert tools.call("who", x=1) == name

@@ -44,6 +44,9 @@ class BatchContext(Context):
     @functools.cached_property
     @override
     def callers(self) -> list[Caller]:
+        for call in self._calls:
+            if call.cached is not None:
+                call.cached.note_caller()
         return [caller_of(call.request.identity) for call in self._calls]
 
     @override

@@ -66,6 +66,10 @@ class CachedRun:
                 await self._context.watched_state.aload()
         return self._valid()
 
+    def note_caller(self) -> None:
+        """Ties the result to its caller, whom a batch has read from a context of its own."""
+        self._context.watched_reads.add("caller")
+
     def _needs_state(self) -> bool:
         return any(result.state is not None for result in self._found)
 
