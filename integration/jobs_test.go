@@ -77,7 +77,7 @@ func TestJobsWaitRunAndAreFollowedAndCancelled(t *testing.T) {
 func TestRunningAndWaitingJobsOutliveAnUpgrade(t *testing.T) {
 	t.Parallel()
 	d := newOffice(t)
-	token := d.token(t, "ann")
+	token := d.token(t, "ann", "--max-requests", "2")
 	held, release := d.heldJob(t)
 	d.want(t, token, strings.Replace(held, "}", `, "mib": 12}`, 1), asJob+"running", "202")
 	d.awaitProgress(t, token, "running")
@@ -86,6 +86,7 @@ func TestRunningAndWaitingJobsOutliveAnUpgrade(t *testing.T) {
 		d.must(t, "upgrade")
 		d.want(t, token, "GET /v1/jobs/running", "", `202…"state":"running"`)
 		d.want(t, token, "GET /v1/jobs/waiting", "", "202…queued")
+		d.want(t, token, held, asJob+"third", "429…unfinished")
 	}
 	release()
 	d.want(t, token, "GET /v1/jobs/waiting", "Prefer: wait=50", `200 application/json ["begun","token:ann"]`)

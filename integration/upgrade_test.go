@@ -18,6 +18,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
 )
 
 // readyLine is what serve prints, with -o json.
@@ -277,4 +278,20 @@ func TestAStopDuringAnUpgradeLeavesNoHost(t *testing.T) {
 	}
 	// If the call ended first, the new process has taken over, and stops by itself.
 	eventually(t, "processes are left", func() bool { return len(p.processes(t)) == 0 })
+}
+
+func TestSuccessorServesAlthoughNobodyReadsItsOutput(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	cmd := p.command(t.Context(), "serve", p.adapter(t, "shapes.py"), "--workers", "1", "--set", "python="+program.Python(t))
+	out, _ := cmd.StdoutPipe()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	_, _ = bufio.NewReader(out).ReadString('\n')
+	_ = out.Close()
+	p.must(t, "upgrade")
+	_ = cmd.Wait()
+	p.must(t, "upgrade")
+	p.must(t, "stop")
 }

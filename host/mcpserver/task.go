@@ -113,6 +113,9 @@ func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.New
 	}
 	state, err := act(t.node.Host.Run, ctx, t.id.callID())
 	news := &mcpjobs.News{Updated: time.Now()}
+	if state.Ended.After(time.UnixMilli(t.id.Created)) {
+		news.Updated = state.Ended
+	}
 	switch {
 	case errdefs.ReasonOf(err) == errdefs.OutcomeUnknown:
 		news.End = mcpjobs.Failed(err)

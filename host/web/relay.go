@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"strings"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -29,7 +30,9 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) {
 	proxy := httputil.ReverseProxy{
 		Rewrite: rewriteForNext, Transport: transport, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug),
 		ModifyResponse: func(answer *http.Response) error {
-			answer.Header.Set("Connection", "close")
+			if !failsAtGoAway(r) {
+				answer.Header.Set("Connection", "close")
+			}
 			answer.Body = closeHook{ReadCloser: answer.Body, before: func() { hurryBody(w, r) }}
 			return nil
 		},
@@ -41,6 +44,12 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) {
 		},
 	}
 	proxy.ServeHTTP(w, r)
+}
+
+// failsAtGoAway reports whether a client gives up its running requests at HTTP/2's GOAWAY, although their
+// answers follow. Its connection is relayed until it's idle.
+func failsAtGoAway(r *http.Request) bool {
+	return r.ProtoMajor == 2 && strings.HasPrefix(r.UserAgent(), "python-httpx")
 }
 
 // closeHook calls a function before it closes. The transport's Close waits until the client's body

@@ -141,7 +141,7 @@ func (p *program) runHost(ctx context.Context, l backend.LaunchOptions, c *confi
 		return err
 	}
 	life.started(h)
-	s := serving{program: p, host: h, manager: m, config: c}
+	s := serving{program: p, host: h, manager: m, config: c, isSuccessor: l.Inherit != nil}
 	err = s.untilDone(ctx, reread)
 	closeErr := h.Close()
 	if err == nil {
@@ -193,6 +193,8 @@ type serving struct {
 	host    backend.LocalHost
 	manager notifier
 	config  *config.Config // the configuration with which the host started
+
+	isSuccessor bool
 }
 
 // untilDone says that the host is ready and drains it once ctx is done. If the host ends by itself,
@@ -202,7 +204,8 @@ func (s serving) untilDone(ctx context.Context, reread <-chan os.Signal) error {
 	if err == nil {
 		err = printReady(s.stdout, s.host, st, s.json())
 	}
-	if err != nil && ctx.Err() == nil {
+	// A launcher may have closed its pipe after the first process's line, and the last process has gone.
+	if err != nil && ctx.Err() == nil && (!s.isSuccessor || st.PID == 0) {
 		return err
 	}
 	s.manager.ready(st.PID)

@@ -129,8 +129,8 @@ func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 	return state
 }
 
-func stateOfKept(kept *keptresults.Result) jobs.State {
-	state := jobs.State{Phase: jobs.Done, Tool: kept.GetTool(), Stream: kept.GetStream()}
+func (l *lookup) stateOfKept(kept *keptresults.Result) jobs.State {
+	state := jobs.State{Phase: jobs.Done, Tool: kept.GetTool(), Stream: kept.GetStream(), Ended: l.kept.Expiry(l.key).Add(-l.cfg.ResultTTL)}
 	if kept.GetError() != nil {
 		state.Phase = jobs.PhaseAfter(errdefs.FromProto(kept.GetError()))
 	}

@@ -59,7 +59,7 @@ func (l *lookup) readHere() (Reading, error) {
 			return Reading{}, err
 		}
 		if l.Request.Job != "" {
-			return l.answerWith(stateOfKept(kept)), nil
+			return l.answerWith(l.stateOfKept(kept)), nil
 		}
 		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.Request.Skip)
 		reading.Place.Run = kept.GetRun()

@@ -67,9 +67,11 @@ func (t *Table) resumeRunning(call results.Call, deadline time.Time, g *pool.Gra
 		resumed.released()
 		return
 	}
+	uncount := t.countInherited(&detached.Request)
 	earlier := t.inherit(&call)
 	e, end := t.addRunning(call, detached, g.Worker())
 	t.engine.Go(func() {
+		defer uncount()
 		for _, chunk := range earlier {
 			_ = e.Put(ctx, driver.Message{Payload: chunk}) // fails only with ctx, which ends the call too
 		}

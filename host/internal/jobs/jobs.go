@@ -41,6 +41,7 @@ type State struct {
 	Tool     string
 	Stream   bool // the result must be read as a stream
 	Progress *driver.Progress
+	Ended    time.Time // zero: not known
 }
 
 // HasEnded reports whether the job's result or error can be read without waiting.

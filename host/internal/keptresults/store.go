@@ -165,6 +165,12 @@ func (s *Store) Find(key claims.Key) *Result {
 	return r
 }
 
+// Expiry returns when a result that is kept will be dropped.
+func (s *Store) Expiry(key claims.Key) time.Time {
+	found, _ := s.find(key)
+	return s.began.Add(found.expires)
+}
+
 // EachOwn calls f with the time that is left for each result that is no copy. f may block.
 func (s *Store) EachOwn(f func(claims.Key, time.Duration)) {
 	s.mu.Lock()
