@@ -191,6 +191,7 @@ func TestFollowerThatWasOnlyAwayCountsAtOnce(t *testing.T) {
 		time.Sleep(7 * time.Second)
 		disks[others[0]].slow(600 * time.Millisecond)
 		r.net.isolate(others[0], r.names, false)
+		r.eventually(10*time.Second, "the leader reaches it", func() bool { return r.nodes[others[0]].Overview().Leader != "" })
 		time.Sleep(250 * time.Millisecond)
 		r.kill(others[1])
 		time.Sleep(15 * time.Second)
