@@ -23,7 +23,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 	if err != nil {
 		return nil, err
 	}
-	spec := mcpjobs.Spec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Task: in.task != ""}
+	spec := mcpjobs.Spec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != "", Stateless: c.stateless}
 	if c.principal != nil { // Calls can outlast their requests, so the listener's count misses them.
 		spec.Limit = c.principal.MaxRequests
 	}
@@ -85,6 +85,11 @@ func (n *node) runInTurn(ctx context.Context, job *mcpjobs.Job, req driver.Reque
 			return nil
 		})
 		neverRan := errdefs.ReasonOf(err) == errdefs.QueueTimeout && !errdefs.MayHaveRun(err) && !errdefs.Of(err).Ran
+		if neverRan && n.jobs.GiveWay(req.Pool) {
+			told := *errdefs.Of(err)
+			told.Hint = "a tool keeps its slot while it waits for an MCP client's answer; give the pool more workers or slots"
+			err = &told
+		}
 		if !neverRan || req.Pool == "" || ctx.Err() != nil || time.Since(began) >= n.patience(job) {
 			return payload, err
 		}

@@ -100,7 +100,7 @@ func (f file) contents(uri string) *mcp.ResourceContents {
 
 func (f file) isText() bool {
 	isTextType := strings.HasPrefix(f.mediaType, "text/") || strings.HasSuffix(f.mediaType, "json") || strings.HasSuffix(f.mediaType, "yaml")
-	return f.Name != "" && isTextType && len(f.Content) > 0 && len(f.Content) <= maxText && utf8.Valid(f.Content)
+	return f.Name != "" && isTextType && len(f.Content) <= maxText && utf8.Valid(f.Content)
 }
 
 // replaceFiles returns a copy of a value in which the content of each attached file is the text that

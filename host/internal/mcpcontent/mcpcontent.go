@@ -74,9 +74,6 @@ func Resource(uri, mediaType string, payload []byte) ([]*mcp.ResourceContents, e
 	}
 	text, textType, err := textOf(payload)
 	all[0].Text, all[0].MIMEType = text, cmp.Or(mediaType, textType)
-	if text == "" {
-		all[0].Blob = []byte{} // The SDK leaves an empty text out, and clients refuse contents with neither.
-	}
 	return all, err
 }
 

@@ -105,3 +105,11 @@ func TestOnlyWhatProvidersTakeIsAnImage(t *testing.T) {
 		t.Errorf("a PNG that is declared as JPEG: %v, %v", contents, err)
 	}
 }
+
+func TestEmptyTextStaysText(t *testing.T) {
+	t.Parallel()
+	got, err := mcpcontent.Resource("a://b", "", encoded(t, ""))
+	if text, _ := json.Marshal(got); err != nil || !bytes.Contains(text, []byte(`"text":""`)) {
+		t.Errorf("%s, %v", text, err)
+	}
+}

@@ -52,6 +52,7 @@ type Question struct {
 	Params json.RawMessage `json:"params"`
 
 	answer chan Answer
+	posed  time.Time
 }
 
 // Answer is the client's result for a question, or the reason why there is none.
@@ -112,7 +113,7 @@ func (j *Job) Note(n Note) {
 
 // ask blocks until the client has answered, or ctx has ended.
 func (j *Job) ask(ctx context.Context, q Question) Answer {
-	q.answer = make(chan Answer, 1)
+	q.answer, q.posed = make(chan Answer, 1), time.Now()
 	number := j.pose(q)
 	select {
 	case a := <-q.answer:

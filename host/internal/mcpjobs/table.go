@@ -32,11 +32,13 @@ const (
 
 // Spec describes a job.
 type Spec struct {
-	ID    string
-	Owner string // the principal's name
-	Tool  string
-	Task  bool
-	Limit int64 // of the owner's jobs at once; zero: none
+	ID        string
+	Owner     string // the principal's name
+	Tool      string
+	Pool      string
+	Task      bool
+	Stateless bool  // its client holds no request open while it answers a question
+	Limit     int64 // of the owner's jobs at once; zero: none
 }
 
 // Table has the jobs of one process. The zero value is empty.
