@@ -32,7 +32,7 @@ func TestOddLinesOnStderrBecomePlainEntries(t *testing.T) {
 func TestHclogLinesKeepLevelAndFields(t *testing.T) {
 	t.Parallel()
 	e := parseEntry([]byte(`{"@message":"loaded","@level":"WARN","@timestamp":"whenever","model":"a\nb","n":12345678901234567890}`))
-	want := logEntry{level: hclog.Warn, message: "loaded", fields: []any{"model", "a b", "n", "12345678901234567890"}}
+	want := logEntry{level: hclog.Warn, message: "loaded", lines: "loaded", fields: []any{"model", "a b", "n", "12345678901234567890"}}
 	if diff := cmp.Diff(want, e, cmp.AllowUnexported(logEntry{})); diff != "" {
 		t.Error(diff)
 	}

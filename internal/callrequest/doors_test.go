@@ -79,7 +79,8 @@ func TestEachFieldOfARequestArrivesThroughItsDoors(t *testing.T) {
 			err := d.send(t, n)
 			select {
 			case got := <-n.forwarded:
-				got.Identity = "" // the door writes it, whatever was sent
+				got.Identity = ""                    // the door writes it, whatever was sent
+				delete(got.Metadata, "snakepit-mcp") // likewise
 				if diff := cmp.Diff(only(strings.Fields(d.carries)), got); diff != "" {
 					t.Errorf("(-sent +arrived)\n%s", diff)
 				}
