@@ -5,6 +5,7 @@ package callrequest_test
 import (
 	"context"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -79,8 +80,10 @@ func TestEachFieldOfARequestArrivesThroughItsDoors(t *testing.T) {
 			err := d.send(t, n)
 			select {
 			case got := <-n.forwarded:
-				got.Identity = ""                    // the door writes it, whatever was sent
-				delete(got.Metadata, "snakepit-mcp") // likewise
+				// The door writes these two, whatever was sent. The map may be that of full, which all doors share.
+				got.Identity = ""
+				got.Metadata = maps.Clone(got.Metadata)
+				delete(got.Metadata, "snakepit-mcp")
 				if diff := cmp.Diff(only(strings.Fields(d.carries)), got); diff != "" {
 					t.Errorf("(-sent +arrived)\n%s", diff)
 				}
