@@ -93,15 +93,15 @@ func TestAForwardedRequestNeedsATokenForMetricsButNotForHealth(t *testing.T) {
 	s := newSite(t, edge.Config{Origins: []string{"*"}})
 	s.want(200, "", "GET /metrics")
 	for _, header := range []string{"Forwarded: for=x", "X-Forwarded-For: ", "X-Forwarded-Port: 1", "X-Real-IP: 192.0.2.1", "Origin: https://a.example"} {
-		s.want(401, "", "GET /metrics/", header)
+		s.want(401, "", "GET /metrics", header)
 		s.want(200, "ok", "GET /readyz", header)
 	}
 }
 
-func TestRoutesAreFoundWithASubPathOrATrailingSlash(t *testing.T) {
+func TestRoutesAreFoundWithASubPath(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, edge.Config{Proxies: arrival.Proxies{Origin: "http://a.example:81", Prefix: "/v1"}})
-	for _, path := range []string{"/echo/a%2Fb", "/echo/a%2Fb/", "/v1/echo/a%2Fb/"} {
+	for _, path := range []string{"/echo/a%2Fb", "/v1/echo/a%2Fb"} {
 		s.want(200, "<a/b >", "POST "+path, s.shop, "Host: a.example", "Origin: http://a.example:81")
 	}
 	s.want(200, "shop", "GET /v1/whoami", s.shop)
@@ -110,6 +110,30 @@ func TestRoutesAreFoundWithASubPathOrATrailingSlash(t *testing.T) {
 	s.want(400, "", "GET /echo/a//", s.shop)
 	s.want(400, "", "GET /v1/../echo/a", s.shop)
 	s.want(403, "http_cors_origins", "POST /login", "Origin: http://a.example:82")
+}
+
+func TestAPrefixInAHeaderChangesLinksButNoRoute(t *testing.T) {
+	t.Parallel()
+	trusting := arrival.Proxies{Trusted: must(arrival.ParseNetworks([]string{"127.0.0.1"}))}
+	for _, proxies := range []arrival.Proxies{{}, trusting} {
+		s := newSite(t, edge.Config{Proxies: proxies})
+		const prefix = "X-Forwarded-Prefix: /api/x"
+		s.want(404, "", "GET /api/x/v1/whoami", s.shop, prefix)
+		s.want(404, "", "GET /api/x", s.shop, prefix)
+		s.want(200, `"/api/x/echo/a?`, `POST /v1/tickets {"url": "/api/x/echo/a"}`, s.shop, prefix)
+	}
+}
+
+func TestATrailingSlashIsRedirectedAndReachesNoRoute(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, edge.Config{Proxies: arrival.Proxies{Prefix: "/api"}})
+	s.want(307, "Location:[../metrics]", "GET /metrics/")
+	s.want(307, "Location:[../metrics]", "GET /api/metrics/")
+	s.want(307, "Location:[../a%2Fb?n=1]", "POST /api/echo/a%2Fb/?n=1 {}", s.shop)
+	address := s.URL() + "/api/echo/a/?" + s.ticket("/api/echo/a/", s.shop)
+	if got := statusAt(http.DefaultClient, address, "Accept", "*/*"); got != http.StatusOK {
+		t.Errorf("a ticket that follows the redirect gets %d", got)
+	}
 }
 
 func TestTheCallerBehindAProxyIsLimitedAndLoggedByItsAddress(t *testing.T) {

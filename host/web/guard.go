@@ -72,22 +72,24 @@ func (s *Server) guard(routes []Route) http.Handler {
 
 // dispatch checks a request's path and the limits of its address, and finds its route.
 func (s *Server) dispatch(w http.ResponseWriter, r *http.Request) error {
-	from := arrival.Of(r.Context())
 	if s.addresses != nil {
-		sender := senderOf(from.Address)
+		sender := senderOf(arrival.Of(r.Context()).Address)
 		if err := s.addresses.Enter(sender); err != nil {
 			return err
 		}
 		defer s.addresses.Leave(sender)
 	}
-	u, err := s.routable(r.URL, from.Prefix)
+	// Only the operator's sub-path counts. With a header's, a client could pass a proxy's rules for paths.
+	u, err := s.withoutPrefix(r.URL, s.cfg.Edge.Proxies.Prefix)
 	if err != nil {
 		return err
 	}
 	r.URL = u
-	if s.lacksSlash(r) {
+	if location := s.redirectOf(u); location != "" {
 		hurryBody(w, r)
-		http.Redirect(w, r, from.Prefix+"/", http.StatusTemporaryRedirect)
+		w.Header().Set("Location", location)
+		w.Header().Set("Content-Length", "0")
+		w.WriteHeader(http.StatusTemporaryRedirect)
 		return nil
 	}
 	s.mux.ServeHTTP(w, r)

@@ -5,23 +5,17 @@ import (
 	"net/url"
 	"path"
 	"strings"
-
-	"github.com/snakepit-go/snakepit/host/internal/arrival"
 )
 
-// routable returns an address as the routes know it. That has no trailing slash, and no public sub-path,
-// which some proxies pass on.
-func (s *Server) routable(u *url.URL, prefix string) (*url.URL, error) {
+// withoutPrefix returns an address as the routes know it, which is without the public sub-path.
+func (s *Server) withoutPrefix(u *url.URL, prefix string) (*url.URL, error) {
 	escaped := u.EscapedPath()
 	clean := path.Clean(escaped)
 	if escaped == "//" || (clean != escaped && clean+"/" != escaped) {
 		return nil, Refusal(http.StatusBadRequest, "the path has an empty part, . or ..")
 	}
-	if clean != escaped {
-		u = withPath(u, clean)
-	}
 	if prefix != "" && strings.HasPrefix(escaped, prefix+"/") && len(s.methodsAt(u)) == 0 {
-		u = withPath(u, path.Clean(strings.TrimPrefix(escaped, prefix)))
+		u = withPath(u, strings.TrimPrefix(escaped, prefix))
 	}
 	return u, nil
 }
@@ -33,10 +27,23 @@ func withPath(u *url.URL, escaped string) *url.URL {
 	return &changed
 }
 
-// lacksSlash reports whether a request names the public sub-path itself. The page's relative addresses
-// need a slash after that.
-func (s *Server) lacksSlash(r *http.Request) bool {
-	return r.URL.Path == arrival.Of(r.Context()).Prefix && len(s.methodsAt(r.URL)) == 0
+// redirectOf returns the Location for an address with a slash too many or too few, and "" for any other.
+// The server doesn't answer such an address itself, since a proxy's rule for the exact path wouldn't apply.
+func (s *Server) redirectOf(u *url.URL) string {
+	escaped, prefix := u.EscapedPath(), s.cfg.Edge.Proxies.Prefix
+	var location string
+	switch {
+	case escaped != "/" && strings.HasSuffix(escaped, "/"):
+		location = "../" + path.Base(escaped) // A relative address is right below any sub-path.
+	case u.Path == prefix && len(s.methodsAt(u)) == 0:
+		location = prefix + "/" // The page's relative addresses need the slash.
+	default:
+		return ""
+	}
+	if u.RawQuery != "" {
+		location += "?" + u.RawQuery
+	}
+	return location
 }
 
 // methodsAt lists the methods for which a route takes an address.

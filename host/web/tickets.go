@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -49,10 +50,11 @@ func (s *Server) wantedAddress(r *http.Request) (*url.URL, error) {
 	if err != nil {
 		return nil, malformed
 	}
-	u, err = s.routable(u, arrival.Of(r.Context()).Prefix)
+	u, err = s.withoutPrefix(u, arrival.Of(r.Context()).Prefix)
 	if err != nil {
 		return nil, err
 	}
+	u = withPath(u, path.Clean(u.EscapedPath())) // A trailing slash is redirected.
 	if !slices.Contains(s.methodsAt(u), http.MethodGet) {
 		return nil, Refusal(http.StatusBadRequest, "a ticket is for a GET, and %.200q takes none", u.Path)
 	}

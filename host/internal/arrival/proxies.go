@@ -23,7 +23,7 @@ type Proxies struct {
 }
 
 // Examine finds out how a request has arrived. Any client may name a sub-path, since that changes
-// only the links in its own answer, and can't lead to another site.
+// only the links in its own answer, never its route, and can't lead to another site.
 func (p Proxies) Examine(r *http.Request) Arrival {
 	a := Arrival{Address: addressOf(r.RemoteAddr), Origin: p.Origin, Prefix: p.Prefix}
 	if a.Origin == "" && a.Prefix == "" {
