@@ -47,26 +47,33 @@ func (s *Server) guard(routes []Route) http.Handler {
 	if s.cors != nil {
 		dispatch = s.cors.Handler(dispatch)
 	}
-	dispatch = lingering(dispatch)
+	receive := lingering(s.receiving(dispatch))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		paced := &pacedWriter{ResponseWriter: w, control: http.NewResponseController(w)}
 		defer paced.allow(writeTimeout) // for what net/http writes at the end
+		receive.ServeHTTP(paced, r)
+	})
+}
+
+// receiving relays a request after an upgrade. Otherwise it checks the request's origin before next gets it.
+func (s *Server) receiving(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		restoreRelayed(r)
 		if s.cfg.Edge.Port.HasLeft() {
-			s.relay(paced, r)
+			s.relay(w, r)
 			return
 		}
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		r = r.WithContext(arrival.With(r.Context(), s.cfg.Edge.Proxies.Examine(r)))
 		if err := s.checkOrigin(r); err != nil {
-			s.turnAway(paced, r, err)
+			s.turnAway(w, r, err)
 			return
 		}
 		if r.Method == http.MethodOptions { // The answer to a preflight reads no body.
 			hurryBody(w, r)
 		}
-		dispatch.ServeHTTP(paced, r)
+		next.ServeHTTP(w, r)
 	})
 }
 
