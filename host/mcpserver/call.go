@@ -8,6 +8,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
 	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -19,8 +20,10 @@ type invocation struct {
 	arguments   json.RawMessage
 	session     driver.SessionID // empty: the client's own
 	key         string           // the idempotency key; may be empty
-	task        string           // the task's id, if the call is a task
 	asksNothing bool             // the request's method has no way to ask a question
+
+	task   string             // the id of the job, if the call is a task
+	starts chan<- *jobs.State // gets the state of a task's call once the host has accepted it, or nil for a refusal
 
 	// With these a client of a stateless revision goes on with a call that has asked it questions.
 	state   string

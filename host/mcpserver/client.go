@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -68,7 +69,11 @@ func (s *server) withClient(next mcp.MethodHandler) mcp.MethodHandler {
 			}
 			s.changeEverywhere(ctx, c.session, change{Level: strings.Clone(string(p.Level))})
 		}
-		return next(ctx, method, r)
+		result, err := next(ctx, method, r)
+		if greeted, isGreeting := ctx.Value(greetedKey{}).(*atomic.Bool); isGreeting {
+			greeted.Store(err == nil)
+		}
+		return result, err
 	}
 }
 

@@ -25,8 +25,7 @@ const (
 type Endpoint struct {
 	Config
 
-	inherited map[string]inheritedSession // by id; only Inherit changes it
-
+	offering sync.Once // offers the relay
 	starting sync.Once // sets the fields up to mu
 	node     *node
 	started  time.Time
@@ -87,12 +86,16 @@ func (e *Endpoint) Run(ctx context.Context) {
 }
 
 func (e *Endpoint) start(ctx context.Context) {
+	e.prepare()
+	e.offering.Do(func() { e.node.offerRelay(context.WithoutCancel(ctx), endpointRelay) })
+}
+
+func (e *Endpoint) prepare() {
 	e.starting.Do(func() {
 		e.node = newNode(e.Config)
 		e.started = time.Now()
 		e.stopped = make(chan struct{})
 		e.servers = map[string]*httpServer{}
-		e.node.offerRelay(context.WithoutCancel(ctx), endpointRelay)
 	})
 }
 

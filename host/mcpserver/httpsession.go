@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
@@ -26,7 +27,7 @@ const (
 // serveInSession answers a request of a revision before firstStateless.
 func (e *Endpoint) serveInSession(w http.ResponseWriter, r *http.Request, s *server) error {
 	if r.Header.Get(sessionHeader) == "" {
-		return e.beginSession(w, r, s)
+		return s.beginSession(w, r)
 	}
 	ctx := r.Context()
 	id, ok := parseSessionID(r.Header.Get(sessionHeader), access.Of(ctx).Name)
@@ -55,7 +56,7 @@ func errNoSession() error {
 }
 
 // beginSession answers the request initialize.
-func (e *Endpoint) beginSession(w http.ResponseWriter, r *http.Request, s *server) error {
+func (s *server) beginSession(w http.ResponseWriter, r *http.Request) error {
 	body, err := readBody(w, r)
 	if err != nil {
 		return err
@@ -69,34 +70,47 @@ func (e *Endpoint) beginSession(w http.ResponseWriter, r *http.Request, s *serve
 	_ = json.Unmarshal(body, &request) // The SDK reports what is wrong with the parameters.
 	switch request.Method {
 	case "ping", "server/discover": // These need no session.
+		s.serveBody(w, r, body)
 	case "initialize":
-		p := access.Of(r.Context())
-		id := newSessionID(p.Name, abilitiesOf(&request.Params.Capabilities))
-		if _, err := e.node.sessions.add(newSession(id, sessionOwner(p))); err != nil {
-			return err
-		}
-		w.Header().Set(sessionHeader, id)
+		return s.initialize(w, r, body, abilitiesOf(&request.Params.Capabilities))
 	default:
 		http.Error(w, "begin with the request initialize, and send its "+sessionHeader+" with each further request", http.StatusBadRequest)
-		return nil
 	}
-	s.serveBody(w, r, body)
 	return nil
 }
 
-// sessionOf returns a session. It takes on a session that another node or the last process has begun.
+// greetedKey has a *atomic.Bool in the context of the request initialize, which says that it has succeeded.
+type greetedKey struct{}
+
+// initialize opens a session. If the SDK refuses the request, the session ends at once, so that a client
+// that tries again and again doesn't use up its token's sessions.
+func (s *server) initialize(w http.ResponseWriter, r *http.Request, body []byte, abilities string) error {
+	p := access.Of(r.Context())
+	own, err := s.sessions.add(newSession(newSessionID(p.Name, abilities), sessionOwner(p)))
+	if err != nil {
+		return err
+	}
+	w.Header().Set(sessionHeader, own.id)
+	var greeted atomic.Bool
+	s.serveBody(w, r.WithContext(context.WithValue(r.Context(), greetedKey{}, &greeted)), body)
+	if !greeted.Load() {
+		s.sessions.end(own)
+	}
+	return nil
+}
+
+// sessionOf returns a session. It takes on a session that another node has begun.
 func (e *Endpoint) sessionOf(ctx context.Context, id sessionID) (*session, error) {
 	own, hasEnded := e.node.sessions.find(id.text)
 	if own != nil {
+		own.owner.Store(sessionOwner(access.Of(ctx))) // After an upgrade it has only had a stand-in.
 		return own, nil
 	}
 	if hasEnded {
 		return nil, errNoSession()
 	}
 	own = newSession(strings.Clone(id.text), sessionOwner(access.Of(ctx)))
-	last := e.inherited[id.text]
-	own.apply(last.State)
-	isKnown := time.Since(last.Used) < sessionTimeout
+	isKnown := false
 	replies := e.node.broadcast(ctx, message{Session: id.text})
 	for _, r := range replies {
 		if r.Session != nil {

@@ -2,6 +2,7 @@ package mcpserver_test
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"runtime"
 	"slices"
 	"strings"
@@ -76,4 +77,38 @@ func TestIdleSessionHoldsLessThanTwoKiBWhateverItsClientSent(t *testing.T) {
 	if each > 2<<10 {
 		t.Fail()
 	}
+}
+
+func TestRefusedInitializeLeavesNoSession(t *testing.T) {
+	t.Parallel()
+	e, agent := newEndpoint(t, newHost()), caller("agent")
+	e.post(agent, "", `{"jsonrpc": "2.0", "id": 1, "method": "initialize", "params": {"protocolVersion": 5}}`)
+	r := httptest.NewRequestWithContext(access.With(t.Context(), agent), http.MethodPost, endpointURL, strings.NewReader(initialize))
+	r.Header = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json"}}
+	w := httptest.NewRecorder()
+	if err := e.Serve(w, r); err != nil || w.Code != http.StatusBadRequest {
+		t.Fatalf("got %d, %v", w.Code, err)
+	}
+	if left := string(e.Sessions()); left != "{}" {
+		t.Errorf("it has %s", left)
+	}
+}
+
+func TestInheritedSessionEndsIfItsClientStaysAwayOrItsTokenEnds(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		before, after := newHost(), newHost()
+		first, second := newEndpoint(t, before), newEndpoint(t, after)
+		brief := access.NewPrincipal(access.Token{Name: "brief", Role: access.Call, Expires: time.Now().Add(time.Minute)})
+		away, back := first.connect(caller("away"), withSessions), first.connect(brief, withSessions)
+		ofAway, ofBack := away.sessionOf(before, "echo"), back.sessionOf(before, "echo")
+		second.Inherit(first.Sessions())
+		second.post(brief, back.ID(), ping)
+		pass(2 * time.Minute)
+		early := after.closedSessions()
+		pass(29 * time.Minute)
+		if late := after.closedSessions(); !slices.Equal(early, []string{ofBack}) || !slices.Equal(late, []string{ofAway, ofBack}) {
+			t.Errorf("closed with the token: %q; after half an hour: %q", early, late)
+		}
+	})
 }

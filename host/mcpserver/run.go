@@ -23,7 +23,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 	if err != nil {
 		return nil, err
 	}
-	spec := mcpjobs.Spec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != "", Stateless: c.stateless}
+	spec := mcpjobs.Spec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != ""}
 	if c.principal != nil { // Calls can outlast their requests, so the listener's count misses them.
 		spec.Limit = c.principal.MaxRequests
 	}
@@ -37,7 +37,11 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 			ctx, cancel = context.WithTimeout(ctx, n.longTimeout())
 			defer cancel()
 		}
-		payload, err := n.runInTurn(ctx, job, req)
+		run := jobs.Door(n.Host.Run)
+		if job.Task && n.stdio == nil {
+			run = detached(run, in.starts)
+		}
+		payload, err := n.runInTurn(ctx, run, job, req)
 		if err != nil {
 			return mcpjobs.Failed(n.replaceExpired(ctx, c, req, err))
 		}
@@ -68,11 +72,7 @@ func requestOf(c *client, in invocation) (req driver.Request, err error) {
 }
 
 // runInTurn makes a call, and queues it again while it waits behind its client's other calls.
-func (n *node) runInTurn(ctx context.Context, job *mcpjobs.Job, req driver.Request) (payload []byte, err error) {
-	run := n.Host.Run
-	if job.Task && n.stdio == nil {
-		run = n.runDetached
-	}
+func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcpjobs.Job, req driver.Request) (payload []byte, err error) {
 	began := time.Now()
 	for {
 		err = run(ctx, req, func(m driver.Message) error {
@@ -96,18 +96,22 @@ func (n *node) runInTurn(ctx context.Context, job *mcpjobs.Job, req driver.Reque
 	}
 }
 
-// runDetached is Host.Run for a call that goes on when ctx ends. An upgrade passes it on, even from the queue.
-func (n *node) runDetached(ctx context.Context, req driver.Request, each func(driver.Message) error) error {
-	door := jobs.Door(n.Host.Run)
-	deadline, _ := ctx.Deadline()
-	// The client has the task's id already, so the end of this process mustn't keep the call from starting.
-	starting, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
-	defer cancel()
-	state, err := door.Start(starting, req)
-	if err != nil {
-		return err
+// detached returns the door for one call that goes on when ctx ends. An upgrade passes that call on, even
+// from the queue. starts must have room for one value.
+func detached(door jobs.Door, starts chan<- *jobs.State) jobs.Door {
+	return func(ctx context.Context, req driver.Request, each func(driver.Message) error) error {
+		deadline, _ := ctx.Deadline()
+		// The client may have the task's id already, so the end of this process mustn't keep the call from starting.
+		starting, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
+		defer cancel()
+		state, err := door.Start(starting, req)
+		if err != nil {
+			starts <- nil
+			return err
+		}
+		starts <- &state
+		return door.Read(ctx, state, 0, each)
 	}
-	return door.Read(ctx, state, 0, each)
 }
 
 func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
@@ -21,8 +22,8 @@ import (
 // session is one node's record of a client. It keeps nothing whose size the client chooses.
 type session struct {
 	id    string
-	owner *access.Principal // closes the host's sessions; nil on standard input and output
-	pipe  messageWriter     // nil over HTTP
+	owner atomic.Pointer[access.Principal] // keeps its name; closes the host's sessions; nil on standard input and output
+	pipe  messageWriter                    // nil over HTTP
 	ended chan struct{}
 
 	mu        sync.Mutex // guards the fields below
@@ -45,7 +46,9 @@ type change struct {
 }
 
 func newSession(id string, owner *access.Principal) *session {
-	return &session{id: id, owner: owner, ended: make(chan struct{}), pools: map[string]int{}, used: time.Now()}
+	s := &session{id: id, ended: make(chan struct{}), pools: map[string]int{}, used: time.Now()}
+	s.owner.Store(owner)
+	return s
 }
 
 // requestKey is the same for a request's id and for that id inside a notification.
@@ -182,7 +185,7 @@ func (n *node) changeEverywhere(ctx context.Context, s *session, c change) {
 
 // closeHostSessions ends the host's sessions of a client that has left.
 func (n *node) closeHostSessions(ctx context.Context, s *session) {
-	ctx, cancel := context.WithTimeout(access.With(context.WithoutCancel(ctx), s.owner), closeTimeout)
+	ctx, cancel := context.WithTimeout(access.With(context.WithoutCancel(ctx), s.owner.Load()), closeTimeout)
 	defer cancel()
 	for pool, generation := range s.snapshot().Pools {
 		_ = n.Host.CloseSession(ctx, string(hostSessionID(s.id, pool, generation))) // If this fails, the session expires.

@@ -63,7 +63,7 @@ func (t *sessionTable) add(s *session) (*session, error) {
 	switch {
 	case t.open[s.id] != nil:
 		return t.open[s.id], nil
-	case t.counts[s.owner.Name] >= maxSessions:
+	case t.counts[s.owner.Load().Name] >= maxSessions:
 		return nil, errdefs.New(errdefs.RateLimited, "the token has %d MCP sessions; an unused one ends after %s", maxSessions, sessionTimeout)
 	case len(t.open) >= maxAllSessions:
 		t.remove(t.mostDispensable())
@@ -71,7 +71,7 @@ func (t *sessionTable) add(s *session) (*session, error) {
 		t.open, t.counts = map[string]*session{}, map[string]int{}
 	}
 	t.open[s.id] = s
-	t.counts[s.owner.Name]++
+	t.counts[s.owner.Load().Name]++
 	return s, nil
 }
 
@@ -79,7 +79,7 @@ func (t *sessionTable) add(s *session) (*session, error) {
 // most sessions. So a few owners can't push the others out. It needs mu.
 func (t *sessionTable) mostDispensable() *session {
 	return slices.MaxFunc(slices.Collect(maps.Values(t.open)), func(a, b *session) int {
-		return cmp.Or(cmp.Compare(t.counts[a.owner.Name], t.counts[b.owner.Name]), cmp.Compare(a.idle(), b.idle()))
+		return cmp.Or(cmp.Compare(t.counts[a.owner.Load().Name], t.counts[b.owner.Load().Name]), cmp.Compare(a.idle(), b.idle()))
 	})
 }
 
@@ -123,9 +123,9 @@ func (t *sessionTable) remove(s *session) {
 	}
 	s.apply(change{End: true})
 	delete(t.open, s.id)
-	t.counts[s.owner.Name]--
-	if t.counts[s.owner.Name] == 0 {
-		delete(t.counts, s.owner.Name)
+	t.counts[s.owner.Load().Name]--
+	if t.counts[s.owner.Load().Name] == 0 {
+		delete(t.counts, s.owner.Load().Name)
 	}
 	if t.ended == nil || len(t.ended) >= maxAllSessions {
 		t.endedBefore, t.ended = t.ended, map[string]bool{}
@@ -158,7 +158,7 @@ func (n *node) expireSessions(ctx context.Context) {
 		if s.idle() >= sessionTimeout {
 			n.changeEverywhere(ctx, s, change{})
 		}
-		if s.idle() >= sessionTimeout || s.owner.Valid() != nil {
+		if s.idle() >= sessionTimeout || s.owner.Load().Valid() != nil {
 			n.endSession(ctx, s)
 		}
 	}

@@ -30,7 +30,8 @@ const (
 // that makes up an id reaches only its own calls.
 type taskID struct {
 	Nonce   string `json:"n"`
-	Key     string `json:"k,omitempty"` // the client's idempotency key
+	Key     string `json:"k,omitempty"` // the client's idempotency key, if the call with that key is this task's
+	Digest  uint64 `json:"d,omitempty"` // of that call
 	Tool    string `json:"t"`           // as the client names it
 	Created int64  `json:"c"`           // in Unix milliseconds
 }
@@ -41,6 +42,14 @@ func (id taskID) String() string {
 
 func (id taskID) callID() string { return cmp.Or(id.Key, "mcp-task-"+digest(id.Nonce)) }
 
+// jobID names the task's job, which begins before Key and Digest are known.
+func (id taskID) jobID() string { return taskPrefix + id.Nonce }
+
+// means reports whether the call with the task's key is the task's own, and not a later one.
+func (id taskID) means(state jobs.State) bool {
+	return id.Digest == 0 || state.Digest == 0 || id.Digest == state.Digest
+}
+
 func isTaskID(job string) bool { return strings.HasPrefix(job, taskPrefix) }
 
 // task is one request's way to a task.
@@ -50,7 +59,13 @@ type task struct {
 	id taskID
 }
 
-// startTask runs a tool as a call with an id, and returns at once.
+func (s *server) newTask(c *client, id taskID, t driver.OfferedTool) task {
+	v := s.visitor(c, id.jobID(), t)
+	v.task = id.String()
+	return task{v, id}
+}
+
+// startTask runs a tool as a call with an id, and doesn't wait for its end.
 func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (task, error) {
 	c := clientOf(ctx)
 	in, err := invocationOf(c, t, p)
@@ -61,9 +76,26 @@ func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.Cal
 	if err := names.CheckID("call", id.callID()); err != nil {
 		return task{}, err
 	}
-	in.key, in.task = id.callID(), id.String()
-	_, err = s.start(ctx, c, in)
-	return task{s.visitor(c, in.task, t), id}, err
+	starts := make(chan *jobs.State, 1)
+	in.key, in.task, in.starts = id.callID(), id.jobID(), starts
+	if _, err := s.start(ctx, c, in); err != nil {
+		return task{}, err
+	}
+	if id.Key == "" || s.stdio != nil {
+		return s.newTask(c, id, t), nil
+	}
+	// Another call may have the client's key, now or after a refusal. The task's id must never lead to that call.
+	select {
+	case state := <-starts:
+		if state == nil {
+			id.Key = ""
+		} else {
+			id.Digest = state.Digest
+		}
+		return s.newTask(c, id, t), nil
+	case <-ctx.Done():
+		return task{}, errdefs.Ended(ctx, "while the task was started")
+	}
 }
 
 // taskOf returns the task with an id, if the client may still see the task's tool.
@@ -77,7 +109,7 @@ func (s *server) taskOf(c *client, text string) (task, error) {
 	if !found {
 		return task{}, errNoTask()
 	}
-	return task{s.visitor(c, text, t), id}, nil
+	return s.newTask(c, id, t), nil
 }
 
 func errNoTask() error {
@@ -107,11 +139,15 @@ func mayGoOn(end *mcpjobs.End) bool {
 }
 
 func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, error) {
-	act := jobs.Door.Look
-	if visit.Cancel {
-		act = jobs.Door.Cancel
+	door := jobs.Door(t.node.Host.Run)
+	state, err := door.Look(ctx, t.id.callID())
+	isOtherTool := state.Tool != "" && state.Tool != t.tool.Name
+	if isOtherTool || !t.id.means(state) {
+		return nil, errNoTask()
 	}
-	state, err := act(t.node.Host.Run, ctx, t.id.callID())
+	if err == nil && visit.Cancel {
+		state, err = door.Cancel(ctx, t.id.callID())
+	}
 	news := &mcpjobs.News{Updated: time.Now()}
 	if state.Ended.After(time.UnixMilli(t.id.Created)) {
 		news.Updated = state.Ended
@@ -121,8 +157,6 @@ func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.New
 		news.End = mcpjobs.Failed(err)
 	case err != nil:
 		return nil, err
-	case state.Tool != "" && state.Tool != t.tool.Name:
-		return nil, errNoTask()
 	case state.HasEnded():
 		news.End = t.fetch(ctx)
 	case visit.Cancel: // Its tool is slow to stop.
@@ -188,7 +222,7 @@ func (t task) describe(news *mcpjobs.News) object {
 		ttl, interval = "ttlMs", "pollIntervalMs"
 	}
 	state := object{
-		"taskId": t.job, "status": t.status(news), "createdAt": created.UTC(), "lastUpdatedAt": news.Updated.UTC(),
+		"taskId": t.task, "status": t.status(news), "createdAt": created.UTC(), "lastUpdatedAt": news.Updated.UTC(),
 		ttl: kept.Milliseconds() + t.node.Knobs.ResultTTL.Milliseconds(), interval: pollInterval.Milliseconds(),
 	}
 	text := news.Status

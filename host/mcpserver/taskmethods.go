@@ -188,5 +188,5 @@ func awaitTask(ctx context.Context, t task, _ *taskParams) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return extend(t.result(ctx, end), object{"_meta": relatedTask(t.job)}), nil
+	return extend(t.result(ctx, end), object{"_meta": relatedTask(t.task)}), nil
 }

@@ -15,6 +15,7 @@ type visitor struct {
 	node   *node
 	client *client
 	job    string
+	task   string // the id by which the client knows the job; empty: the job is no task
 	tool   driver.OfferedTool
 	relay  string // of the node that has the job; empty: this node
 }
@@ -89,11 +90,11 @@ func (v *visitor) follow(ctx context.Context) (outcome, error) {
 
 // ask gives a job its client's answer. A task's question stays open for a client that comes back.
 func (v *visitor) ask(ctx context.Context, q mcpjobs.Question) {
-	if isTaskID(v.job) {
-		q.Params = encode(extend(q.Params, object{"_meta": relatedTask(v.job)}))
+	if v.task != "" {
+		q.Params = encode(extend(q.Params, object{"_meta": relatedTask(v.task)}))
 	}
 	answer, hasAnswered := v.client.ask(ctx, q)
-	if hasAnswered || !isTaskID(v.job) {
+	if hasAnswered || v.task == "" {
 		v.visit(ctx, mcpjobs.Visit{Answers: map[int]mcpjobs.Answer{q.Number: answer}})
 	}
 }

@@ -37,8 +37,9 @@ async function until(fact) {
   while (!(await fact())) await setTimeout(20);
 }
 
-async function startTask(name, given) {
-  const created = await client.request({ method: "tools/call", params: { name, arguments: given, task: {} } }, types.CreateTaskResultSchema);
+async function startTask(name, given, key) {
+  const params = { name, arguments: given, task: {}, _meta: { "snakepit/idempotency-key": key } };
+  const created = await client.request({ method: "tools/call", params }, types.CreateTaskResultSchema);
   return created.task.taskId;
 }
 
@@ -75,12 +76,19 @@ assert.equal((await tasks.cancelTask(cancelled)).status, "cancelled");
 await until(() => !existsSync(path));
 await assert.rejects(tasks.cancelTask(cancelled), /cancelled already/);
 
+const keyed = await startTask("double", { n: 1 }, "key");
+assert.equal((await tasks.getTaskResult(keyed, types.CallToolResultSchema)).content[0].text, "2");
+const conflicting = await startTask("double", { n: 2 }, "key");
+assert.match((await tasks.getTaskResult(conflicting, types.CallToolResultSchema)).content[0].text, /conflict/);
+
 const held = await startTask("hold", { path });
 await until(() => existsSync(path));
 const queued = await startTask("double", { n: 4 });
 if (process.env.UPGRADE) {
   const [command, ...words] = JSON.parse(process.env.UPGRADE);
   await promisify(execFile)(command, words);
+  await assert.rejects(tasks.getTask(conflicting), /no such task/);
+  assert.equal((await tasks.getTaskResult(keyed, types.CallToolResultSchema)).content[0].text, "2");
 }
 assert.equal((await tasks.getTask(held)).status, "working");
 rmSync(path);

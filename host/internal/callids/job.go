@@ -119,7 +119,7 @@ func (l *lookup) actOnEntry(e *results.Entry) Reading {
 }
 
 func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
-	state := jobs.State{Phase: jobs.Running, Tool: e.Tool, Stream: e.Stream, Progress: e.Progress()}
+	state := jobs.State{Phase: jobs.Running, Tool: e.Tool, Stream: e.Stream, Progress: e.Progress(), Digest: e.Digest}
 	ended, err := e.Outcome()
 	if ended || e.Fetch != nil { // an entry with Fetch has ended on its worker
 		state.Phase = jobs.PhaseAfter(err)
@@ -130,7 +130,8 @@ func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 }
 
 func (l *lookup) stateOfKept(kept *keptresults.Result) jobs.State {
-	state := jobs.State{Phase: jobs.Done, Tool: kept.GetTool(), Stream: kept.GetStream(), Ended: l.kept.Expiry(l.key).Add(-l.cfg.ResultTTL)}
+	ended := l.kept.Expiry(l.key).Add(-l.cfg.ResultTTL)
+	state := jobs.State{Phase: jobs.Done, Tool: kept.GetTool(), Stream: kept.GetStream(), Ended: ended, Digest: kept.GetDigest()}
 	if kept.GetError() != nil {
 		state.Phase = jobs.PhaseAfter(errdefs.FromProto(kept.GetError()))
 	}

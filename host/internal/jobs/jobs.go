@@ -42,6 +42,7 @@ type State struct {
 	Stream   bool // the result must be read as a stream
 	Progress *driver.Progress
 	Ended    time.Time // zero: not known
+	Digest   uint64    // tells the call from another one that gets its id later; zero: not known
 }
 
 // HasEnded reports whether the job's result or error can be read without waiting.

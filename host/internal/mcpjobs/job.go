@@ -91,6 +91,8 @@ type Job struct {
 	dropped   int // the log lines for which there was no room
 	asked     int
 	left      bool // no client will come for the job any more
+	visitors  int
+	visited   time.Time // when the last visit has ended
 }
 
 // Note keeps a note for the client. It never waits, and drops what a slow client has no room for.

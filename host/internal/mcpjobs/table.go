@@ -32,13 +32,12 @@ const (
 
 // Spec describes a job.
 type Spec struct {
-	ID        string
-	Owner     string // the principal's name
-	Tool      string
-	Pool      string
-	Task      bool
-	Stateless bool  // its client holds no request open while it answers a question
-	Limit     int64 // of the owner's jobs at once; zero: none
+	ID    string
+	Owner string // the principal's name
+	Tool  string
+	Pool  string
+	Task  bool
+	Limit int64 // of the owner's jobs at once; zero: none
 }
 
 // Table has the jobs of one process. The zero value is empty.
@@ -47,8 +46,9 @@ type Table struct {
 	byID       map[string]*Job
 	bySecret   map[string]*Job // the jobs that count for their owners
 	counts     map[string]int64
-	askers     []string // the owner of each open question
-	endedTasks []*Job   // the oldest first
+	questions  int            // how many are open
+	askers     map[string]int // the same by owner
+	endedTasks []*Job         // the oldest first
 }
 
 // Start runs a call in the background, with the values of ctx. It fails with rate_limited.
@@ -61,7 +61,8 @@ func (t *Table) Start(ctx context.Context, spec Spec, run func(context.Context, 
 	case len(t.bySecret) >= maxJobs:
 		return nil, errdefs.New(errdefs.RateLimited, "the host has %d MCP calls at once", maxJobs)
 	case t.byID == nil:
-		t.byID, t.bySecret, t.counts = map[string]*Job{}, map[string]*Job{}, map[string]int64{}
+		t.byID, t.bySecret = map[string]*Job{}, map[string]*Job{}
+		t.counts, t.askers = map[string]int64{}, map[string]int{}
 	}
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	j := &Job{Spec: spec, Secret: rand.Text(), stop: stop, changed: make(chan struct{}), news: News{Updated: time.Now()}}
@@ -100,19 +101,22 @@ func (t *Table) Ask(ctx context.Context, j *Job, q Question) Answer {
 func (t *Table) addAsker(owner string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	own := slices.DeleteFunc(slices.Clone(t.askers), func(asker string) bool { return asker != owner })
-	if len(t.askers) >= maxQuestions || len(own) >= maxOwnQuestions {
+	if t.questions >= maxQuestions || t.askers[owner] >= maxOwnQuestions {
 		return false
 	}
-	t.askers = append(t.askers, owner)
+	t.questions++
+	t.askers[owner]++
 	return true
 }
 
 func (t *Table) removeAsker(owner string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	i := slices.Index(t.askers, owner)
-	t.askers = slices.Delete(t.askers, i, i+1)
+	t.questions--
+	t.askers[owner]--
+	if t.askers[owner] == 0 {
+		delete(t.askers, owner)
+	}
 }
 
 // Visit returns a job's news, or nil if the visitor has no such job. With Follow, ctx bounds the wait.
@@ -123,6 +127,8 @@ func (t *Table) Visit(ctx context.Context, v Visit) *News {
 	if j == nil || j.Owner != v.Owner || j.Tool != v.Tool {
 		return nil
 	}
+	j.enter()
+	defer j.exit()
 	j.apply(v)
 	for {
 		news, changed := j.read(v)

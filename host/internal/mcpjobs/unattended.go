@@ -1,16 +1,21 @@
 package mcpjobs
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 )
 
-// giveWayAfter is for how long a question that has no open request may keep other calls from their slot.
-const giveWayAfter = time.Minute
+// For so long a question may keep other calls from their slot while no request visits its job. A task gets
+// more time, because its author expects a slow user, and a client may stop polling while it shows a form.
+const (
+	giveWayAfter      = time.Minute
+	taskGivesWayAfter = 5 * time.Minute
+)
 
-// GiveWay is called when a call has waited in vain for a pool. It fails the old questions of stateless
-// clients there, since nothing tells that such a client has left. It reports whether any question is open.
+// GiveWay is called when a call has waited in vain for a pool. It fails the questions there whose clients
+// are silent, since nothing else tells that such a client has left. It reports whether any question is open.
 func (t *Table) GiveWay(pool string) (isAsking bool) {
 	if t.hasNoQuestions() {
 		return false
@@ -29,15 +34,44 @@ func (t *Table) GiveWay(pool string) (isAsking bool) {
 func (t *Table) hasNoQuestions() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.askers) == 0
+	return t.questions == 0
 }
 
 func (j *Job) giveWay() (isAsking bool) {
+	patience := giveWayAfter
+	if j.Task {
+		patience = taskGivesWayAfter
+	}
 	news, _ := j.read(Visit{})
 	for _, q := range news.Questions {
-		if j.Stateless && time.Since(q.posed) >= giveWayAfter {
-			j.apply(Visit{Answers: map[int]Answer{q.Number: {Failure: "a minute has passed, and other calls wait for the tool's slot"}}})
+		if min(time.Since(q.posed), j.silence()) >= patience {
+			failure := fmt.Sprintf("it has been silent for %s, and other calls wait for the tool's slot", patience)
+			j.apply(Visit{Answers: map[int]Answer{q.Number: {Failure: failure}}})
 		}
 	}
 	return len(news.Questions) > 0
+}
+
+// enter counts a visit until exit.
+func (j *Job) enter() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.visitors++
+}
+
+func (j *Job) exit() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.visitors--
+	j.visited = time.Now()
+}
+
+// silence is the time since a request has last been with the job.
+func (j *Job) silence() time.Duration {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.visitors > 0 {
+		return 0
+	}
+	return time.Since(j.visited)
 }
