@@ -12,6 +12,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
@@ -105,13 +106,17 @@ func Messages(tool string, payload []byte) (messages []*mcp.PromptMessage, err e
 
 func messageOf(value []byte) (role string, content []byte) {
 	var members map[string]msgpack.RawMessage
-	if msgpack.Unmarshal(value, &members) != nil || len(members) != 2 || members["content"] == nil {
+	if msgpack.Unmarshal(value, &members) != nil || len(members) != 2 {
 		return "user", value
 	}
-	if msgpack.Unmarshal(members["role"], &role) != nil {
+	content, hasContent := members["content"]
+	if !hasContent || msgpack.Unmarshal(members["role"], &role) != nil {
 		return "user", value
 	}
-	return role, members["content"]
+	if content == nil { // The decoder gives no bytes for None.
+		content = []byte{msgpcode.Nil}
+	}
+	return role, content
 }
 
 // builder gathers the blocks of one result, and numbers its files.

@@ -113,3 +113,11 @@ func TestEmptyTextStaysText(t *testing.T) {
 		t.Errorf("%s, %v", text, err)
 	}
 }
+
+func TestMessageWithoutContentKeepsItsRole(t *testing.T) {
+	t.Parallel()
+	got, err := mcpcontent.Messages("t", encoded(t, map[string]any{"role": "assistant", "content": nil}))
+	if err != nil || len(got) != 1 || got[0].Role != "assistant" || summary(got[0].Content) != "null" {
+		t.Errorf("got %v, %v", got, err)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -24,20 +25,20 @@ func Arguments(t driver.Tool, texts map[string]string) map[string]any {
 	return arguments
 }
 
-// QueryArguments does what Arguments does for a query, which repeats a name for the items of a list.
-func QueryArguments(t driver.Tool, query url.Values) (map[string]any, error) {
+// QueryArguments does what Arguments does for a query, in which repeats of a name or commas give a list.
+func QueryArguments(t driver.Tool, query Query) (map[string]any, error) {
 	parameters, single, lists := parametersByName(t), map[string]string{}, map[string][]any{}
 	for name, texts := range query {
 		p := parameters[name]
-		if len(texts) == 1 && (p.item == nil || p.takesText || isWholeList(texts[0])) {
-			single[name] = texts[0]
+		if first := unescaped(texts[0]); len(texts) == 1 && (p.item == nil || p.takesText || isWholeList(first)) {
+			single[name] = first
 			continue
 		}
 		if p.item == nil {
 			return nil, fmt.Errorf("the query has %q %d times, and that parameter takes one value", name, len(texts))
 		}
 		for _, text := range texts {
-			lists[name] = append(lists[name], p.item.value(text))
+			lists[name] = append(lists[name], p.items(text)...)
 		}
 	}
 	arguments := Arguments(t, single)
@@ -45,6 +46,22 @@ func QueryArguments(t driver.Tool, query url.Values) (map[string]any, error) {
 		arguments[name] = items
 	}
 	return arguments, nil
+}
+
+// items reads one value of a query for a list.
+func (p *Parameter) items(escaped string) (items []any) {
+	if whole := unescaped(escaped); !p.item.takesText && json.Valid([]byte(whole)) { // such as an object with commas
+		return []any{p.item.value(whole)}
+	}
+	for part := range strings.SplitSeq(escaped, ",") {
+		items = append(items, p.item.value(unescaped(part)))
+	}
+	return items
+}
+
+func unescaped(text string) string {
+	text, _ = url.PathUnescape(text) // Template.Values has checked the escapes.
+	return text
 }
 
 func isWholeList(text string) bool {
@@ -61,7 +78,7 @@ func parametersByName(t driver.Tool) map[string]Parameter {
 
 // value turns a text into JSON. A text that can't fit stays a text, which the worker refuses.
 func (p *Parameter) value(text string) any {
-	if p.takesText {
+	if p.takesText && !slices.Contains(p.otherChoices, text) {
 		return text
 	}
 	isJSON := json.Valid([]byte(text))

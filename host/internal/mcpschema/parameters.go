@@ -18,7 +18,8 @@ type Parameter struct {
 
 	takesText, takesEmpty, takesBool, takesNumber bool
 
-	item *Parameter // of a list
+	otherChoices []string   // those of an enum that are no texts, and that no text among them resembles
+	item         *Parameter // of a list
 }
 
 // Parameters lists a tool's parameters in the order of their declaration, in which some clients fill them.
@@ -67,6 +68,11 @@ func allowsEmpty(part schema) bool {
 
 func (p *Parameter) readChoices(part schema) {
 	choices := choicesOf(part)
+	for _, choice := range choices {
+		if _, isText := choice.(string); !isText && !slices.Contains(choices, any(jsonOf(choice))) {
+			p.otherChoices = append(p.otherChoices, jsonOf(choice))
+		}
+	}
 	if len(choices) == 0 && hasType(part, "boolean") {
 		choices = []any{true, false}
 	}

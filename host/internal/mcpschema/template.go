@@ -88,8 +88,12 @@ func (t *Template) rank(uri string) []int {
 	return []int{-t.fixed, strings.Count(t.String(), "{+"), misfits, len(t.query)}
 }
 
+// Query has the values of a URI's query by name, still percent-encoded. A comma that isn't encoded separates
+// the items of a list, and a plus sign is no space (RFC 6570).
+type Query map[string][]string
+
 // Values returns what a URI that fits gives to the variables of the path and of the query.
-func (t *Template) Values(uri string) (path map[string]string, query url.Values, err error) {
+func (t *Template) Values(uri string) (path map[string]string, query Query, err error) {
 	uri = escaped(uri)
 	if decoded, _ := url.PathUnescape(uri); t.HasVariables() && !utf8.ValidString(decoded) {
 		return nil, nil, fmt.Errorf("the values for the template %s must be UTF-8", t)
@@ -129,19 +133,21 @@ func (t *Template) byStandard(uri string) map[string]string {
 	return texts
 }
 
-func (t *Template) inQuery(uri string) (url.Values, error) {
+func (t *Template) inQuery(uri string) (Query, error) {
+	query := Query{}
 	if len(t.query) == 0 {
-		return url.Values{}, nil
+		return query, nil
 	}
 	_, text, _ := strings.Cut(uri, "?")
-	query, err := url.ParseQuery(strings.ReplaceAll(text, ";", "%3B"))
-	if err != nil {
+	if _, err := url.PathUnescape(text); err != nil {
 		return nil, fmt.Errorf("the URI's query: %w", err)
 	}
-	for name := range query {
+	for pair := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == '&' }) {
+		name, value, _ := strings.Cut(pair, "=")
 		if !slices.Contains(t.query, name) {
 			return nil, fmt.Errorf("the template %s has no query parameter %.64q", t, name)
 		}
+		query[name] = append(query[name], value)
 	}
 	return query, nil
 }

@@ -3,7 +3,6 @@ package mcpschema_test
 import (
 	"encoding/json"
 	"fmt"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -45,7 +44,12 @@ func TestTheMostSpecificTemplateServesAURI(t *testing.T) {
 func TestTextsBecomeTheirParametersTypes(t *testing.T) {
 	t.Parallel()
 	tool := driver.Tool{InputSchema: `{"properties":{"n":{"type":"integer"},"b":{"type":"boolean"},"s":{"type":"string"},
-		"e":{"enum":["a"]},"d":{"type":"string","format":"date"},"l":{"type":"array","items":{"type":"string"}}}}`}
+		"e":{"enum":["a"]},"d":{"type":"string","format":"date"},"l":{"type":"array","items":{"type":"string"}},
+		"o":{"type":"array","items":{"type":"object"}},"m":{"enum":[1,"x"]}}}`}
+	template, err := mcpschema.NewTemplate("q://s{?n,b,s,e,d,l,o,m}")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for text, want := range map[string]string{
 		"n=&b=&s=&e=&d=&l=": `{"s":""}`,
 		"b=True&s=True&n=1": `{"b":true,"n":1,"s":"True"}`,
@@ -53,8 +57,13 @@ func TestTextsBecomeTheirParametersTypes(t *testing.T) {
 		"l=1":               `{"l":["1"]}`,
 		`l=["a"]`:           `{"l":["a"]}`,
 		"n=1&n=2":           "takes one value",
+		"s=c++%20a,b;c":     `{"s":"c++ a,b;c"}`,
+		"l=a,b%2Cc&l=d":     `{"l":["a","b,c","d"]}`,
+		`o={"a":1,"b":2}`:   `{"o":[{"a":1,"b":2}]}`,
+		"m=1":               `{"m":1}`,
+		"m=x":               `{"m":"x"}`,
 	} {
-		query, _ := url.ParseQuery(text)
+		_, query, _ := template.Values("q://s?" + text)
 		arguments, refusal := mcpschema.QueryArguments(tool, query)
 		got, err := json.Marshal(arguments)
 		if err != nil || !strings.Contains(fmt.Sprint(string(got), refusal), want) {
