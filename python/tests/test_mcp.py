@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 from dataclasses import dataclass
-from typing import Literal
+from typing import Annotated, Literal
 
 import pydantic
 import pytest
@@ -92,6 +92,11 @@ def test_a_form_is_flat_and_its_answer_has_the_asked_type():
         Form(Meal)
 
 
+def test_an_exclusive_bound_of_an_integer_is_in_the_form():
+    field = Form(Annotated[int, pydantic.Field(gt=0, lt=5)]).schema["properties"]["value"]
+    assert (field["minimum"], field["maximum"]) == (1, 4)
+
+
 def test_choices_of_any_type_are_texts_in_the_form():
     @dataclass
     class Order:
@@ -141,6 +146,14 @@ def test_floats_are_spread_from_black_to_white():
     assert shown(image).tobytes() == b"\0\xff"
 
 
+@pytest.mark.parametrize(("odd", "shade"), [("nan", 0), ("-inf", 0), ("inf", 255)])
+def test_a_float_that_is_not_finite_leaves_the_others_their_shades(odd, shade):
+    image = Image.new("F", (3, 1), 0.25)
+    image.putpixel((0, 0), float(odd))
+    image.putpixel((2, 0), 0.5)
+    assert list(shown(image).tobytes()) == [shade, 0, 255]
+
+
 def test_a_large_photo_is_a_jpeg():
     assert shown(Image.frombytes("RGB", (1100, 1000), os.urandom(3_300_000))).format == "JPEG"
 
@@ -169,7 +182,15 @@ class Plots(Adapter):
             yield figure
         assert not fails
 
+    @tool
+    def line(self):
+        plt.plot([0, 1])
+        return len(plt.gca().lines), plt.gcf()
+
+with Harness(Plots) as harness:
+    assert [harness.call("line")[0], harness.call("line")[0]] == [1, 2]
 with Harness(Plots, declared=True) as harness:
+    assert harness.call("line")[0] == 1
     report = harness.call("grid")
     assert "PNG" in str(report["figure"]) and report["axes"] == "figure.png", report
     assert len(set(map(str, harness.call("frames", fails=False)))) == 3
@@ -181,3 +202,24 @@ assert plt.get_fignums() == []
 
 def test_a_figure_is_sent_once_and_closed_at_the_end_of_its_call():
     subprocess.run([sys.executable, "-c", PLOT], check=True, env=os.environ | {"MPLBACKEND": "agg"})  # noqa: S603  its own script
+
+
+def test_only_the_secrets_of_pydantic_are_masked():
+    @dataclass
+    class Vault:
+        name: str
+
+        def get_secret_value(self):
+            return "private"
+
+    class Own(pydantic.SecretStr):
+        def get_secret_value(self):
+            return super().get_secret_value()
+
+    class Keeping(Adapter):
+        @tool
+        def both(self):
+            return [Vault("a"), Own("b"), pydantic.Secret[int](1)]
+
+    with Harness(Keeping, declared=True) as harness:
+        assert harness.call("both") == [{"name": "a"}, "**********", "**********"]

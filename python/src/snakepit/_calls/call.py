@@ -291,6 +291,8 @@ class Call:
         request, signature = self.request, self.tool.signature
         context = self._context()
         running.set(context)
+        if request.declared and figures.unsent:
+            figures.close_unsent()
         payload = request.payload
         given: Any = request.codec.decode(payload, self.tool.views) if payload else {}
         request.payload = b""  # it may be large, and the call lives until a garbage collection

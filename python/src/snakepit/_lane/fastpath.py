@@ -29,6 +29,7 @@ from snakepit._lane.plaintool import plain_tools
 from snakepit._lane.streams import Inbound
 from snakepit._telemetry import tracing
 from snakepit._tools.results.result import DEFAULT_KNOBS
+from snakepit._values import figures
 from snakepit._values.codec import MSGPACK, TABLES
 
 if TYPE_CHECKING:
@@ -151,6 +152,8 @@ class FastPath:
                 named = tool.arguments(asked.payload or plain.lane.arguments_of(asked))
                 if tool.context:
                     named[tool.context] = plain.context()
+                if asked.declared and figures.unsent:
+                    figures.close_unsent()
                 token.armed = True  # without its lock: the signal's handler runs in this thread
                 if token.reason is not None:
                     token.raise_here()

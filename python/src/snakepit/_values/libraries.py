@@ -19,4 +19,10 @@ def imported(name: str) -> Any:
 
 def is_secret(value: object) -> bool:
     """Recognizes pydantic's SecretStr, SecretBytes and Secret."""
-    return hasattr(type(value), "get_secret_value")
+    kind = type(value)
+    if not hasattr(kind, "get_secret_value"):
+        return False
+    return any(
+        base.__module__.partition(".")[0] == "pydantic" and "get_secret_value" in vars(base)
+        for base in kind.__mro__
+    )

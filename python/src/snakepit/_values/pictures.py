@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import array
 import contextvars
 import io
+import math
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -43,9 +45,11 @@ def figure_once(value: Any, names: dict[Any, str]) -> dict[str, Any] | str | Non
     Raises:
         Unfaithful: the figure can't be drawn.
     """
-    wanted = wish.get()
-    figure = None if wanted is None else figures.figure_of(value)
-    if wanted is None or figure is None:
+    wanted, figure = wish.get(), figures.figure_of(value)
+    if figure is None:
+        return None
+    if wanted is None:
+        figures.unsent.add(figure)
         return None
     if figure in names:
         return names[figure]
@@ -107,11 +111,21 @@ def _in_mode_of_png(image: Any) -> Any:
         return image.convert({"La": "LA", "PA": "RGBA", "RGBa": "RGBA"}.get(image.mode, "RGB"))
     # Integers and floats have no fixed range, and Pillow would cut them off at 0 and 255.
     numbers = image.convert("F")
-    low, high = numbers.getextrema()
+    low, high = _finite_range(numbers)
     if low < high:
         scale = 255 / (high - low)
         numbers = numbers.point(lambda number: number * scale - low * scale)
     return numbers.convert("L")
+
+
+def _finite_range(numbers: Any) -> tuple[float, float]:
+    """Gives the least and the greatest number of an image, apart from NaN and the infinities."""
+    low, high = numbers.getextrema()
+    if math.isfinite(low) and math.isfinite(high):
+        return low, high
+    pixels = array.array("f", numbers.tobytes())
+    low = min(filter(math.isfinite, pixels), default=0.0)
+    return low, max(filter(math.isfinite, pixels), default=0.0)
 
 
 def _saved(image: Any, **options: Any) -> bytes:

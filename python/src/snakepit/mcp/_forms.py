@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from snakepit._tools import reading
@@ -101,6 +102,10 @@ def _plain(schema: dict[str, Any], definitions: dict[str, Any]) -> dict[str, Any
 def _field(name: str, schema: dict[str, Any], definitions: dict[str, Any]) -> dict[str, Any]:
     schema = _plain(schema, definitions)
     field = {key: schema[key] for key in _KEYWORDS if schema.get(key) is not None}
+    if schema.get("type") == "integer" and "exclusiveMinimum" in schema:
+        field["minimum"] = math.floor(schema["exclusiveMinimum"]) + 1
+    if schema.get("type") == "integer" and "exclusiveMaximum" in schema:
+        field["maximum"] = math.ceil(schema["exclusiveMaximum"]) - 1
     if "const" in schema:
         field["enum"] = [schema["const"]]
     if field.get("enum"):

@@ -165,7 +165,7 @@ class Dumper:
 
 def by_own_class(model: Any, *, aliases: bool) -> Any:
     """Serializes a model, or a dataclass of pydantic, for which nothing is declared."""
-    if is_secret(model) and not hasattr(type(model), "__pydantic_serializer__"):
+    if is_secret(model):
         return _MASK
     kind: Any = type(model)
     return _dumper_of(kind, aliases=aliases).dump(model)
