@@ -42,6 +42,11 @@ func formOf(parts ...string) string {
 	return form.String() + "--B--"
 }
 
+// labelled gives a part of formOf a charset.
+func labelled(name, charset string) string {
+	return name + "\r\nContent-Type: text/plain; charset=" + charset
+}
+
 func packed(text string) string {
 	var out strings.Builder
 	w := gzip.NewWriter(&out)
@@ -90,6 +95,13 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 		{post + "upper \xff\xfea\x00b", "Content-Type: text/plain", "400"},
 		{post + "upper a\xff", "Content-Type: text/plain; charset=us-ascii", "400"},
 		{post + "shout " + formOf(`file; filename="a%22b"`, "a", "times", ""), asForm + "|Accept: application/json", `200…"a\"b"…"QQ=="`},
+		{post + "find " + formOf(labelled("text", "utf-16le"), "h\x00i\x00", labelled("most", "utf-16be"), "\x007"), asForm, "200…('hi', 7,"},
+		{post + "find " + formOf(labelled("text", "ISO-8859-1"), "\xe9"), asForm, "200…('é',"},
+		{post + "find " + formOf(labelled("text; filename=a", "ISO-8859-1"), "\xe9"), asForm, "200…('é',"},
+		{post + "find " + formOf("text", "\xff\xfeh\x00"), asForm, "200…('h',"},
+		{post + "find " + formOf(labelled("text", "utf-16le"), "h\x00i"), asForm, "422…utf-16le"},
+		{post + "find " + formOf(labelled("text", "unknown"), "a"), asForm, "415…charset"},
+		{post + "size " + formOf(labelled("data", "utf-16le"), "h\x00"), asForm, "200 application/json 2"},
 		{post + "local_away", "Idempotency-Key: away", "503…the bank"},
 		{post + "size {}", asGzip, "400…gzip"},
 

@@ -94,6 +94,9 @@ func (a *Arguments) Payload() ([]byte, error) {
 			continue
 		}
 		value, err := valueOfAll(t, a.fields[name])
+		if refusal, ok := errors.AsType[*errdefs.Error](err); ok {
+			return nil, refusal
+		}
 		if err != nil {
 			e := errdefs.New(errdefs.InvalidArguments, "the argument %q: %v", names.Cut(name), err)
 			e.Path = "$." + names.Cut(name)
@@ -204,7 +207,7 @@ func (s source) hold(most int) (field, error) {
 	if len(content) > most {
 		err = errTooLarge()
 	}
-	return field{content: content, fileName: s.fileName, isJSON: s.mediaType == typeJSON}, err
+	return field{content: content, fileName: s.fileName, charset: s.charset, isJSON: s.mediaType == typeJSON}, err
 }
 
 func errTooLarge() error {

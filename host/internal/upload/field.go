@@ -1,6 +1,8 @@
 package upload
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,6 +22,7 @@ import (
 type field struct {
 	content  []byte
 	fileName string // empty: it isn't a file
+	charset  string // of its Content-Type; empty: none is named
 	inQuery  bool
 	isJSON   bool // its part says so
 }
@@ -91,13 +94,25 @@ func (f field) valueOf(t *tooltypes.Type) (any, error) {
 	return valueOfText(t, text), nil
 }
 
+// text decodes a part or a body as the lines of a stream are decoded. A query is always UTF-8.
 func (f field) text() (string, error) {
-	if f.fileName != "" {
+	if f.fileName != "" && f.charset == "" {
 		text, err := userfile.Text(f.content)
 		return string(text), err
 	}
+	if !f.inQuery {
+		decoded, err := source{Reader: bytes.NewReader(f.content), charset: f.charset}.decoded()
+		if err != nil {
+			return "", err
+		}
+		whole, err := source{Reader: decoded}.hold(maxHeld)
+		if err != nil {
+			return "", err
+		}
+		f.content = whole.content
+	}
 	if !utf8.Valid(f.content) {
-		return "", errors.New("its text isn't UTF-8")
+		return "", fmt.Errorf("its text isn't %.40s", cmp.Or(f.charset, "UTF-8"))
 	}
 	return string(f.content), nil
 }
