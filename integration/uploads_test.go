@@ -102,6 +102,8 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 		{post + "find " + formOf(labelled("text", "utf-16le"), "h\x00i"), asForm, "422…utf-16le"},
 		{post + "find " + formOf(labelled("text", "unknown"), "a"), asForm, "415…charset"},
 		{post + "size " + formOf(labelled("data", "utf-16le"), "h\x00"), asForm, "200 application/json 2"},
+		{post + "local_attach " + formOf("file", "", "raw", "", "some", "", "more", ""), asForm, "200…(None, None, None, [])"},
+		{post + "local_attach " + formOf("raw; filename=a", ""), asForm, "200…(None, b'', None, [])"},
 		{post + "local_away", "Idempotency-Key: away", "503…the bank"},
 		{post + "size {}", asGzip, "400…gzip"},
 

@@ -152,5 +152,15 @@ def local_await(ctx: Context, path: str, mib: int = 0) -> Iterator[str]:
 
 
 @tool
+def local_attach(
+    file: File | None = None,
+    raw: bytes | None = None,
+    some: list[File] | None = None,
+    more: list[File] = [],  # noqa: B006
+) -> str:
+    return repr((file, raw, some, more))
+
+
+@tool
 def local_away() -> None:
     raise errors.UnavailableError("the bank is away", retry_after=5)

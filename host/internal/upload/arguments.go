@@ -120,7 +120,10 @@ func (a *Arguments) isLeftBlank(name string) bool {
 	}
 	return slices.ContainsFunc(a.tool.Signature.Args.Fields, func(f tooltypes.Field) bool {
 		_, nullable := f.Type.Options()
-		return f.Key == name && f.Default != tooltypes.Required && !nullable && !has(f.Type, tooltypes.Str, tooltypes.Any, tooltypes.List, tooltypes.Enum, kindBytes)
+		if f.Key != name || f.Default == tooltypes.Required || nullable || has(f.Type, kindBytes) {
+			return false
+		}
+		return fields[0].isNoFile(f.Type) || !has(f.Type, tooltypes.Str, tooltypes.Any, tooltypes.List, tooltypes.Enum)
 	})
 }
 

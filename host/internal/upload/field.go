@@ -29,6 +29,9 @@ type field struct {
 
 // valueOfAll returns the argument for the fields that have one name. Several fields make a list.
 func valueOfAll(t *tooltypes.Type, fields []field) (any, error) {
+	if _, nullable := t.Options(); nullable && len(fields) == 1 && fields[0].isNoFile(t) {
+		return nil, nil //nolint:nilnil // the argument is None
+	}
 	list := optionOf(t, tooltypes.List, tooltypes.Tuple, tooltypes.Array, tooltypes.Any)
 	if len(fields) == 1 && (list == nil || fields[0].isWhole(t, list)) {
 		return fields[0].valueOf(t)
@@ -45,6 +48,11 @@ func valueOfAll(t *tooltypes.Type, fields []field) (any, error) {
 		items[i] = item
 	}
 	return items, nil
+}
+
+// isNoFile reports whether a field is the empty text that forms send for a parameter without its file.
+func (f field) isNoFile(t *tooltypes.Type) bool {
+	return len(f.content) == 0 && f.fileName == "" && takesFiles(t) && !has(t, tooltypes.Str, tooltypes.Any)
 }
 
 func itemType(list *tooltypes.Type, i int) *tooltypes.Type {

@@ -70,10 +70,7 @@ func (t *Tool) TakesGet() bool { return t.ReadOnly && t.InputStream == "" }
 
 // FileParameters lists the parameters that take a file, or a list of files.
 func (t *Tool) FileParameters() []tooltypes.Field {
-	return slices.DeleteFunc(slices.Clone(t.Signature.Args.Fields), func(f tooltypes.Field) bool {
-		list := optionOf(f.Type, tooltypes.List)
-		return !TakesFile(f.Type) && (list == nil || !TakesFile(list.Of[0]))
-	})
+	return slices.DeleteFunc(slices.Clone(t.Signature.Args.Fields), func(f tooltypes.Field) bool { return !takesFiles(f.Type) })
 }
 
 // NeedsFile reports whether a required parameter takes a file.
@@ -110,6 +107,12 @@ func (t *Tool) typeOf(name string) (_ *tooltypes.Type, isDeclared bool) {
 
 // TakesFile reports whether an uploaded file is a value of the type.
 func TakesFile(t *tooltypes.Type) bool { return has(t, kindFile, kindBytes, tooltypes.Image) }
+
+// takesFiles reports whether a type takes a file, or a list of files.
+func takesFiles(t *tooltypes.Type) bool {
+	list := optionOf(t, tooltypes.List)
+	return TakesFile(t) || (list != nil && TakesFile(list.Of[0]))
+}
 
 func has(t *tooltypes.Type, kinds ...string) bool { return optionOf(t, kinds...) != nil }
 
