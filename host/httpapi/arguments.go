@@ -49,6 +49,9 @@ func (c *toolCall) readArguments(ctx context.Context) (err error) {
 	if err := c.checkTool(tool); err != nil {
 		return err
 	}
+	if tool.InputStream != "" {
+		c.body.AllowPauses() // before the first read, which may wait for a live stream's first line
+	}
 	if c.isJSON() && tool.InputStream == "" && !c.isEmptyFile(tool) {
 		return c.readJSON()
 	}

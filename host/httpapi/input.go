@@ -19,7 +19,6 @@ import (
 // allowAnswerDuringBody keeps HTTP/1 from dropping the rest of the body at the first write. The connection
 // isn't used again, since the tool may end before the body does.
 func (c *toolCall) allowAnswerDuringBody() {
-	c.body.AllowPauses()
 	if c.r.ProtoMajor == 1 {
 		_ = http.NewResponseController(c.w).EnableFullDuplex() // net/http's own writer has it
 		c.w.Header().Set("Connection", "close")
