@@ -25,7 +25,7 @@ func TestPythonCallersWithHostsOfTheirOwn(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := newPlace(t)
-	released := filepath.Join(p.dir, "snakepit")
+	released := filepath.Join(p.dir, "released")
 	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", released, "./cmd/host")
 	build.Dir = tree
 	if out, err := build.CombinedOutput(); err != nil {
