@@ -15,6 +15,32 @@ def test_attributes_of_a_subclass_are_not_sent():
     assert (chosen.status, chosen.detail) == (402, "")
 
 
+class PaymentError(errors.DeniedError):
+    pass
+
+
+@pytest.mark.parametrize("kind", [errors.ExhaustedError, PaymentError])
+def test_what_is_assigned_to_an_error_is_sent(kind):
+    error = kind(http_status=418)
+    error.http_status, error.http_headers, error.http_detail = 402, {"X-Error": "a"}, "pay"
+    response.choose_by_class(error)
+    chosen = response.to_proto(error)
+    assert (chosen.status, dict(chosen.headers), chosen.detail) == (402, {"X-Error": "a"}, "pay")
+
+
+def test_an_assignment_that_is_not_sent_is_logged(caplog):
+    class GatewayError(errors.InvalidError):
+        def __init__(self):
+            super().__init__()
+            self.http_detail = "private"
+
+    error = GatewayError()
+    error.http_status = 200
+    assert response.to_proto(error) is None
+    assert "http_detail of the error GatewayError isn't sent" in caplog.text
+    assert "400 to 599" in caplog.text
+
+
 def test_an_empty_token_does_not_stand_for_that_of_the_environment(monkeypatch):
     monkeypatch.setenv("SNAKEPIT_TOKEN", "own")
     with pytest.raises(ValueError, match="empty"):
