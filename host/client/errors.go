@@ -84,8 +84,8 @@ func fromStatus(sent bool, err error) error {
 }
 
 // isLocal reports whether an error was made on this side. The host's own errors have
-// another reason, or say where they come from.
+// another reason, say where they come from, or name a time to wait.
 func isLocal(e *errdefs.Error) bool {
 	mine := []errdefs.Reason{errdefs.HostUnreachable, errdefs.Deadline, errdefs.Cancelled}
-	return slices.Contains(mine, e.Reason) && e.Where == (errdefs.Where{})
+	return slices.Contains(mine, e.Reason) && e.Where == (errdefs.Where{}) && e.RetryAfter <= maxLeavingWait
 }

@@ -18,6 +18,10 @@ import (
 // maxLosses bounds how often a call is resumed, in case every new connection breaks too.
 const maxLosses = 1000
 
+// maxLeavingWait is the longest RetryAfter of a host that leaves its calls to the next host. A host that
+// can't check a token just now names a longer time.
+const maxLeavingWait = time.Second / 2
+
 // callIDs holds what a client has learned about call ids at Dial, and makes new ids.
 type callIDs struct {
 	known     bool          // the host takes ids
@@ -146,7 +150,7 @@ func (r *callRequest) retryWait() time.Duration {
 
 // isLoss reports whether a host had the request, and has died or left the call to the next host.
 func (r *callRequest) isLoss(e *errdefs.Error) bool {
-	if e.RetryAfter > 0 && e.Reason == errdefs.HostUnreachable && !e.Ran {
+	if e.RetryAfter > 0 && e.RetryAfter <= maxLeavingWait && e.Reason == errdefs.HostUnreachable && !e.Ran {
 		return true
 	}
 	// A call can end with these errors itself. Asking for it then gives the same error again.

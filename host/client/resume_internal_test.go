@@ -34,3 +34,16 @@ func TestLostCallWaitsWhileANodeCannotReachItsOwner(t *testing.T) {
 		}
 	})
 }
+
+func TestARefusalThatNamesSecondsIsNoLossOfTheCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &callRequest{client: &Client{}, tool: "work", resumable: true}
+		r.client.ids.wait = 30 * time.Second
+		refusal := errdefs.New(errdefs.HostUnreachable, "the issuer is away")
+		refusal.RetryAfter = time.Second
+		err := r.resume(t.Context(), fromStatus(wasSent, errdefs.ToStatus(refusal)))
+		if errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) || r.losses > 0 {
+			t.Errorf("after %d losses: %v", r.losses, err)
+		}
+	})
+}

@@ -181,7 +181,7 @@ class Attempts:
 
     def _is_loss(self, error: errors.Error) -> bool:
         """Tells whether a host had the request, and has died or left the call to the next host."""
-        if error.reason == "host_unreachable" and error.retry_after > 0:
+        if _failures.is_leaving(error):
             return True
         # A call can end with these errors itself. Asking for it then gives the same error again.
         is_first = self._lost is None or _failures.is_of_connection(error)

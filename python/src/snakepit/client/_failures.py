@@ -16,6 +16,8 @@ _REFUSALS: Final = {
     "UNIMPLEMENTED": "unimplemented",
 }
 _OF_CONNECTION: Final = "_of_connection"
+# A host that leaves names a few milliseconds. One that can't check a token just now names seconds.
+_MAX_LEAVING_WAIT: Final = 0.5
 
 
 def translate(failure: Any, address: str, *, runs: bool) -> errors.Error:
@@ -56,6 +58,12 @@ def broken(address: str, details: str, *, sent: bool) -> errors.Error:
 def is_of_connection(error: errors.Error) -> bool:
     """Tells whether an error was made on this side, because a connection has failed."""
     return _OF_CONNECTION in vars(error)
+
+
+def is_leaving(error: errors.Error) -> bool:
+    """Tells whether a host has left its calls to the next host."""
+    is_soon = 0 < error.retry_after <= _MAX_LEAVING_WAIT
+    return error.reason == "host_unreachable" and is_soon and not error.ran
 
 
 def closed(*, sent: bool) -> errors.Error:

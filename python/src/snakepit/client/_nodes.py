@@ -73,9 +73,8 @@ class Nodes:
 
     def note(self, connection: Connection, error: errors.Error) -> None:
         """Prefers other nodes for a while, if an error says that this one takes no calls."""
-        is_leaving = error.reason == "host_unreachable" and error.retry_after > 0
-        is_down = _failures.is_of_connection(error) or is_leaving or error.reason in _TAKES_NO_CALLS
-        if is_down and not error.ran:
+        is_gone = _failures.is_of_connection(error) or _failures.is_leaving(error)
+        if (is_gone or error.reason in _TAKES_NO_CALLS) and not error.ran:
             self._give_up(connection)
 
     def close(self) -> None:

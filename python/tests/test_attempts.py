@@ -1,0 +1,25 @@
+"""What the client does after a failed request."""
+
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from snakepit import errors
+from snakepit.client._attempts import Attempts
+from snakepit.client._nodes import Nodes
+from snakepit.v1 import host_pb2
+
+
+@pytest.mark.parametrize(("retry_after", "is_loss"), [(0.005, True), (1.0, False), (3.0, False)])
+def test_only_a_host_that_leaves_has_lost_the_call(retry_after, is_loss):
+    address = SimpleNamespace(name="host", local=None)
+    connection = Mock(address=address, status=host_pb2.StatusResponse(resume_wait_us=30_000_000))
+    nodes = Nodes([address], reconnect_wait=0)
+    nodes.has_answered = True
+    attempts = Attempts(nodes, host_pb2.Invocation(tool="add"), None)
+    attempts.invocation(connection, has_input=False)
+    error = errors.UnavailableError(retry_after=retry_after)
+    nodes.note(connection, error)
+    assert connection.retire.called == is_loss
+    assert (attempts.pause_after(error) is not None) == is_loss
