@@ -7,7 +7,8 @@
 //
 // # Concurrency
 //
-// Each entry has its own mutex, and the table has none. The package starts no goroutine.
+// Each entry has its own mutex. The room of running jobs has one more, which is taken after an entry's.
+// The package starts no goroutine.
 //
 // # Errors
 //

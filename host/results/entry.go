@@ -82,6 +82,7 @@ func (e *Entry) tryPut(m driver.Message) (changed <-chan struct{}) {
 		e.chunks[0] = nil // lets the collector free it
 		e.chunks = e.chunks[1:]
 		e.first++
+		e.giveBack(max(e.size-window, 0))
 	}
 	e.chunks = append(e.chunks, m.Payload)
 	e.size += cost(m.Payload)
@@ -90,24 +91,24 @@ func (e *Entry) tryPut(m driver.Message) (changed <-chan struct{}) {
 }
 
 // hasRoom reports whether a chunk may be added without dropping one. A job that has dropped a chunk can't
-// be read whole any more, so it takes no further room from other jobs.
+// be read whole any more, so it has only its window from then on.
 func (e *Entry) hasRoom() bool {
-	missing := e.size + 1 - window - e.borrowed
-	if missing <= 0 || !e.IsJob || e.first > 0 {
-		return missing <= 0
+	if e.size < window || !e.IsJob || e.first > 0 {
+		return e.size < window
 	}
-	if e.table.jobRoom.Add(-missing) < 0 {
-		e.table.jobRoom.Add(missing)
+	missing := e.size + 1 - window - e.borrowed
+	if !e.table.jobRoom.take(ownerOf(e.ID), missing) {
 		return false
 	}
 	e.borrowed += missing
 	return true
 }
 
-func (e *Entry) giveBack() {
-	if e.borrowed > 0 {
-		e.table.jobRoom.Add(e.borrowed)
-		e.borrowed = 0
+// giveBack returns what the entry has borrowed beyond so many bytes.
+func (e *Entry) giveBack(kept int64) {
+	if e.borrowed > kept {
+		e.table.jobRoom.giveBack(ownerOf(e.ID), e.borrowed-kept)
+		e.borrowed = kept
 	}
 }
 
@@ -120,7 +121,7 @@ func (e *Entry) End(result []byte, err error) {
 	defer e.mu.Unlock()
 	e.ended, e.result, e.err = true, result, err
 	e.size += size
-	e.giveBack()
+	e.giveBack(0)
 	e.closeOver()
 	if e.expiry == nil && !e.forgotten {
 		e.expiry = time.AfterFunc(e.TTL, e.Forget)

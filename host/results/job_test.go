@@ -1,6 +1,7 @@
 package results_test
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -8,22 +9,50 @@ import (
 	"github.com/snakepit-go/snakepit/host/results"
 )
 
+// fillJob starts a job that gives so many chunks of 1 MiB, and reports whether the job has kept them all.
+func fillJob(t *testing.T, table *results.Table, id string, chunks int) (isWhole bool) {
+	t.Helper()
+	e, _ := table.Add(results.Call{ID: id, Named: true, Stream: true, IsJob: true, TTL: time.Hour})
+	for range chunks {
+		put(t, e, driver.Message{Payload: make([]byte, 1<<20)})
+	}
+	first, _ := e.Chunks()
+	return first == 0
+}
+
 func TestRunningJobsShareTheRoomForTheirChunks(t *testing.T) {
 	t.Parallel()
-	table := results.NewTable(8 << 20)
+	table := results.NewTable(9 << 20)
 	defer table.Close()
-	fill := func(id string, wantWhole bool) *results.Entry {
-		e, _ := table.Add(results.Call{ID: id, Named: true, Stream: true, IsJob: true, TTL: time.Hour})
-		for range 8 {
-			_ = e.Put(t.Context(), driver.Message{Payload: make([]byte, 1<<20)})
-		}
-		if first, _ := e.Chunks(); (first == 0) != wantWhole {
-			t.Errorf("job %s has dropped %d chunks", id, first)
-		}
-		return e
+	if !fillJob(t, table, "a", 8) || fillJob(t, table, "b", 8) {
+		t.Error("only the first job fits")
 	}
-	a := fill("a", true)
-	fill("b", false)
-	a.End(nil, nil)
-	fill("c", true)
+	table.Find("a").End(nil, nil)
+	if !fillJob(t, table, "c", 8) {
+		t.Error("a job that has ended keeps its room")
+	}
+}
+
+func TestAJobThatDropsAChunkGivesItsRoomBack(t *testing.T) {
+	t.Parallel()
+	table := results.NewTable(9 << 20)
+	defer table.Close()
+	if fillJob(t, table, "shop/long", 20) || !fillJob(t, table, "shop/next", 8) {
+		t.Error("only the second job fits")
+	}
+	if _, chunks := table.Find("shop/long").Chunks(); len(chunks) != 1 {
+		t.Errorf("the long job holds %d chunks", len(chunks))
+	}
+}
+
+func TestOneCallersJobsLeaveRoomForOtherCallers(t *testing.T) {
+	t.Parallel()
+	table := results.NewTable(16 << 20)
+	defer table.Close()
+	for i := range 20 {
+		fillJob(t, table, "shop/"+strconv.Itoa(i), 3)
+	}
+	if fillJob(t, table, "shop/last", 3) || !fillJob(t, table, "ann/small", 3) {
+		t.Error("only the other caller's job fits")
+	}
 }

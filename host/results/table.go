@@ -17,7 +17,7 @@ type Table struct {
 	entries sync.Map // by id
 	named   atomic.Int64
 	room    atomic.Int64 // bytes
-	jobRoom atomic.Int64 // bytes that all running jobs together may hold beyond their windows
+	jobRoom jobRoom
 }
 
 // Call describes an entry's call.
@@ -42,9 +42,8 @@ type Call struct {
 // NewTable makes a table that keeps so many bytes of ended calls. Of the calls beyond that, it
 // keeps only the fact that they have run.
 func NewTable(bytes int64) *Table {
-	t := &Table{}
+	t := &Table{jobRoom: jobRoom{free: bytes, held: map[string]int64{}}}
 	t.room.Store(bytes)
-	t.jobRoom.Store(bytes)
 	return t
 }
 
