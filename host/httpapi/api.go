@@ -48,6 +48,11 @@ func (a API) Tools(ctx context.Context) ([]driver.OfferedTool, error) {
 	return slices.DeleteFunc(a.Engine.Tools(""), isHidden), nil
 }
 
+// StartingPools names the pools of the principal of ctx whose tools aren't known yet.
+func (a API) StartingPools(ctx context.Context) []string {
+	return slices.DeleteFunc(a.Engine.StartingPools(), func(pool string) bool { return !access.Of(ctx).HasPool(pool) })
+}
+
 // Run makes a call for the principal of ctx, and passes each of its messages on.
 func (a API) Run(ctx context.Context, r driver.Request, each func(driver.Message) error) (err error) {
 	p := access.Of(ctx)

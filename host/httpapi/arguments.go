@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -117,7 +116,7 @@ func (c *toolCall) readJSON() error {
 	if len(c.query) > 0 {
 		return web.Refusal(http.StatusBadRequest, "arguments belong in the JSON body: only a GET and an upload have them in the query")
 	}
-	body, err := io.ReadAll(c.body)
+	body, err := c.body.ReadJSON()
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -14,6 +15,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/web"
 )
+
+// startWait is how long a list of tools waits for pools that start.
+const startWait = 30 * time.Second
 
 type object = map[string]any
 
@@ -42,7 +46,23 @@ func pathOf(all []driver.OfferedTool, i int) string {
 	return "/v1/tools/" + t.Name
 }
 
+// awaitTools keeps a list from lacking the tools of a pool that starts. It fails with pool_starting.
+func (a API) awaitTools(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startWait)
+	defer cancel()
+	for _, pool := range a.StartingPools(ctx) {
+		err := a.Engine.ReadyPool(ctx, pool, 1)
+		if err != nil && ctx.Err() != nil { // A pool that can't start has no tools.
+			return access.Of(ctx).Redact(err)
+		}
+	}
+	return nil
+}
+
 func (a API) listTools(w http.ResponseWriter, r *http.Request) error {
+	if err := a.awaitTools(r.Context()); err != nil {
+		return err
+	}
 	list := []object{}
 	for _, e := range a.endpoints(r.Context()) {
 		t := e.Tool.Tool
@@ -59,6 +79,9 @@ func (a API) listTools(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a API) openAPI(w http.ResponseWriter, r *http.Request) error {
+	if err := a.awaitTools(r.Context()); err != nil {
+		return err
+	}
 	text, err := json.Marshal(openapi.Document(a.endpoints(r.Context()), a.Version, arrival.Base(r)))
 	if err == nil {
 		web.WriteCached(w, r, typeJSON, text)

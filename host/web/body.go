@@ -20,10 +20,17 @@ const (
 	// discardTimeout is for how long the unwanted rest of a body is read. Many clients miss an answer that
 	// comes while they send.
 	discardTimeout = 2 * time.Second
+
+	// maxPayload is the highest value of the knob max_payload.
+	maxPayload = 256 << 20
+	// maxJSON bounds a body that is held as JSON. JSON needs up to six bytes for a byte of a text.
+	maxJSON = 6*maxPayload + 1<<20
+	// maxUnpackedJSON is lower, since a packed body costs its sender little. It has room for base64.
+	maxUnpackedJSON = maxPayload*4/3 + 1<<20
 )
 
 // body is a request's body that has been read into memory.
-type body struct{ bytes.Buffer }
+type body struct{ *bytes.Buffer }
 
 func (*body) Close() error { return nil }
 
@@ -40,11 +47,11 @@ func readBody(w http.ResponseWriter, r *http.Request, most int64) error {
 	if r.ContentLength == 0 {
 		return nil
 	}
-	b := new(body)
-	if _, err := b.ReadFrom(OpenBody(w, r, most)); err != nil {
+	content, err := OpenBody(w, r, most).ReadJSON()
+	if err != nil {
 		return err
 	}
-	r.Body, r.ContentLength = b, int64(b.Len())
+	r.Body, r.ContentLength = &body{bytes.NewBuffer(content)}, int64(len(content))
 	r.Header.Del("Content-Encoding")
 	return nil
 }
@@ -57,6 +64,7 @@ type BodyReader struct {
 	unpacked       io.Reader // nil before the first Read
 	ahead          []byte    // what IsEmpty has read
 	awaitsContinue bool      // the client sends nothing before the first Read
+	announced      int64     // the Content-Length; -1: unknown
 	most           int64
 	size           int64
 	err            error
@@ -64,7 +72,7 @@ type BodyReader struct {
 
 // OpenBody returns the reader for a body of at most so many bytes, both packed and unpacked.
 func OpenBody(w http.ResponseWriter, r *http.Request, most int64) *BodyReader {
-	b := &BodyReader{most: most, awaitsContinue: r.ContentLength != 0 && r.Header.Get("Expect") != ""}
+	b := &BodyReader{most: most, announced: r.ContentLength, awaitsContinue: r.ContentLength != 0 && r.Header.Get("Expect") != ""}
 	b.wire.body, b.wire.control = http.MaxBytesReader(w, r.Body, most), http.NewResponseController(w)
 	encoding := strings.ToLower(strings.Join(r.Header.Values("Content-Encoding"), ","))
 	b.isPacked = encoding == "gzip" || encoding == "x-gzip"
@@ -94,6 +102,32 @@ func (b *BodyReader) Read(p []byte) (int, error) {
 	b.size += int64(n)
 	b.err = b.explain(err)
 	return n, b.err
+}
+
+// ReadJSON reads the whole body into memory. Whatever the token allows, it refuses a body that is too
+// large to be the JSON of a call's arguments.
+func (b *BodyReader) ReadJSON() ([]byte, error) {
+	most := int64(maxJSON)
+	if b.isPacked {
+		most = maxUnpackedJSON
+	}
+	if b.err == nil && b.announced > most {
+		return nil, errTooLargeToHold(most)
+	}
+	content, err := io.ReadAll(io.LimitReader(b, most))
+	if err != nil {
+		return nil, err
+	}
+	if int64(len(content)) < most {
+		return content, nil
+	}
+	return nil, errTooLargeToHold(most)
+}
+
+func errTooLargeToHold(most int64) error {
+	e := errdefs.New(errdefs.PayloadTooLarge, "the body has %d MiB of JSON or more, and arguments have at most %d MiB", most>>20, maxPayload>>20)
+	e.Hint = "a parameter of the type Input takes a body of any size"
+	return e
 }
 
 // IsEmpty waits for the body's first bytes, and reports whether there are none.

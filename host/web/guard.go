@@ -39,7 +39,7 @@ func whoami(w http.ResponseWriter, r *http.Request) error {
 // guard returns the handler that checks each request before its route gets it.
 func (s *Server) guard(routes []Route) http.Handler {
 	s.mux = http.NewServeMux()
-	unknown := Route{Pattern: "/", Role: access.Any, Serve: s.noRoute}
+	unknown := Route{Pattern: "/", Role: access.Any, Streams: true, Serve: s.noRoute}
 	for _, route := range slices.Concat(routes, s.Routes(), []Route{unknown}) {
 		s.mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { refuse(w, r, s.serve(route, w, r)) })
 	}
@@ -133,7 +133,7 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) erro
 	}
 	if route.Streams {
 		r.Body = http.MaxBytesReader(w, r.Body, p.MaxBody)
-	} else if err := readBody(w, r, p.MaxBody); err != nil {
+	} else if err := readBody(w, r, bodyLimit(route, p)); err != nil {
 		return err
 	}
 	return s.answerOrRelay(route, w, r.WithContext(access.With(r.Context(), p)))
@@ -151,6 +151,14 @@ func (s *Server) isOpen(route Route, r *http.Request) bool {
 		return route.Pattern != metricsPattern
 	}
 	return isLoopback(r.Host)
+}
+
+// bodyLimit is for the routes that get their body in memory. Of these, only MCP carries a tool's arguments.
+func bodyLimit(route Route, p *access.Principal) int64 {
+	if route.Pattern == mcpPath {
+		return p.MaxBody
+	}
+	return min(p.MaxBody, access.DefaultMaxBody)
 }
 
 func (s *Server) publicBodyLimit() int64 {

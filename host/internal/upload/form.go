@@ -20,13 +20,18 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-const maxParts = 10_000
+const (
+	maxParts = 10_000
+	// maxHeaders bounds the bytes in the headers of all parts, since their names stay in memory.
+	maxHeaders = 16 << 20
+)
 
 // form reads the parts of multipart/form-data.
 type form struct {
-	body  io.Reader
-	parts *multipart.Reader
-	count int
+	body    io.Reader
+	parts   *multipart.Reader
+	count   int
+	headers int // bytes so far
 }
 
 func (a *Arguments) readForm(body io.Reader, boundary string) error {
@@ -164,6 +169,9 @@ func (f *form) next() (name string, _ source, _ error) {
 		if err != nil {
 			return "", source{}, formError(err)
 		}
+		if err := f.countHeaders(part); err != nil {
+			return "", source{}, err
+		}
 		from, err := sourceOf(part)
 		if from.Reader != nil || err != nil {
 			f.count++
@@ -171,6 +179,18 @@ func (f *form) next() (name string, _ source, _ error) {
 		}
 	}
 	return "", source{}, errdefs.New(errdefs.PayloadTooLarge, "the form has more than %d parts", maxParts)
+}
+
+func (f *form) countHeaders(part *multipart.Part) error {
+	for name, lines := range part.Header {
+		for _, line := range lines {
+			f.headers += len(name) + len(line)
+		}
+	}
+	if f.headers > maxHeaders {
+		return errdefs.New(errdefs.PayloadTooLarge, "the names and headers of the form's parts have more than %d MiB", maxHeaders>>20)
+	}
+	return nil
 }
 
 // sourceOf returns no reader for what a browser sends if no file was chosen.
