@@ -179,6 +179,19 @@ func TestUpgradesKeepTLSWithHTTP2AndGRPCAndMCP(t *testing.T) {
 	s.release(running...)
 }
 
+func TestABusyConnectionOfHTTPXDoesNotKeepTheOldProcess(t *testing.T) {
+	t.Parallel()
+	s := newSteady(t)
+	onlyHTTP2 := new(http.Protocols)
+	onlyHTTP2.SetUnencryptedHTTP2(true)
+	httpx := s.with(&http.Transport{Protocols: onlyHTTP2})
+	call := func(int) { httpx.expect("200", "GET /v1/whoami", "User-Agent: python-httpx/0.28.1") }
+	call(0)
+	defer s.repeat(call)()
+	s.upgrade()
+	eventually(t, "the old process ends", func() bool { return len(s.hosts(t)) == 1 })
+}
+
 // mcpSession begins a session of revision 2025-11-25.
 func (s steady) mcpSession() (call func(tool, arguments, want string)) {
 	s.t.Helper()

@@ -1,11 +1,12 @@
 package web
 
 import (
-	"context"
 	"crypto/tls"
+	"maps"
 	"math"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -83,43 +84,25 @@ func (cs *connections) forget(c net.Conn) {
 }
 
 func closeAtOnce(c net.Conn) {
+	_ = withoutTLS(c).Close() // The Close of TLS would write, and may wait. The client may have been first.
+}
+
+func withoutTLS(c net.Conn) net.Conn {
 	if secured, ok := c.(*tls.Conn); ok {
-		c = secured.NetConn() // the Close of TLS would write, and may wait
+		return secured.NetConn()
 	}
-	_ = c.Close() // its client may have been first
+	return c
 }
 
-const (
-	// lastIdleTimeout is how long a connection may stay idle once another process has the port.
-	lastIdleTimeout = 5 * time.Second
-	drainPoll       = 20 * time.Millisecond
-)
-
-// drain returns when all connections have ended. http.Server.Shutdown won't do: it closes a connection
-// between two requests, when the next request may be on its way.
-func (cs *connections) drain(ctx context.Context) {
-	began := time.Now()
-	for {
-		limit := time.Now().Add(-lastIdleTimeout)
-		idle, open := cs.idleBefore(limit)
-		if open == 0 {
-			return
-		}
-		if limit.After(began) {
-			for _, c := range idle {
-				closeAtOnce(c)
-			}
-		}
-		select {
-		case <-time.After(drainPoll):
-		case <-ctx.Done():
-			return
-		}
-	}
+// all lists the open connections.
+func (cs *connections) all() []net.Conn {
+	cs.mu.RLock()
+	defer cs.mu.RUnlock()
+	return slices.Collect(maps.Keys(cs.idleSince))
 }
 
-// idleBefore lists the connections that have had no request since a time, and counts all connections.
-func (cs *connections) idleBefore(limit time.Time) (idle []net.Conn, open int) {
+// idleBefore lists the connections that have had no request since a time.
+func (cs *connections) idleBefore(limit time.Time) (idle []net.Conn) {
 	cs.mu.RLock()
 	defer cs.mu.RUnlock()
 	for c, since := range cs.idleSince {
@@ -127,5 +110,5 @@ func (cs *connections) idleBefore(limit time.Time) (idle []net.Conn, open int) {
 			idle = append(idle, c)
 		}
 	}
-	return idle, len(cs.idleSince)
+	return idle
 }

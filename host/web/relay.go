@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -22,6 +23,11 @@ const connectionHeader = "Snakepit-Relayed-Connection"
 // relay passes a request to the process that has taken over, which checks it like any other. The
 // answer tells the client to connect anew.
 func (s *Server) relay(w http.ResponseWriter, r *http.Request) {
+	if failsAtGoAway(r) {
+		conn := callerloss.ConnOf(r.Context())
+		s.fragile.enter(conn)
+		defer s.fragile.leave(conn)
+	}
 	clear(w.Header())
 	_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/2 always is.
 	transport := &http.Transport{DialContext: s.cfg.Edge.Port.DialNext, DisableKeepAlives: true, DisableCompression: true, Protocols: new(http.Protocols)}
@@ -47,7 +53,7 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) {
 }
 
 // failsAtGoAway reports whether a client gives up its running requests at HTTP/2's GOAWAY, although their
-// answers follow. Its connection is relayed until it's idle.
+// answers follow. Its connection gets the GOAWAY between two requests, from drain.
 func failsAtGoAway(r *http.Request) bool {
 	return r.ProtoMajor == 2 && strings.HasPrefix(r.UserAgent(), "python-httpx")
 }

@@ -36,7 +36,7 @@ func (s *Server) Serve(ctx context.Context, routes []Route) error {
 	})
 	err := s.accept(ctx, server)
 	if s.cfg.Edge.Port.HasLeft() {
-		conns.drain(ctx)
+		s.drain(ctx, server, &conns)
 		return nil
 	}
 	if errors.Is(err, http.ErrServerClosed) || ctx.Err() != nil {

@@ -62,6 +62,7 @@ type Server struct {
 	addresses *quota.Table   // nil: addresses have no limits
 	refusals  *rate.Limiter  // of lines in the log
 	mux       *http.ServeMux // set by Serve
+	fragile   fragileConnections
 
 	passedLogins []passedLogin // from the last process, until Serve has restored them
 }
