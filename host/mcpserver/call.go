@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
 	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -71,11 +73,22 @@ func invocationOf(c *client, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (in
 		if json.Unmarshal(named[sessionArgument], &in.session) != nil {
 			return in, errdefs.New(errdefs.InvalidArguments, "%s must be text", sessionArgument)
 		}
-		delete(named, sessionArgument)
-		in.arguments = encode(named)
+		if !declaresSession(t.Tool) {
+			delete(named, sessionArgument)
+			in.arguments = encode(named)
+		}
 	}
 	in.key, err = c.idempotencyKey()
 	return in, err
+}
+
+// declaresSession reports whether a tool has a parameter of its own with the name of sessionArgument.
+func declaresSession(t driver.Tool) bool {
+	if !strings.Contains(t.InputSchema, sessionArgument) {
+		return false
+	}
+	properties, _ := jsontool.Input(t)["properties"].(jsontool.Schema)
+	return properties[sessionArgument] != nil
 }
 
 // call starts a call or goes on with one, and follows it to its end or to its next questions.

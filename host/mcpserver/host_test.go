@@ -34,6 +34,7 @@ type fakeHost struct {
 	mu       sync.Mutex // guards the fields below
 	tools    []driver.OfferedTool
 	away     bool
+	starting []string
 	requests []driver.Request
 	closed   []string
 }
@@ -55,6 +56,19 @@ func (h *fakeHost) offer(tools ...driver.OfferedTool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tools = tools
+}
+
+// restart makes the pool ml start anew, so that it has no tools until offer.
+func (h *fakeHost) restart() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.tools, h.starting = nil, []string{"ml"}
+}
+
+func (h *fakeHost) StartingPools(context.Context) []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.starting)
 }
 
 func (h *fakeHost) leave() {

@@ -24,7 +24,7 @@ const (
 // Host has the tools. Its methods get the caller's access.Principal in their contexts.
 //
 // Tools can log to their clients and ask them questions only if the Host also has the method Offer of a
-// snakepit.Caller.
+// snakepit.Caller. If it has the method StartingPools(ctx) []string, requests wait for those pools' tools.
 type Host interface {
 	// Tools lists what can be called.
 	Tools(ctx context.Context) ([]driver.OfferedTool, error)
@@ -66,7 +66,10 @@ type server struct {
 	mcp    *mcp.Server
 	rights *access.Principal // has only Pools and Tools; nil on standard input and output
 
-	mu        sync.Mutex // guards the maps, and is held while mcp gets the changes
+	listing sync.Mutex // is held during offer, so that an older list never replaces a newer one
+
+	mu        sync.Mutex // guards the fields below, and is held while mcp gets the changes
+	starting  []string   // the pools whose tools aren't known yet
 	offered   map[offerKey]driver.OfferedTool
 	templates map[string]*mcpschema.Template // of all resources
 }
@@ -85,7 +88,7 @@ func newServer(n *node, rights *access.Principal) *server {
 		SetCacheable: func(_ context.Context, _ mcp.Request, c *mcp.Cacheable) { c.CacheScope = "private" },
 	})
 	s.addTaskMethods()
-	s.mcp.AddReceivingMiddleware(s.withClient, s.withTasks, s.withResource)
+	s.mcp.AddReceivingMiddleware(s.withClient, s.withStarted, s.withTasks, s.withResource)
 	return s
 }
 

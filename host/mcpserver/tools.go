@@ -28,13 +28,16 @@ type offerKey struct {
 // offer brings the lists up to date. It passes on only what has changed, because the SDK announces each
 // addition to the clients, even of an unchanged tool.
 func (s *server) offer(ctx context.Context) {
-	all, err := s.Host.Tools(access.With(ctx, s.rights))
+	s.listing.Lock()
+	defer s.listing.Unlock()
+	all, starting, err := s.list(access.With(ctx, s.rights))
 	if err != nil {
 		return // the host is away, and calls say so
 	}
 	now := s.byKey(all)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.starting = starting
 	for key := range s.offered {
 		if _, stays := now[key]; !stays {
 			s.remove(key)
@@ -109,7 +112,9 @@ func (s *server) remove(key offerKey) {
 func describe(name string, t driver.Tool) *mcp.Tool {
 	input, hints := mcpschema.Input(t), toolhints.Of(t)
 	properties, _ := input["properties"].(jsontool.Schema)
-	properties[sessionArgument] = jsontool.Schema{"type": "string", "description": "Optional. Calls with the same name here share their state."}
+	if properties[sessionArgument] == nil {
+		properties[sessionArgument] = jsontool.Schema{"type": "string", "description": "Optional. Calls with the same name here share their state."}
+	}
 	tool := &mcp.Tool{Name: name, Title: hints.Title, Description: t.Description, InputSchema: input, Annotations: &mcp.ToolAnnotations{
 		Title: hints.Title, IdempotentHint: t.Idempotent, ReadOnlyHint: hints.ReadOnly, DestructiveHint: hints.Destructive, OpenWorldHint: hints.OpenWorld,
 	}}

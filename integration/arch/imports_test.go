@@ -98,7 +98,8 @@ func mayImport() map[string][]string {
 
 		"host/internal/mcpcontent": {"host/driver", "host/internal/mcpschema", "host/jsontool", "internal/mediatype", "internal/pixels", "proto/errdefs", "proto/values"},
 		"host/internal/mcpjobs":    {"host/driver", "proto/errdefs"},
-		"host/internal/mcpschema":  {"host/driver", "host/jsontool", "internal/toolhints"},
+		"host/internal/mcpschema":  {"host/driver", "host/internal/numbertext", "host/jsontool", "internal/toolhints"},
+		"host/internal/numbertext": {},
 
 		"internal/buildwatch":         {},
 		"internal/credentials":        {},
@@ -107,7 +108,7 @@ func mayImport() map[string][]string {
 		"internal/mediatype":          {},
 		"internal/unixpeer":           {"proto/errdefs"},
 		"host/internal/jobs":          {"host/driver", "proto/errdefs"},
-		"host/internal/upload":        {"host/driver", "host/userfile", "host/web", "internal/mediatype", "internal/toolhints", "internal/tooltypes", "proto/errdefs", "proto/names", "proto/values"},
+		"host/internal/upload":        {"host/driver", "host/internal/numbertext", "host/userfile", "host/web", "internal/mediatype", "internal/toolhints", "internal/tooltypes", "proto/errdefs", "proto/names", "proto/values"},
 		"host/internal/openapi":       {"host/internal/upload", "host/jsontool", "internal/toolhints", "internal/tooltypes"},
 		"host/internal/activity":      {"host", "host/access", "host/rpc", "host/stacks", "host/stats", "host/web", "proto/errdefs", "proto/snakepit/v1"},
 		"internal/sessionpage":        {},

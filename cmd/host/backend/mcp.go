@@ -37,3 +37,14 @@ func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Mess
 	}
 	return each(driver.Message{Payload: result, Last: true})
 }
+
+// StartingPools names the pools that have no worker yet, and will probably get one.
+func (h ForMCP) StartingPools(ctx context.Context) (names []string) {
+	status, _ := h.Status(ctx) // Tools reports a host that is away.
+	for _, p := range status.Pools {
+		if p.Ready == 0 && p.Size > 0 && p.LastStartError == "" {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/numbertext"
 )
 
 // Arguments turns the texts that a prompt or a resource gets into the types of its parameters.
@@ -90,8 +91,11 @@ func (p *Parameter) value(text string) any {
 			return false
 		}
 	}
-	if !isJSON {
-		return text
+	if isJSON {
+		return json.RawMessage(text)
 	}
-	return json.RawMessage(text)
+	if number, isNumber := numbertext.Parse(text); isNumber && p.takesNumber {
+		return number
+	}
+	return text
 }

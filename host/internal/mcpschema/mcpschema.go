@@ -37,6 +37,13 @@ func Output(t driver.Tool) jsontool.Schema {
 		// Clients refuse a result that doesn't fit its format, and their checks are stricter than Python's
 		// types: they take no naive time, and no URL with brackets in its query.
 		delete(part, "format")
+		// Their regular expressions differ from Python's too. The official client for TypeScript lists no
+		// tool at all if it can't compile one pattern.
+		delete(part, "pattern")
+		if part["patternProperties"] != nil {
+			delete(part, "patternProperties")
+			delete(part, "additionalProperties")
+		}
 		allowPicture(part)
 		makePlain(part)
 	})

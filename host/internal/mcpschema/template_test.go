@@ -60,6 +60,8 @@ func TestTextsBecomeTheirParametersTypes(t *testing.T) {
 		"s=c++%20a,b;c":     `{"s":"c++ a,b;c"}`,
 		"l=a,b%2Cc&l=d":     `{"l":["a","b,c","d"]}`,
 		`o={"a":1,"b":2}`:   `{"o":[{"a":1,"b":2}]}`,
+		"n=007":             `{"n":7}`,
+		"n=+.5":             `{"n":0.5}`,
 		"m=1":               `{"m":1}`,
 		"m=x":               `{"m":"x"}`,
 	} {
@@ -72,9 +74,9 @@ func TestTextsBecomeTheirParametersTypes(t *testing.T) {
 	}
 }
 
-func TestAnOutputHasNoFormat(t *testing.T) {
+func TestAnOutputHasNoFormatAndNoPattern(t *testing.T) {
 	t.Parallel()
-	got := fmt.Sprint(mcpschema.Output(driver.Tool{OutputSchema: `{"properties":{"format":{"type":"string","format":"uri"}}}`}))
+	got := fmt.Sprint(mcpschema.Output(driver.Tool{OutputSchema: `{"properties":{"format":{"type":"string","format":"uri","pattern":"(?i)a"}}}`}))
 	if !strings.Contains(got, "format:map[type:string]") {
 		t.Error(got)
 	}

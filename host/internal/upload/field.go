@@ -6,13 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/big"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/snakepit-go/snakepit/host/internal/numbertext"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -158,7 +156,7 @@ func parse(t *tooltypes.Type, text string) (_ any, ok bool) {
 	case kindBytes, tooltypes.Image, "decimal", "uuid", "date", "time", "datetime", "naive_datetime": // JSON has these as text too
 		return nil, false
 	}
-	return parseNumber(strings.TrimSpace(text))
+	return numbertext.Parse(text)
 }
 
 func parseBool(text string) (value, ok bool) {
@@ -169,18 +167,4 @@ func parseBool(text string) (value, ok bool) {
 		return false, true
 	}
 	return false, false
-}
-
-var decimalNumber = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
-
-func parseNumber(text string) (_ any, ok bool) {
-	const maxDigits = 4300 // as in Python
-	if len(text) > maxDigits || !decimalNumber.MatchString(text) {
-		return nil, false
-	}
-	if whole, ok := new(big.Int).SetString(text, 10); ok {
-		return json.RawMessage(whole.String()), true
-	}
-	number, err := strconv.ParseFloat(text, 64)
-	return number, err == nil
 }

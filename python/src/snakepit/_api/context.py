@@ -243,15 +243,15 @@ class Context:
         if reason is not None:
             raise errors.Cancelled(reason)
 
-    def progress(self, done: float, total: float = 0.0, message: str = "") -> None:
+    def progress(self, done: float, total: float | None = 0.0, message: str = "") -> None:
         """Reports progress to the caller. It never waits, and reports may be skipped.
 
         Args:
             done: how much is done, in the tool's own unit.
-            total: how much there is; 0 when that isn't known.
+            total: how much there is; 0 or None when that isn't known.
             message: a few words, at most 256 bytes.
         """
-        self._port.report(float(done), float(total), message)
+        self._port.report(float(done), float(total or 0), message)
 
     def call(self, tool: str, /, **arguments: object) -> Any:
         """Calls a host tool and waits for its result, at most until this call's deadline.

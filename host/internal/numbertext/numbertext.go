@@ -1,0 +1,29 @@
+// Package numbertext reads the numbers in queries, forms and URIs, which people write more freely than JSON allows.
+package numbertext
+
+import (
+	"encoding/json"
+	"math/big"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// maxDigits is Python's limit for an integer in a text.
+const maxDigits = 4300
+
+var decimal = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
+
+// Parse reads a number such as 007, +1 or .5. An integer is a json.RawMessage with all its digits, and any
+// other number a float64.
+func Parse(text string) (number any, ok bool) {
+	text = strings.TrimSpace(text)
+	if len(text) > maxDigits || !decimal.MatchString(text) {
+		return nil, false
+	}
+	if whole, ok := new(big.Int).SetString(text, 10); ok {
+		return json.RawMessage(whole.String()), true
+	}
+	number, err := strconv.ParseFloat(text, 64)
+	return number, err == nil
+}

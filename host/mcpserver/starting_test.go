@@ -1,0 +1,40 @@
+package mcpserver_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+func TestListsAndCallsWaitForAPoolThatStarts(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(w way) {
+		w.host.restart()
+		c := w.connect()
+		if _, err := c.ListTools(w.t.Context(), nil); err == nil || !strings.Contains(err.Error(), "pool_starting") {
+			w.t.Errorf("a pool that starts for too long gives %v", err)
+		}
+		time.AfterFunc(3*time.Second, func() { w.host.offer(offered("ml", "echo")) })
+		c.wantTools("echo")
+
+		w.host.restart()
+		pass(2 * time.Second)
+		time.AfterFunc(3*time.Second, func() { w.host.offer(offered("ml", "echo")) })
+		if got := asJSON(w.t, c.call("echo", `{"value": 1}`).StructuredContent); got != `{"result":1}` {
+			w.t.Errorf("got %s", got)
+		}
+	})
+}
+
+func TestToolWithItsOwnSessionParameterGetsItsValue(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(w way) {
+		w.host.offer(driver.OfferedTool{Pool: "ml", Tool: driver.Tool{Name: "echo", InputSchema: `{"type":"object","properties":{"snakepit_session":{"type":"string"}}}`}})
+		w.connect().call("echo", `{"snakepit_session": "ann"}`)
+		if r := w.host.lastRequest(); !strings.HasSuffix(string(r.Session), "ann") || !strings.Contains(string(r.Payload), "ann") {
+			w.t.Errorf("the host got %+v", r)
+		}
+	})
+}
