@@ -144,6 +144,11 @@ func (t target) check(r driver.Request) error {
 	if r.Declared && !r.Input && t.tool.InputStream != "" { // HTTP and MCP never mean an empty stream by that
 		return errdefs.New(errdefs.InvalidArguments, "tool %s reads the stream %s, and the call has none", r.Tool, t.tool.InputStream)
 	}
+	if r.RequiresInput && !r.Input && t.tool.InputStream != "" {
+		e := errdefs.New(errdefs.InvalidArguments, "the argument %q is the tool's input, and needs an iterable of chunks", t.tool.InputStream)
+		e.Path, e.Hint = "$."+t.tool.InputStream, "pass [chunk] for one, and [] for none"
+		return e
+	}
 	return t.checkPayload(r.PayloadSize())
 }
 

@@ -32,6 +32,9 @@ type Request struct {
 	Tables bool
 	// Declared says that the result is to be what the tool's output schema says, with no other fields.
 	Declared bool
+	// RequiresInput says that a call without Input is refused if its tool takes chunks. Otherwise
+	// such a tool reads an empty stream.
+	RequiresInput bool
 	// OtherNodes says that the caller can call other nodes of the cluster. A node that can't serve
 	// a session then says so at once, instead of waiting until it can.
 	OtherNodes bool

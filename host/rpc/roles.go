@@ -70,5 +70,7 @@ func statusFor(p *access.Principal, st *snakepitv1.StatusResponse) *snakepitv1.S
 	if p.Has(access.Read) {
 		return st
 	}
-	return &snakepitv1.StatusResponse{State: st.GetState(), CallIds: st.GetCallIds(), ResumeWaitUs: st.GetResumeWaitUs(), IsNode: st.GetIsNode()}
+	return &snakepitv1.StatusResponse{
+		State: st.GetState(), CallIds: st.GetCallIds(), ChecksInput: st.GetChecksInput(), ResumeWaitUs: st.GetResumeWaitUs(), IsNode: st.GetIsNode(),
+	}
 }

@@ -75,17 +75,49 @@ def test_calls_outlive_their_host(version, door, event, log):
         assert len(failed) <= (4 if may_lose else 0), failed
 
 
-def test_a_list_reaches_an_input_that_a_reload_has_added(tmp_path, monkeypatch):
+@pytest.mark.parametrize("version", PROGRAMS)
+def test_an_input_that_a_reload_has_added_is_required(version, tmp_path, monkeypatch):
     file = tmp_path / "changing.py"
     text = "from snakepit import *\n@tool\ndef total(rows: {}[int]): return sum(rows)"
     file.write_text(text.format("list"))
     monkeypatch.setattr("hosts.TOOLS", file)
-    with Host() as host, Client(host.socket) as client:
+    with Host(program=PROGRAMS[version]) as host, Client(host.socket) as client:
         assert client.call("total", rows=[1, 2]) == 3
         file.write_text(text.format("Input"))
         host.output("reload")
-        assert client.tools()[0].input == "rows"
+        with pytest.raises(errors.InvalidArgumentsError, match="the tool's input") as refusal:
+            client.call("total")
+        assert refusal.value.path == "$.rows"
         assert client.call("total", rows=[1, 2]) == 3
+
+
+SLOW_START = """import os, time
+from snakepit import *
+while not os.path.exists(%r): time.sleep(0.01)
+@tool
+def total(rows: Input[int]): return sum(rows)
+"""
+
+
+@pytest.mark.parametrize("version", PROGRAMS)
+def test_an_input_is_required_while_its_pool_starts(version, tmp_path, monkeypatch):
+    file, gate = tmp_path / "slow.py", tmp_path / "gate"
+    file.write_text(SLOW_START % str(gate))
+    monkeypatch.setattr("hosts.TOOLS", file)
+    host = Host(program=PROGRAMS[version])
+    with contextlib.ExitStack() as ending, ThreadPoolExecutor() as pool:
+        started = pool.submit(ending.enter_context, host)
+        try:
+            until(lambda: "starting" in host.run("status").stdout)
+            client = ending.enter_context(Client(data_dir=host.data_dir))
+            assert client.tools() == []
+            without = pool.submit(client.call, "total")
+            right = pool.submit(client.call, "total", rows=[1, 2])
+        finally:
+            gate.touch()
+        started.result()
+        assert "the tool's input" in str(without.exception())
+        assert right.result() == client.call("total", rows=[1, 2]) == 3
 
 
 def test_a_new_tool_needs_its_input(tmp_path, monkeypatch):

@@ -41,7 +41,7 @@ var full = driver.Request{
 	Tool: "far", Payload: []byte{0x80}, Pool: "ml", Session: "s", MustExist: true, Idempotent: true, Stream: true, Input: true,
 	Metadata: map[string]string{"traceparent": traceparent}, Caller: "me", Priority: driver.PriorityHigh,
 	Affinity: driver.AffinityStrictQueue, Concurrent: true, Availability: driver.AvailabilityLocal, Tables: true, Declared: true, OtherNodes: true,
-	Awaited: true, InPlace: true, CallID: "id", Named: true, Resumable: true, Skip: 3, ResumedTool: "near", ResumedNamed: true,
+	Awaited: true, InPlace: true, CallID: "id", Named: true, Resumable: true, Skip: 3, ResumedTool: "near", ResumedNamed: true, RequiresInput: true,
 }
 
 // door is one way into a host, with the fields of full that must arrive by it. All others must be zero.
@@ -54,7 +54,7 @@ type door struct {
 const (
 	byAllDoors = "Tool Payload Pool Session Metadata Declared "
 	byGo       = byAllDoors + "MustExist Idempotent Caller Priority Affinity Concurrent Availability Tables "
-	byWire     = byGo + "OtherNodes CallID Named Resumable Skip ResumedTool ResumedNamed "
+	byWire     = byGo + "OtherNodes CallID Named Resumable Skip ResumedTool ResumedNamed RequiresInput "
 )
 
 // The shared stream and the direct connection carry the message of "gRPC, unary" to the same method. The

@@ -82,7 +82,10 @@ type Invocation struct {
 	// serializers that its author wrote for JSON. HTTP and MCP ask for this.
 	Declared bool `protobuf:"varint,22,opt,name=declared,proto3" json:"declared,omitempty"`
 	// With resumed_tool: the lost call's id was an idempotency key.
-	ResumedNamed  bool `protobuf:"varint,23,opt,name=resumed_named,json=resumedNamed,proto3" json:"resumed_named,omitempty"`
+	ResumedNamed bool `protobuf:"varint,23,opt,name=resumed_named,json=resumedNamed,proto3" json:"resumed_named,omitempty"`
+	// A call that sends no chunks is refused if its tool takes chunks. Without this, such a tool
+	// reads an empty stream.
+	RequiresInput bool `protobuf:"varint,24,opt,name=requires_input,json=requiresInput,proto3" json:"requires_input,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -274,6 +277,13 @@ func (x *Invocation) GetDeclared() bool {
 func (x *Invocation) GetResumedNamed() bool {
 	if x != nil {
 		return x.ResumedNamed
+	}
+	return false
+}
+
+func (x *Invocation) GetRequiresInput() bool {
+	if x != nil {
+		return x.RequiresInput
 	}
 	return false
 }
@@ -1370,6 +1380,8 @@ type StatusResponse struct {
 	ResumeWaitUs uint64 `protobuf:"varint,14,opt,name=resume_wait_us,json=resumeWaitUs,proto3" json:"resume_wait_us,omitempty"`
 	// The host is a node of a cluster.
 	IsNode bool `protobuf:"varint,15,opt,name=is_node,json=isNode,proto3" json:"is_node,omitempty"`
+	// The host knows Invocation.requires_input.
+	ChecksInput bool `protobuf:"varint,16,opt,name=checks_input,json=checksInput,proto3" json:"checks_input,omitempty"`
 	// The deployed version, the version under way, and what each node runs; absent if nothing was ever deployed.
 	Deployed      *DeployState `protobuf:"bytes,20,opt,name=deployed,proto3" json:"deployed,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1500,6 +1512,13 @@ func (x *StatusResponse) GetResumeWaitUs() uint64 {
 func (x *StatusResponse) GetIsNode() bool {
 	if x != nil {
 		return x.IsNode
+	}
+	return false
+}
+
+func (x *StatusResponse) GetChecksInput() bool {
+	if x != nil {
+		return x.ChecksInput
 	}
 	return false
 }
@@ -4168,7 +4187,7 @@ var File_snakepit_v1_host_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/deploy.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/worker.proto\"\xf9\x05\n" +
+	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/deploy.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/worker.proto\"\xa0\x06\n" +
 	"\n" +
 	"Invocation\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
@@ -4201,7 +4220,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x04skip\x18\x14 \x01(\x04R\x04skip\x12!\n" +
 	"\fresumed_tool\x18\x15 \x01(\tR\vresumedTool\x12\x1a\n" +
 	"\bdeclared\x18\x16 \x01(\bR\bdeclared\x12#\n" +
-	"\rresumed_named\x18\x17 \x01(\bR\fresumedNamed\x1a;\n" +
+	"\rresumed_named\x18\x17 \x01(\bR\fresumedNamed\x12%\n" +
+	"\x0erequires_input\x18\x18 \x01(\bR\rrequiresInput\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"d\n" +
@@ -4271,7 +4291,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x11\n" +
 	"\x0fHostPingRequest\"\x12\n" +
 	"\x10HostPingResponse\"\x0f\n" +
-	"\rStatusRequest\"\xdd\x04\n" +
+	"\rStatusRequest\"\x80\x05\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x10\n" +
 	"\x03pid\x18\x02 \x01(\x05R\x03pid\x12\x18\n" +
@@ -4289,7 +4309,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\bwarnings\x18\f \x03(\tR\bwarnings\x12\x19\n" +
 	"\bcall_ids\x18\r \x01(\bR\acallIds\x12$\n" +
 	"\x0eresume_wait_us\x18\x0e \x01(\x04R\fresumeWaitUs\x12\x17\n" +
-	"\ais_node\x18\x0f \x01(\bR\x06isNode\x124\n" +
+	"\ais_node\x18\x0f \x01(\bR\x06isNode\x12!\n" +
+	"\fchecks_input\x18\x10 \x01(\bR\vchecksInput\x124\n" +
 	"\bdeployed\x18\x14 \x01(\v2\x18.snakepit.v1.DeployStateR\bdeployed\x1a:\n" +
 	"\fRefusedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

@@ -51,6 +51,7 @@ class Call:
             raise TypeError("Client can't read an async iterator: use AsyncClient")
         self._invocation = host_pb2.Invocation(tool=tool, metadata=_trace_context())
         self._invocation.MergeFrom(settings.invocation)
+        self._invocation.requires_input = settings.requires_input
         self._attempts = Attempts(settings.nodes, self._invocation, settings.options.get("timeout"))
         self._on_progress = settings.options.get("on_progress")
         self._reading = threading.Lock()  # its holder owns all below
@@ -103,8 +104,6 @@ class Call:
         if answer.HasField("chunk"):
             return self._settings.decoder.decode(answer.chunk)
         self._is_whole = True
-        if self._exchange is not None and self._arguments.has_no_input:
-            self._exchange.connection.note_plain(self._invocation.tool)
         self._end_exchange()
         result = answer.result
         return self._settings.decoder.decode(result) if result or self._gather else END
@@ -150,7 +149,7 @@ class Call:
 
     async def _send(self, exchange: Exchange) -> bytes | None:
         """Gives the result of a plain call. For any other call it opens a stream."""
-        if exchange.connection.may_take_input(self._invocation.tool) and not self._is_sent:
+        if self._must_ask_for_input(exchange):
             await self._find_input()
         chunks = self._arguments.chunks
         has_input = chunks is not None
@@ -164,6 +163,12 @@ class Call:
         )
         exchange.open(opening, chunks)
         return None
+
+    def _must_ask_for_input(self, exchange: Exchange) -> bool:
+        """Tells whether the host would run a tool with an Input instead of refusing the call."""
+        if exchange.connection.status.checks_input and self._settings.requires_input:
+            return False
+        return not self._attempts.may_have_run and not self._invocation.tool.startswith("snakepit.")
 
     async def _recover(self, error: errors.Error) -> None:
         """Returns when it's time for the next request, or raises the error of the whole call."""

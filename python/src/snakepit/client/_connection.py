@@ -37,8 +37,6 @@ class Connection:
         self.address = address
         self.status = host_pb2.StatusResponse()
         """Empty until greet has returned."""
-        self._plain_tools: set[str] | None = None  # those without an Input; None without a list
-        self._input_tools: set[str] = set()
         self.is_greeted = False
         self.is_retired = False
         self._is_closed = False
@@ -49,7 +47,6 @@ class Connection:
         self._channel = _channel(address, address.target(self._ending))
         self.stub: Any = host_pb2_grpc.HostStub(_Below(self._channel, address.path))  # type: ignore[no-untyped-call]
         self._greeting = self.stub.Status.future(host_pb2.StatusRequest(), **options)
-        self._listing = self.stub.ListTools.future(host_pb2.ListToolsRequest(), **options)
 
     def hold(self) -> bool:
         """Keeps the channel open until release. It fails for a retired connection."""
@@ -80,28 +77,13 @@ class Connection:
         ending.close()
 
     def is_connecting(self) -> bool:
-        return not (self._greeting.done() and self._listing.done())
+        return not self._greeting.done()
 
     async def greet(self, waiter: Waiter) -> None:
         """Waits for the host's first answer."""
         with self.translating(runs=False):
             self.status = await waiter.result(self._greeting)
-        with contextlib.suppress(grpc.RpcError):  # calls work without the list
-            listed = await waiter.result(self._listing)
-            self._input_tools = {t.tool.name for t in listed.tools if t.tool.input_stream}
-            self._plain_tools = {t.tool.name for t in listed.tools} - self._input_tools
         self.is_greeted = True
-
-    def may_take_input(self, tool: str) -> bool:
-        """Tells whether a tool has an Input parameter, or is newer than the connection."""
-        if self._plain_tools is None:
-            return False
-        return tool not in self._plain_tools and not tool.startswith("snakepit.")
-
-    def note_plain(self, tool: str) -> None:
-        """Notes that a tool has run without an Input, so that its next call needs no question."""
-        if self._plain_tools is not None and tool not in self._input_tools:
-            self._plain_tools.add(tool)
 
     @contextlib.contextmanager
     def translating(self, *, runs: bool) -> Iterator[None]:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import json
+import time
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
 from snakepit.v1 import host_pb2
@@ -13,6 +14,9 @@ if TYPE_CHECKING:
     from snakepit.client._attempts import Patience
     from snakepit.client._nodes import Nodes
     from snakepit.client._waiting import Waiter
+
+_START_WAIT: Final = 120.0
+_START_POLL: Final = 0.05
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,11 +50,23 @@ class Query:
 
     async def input_of(self, tool: str, pool: str) -> str | None:
         """Names a tool's Input parameter. It's empty without one, and None for an unknown tool."""
-        answer = await self._ask("ListTools", host_pb2.ListToolsRequest(pool=pool))
-        return next((t.tool.input_stream for t in answer.tools if t.tool.name == tool), None)
+        name = await self._listed_input(tool, pool)
+        is_starting, give_up_at = True, time.monotonic() + _START_WAIT
+        while name is None and is_starting:  # a pool lists its tools only after its start
+            if time.monotonic() > give_up_at:
+                raise errors.make("pool_starting", f"no pool that has started has the tool {tool}")
+            await self.waiter.sleep(_START_POLL)
+            status = await self._ask("Status", host_pb2.StatusRequest())
+            is_starting = status.state == "starting"
+            name = await self._listed_input(tool, pool)
+        return name
 
     async def close_session(self, session: str) -> None:
         await self._ask("CloseSession", host_pb2.CloseSessionRequest(session=session))
+
+    async def _listed_input(self, tool: str, pool: str) -> str | None:
+        answer = await self._ask("ListTools", host_pb2.ListToolsRequest(pool=pool))
+        return next((t.tool.input_stream for t in answer.tools if t.tool.name == tool), None)
 
     async def _ask(self, method: str, request: object) -> Any:
         while True:

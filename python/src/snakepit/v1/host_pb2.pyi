@@ -14,7 +14,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Invocation(_message.Message):
-    __slots__ = ("tool", "pool", "session", "must_exist", "idempotent", "content_type", "metadata", "caller", "priority", "affinity", "concurrent", "availability", "tables", "parent", "timeout_us", "other_nodes", "call_id", "named", "resumable", "skip", "resumed_tool", "declared", "resumed_named")
+    __slots__ = ("tool", "pool", "session", "must_exist", "idempotent", "content_type", "metadata", "caller", "priority", "affinity", "concurrent", "availability", "tables", "parent", "timeout_us", "other_nodes", "call_id", "named", "resumable", "skip", "resumed_tool", "declared", "resumed_named", "requires_input")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -45,6 +45,7 @@ class Invocation(_message.Message):
     RESUMED_TOOL_FIELD_NUMBER: _ClassVar[int]
     DECLARED_FIELD_NUMBER: _ClassVar[int]
     RESUMED_NAMED_FIELD_NUMBER: _ClassVar[int]
+    REQUIRES_INPUT_FIELD_NUMBER: _ClassVar[int]
     tool: str
     pool: str
     session: str
@@ -68,7 +69,8 @@ class Invocation(_message.Message):
     resumed_tool: str
     declared: bool
     resumed_named: bool
-    def __init__(self, tool: _Optional[str] = ..., pool: _Optional[str] = ..., session: _Optional[str] = ..., must_exist: _Optional[bool] = ..., idempotent: _Optional[bool] = ..., content_type: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., caller: _Optional[str] = ..., priority: _Optional[int] = ..., affinity: _Optional[str] = ..., concurrent: _Optional[bool] = ..., availability: _Optional[str] = ..., tables: _Optional[bool] = ..., parent: _Optional[str] = ..., timeout_us: _Optional[int] = ..., other_nodes: _Optional[bool] = ..., call_id: _Optional[str] = ..., named: _Optional[bool] = ..., resumable: _Optional[bool] = ..., skip: _Optional[int] = ..., resumed_tool: _Optional[str] = ..., declared: _Optional[bool] = ..., resumed_named: _Optional[bool] = ...) -> None: ...
+    requires_input: bool
+    def __init__(self, tool: _Optional[str] = ..., pool: _Optional[str] = ..., session: _Optional[str] = ..., must_exist: _Optional[bool] = ..., idempotent: _Optional[bool] = ..., content_type: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., caller: _Optional[str] = ..., priority: _Optional[int] = ..., affinity: _Optional[str] = ..., concurrent: _Optional[bool] = ..., availability: _Optional[str] = ..., tables: _Optional[bool] = ..., parent: _Optional[str] = ..., timeout_us: _Optional[int] = ..., other_nodes: _Optional[bool] = ..., call_id: _Optional[str] = ..., named: _Optional[bool] = ..., resumable: _Optional[bool] = ..., skip: _Optional[int] = ..., resumed_tool: _Optional[str] = ..., declared: _Optional[bool] = ..., resumed_named: _Optional[bool] = ..., requires_input: _Optional[bool] = ...) -> None: ...
 
 class HostCallRequest(_message.Message):
     __slots__ = ("invocation", "payload")
@@ -216,7 +218,7 @@ class StatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class StatusResponse(_message.Message):
-    __slots__ = ("node", "pid", "version", "state", "started_at", "pools", "session_count", "data_dir", "refused", "other_nodes", "warnings", "call_ids", "resume_wait_us", "is_node", "deployed")
+    __slots__ = ("node", "pid", "version", "state", "started_at", "pools", "session_count", "data_dir", "refused", "other_nodes", "warnings", "call_ids", "resume_wait_us", "is_node", "checks_input", "deployed")
     class RefusedEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -238,6 +240,7 @@ class StatusResponse(_message.Message):
     CALL_IDS_FIELD_NUMBER: _ClassVar[int]
     RESUME_WAIT_US_FIELD_NUMBER: _ClassVar[int]
     IS_NODE_FIELD_NUMBER: _ClassVar[int]
+    CHECKS_INPUT_FIELD_NUMBER: _ClassVar[int]
     DEPLOYED_FIELD_NUMBER: _ClassVar[int]
     node: str
     pid: int
@@ -253,8 +256,9 @@ class StatusResponse(_message.Message):
     call_ids: bool
     resume_wait_us: int
     is_node: bool
+    checks_input: bool
     deployed: _deploy_pb2.DeployState
-    def __init__(self, node: _Optional[str] = ..., pid: _Optional[int] = ..., version: _Optional[str] = ..., state: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pools: _Optional[_Iterable[_Union[PoolStatus, _Mapping]]] = ..., session_count: _Optional[int] = ..., data_dir: _Optional[str] = ..., refused: _Optional[_Mapping[str, int]] = ..., other_nodes: _Optional[_Iterable[str]] = ..., warnings: _Optional[_Iterable[str]] = ..., call_ids: _Optional[bool] = ..., resume_wait_us: _Optional[int] = ..., is_node: _Optional[bool] = ..., deployed: _Optional[_Union[_deploy_pb2.DeployState, _Mapping]] = ...) -> None: ...
+    def __init__(self, node: _Optional[str] = ..., pid: _Optional[int] = ..., version: _Optional[str] = ..., state: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pools: _Optional[_Iterable[_Union[PoolStatus, _Mapping]]] = ..., session_count: _Optional[int] = ..., data_dir: _Optional[str] = ..., refused: _Optional[_Mapping[str, int]] = ..., other_nodes: _Optional[_Iterable[str]] = ..., warnings: _Optional[_Iterable[str]] = ..., call_ids: _Optional[bool] = ..., resume_wait_us: _Optional[int] = ..., is_node: _Optional[bool] = ..., checks_input: _Optional[bool] = ..., deployed: _Optional[_Union[_deploy_pb2.DeployState, _Mapping]] = ...) -> None: ...
 
 class PoolStatus(_message.Message):
     __slots__ = ("name", "adapter", "size", "ready", "busy", "slots", "queued", "calls", "errors", "replaced", "last_start_error", "received", "ok", "open", "rejected", "retried", "queue_time", "run_time", "bytes_in", "bytes_out", "min_size", "max_size", "starting", "draining", "breaker", "recycled", "events", "overrides", "spare")
