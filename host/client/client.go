@@ -132,6 +132,10 @@ const (
 	onlyHost     = false
 )
 
+// socketWait is how long a connection waits in the queue of a Unix socket. An upgrade leaves it there for up
+// to twice the knob upgrade_wait, which is 30 s by default.
+const socketWait = 75 * time.Second
+
 // dial makes a connection, which connects when it's first used. With several nodes it
 // fails sooner, since another node can answer.
 func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
@@ -152,6 +156,8 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 			Backoff:           backoff.Config{BaseDelay: minDownTime, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxDownTime},
 			MinConnectTimeout: time.Second,
 		}))
+	} else if _, isSocket := socketPath(address); isSocket {
+		opts = append(opts, grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: socketWait}))
 	}
 	return grpc.NewClient(address, append(opts, grpc.WithKeepaliveParams(alive))...)
 }

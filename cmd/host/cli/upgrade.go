@@ -54,7 +54,7 @@ func (p *program) upgrade(ctx context.Context, e backend.Host) error {
 		return err
 	}
 	_, _ = fmt.Fprintf(p.stderr, "process %d takes over once the running calls have ended or can be handed over …\n", pid)
-	after, err := awaitNextHost(ctx, e, before.PID)
+	after, err := p.awaitUpgrade(ctx, e, before.PID)
 	switch {
 	case err != nil:
 		return err
@@ -65,6 +65,22 @@ func (p *program) upgrade(ctx context.Context, e backend.Host) error {
 	}
 	_, err = fmt.Fprintf(p.stdout, "upgraded old_pid=%d pid=%d\n", before.PID, after.PID)
 	return err
+}
+
+// awaitUpgrade is awaitNextHost for an upgrade of any length. A connection that has failed only after a long
+// wait was in the listener's queue. So a process still has that listener, and a new connection may reach it.
+func (p *program) awaitUpgrade(ctx context.Context, e backend.Host, old int) (backend.Status, error) {
+	const longWait = 15 * time.Second
+	began := time.Now()
+	st, err := awaitNextHost(ctx, e, old)
+	for errdefs.ReasonOf(err) == errdefs.HostUnreachable && time.Since(began) > longWait {
+		began = time.Now()
+		err = p.withHost(ctx, func(ctx context.Context, e backend.Host) (err error) {
+			st, err = awaitNextHost(ctx, e, old)
+			return err
+		})
+	}
+	return st, err
 }
 
 // awaitNextHost returns the status of the host that follows the host with the pid old. The old host
