@@ -116,6 +116,15 @@ def test_input_beyond_a_tokens_limit_is_never_whole(host, token, log):
     log.wait("cut")
 
 
+def test_arguments_beyond_a_tokens_limit_have_not_run(host, token):
+    with (
+        Client(f"http://{host.http}", token=token) as client,
+        pytest.raises(errors.PayloadTooLargeError) as refusal,
+    ):
+        client.call("echo", value=bytes(20 << 20))
+    assert not refusal.value.may_have_run
+
+
 def test_sessions_and_ids(client, log):
     with client.session() as one, client.session() as other, client.session():
         assert [c.call("visits") for c in (one, one, other)] == [1, 2, 1]

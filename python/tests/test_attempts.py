@@ -6,6 +6,8 @@ from unittest.mock import Mock
 import pytest
 
 from snakepit import errors
+from snakepit.client import _payloads
+from snakepit.client._address import Address
 from snakepit.client._attempts import Attempts
 from snakepit.client._nodes import Nodes
 from snakepit.v1 import host_pb2
@@ -23,3 +25,17 @@ def test_only_a_host_that_leaves_has_lost_the_call(retry_after, is_loss):
     nodes.note(connection, error)
     assert connection.retire.called == is_loss
     assert (attempts.pause_after(error) is not None) == is_loss
+
+
+def test_a_set_has_the_same_bytes_whatever_its_order():
+    one, other = set(range(0, 17, 8)), set(range(16, -1, -8))
+    assert list(one) != list(other)
+    assert _payloads.encode([one, frozenset(one)]) == _payloads.encode([other, frozenset(other)])
+
+
+def test_an_async_function_is_refused_as_a_token():
+    async def token():
+        return "a"
+
+    with pytest.raises(errors.Error, match="plain function"):
+        Address("a:1", token=token).metadata()

@@ -146,6 +146,9 @@ class Builder:
     def _sequence(self, code: int, values: Iterable[Any]) -> Ext:
         return Ext(code, encoder.encode(self._items(values)))
 
+    def _members(self, code: int, values: Iterable[Any]) -> Ext:
+        return self._sequence(code, values)
+
     def list_(self, value: list[Any]) -> Any:
         return self._items(value)
 
@@ -156,10 +159,10 @@ class Builder:
         return self._sequence(codes.TUPLE, value)
 
     def set_(self, value: set[Any]) -> Any:
-        return self._sequence(codes.SET, value)
+        return self._members(codes.SET, value)
 
     def frozenset_(self, value: frozenset[Any]) -> Any:
-        return self._sequence(codes.FROZENSET, value)
+        return self._members(codes.FROZENSET, value)
 
     def _marker(self, value: object, why: str) -> Ext:
         kind = type(value)
@@ -168,6 +171,13 @@ class Builder:
             raise _unencodable_error(_path(self._path), name, why)
         text = _safe_repr(value) if self._reprs else None
         return Ext(codes.MARKER, encoder.encode(Marker(type=name, why=why, repr=text)))
+
+
+class RepeatableBuilder(Builder):
+    """Gives a set the same bytes in every process, although the order of its items differs."""
+
+    def _members(self, code: int, values: Iterable[Any]) -> Ext:
+        return Ext(code, encoder.encode(sorted(self._items(values), key=encoder.encode)))
 
 
 def _is_of_pydantic(value: object) -> bool:

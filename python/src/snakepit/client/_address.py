@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import os
 import re
 import ssl
@@ -75,7 +76,12 @@ class Address:
         whole_errors = ("snakepit-whole-errors", "1")
         if not self.token:
             return (whole_errors,)
-        token = (self.token() if callable(self.token) else self.token).strip()
+        given: object = self.token() if callable(self.token) else self.token
+        if not isinstance(given, str):
+            if inspect.iscoroutine(given):
+                given.close()
+            raise _wrong("token must be a text, or a plain function that returns one at once")
+        token = given.strip()
         if not re.fullmatch(r"[!-~]+", token):  # gRPC's own error would quote the token
             raise _wrong("the token is empty, or has characters that no token has")
         return whole_errors, ("authorization", f"Bearer {token}")

@@ -44,7 +44,7 @@ class Connection:
         self._lock = threading.RLock()  # guards _users and _ending; a finalizer may take it again
         options = {"timeout": timeout, "metadata": address.metadata()}
         self._ending = contextlib.ExitStack()
-        self._channel = _channel(address, address.target(self._ending))
+        self._channel = _channel(address, address.target(self._ending), timeout)
         self.stub: Any = host_pb2_grpc.HostStub(_Below(self._channel, address.path))  # type: ignore[no-untyped-call]
         self._greeting = self.stub.Status.future(host_pb2.StatusRequest(), **options)
 
@@ -110,12 +110,14 @@ class _Below:
         return lambda method, **options: make(self._path + method, **options)
 
 
-def _channel(address: Address, target: str) -> grpc.Channel:
+def _channel(address: Address, target: str, timeout: float) -> grpc.Channel:
     options: list[tuple[str, Any]] = list(_OPTIONS)
     if address.is_loopback():
         options.append(("grpc.enable_http_proxy", 0))
     if address.local is not None:
         options.append(("grpc.default_authority", "localhost"))
+        # This is gRPC's limit for a handshake, for which an upgrade makes a socket's clients wait.
+        options.append(("grpc.min_reconnect_backoff_ms", round(timeout * 1000)))
     credentials = address.credentials()
     if credentials is None:
         return grpc.insecure_channel(target, options)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING, Any
 
+from snakepit import errors
 from snakepit.client import _failures
 from snakepit.client._inputs import Sender
 from snakepit.v1 import host_pb2
@@ -31,8 +32,13 @@ class Exchange:
         """Makes a call without chunks or progress, which needs no thread."""
         request = host_pb2.HostCallRequest(invocation=invocation, payload=payload)
         options = self._options()
-        with self.connection.translating(runs=True):
-            answer = await self._waiter.request(self.connection.stub.Call, request, **options)
+        try:
+            with self.connection.translating(runs=True):
+                answer = await self._waiter.request(self.connection.stub.Call, request, **options)
+        except errors.PayloadTooLargeError as e:
+            if e.message == _failures.ABOVE_TOKENS_LIMIT:  # the host never had the whole request
+                e.may_have_run = False
+            raise
         result: bytes = answer.payload
         return result
 

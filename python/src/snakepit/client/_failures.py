@@ -15,6 +15,7 @@ _REFUSALS: Final = {
     "PERMISSION_DENIED": "permission_denied",
     "UNIMPLEMENTED": "unimplemented",
 }
+ABOVE_TOKENS_LIMIT: Final = "the arguments or the input are larger than this token may send"
 _OF_CONNECTION: Final = "_of_connection"
 # A host that leaves names a few milliseconds. One that can't check a token just now names seconds.
 _MAX_LEAVING_WAIT: Final = 0.5
@@ -41,16 +42,17 @@ def translate(failure: Any, address: str, *, runs: bool) -> errors.Error:
     if code == "RESOURCE_EXHAUSTED" and "larger than max" in details:
         return errors.PayloadTooLargeError(details, may_have_run=runs, hint="send it in chunks")
     if "request body too large" in details:  # the words of Go's HTTP server
-        text = "the arguments or the input are larger than this token may send"
         hint = "`snakepit token create --help` says how to make a token with a higher limit"
-        return errors.PayloadTooLargeError(text, may_have_run=runs, hint=hint)
+        return errors.PayloadTooLargeError(ABOVE_TOKENS_LIMIT, may_have_run=runs, hint=hint)
     return broken(address, details, sent=runs and not _NOT_SENT.match(details))
 
 
 def broken(address: str, details: str, *, sent: bool) -> errors.Error:
     """Makes the error of a connection that has failed."""
     what = f"the connection to {address} broke" if sent else f"no host answers at {address}"
-    error = errors.UnavailableError(f"{what}: {details}", may_have_run=sent, hint=_hint(details))
+    error = errors.UnavailableError(
+        f"{what}: {details}", may_have_run=sent, hint=_hint(details, sent=sent)
+    )
     vars(error)[_OF_CONNECTION] = True
     return error
 
@@ -86,12 +88,12 @@ def _completed(error: errors.Error) -> errors.Error:
     return error
 
 
-def _hint(details: str) -> str:
+def _hint(details: str, *, sent: bool) -> str:
     words = details.lower()
     if "permission denied" in words:
         return "the host's knobs socket, socket_group and socket_mode say who can open the socket"
     if any(word in words for word in ("ssl", "tls", "certificate", "verification")):
         return "the host must serve TLS under this name, and ca_file or tls_dir name its authority"
-    if any(word in words for word in ("connection refused", "no such file")):
+    if sent or any(word in words for word in ("connection refused", "no such file")):
         return "is the host running? `snakepit status` tells"
     return "a port with TLS needs https:// or tls_dir, and a proxy must pass gRPC"

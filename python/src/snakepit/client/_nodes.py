@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from snakepit.client._waiting import Waiter
 
 _MAX_NODES: Final = 64
-_CONNECT_TIMEOUT: Final = 40.0  # longer than a host's default upgrade_wait
+_CONNECT_TIMEOUT: Final = 75.0  # an upgrade takes up to twice upgrade_wait, which is 30 s
 _CONNECT_TIMEOUT_AMONG_SEVERAL: Final = 3.0
 _CONNECT_POLL: Final = 0.005
 _DOWN_TIME: Final = 10.0
