@@ -34,7 +34,7 @@ func (a API) findTool(ctx context.Context, req *request) (*upload.Tool, error) {
 // readArguments sets the request's payload, and c.upload if the arguments aren't JSON.
 func (c *toolCall) readArguments(ctx context.Context) (err error) {
 	tool, err := c.findTool(ctx, c.request)
-	if c.r.Method == http.MethodOptions {
+	if c.r.Method == http.MethodOptions || c.r.Method == http.MethodPut {
 		return c.refuseMethod(err == nil && tool.TakesGet())
 	}
 	// Without its tool, a plain call still goes to the engine, which may have the result for its key.

@@ -19,6 +19,7 @@ func TestEachRouteNeedsTheRoleOfTheManual(t *testing.T) {
 		"POST /v1/tools/{tool}": callers, "POST /v1/pools/{pool}/tools/{tool}": callers, "GET /v1/results/{id}": callers, "DELETE /v1/sessions/{session}": callers,
 		"GET /v1/tools/{tool}": callers, "GET /v1/pools/{pool}/tools/{tool}": callers, "GET /v1/jobs/{id}": callers, "DELETE /v1/jobs/{id}": callers,
 		"OPTIONS /v1/tools/{tool}": callers, "OPTIONS /v1/pools/{pool}/tools/{tool}": callers,
+		"PUT /v1/tools/{tool}": callers, "PUT /v1/pools/{pool}/tools/{tool}": callers,
 		"GET /v1/workers": readers, "GET /v1/sessions": readers, "GET /v1/cluster": readers,
 		"GET /v1/crashes": operators, "GET /v1/workers/{worker}/stacks": operators,
 		"POST /v1/workers/{worker}/drain": operators, "POST /v1/workers/{worker}/kill": operators,

@@ -25,7 +25,7 @@ const clockSkew = time.Minute
 // a name that occurs twice.
 func (v *Verifier) checkClaims(payload []byte) (c jwt.Claims, err error) {
 	if !utf8.Valid(payload) || josejson.Unmarshal(payload, &c) != nil {
-		return c, v.refusal("has malformed claims")
+		return c, v.refusal("has malformed claims%s", misfitAmong(payload))
 	}
 	switch {
 	case c.Issuer != v.cfg.Issuer:
@@ -44,6 +44,17 @@ func (v *Verifier) checkClaims(payload []byte) (c jwt.Claims, err error) {
 		return c, v.refusal("has no subject (sub)")
 	}
 	return c, nil
+}
+
+// misfitAmong names the first registered claim that has another type than RFC 7519 gives it, or is empty.
+func misfitAmong(payload []byte) string {
+	for _, name := range []string{"iss", "sub", "aud", "exp", "nbf", "iat", "jti"} {
+		value := claimAt(payload, name)
+		if value != nil && josejson.Unmarshal(fmt.Appendf(nil, "{%q:%s}", name, value), new(jwt.Claims)) != nil {
+			return ": " + name + " has a type that RFC 7519 doesn't allow"
+		}
+	}
+	return ""
 }
 
 // ownerOf returns the name that the host puts in front of a subject's sessions and ids. It has a colon,

@@ -51,7 +51,7 @@ func TestAWrongJWTIsRefusedWithItsFault(t *testing.T) {
 	for jwt, want := range map[string]string{
 		issuer.JWT("a", claims{"exp": time.Now().Unix() - 1}):   "expired",
 		issuer.JWT("a", claims{"exp": nil, "EXP": 4e9}):         "no expiry",
-		issuer.JWT("a", claims{"exp": "soon"}):                  "malformed claims",
+		issuer.JWT("a", claims{"exp": "soon"}):                  "malformed claims: exp has a type",
 		issuer.JWT("a", claims{"nbf": time.Now().Unix() + 600}): "valid before",
 		issuer.JWT("a", claims{"aud": []string{"other"}}):       "another audience",
 		issuer.JWT("a", claims{"aud": nil}):                     "another audience",

@@ -67,10 +67,10 @@ func (a *Arguments) ReadBody(h http.Header, body io.Reader) error {
 		return a.readForm(body, params["boundary"])
 	}
 	in := bufio.NewReader(body)
-	if err := a.checkRaw(mediaType, in); err != nil {
+	_, disposition, _ := mime.ParseMediaType(h.Get("Content-Disposition")) // it's optional
+	if err := a.checkRaw(mediaType, disposition["filename"], in); err != nil {
 		return err
 	}
-	_, disposition, _ := mime.ParseMediaType(h.Get("Content-Disposition")) // it's optional
 	file := source{Reader: in, mediaType: mediaType, charset: params["charset"], fileName: cmp.Or(mediatype.BaseName(disposition["filename"]), unnamed)}
 	if a.tool.InputStream == "" {
 		return a.add(a.tool.RawParameter(), file)
@@ -88,6 +88,7 @@ func (a *Arguments) ReadBody(h http.Header, body io.Reader) error {
 // Payload encodes the arguments.
 func (a *Arguments) Payload() ([]byte, error) {
 	all := map[string]any{}
+	var faults []errdefs.Fault
 	for _, name := range slices.Sorted(maps.Keys(a.fields)) {
 		t, _ := a.tool.typeOf(name)
 		if a.isLeftBlank(name) {
@@ -98,11 +99,12 @@ func (a *Arguments) Payload() ([]byte, error) {
 			return nil, refusal
 		}
 		if err != nil {
-			e := errdefs.New(errdefs.InvalidArguments, "the argument %q: %v", names.Cut(name), err)
-			e.Path = "$." + names.Cut(name)
-			return nil, e
+			faults = append(faults, errdefs.Fault{Path: "$." + names.Cut(name), Detail: err.Error()})
 		}
 		all[name] = value
+	}
+	if len(faults) > 0 {
+		return nil, refusalOf(faults)
 	}
 	a.fields = nil // frees the files while the tool runs
 	payload, err := values.Encode(all)
@@ -110,6 +112,16 @@ func (a *Arguments) Payload() ([]byte, error) {
 		return nil, web.Refusal(http.StatusBadRequest, "the arguments: %.300v", err)
 	}
 	return payload, nil
+}
+
+// refusalOf lists the arguments that can't be read. No worker has checked the others, so there may be more faults.
+func refusalOf(faults []errdefs.Fault) error {
+	const most = 50
+	first := faults[0]
+	e := errdefs.New(errdefs.InvalidArguments, "the argument %q: %s", strings.TrimPrefix(first.Path, "$."), first.Detail)
+	e.Path = first.Path
+	e.Faults = &errdefs.Faults{List: faults[:min(len(faults), most)], More: true}
+	return e
 }
 
 // isLeftBlank reports whether an optional parameter has one empty text, which means nothing for its type.
@@ -135,8 +147,9 @@ func (a *Arguments) Close() {
 	}
 }
 
-// checkRaw refuses a raw body that the tool has no place for, or that was meant as the arguments.
-func (a *Arguments) checkRaw(mediaType string, in *bufio.Reader) error {
+// checkRaw refuses a raw body that the tool has no place for, or that was meant as the arguments. A body
+// with a file's name is a file, whatever it has.
+func (a *Arguments) checkRaw(mediaType, fileName string, in *bufio.Reader) error {
 	if _, err := in.Peek(1); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
@@ -144,13 +157,17 @@ func (a *Arguments) checkRaw(mediaType string, in *bufio.Reader) error {
 	t := a.tool
 	isDefaultType := mediaType == "" || mediaType == typeURLEncoded
 	mayBeArguments := isDefaultType || mediaType == "text/plain" || mediaType == "text/json" || strings.HasSuffix(mediaType, "+json")
-	isMistaken := (isDefaultType && len(head) == 0) || (mayBeArguments && a.looksLikeArguments(head)) || strings.HasPrefix(mediaType, "multipart/")
+	isLikeArguments := fileName == "" && mayBeArguments && a.looksLikeArguments(head)
+	isMistaken := (isDefaultType && len(head) == 0) || isLikeArguments || strings.HasPrefix(mediaType, "multipart/")
 	var e *errdefs.Error
 	switch {
 	case t.InputStream != "" && (isMistaken || (mediaType == typeJSON && !isListOfChunks(t, head))):
 		e = web.Refusal(http.StatusUnsupportedMediaType, "tool %s takes the body as its stream %s, and its other arguments in the query; "+
 			"a body like this with the Content-Type %.60q may be meant as arguments", t.Name, t.InputStream, mediaType)
 		e.Hint = "send the Content-Type application/octet-stream for a file or lines, or application/x-ndjson for values"
+	case t.InputStream == "" && isLikeArguments && t.RawParameter() != "":
+		e = web.Refusal(http.StatusUnsupportedMediaType, "the body names a parameter of tool %s, so it may be meant as arguments and not as the file", t.Name)
+		e.Hint = "send arguments as application/json, with curl by --json; send a file as application/octet-stream, or with a filename in Content-Disposition"
 	case t.InputStream == "" && (isMistaken || t.RawParameter() == ""):
 		e = web.Refusal(http.StatusUnsupportedMediaType, "the arguments must have the Content-Type %s or multipart/form-data", typeJSON)
 		e.Hint = "with curl, use --json or -F instead of -d; a tool with one File or bytes also takes a raw body as application/octet-stream; JSON has bytes as base64"

@@ -92,6 +92,9 @@ func (f field) valueOf(t *tooltypes.Type) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if f.fileName != "" && has(t, tooltypes.Frame) && !has(t, tooltypes.Str) && !json.Valid([]byte(text)) {
+		return nil, errors.New("it takes a data frame as JSON; for a CSV file, let the tool take a File and read that")
+	}
 	options, _ := t.Options()
 	takesOnlyText := len(options) == 1 && has(t, tooltypes.Str)
 	if f.isJSON && !takesOnlyText && json.Valid([]byte(text)) {
