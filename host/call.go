@@ -64,6 +64,7 @@ type attempt struct {
 	isHook    bool                        // it runs a session's hook, for which the tool's timeout and Cancel don't hold
 	onRelease func()                      // called by release; may be nil
 	reopen    func(context.Context) error // set for a caller that has joined another caller's named call
+	isReader  bool                        // its caller only asks for a result, so reopen only follows a job that has moved
 	released  sync.Once
 	span      *tracing.Span // of a run on a worker; nil: none
 
@@ -222,6 +223,9 @@ func (c *Call) count(err error) {
 	}
 	if c.span != nil && !c.borrowsSpan {
 		c.finishSpan(err)
+	}
+	if c.target.pool == nil && c.namesRelay() {
+		return
 	}
 	if tell := c.host.cfg.OnCall; tell != nil && !c.isForwarded {
 		tell(c.where(), c.host.clock()-c.arrived, err)

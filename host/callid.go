@@ -28,6 +28,7 @@ func (h *Host) newCallIDs() *callids.Table {
 	engine := callids.Engine{
 		Go: h.work.Go, Stopping: h.stopping, UntilStopping: h.untilStopping,
 		Leaving: h.leaving.Load, Describe: h.describe, Yields: h.yields, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.takeResumed,
+		SendJob: h.sendJob, Explain: h.resumables.Explain,
 	}
 	return callids.New(cfg, engine, h.sessions)
 }
@@ -88,8 +89,13 @@ func (h *Host) openByID(o opening, c *Call) error {
 		return err
 	}
 	a := &attempt{call: c, run: reading.Running, place: &reading.Place, atHome: reading.Place.Home, resumable: resumable}
-	if hasJoined := c.req.Tool != driver.Result && c.poolOfRun.Load() == nil; hasJoined {
+	a.isReader = c.req.Tool == driver.Result
+	hasJoined := !a.isReader && c.poolOfRun.Load() == nil
+	if hasJoined || (a.isReader && !c.isForwarded) {
 		a.reopen = func(ctx context.Context) error {
+			if a.isReader {
+				c.req.Tool = driver.Result
+			}
 			again, cancel := furtherOpening(ctx, o.whole)
 			defer cancel()
 			if err := h.openByID(again, c); err != nil {
@@ -113,10 +119,14 @@ func (h *Host) openByID(o opening, c *Call) error {
 }
 
 // mayTakeOver reports whether the deadline of an id's first caller has passed before the tool began, while
-// this caller has time left. The id is free then, and this caller runs the call.
+// this caller has time left. The id is free then, and this caller runs the call. For a caller that only
+// reads, it reports whether the job has moved to another node.
 func (a *attempt) mayTakeOver(err error) bool {
 	if a.reopen == nil {
 		return false
+	}
+	if a.isReader {
+		return callids.HasMoved(err)
 	}
 	e := errdefs.Of(err)
 	return e.Reason == errdefs.Deadline && e.NotBegun && !e.MayHaveRun && time.Now().Before(a.call.deadline)

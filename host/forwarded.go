@@ -44,6 +44,9 @@ func (h *Host) openForwarded(ctx context.Context, c *Call, f driver.Forwarded) e
 	if err := h.sessions.Admits(ctx, f.Session, f.Epoch); err != nil {
 		return err
 	}
+	if err := h.callIDs.AwaitArrivals(ctx, &c.req); err != nil {
+		return err
+	}
 	return h.openHere(firstOpening(ctx), c)
 }
 

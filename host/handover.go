@@ -186,6 +186,9 @@ func (h *Host) handOver(ctx context.Context, id driver.SessionID, to driver.Owne
 	if err == nil && s.State().Record.Local() {
 		err = driver.SessionNeverMoves()
 	}
+	if err == nil { // Jobs that still come from the last owner would overtake those that leave.
+		err = h.callIDs.AwaitArrivals(ctx, &driver.Request{Session: id})
+	}
 	if err == nil {
 		err = s.TakeFirst(ctx)
 	}

@@ -28,6 +28,7 @@ type move struct {
 
 // run moves the session, and passes its turn on. The order is: the home saves the session,
 // the other node keeps the saved bytes, and only then the registry records the new owner.
+// The session's waiting jobs follow it before run returns.
 //
 // When the registry's answer is missing, it isn't known which node owns the session. Then
 // no call of it runs here until that is settled by resumeHere, which run doesn't wait for.
@@ -48,6 +49,7 @@ func (m *move) run(ctx context.Context) error {
 		m.session.Pass()
 		return err
 	}
+	finishJobs := m.host.callIDs.AnnounceJobs(ctx, m.from.ID, m.to.Node)
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), moveWait)
 	defer cancel()
 	_, err = m.host.routes.owners.MoveSession(bounded, m.from.ID, m.from.Epoch, m.to)
@@ -57,6 +59,7 @@ func (m *move) run(ctx context.Context) error {
 	case !m.host.background(m.resumeHere):
 		m.done(perhapsNotMade) // the host ends, and starts no further call of the session
 	}
+	finishJobs(ctx, err)
 	return err
 }
 

@@ -6,7 +6,9 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/session"
 )
 
 const (
@@ -41,7 +43,7 @@ func (h *Host) Succeed(passedJobs []byte) (start func(context.Context)) {
 		}
 		defer h.gate.leave()
 		for i, run := range runs {
-			_ = h.awaitOwnSession(ctx, jobs[i].Request) // A job whose session has moved fails with that error.
+			_ = h.awaitOwnSession(ctx, jobs[i].Request) // A job whose session has moved follows it.
 			h.work.Go(run)
 			h.sleep(ctx, adoptPause)
 		}
@@ -51,4 +53,29 @@ func (h *Host) Succeed(passedJobs []byte) (start func(context.Context)) {
 func (h *Host) startAdoptedJob(ctx context.Context, d callids.Detached) (callids.Run, error) {
 	run := h.newDetached(d)
 	return run.opened(h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, run))
+}
+
+// sendJob gives a waiting job to the node that owns its session now. A session that has ended is opened here.
+func (h *Host) sendJob(ctx context.Context, r driver.Request) error {
+	owner, epoch, err := h.routes.owners.Find(ctx, r.Session)
+	if err != nil && !session.MayOpen(&r, err) {
+		return err
+	}
+	node := owner.Node
+	if self, _ := h.routes.owners.Self(); node == self.Node {
+		node = ""
+		if err := h.routes.owners.OfSession(ctx, r.Session, owner).Refuse(r.Session, owner); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchdog := h.routes.watchOwner(ctx, cancel, r.Session, node)
+	defer watchdog.stop()
+	run, _, err := h.routes.start(ctx, node, driver.Forwarded{Request: r, ID: r.CallID, From: h.cfg.Node, Epoch: epoch})
+	if err != nil {
+		return forwardError(firstOpening(ctx), node, err)
+	}
+	run.Cancel(context.Canceled) // The answer is only the job's state.
+	return nil
 }

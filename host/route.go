@@ -177,6 +177,9 @@ func (r *routes) try(o opening, c *Call) (node string, err error) {
 // runHere runs the call on this node. A call that was on another node before is forwarded
 // to this one, and so runs as a new Call.
 func (r *routes) runHere(o opening, c *Call) error {
+	if err := r.host.callIDs.AwaitArrivals(o.wait, &c.req); err != nil {
+		return err
+	}
 	if c.wasRemote() {
 		return r.forward(o, c, forwardTarget{pool: c.req.Pool})
 	}

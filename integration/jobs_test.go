@@ -112,3 +112,35 @@ func TestHostToolThatReturnsARefusalRunsOnce(t *testing.T) {
 		t.Errorf("%d runs, %v", runs.Load(), err)
 	}
 }
+
+func TestWaitingJobsOutliveMovesAndTheStopOfTheirNode(t *testing.T) {
+	p := newPlace(t)
+	var members []*member
+	var nodes []steady
+	for _, name := range []string{"n1", "n2", "n3"} {
+		m := p.memberOn(t, name, seat{freeAddress(t), name, p.adapter(t, "steady.py"), knobs("slots=2", "queue_timeout=50s")}, members...)
+		members, nodes = append(members, m), append(nodes, p.steadyAt(t, name, m.server))
+	}
+	eventually(t, "three nodes vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+	a := nodes[0]
+	a.token = doors{place: p}.token(t, "shop", a.dataDir)
+	const inSession, async, visits = "Snakepit-Session: s", "Prefer: respond-async", 8
+	a.expect("200", "POST /v1/tools/who", inSession)
+	a.expect("202", `POST /v1/tools/nap {"seconds": 2}`, async, inSession)
+	for i := 1; i <= visits; i++ {
+		a.expect("202", "POST /v1/tools/visit", async, inSession, fmt.Sprint("Idempotency-Key: visit-", i))
+		a.expect("202", `POST /v1/tools/nap {"seconds": 0.5}`, async, inSession)
+	}
+	followed := a.meanwhile(func() {
+		a.expect(fmt.Sprintf("data: %d\n", visits), fmt.Sprint("GET /v1/jobs/visit-", visits), "Accept: text/event-stream")
+	})
+	for _, to := range []*member{members[1], members[0], members[2]} {
+		p.must(t, "sessions", "move", "shop/s", to.ID, a.dataDir)
+	}
+	p.must(t, "stop", nodes[2].dataDir)
+	a.expect(fmt.Sprintf("200 %d\n", visits+1), "POST /v1/tools/visit", inSession, "Snakepit-Timeout: 50s")
+	for i := 1; i <= visits; i++ {
+		a.expect(fmt.Sprintf("200 %d\n", i), fmt.Sprint("GET /v1/jobs/visit-", i), "Prefer: wait=50")
+	}
+	followed()
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/endedstate"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -125,6 +126,9 @@ func (t *Table) Enter(ctx context.Context, r *driver.Request, p *pool.Pool, tk *
 		}
 		if err != nil {
 			return nil, err
+		}
+		if r.Job != "" {
+			jobs.NotePlaced(ctx)
 		}
 		return t.beginTurn(ctx, s, r, p, tk)
 	}

@@ -27,6 +27,11 @@ type Engine struct {
 	IsLocal func(context.Context, driver.Request) bool
 	// RunsElsewhere reports whether another node has begun to run a session's calls.
 	RunsElsewhere func(context.Context, driver.SessionID) bool
+	// SendJob gives a request to the owner of its session, which may be this node, and blocks until that
+	// node has answered.
+	SendJob func(context.Context, driver.Request) error
+	// Explain is [Resumables.Explain].
+	Explain func(error) error
 	// Resume takes a running call of an earlier host among the host's calls, or fails with draining.
 	// It doesn't block. The table then calls begin once, which blocks for as long as Reopen does.
 	Resume func(Resumed) (begin func(context.Context) (Run, error), err error)

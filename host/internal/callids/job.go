@@ -48,6 +48,12 @@ func (c *jobCounts) add(r driver.Request) error {
 	return nil
 }
 
+// count is add for a job that another host has accepted, and that no limit refuses.
+func (c *jobCounts) count(r driver.Request) {
+	r.MaxJobs = 0
+	_ = c.add(r)
+}
+
 func (c *jobCounts) remove(r driver.Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -110,6 +116,7 @@ func awaitEnd(e *results.Entry, most time.Duration) {
 // actOnEntry answers a request with a job's action for a call that has an entry.
 func (l *lookup) actOnEntry(e *results.Entry) Reading {
 	if run := l.runOf(e); run != nil && l.Request.Job == driver.JobCancel {
+		run.isCancelled.Store(true)
 		run.Cancel()
 		awaitEnd(e, cancelWait)
 	} else if run != nil && l.Request.Job == driver.JobStart {
@@ -121,7 +128,9 @@ func (l *lookup) actOnEntry(e *results.Entry) Reading {
 func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 	state := jobs.State{Phase: jobs.Running, Tool: e.Tool, Stream: e.Stream, Progress: e.Progress(), Digest: e.Digest}
 	ended, err := e.Outcome()
-	if ended || e.Fetch != nil { // an entry with Fetch has ended on its worker
+	if HasMoved(err) {
+		state.Phase = jobs.Queued
+	} else if ended || e.Fetch != nil { // an entry with Fetch has ended on its worker
 		state.Phase = jobs.PhaseAfter(err)
 	} else if run := l.runOf(e); run != nil && run.isQueued.Load() {
 		state.Phase = jobs.Queued

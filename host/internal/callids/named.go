@@ -38,6 +38,11 @@ type lookup struct {
 	// These are set only for a named call.
 	inPool     bool // its tool is a pool's
 	idempotent bool
+
+	// These are set only for a job that follows its session to this node.
+	isMove      bool
+	movedTicket uint64
+	placed      chan struct{} // closed when the job is in its session's queue
 }
 
 // Open joins the call that has the caller's id, on whichever node that is. A named call with a new id is
@@ -46,6 +51,12 @@ type lookup struct {
 func (t *Table) Open(ctx context.Context, c Caller) (Reading, error) {
 	l := &lookup{Table: t, Caller: c, key: claims.KeyOf(c.Request.CallID), claimed: t.Claims(ctx, c.Request)}
 	l.isLost = func() bool { return callerloss.IsLost(ctx) }
+	if c.Request.Job == expectJobs || c.Request.Job == expectNoJobs {
+		return l.takeAnnouncement(), nil
+	}
+	if ticket, isMove := movedTicket(c.Request.Job); isMove {
+		l.expectMovedJob(ticket)
+	}
 	if !l.asksForResult() || (c.Request.ResumedNamed && !l.isSearch()) {
 		meant := c.Request
 		meant.Tool = l.meantTool()
@@ -72,11 +83,13 @@ func (t *Table) Open(ctx context.Context, c Caller) (Reading, error) {
 
 // runOrFollow runs the call if its id is free, and otherwise reads the call that holds the id.
 func (l *lookup) runOrFollow(ctx context.Context) (Reading, error) {
-	var replaces uint64
+	replaces := l.movedTicket
 	for {
 		began := time.Now()
 		a, err := l.admit(ctx, replaces)
 		switch {
+		case a.run != nil && l.isMove:
+			return l.queueMovedJob(a), nil //nolint:contextcheck // a job outlives its caller
 		case a.run != nil && l.Request.Job == driver.JobStart:
 			return l.startJob(a) //nolint:contextcheck // a job outlives its caller
 		case a.run != nil:
@@ -121,6 +134,9 @@ func (l *lookup) admit(ctx context.Context, replaces uint64) (a admission, err e
 	if !granted {
 		return admission{held: claim}, err
 	}
+	if leaving := l.movingRun(l.Request.CallID); leaving != nil { // The job's session has come back.
+		leaving.leave()
+	}
 	return l.addRun(claim.Ticket)
 }
 
@@ -128,7 +144,7 @@ func (l *lookup) admit(ctx context.Context, replaces uint64) (a admission, err e
 // all of them claimed ids. Such a node can't compare the arguments for a session that has left it.
 func (l *lookup) refuseUnclaimedRepeat(ctx context.Context) error {
 	r := l.Request
-	if r.Session == "" || l.cfg.Nodes == nil || l.cfg.Claims == nil || l.ClaimsSuffice() || l.engine.IsLocal(ctx, r) {
+	if r.Session == "" || l.isMove || l.cfg.Nodes == nil || l.cfg.Claims == nil || l.ClaimsSuffice() || l.engine.IsLocal(ctx, r) {
 		return nil
 	}
 	node := l.cfg.Nodes.Find(ctx, r.CallID)

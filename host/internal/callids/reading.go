@@ -45,7 +45,7 @@ func (r Reading) Context(ctx context.Context) (context.Context, context.CancelFu
 func (l *lookup) readHere() (Reading, error) {
 	reading := Reading{Place: driver.Place{Node: l.cfg.Node, Home: true}}
 	// A call that ends is kept before its entry goes, so this order misses none.
-	if e := l.results.Find(l.Request.CallID); e != nil && !l.hasCopyOf(e) && !l.isReplaced(e.Run) {
+	if e := l.results.Find(l.Request.CallID); e != nil && !l.hasCopyOf(e) && !l.isReplaced(e.Run) && !l.isOwnSender() {
 		if err := l.compare(describe(e.Call)); err != nil {
 			return Reading{}, err
 		}
@@ -66,6 +66,9 @@ func (l *lookup) readHere() (Reading, error) {
 	}
 	return reading, nil
 }
+
+// isOwnSender reports whether a job comes to the node that is still sending that job away.
+func (l *lookup) isOwnSender() bool { return l.isMove && l.movingRun(l.Request.CallID) != nil }
 
 // hasCopyOf reports whether a result that was left with its worker, which may be gone, has come from another node.
 func (l *lookup) hasCopyOf(e *results.Entry) bool {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,11 +28,16 @@ type namedRun struct {
 	key         claims.Key
 	ticket      uint64 // of its claim; zero: this host has made none
 	since       time.Time
+	place       uint64 // in the order of arrival
 	idempotent  bool
 	hasBegun    bool         // none of its errors is a refusal, whatever the error says
 	lostCallers atomic.Int64 // callers that have left without a cancel, and haven't come back
 	isQueued    atomic.Bool
 	answer      atomic.Int32 // what the caller of a job was told
+	hasEntry    atomic.Bool  // entry is set
+	isCancelled atomic.Bool  // by a job's cancel
+	isMoving    atomic.Bool  // the job follows its session to another node
+	endMove     sync.Once
 }
 
 // addRun gives a new call its entry and its first reader.
@@ -40,6 +46,7 @@ func (l *lookup) addRun(ticket uint64) (admission, error) {
 	run := &namedRun{table: l.Table, key: l.key, ticket: ticket, since: time.Now(), idempotent: l.idempotent}
 	run.ctx, run.Detached = detach(callerloss.With(l.Whole, nil), r, l.Deadline)
 	run.Digest, run.Number = l.Digest, runNumber(ticket)
+	run.place = l.places.Add(1)
 	run.isQueued.Store(true)
 	call := results.Call{ID: r.CallID, Tool: r.Tool, Session: r.Session, Stream: r.Stream, Named: true, Digest: l.Digest, Run: run.Number}
 	call.IsJob = r.Job == driver.JobStart
@@ -77,6 +84,7 @@ func (r *namedRun) add(call results.Call) (added bool) {
 	if !added {
 		r.remove()
 	}
+	r.hasEntry.Store(added)
 	return added
 }
 
@@ -164,10 +172,12 @@ func isRefusal(err error) bool {
 // free ends a run whose id may be used again. An accepted job keeps its id and its error, which its
 // caller will ask for.
 func (r *namedRun) free(err error) {
+	if r.followsSession(err) {
+		r.move()
+		return
+	}
 	if !r.answer.CompareAndSwap(unanswered, refused) {
-		if !r.passOn(err) {
-			r.keep(nil, err)
-		}
+		r.endUnstarted(err)
 		return
 	}
 	r.remove()
@@ -178,6 +188,19 @@ func (r *namedRun) free(err error) {
 		_ = r.table.cfg.Claims.Release(ctx, r.key, r.ticket) // the registry repeats a failed release
 	}
 	r.entry.End(nil, err)
+}
+
+// endUnstarted ends an accepted job that no worker runs, unless the next host gets the job.
+func (r *namedRun) endUnstarted(err error) {
+	if r.passOn(err) {
+		return
+	}
+	if outcome.Interrupted(err) && !errdefs.MayHaveRun(err) { // Its caller would ask again and again after that error.
+		e := errdefs.New(errdefs.NoWorkers, "the job hasn't run, and won't: %s", errdefs.Of(err).Message)
+		e.Hint = "start it again, with a new key if it had one"
+		err = e
+	}
+	r.keep(nil, err)
 }
 
 // keep moves the run's end to the kept results. One that doesn't fit waits for its first reader.

@@ -45,12 +45,14 @@ type Table struct {
 	runs     sync.Map           // the *namedRun of each id that runs
 	backlogs sync.Map           // the *Backlog of each job that ran under the last host, until its worker lists it
 	runCount atomic.Int64
-	locks    sync.Map // by claims.Key: a channel that is closed when the id's lock is free
+	places   atomic.Uint64 // numbers the runs in their order of arrival
+	locks    sync.Map      // by claims.Key: a channel that is closed when the id's lock is free
 	horizon  horizon
 	running  runningCalls
 	quick    quickTools
 	jobs     jobCounts
 	passed   passedJobs
+	arrivals arrivals
 
 	hasCarriers bool // the last host has handed over, and still has its HTTP connections
 

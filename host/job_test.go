@@ -1,0 +1,99 @@
+package host_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func (r *rig) jobs() jobs.Door {
+	return func(ctx context.Context, req host.Request, each func(host.Message) error) error {
+		c, err := r.Open(ctx, req)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		return callread.Each(ctx, c, each)
+	}
+}
+
+func (r *rig) startJob(req host.Request) jobs.State {
+	r.Helper()
+	job, err := r.jobs().Start(r.Context(), req)
+	if err != nil {
+		r.Fatalf("start job %s: %v", req.CallID, err)
+	}
+	return job
+}
+
+func (r *rig) readJob(id string) (result []byte, err error) {
+	err = r.jobs().Read(r.Context(), jobs.State{ID: id}, 0, func(m host.Message) error {
+		result = m.Payload
+		return nil
+	})
+	return result, err
+}
+
+func TestWaitingJobsFollowTheirSessionInOrder(t *testing.T) {
+	var mu sync.Mutex
+	var ran []string
+	step := hosttest.Tool{Tool: host.Tool{Name: "step"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		mu.Lock()
+		ran = append(ran, string(c.Payload))
+		mu.Unlock()
+		return takes(2*time.Second)(ctx, c)
+	}}
+	withStep := func(id string, c *host.Config, l *hosttest.Launcher) {
+		patient(id, c, l)
+		l.Tools = append(l.Tools, step)
+	}
+	bubbleOfOwners(t, 3, withStep, func(n *owners) {
+		n.opened(noteds, "n1")
+		var ids []string
+		var readers sync.WaitGroup
+		for i := range 9 {
+			id, via := fmt.Sprint("job-", i), n.rigs[fmt.Sprint("n", 1+i%3)]
+			ids = append(ids, id)
+			via.startJob(host.Request{Tool: "step", Session: noteds, CallID: id, Payload: []byte(id)})
+			readers.Go(func() {
+				if got, err := via.readJob(id); string(got) != id || err != nil {
+					n.Errorf("%s gave %q, %v", id, got, err)
+				}
+			})
+		}
+		n.handOver("n1", "n2")
+		n.handOver("n2", "n1")
+		n.handOver("n1", "n3")
+		readers.Wait()
+		if !slices.Equal(ran, ids) {
+			n.Errorf("the jobs ran as %v", ran)
+		}
+	})
+}
+
+func TestJobThatItsHostsStopFindsWaitingSaysThatItHasNotRun(t *testing.T) {
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+		one(c, l)
+		c.ShutdownTimeout = time.Second
+	}, func(r *rig) {
+		r.startJob(host.Request{Tool: "busy", CallID: "running"})
+		r.startJob(host.Request{Tool: "echo", CallID: "waiting"})
+		if err := r.stop(); err != nil {
+			r.Fatal(err)
+		}
+		err := errdefs.FromProto(r.KeptResults().Find(claims.KeyOf("waiting")).GetError())
+		if errdefs.ReasonOf(err) != errdefs.NoWorkers || errdefs.MayHaveRun(err) {
+			r.Error(err)
+		}
+	})
+}
