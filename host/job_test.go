@@ -97,3 +97,18 @@ func TestJobThatItsHostsStopFindsWaitingSaysThatItHasNotRun(t *testing.T) {
 		}
 	})
 }
+
+func TestJobsGetRoomForTheirArgumentsWhenEarlierOnesHaveBegun(t *testing.T) {
+	inBubble(t, one, func(r *rig) {
+		large := host.Request{Tool: "fail", Caller: "bob", Payload: make([]byte, 22<<20)}
+		for range 2 {
+			r.startJob(host.Request{Tool: "busy"})
+			r.startJob(large)
+			last := r.startJob(large)
+			_, err := r.jobs().Start(r.Context(), large)
+			r.wantReason(err, errdefs.RateLimited)
+			_, err = r.readJob(last.ID)
+			r.wantReason(err, errdefs.PythonException)
+		}
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
@@ -28,7 +29,7 @@ func (h *Host) LeaveCalls() bool {
 // CanLeaveCalls counts the calls that are under way, and reports whether all can go on under the next host.
 func (h *Host) CanLeaveCalls() (calls int64, can bool) {
 	calls = h.gate.inside.Load()
-	if calls != h.resumables.Count() || h.callIDs.QueuedJobBytes() > maxPassedJobs {
+	if calls != h.resumables.Count() || h.callIDs.QueuedJobBytes() > callids.MaxJobBytes {
 		return calls, false
 	}
 	return calls, !slices.ContainsFunc(h.pools.All(), func(p *pool.Pool) bool { return !p.CanLeaveCalls() })

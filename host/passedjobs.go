@@ -4,35 +4,28 @@ import (
 	"context"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/session"
 )
 
-const (
-	// maxPassedJobs bounds the arguments of the queued jobs with which an upgrade goes ahead at once.
-	maxPassedJobs = 256 << 20
-	// adoptPause lets an adopted job reach its queue before the next job does.
-	adoptPause = time.Millisecond
-)
+// adoptPause lets an adopted job reach its queue before the next job does.
+const adoptPause = time.Millisecond
 
 // PassedJobs gives package embed the jobs that LeaveCallsNow has taken out of the queues, once Run has returned.
 func (h *Host) PassedJobs() []byte {
-	data, _ := msgpack.Marshal(h.callIDs.PassedJobs()) // Every field has an encoding.
-	return data
+	return h.callIDs.PassedJobs().Encode()
 }
 
 // Succeed says that the last host still has HTTP callers, and takes its PassedJobs. It's called before
 // Run. start queues the jobs, and is called once while the host runs.
 func (h *Host) Succeed(passedJobs []byte) (start func(context.Context)) {
 	h.callIDs.ExpectCarriers()
-	var jobs []callids.QueuedJob
-	if err := msgpack.Unmarshal(passedJobs, &jobs); err != nil {
+	passed, err := callids.DecodePassed(passedJobs)
+	if err != nil {
 		h.log.Warn("the jobs that waited under the last process are lost", "error", err)
-		jobs = nil
 	}
+	jobs := passed.Jobs
 	var runs []func()
 	for _, job := range jobs {
 		runs = append(runs, h.callIDs.AdoptJob(job, h.startAdoptedJob))

@@ -115,6 +115,7 @@ func (l *lookup) queueMovedJob(a admission) Reading {
 	a.reading.Cancel(context.Canceled) // Nobody reads here.
 	l.arrivals.prolong(run.Request.Session)
 	l.jobs.count(run.Request)
+	l.waiting.count(run.Request)
 	l.engine.Go(func() {
 		defer l.jobs.remove(run.Request)
 		l.runJob(run)

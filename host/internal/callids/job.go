@@ -75,7 +75,7 @@ func (t *Table) CheckJob(r driver.Request) error {
 func (l *lookup) startJob(a admission) (Reading, error) {
 	run := a.run
 	a.reading.Cancel(context.Canceled) // this caller reads nothing
-	if err := l.jobs.add(run.Request); err != nil {
+	if err := l.admitJob(run.Request); err != nil {
 		run.Cancel()
 		run.free(err)
 		return Reading{}, err
@@ -94,12 +94,27 @@ func (l *lookup) startJob(a admission) (Reading, error) {
 	return l.answerWith(l.stateOfEntry(run.entry)), nil
 }
 
+// admitJob counts a new job and its arguments, or fails with rate_limited.
+func (t *Table) admitJob(r driver.Request) error {
+	if err := t.jobs.add(r); err != nil {
+		return err
+	}
+	err := t.waiting.take(r)
+	if err != nil {
+		t.jobs.remove(r)
+	}
+	return err
+}
+
+// runJob blocks until a job has ended. The job's arguments were counted in Table.waiting.
 func (l *lookup) runJob(run *namedRun) {
 	call, err := l.Start(run.ctx, run.Detached)
 	if err != nil {
 		run.free(forWaiters(err))
+		l.waiting.giveBack(run.Request)
 		return
 	}
+	l.waiting.giveBack(run.Request)
 	defer call.Close()
 	run.isQueued.Store(false)
 	run.hasBegun = !l.inPool

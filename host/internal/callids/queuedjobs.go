@@ -45,10 +45,11 @@ func (t *Table) QueuedJobBytes() (size int) {
 func (t *Table) PassJobsOn() { t.passed.wanted.Store(true) }
 
 // PassedJobs lists those jobs, the oldest first, once no call runs any more.
-func (t *Table) PassedJobs() []QueuedJob {
+func (t *Table) PassedJobs() Passed {
 	t.passed.mu.Lock()
 	defer t.passed.mu.Unlock()
-	return slices.SortedFunc(slices.Values(t.passed.all), func(a, b QueuedJob) int { return a.Since.Compare(b.Since) })
+	byAge := func(a, b QueuedJob) int { return a.Since.Compare(b.Since) }
+	return Passed{Jobs: slices.SortedFunc(slices.Values(t.passed.all), byAge)}
 }
 
 // passOn ends an accepted job that a closing queue has refused, and reports whether err was such a refusal.
@@ -82,7 +83,8 @@ func (t *Table) AdoptJob(job QueuedJob, start func(context.Context, Detached) (R
 	}
 	a.run.answer.Store(accepted)
 	a.reading.Cancel(context.Canceled) // Nobody reads here.
-	_ = t.jobs.add(job.Request)        // It has no limit.
+	t.jobs.count(job.Request)
+	t.waiting.count(job.Request)
 	return func() {
 		defer t.jobs.remove(job.Request)
 		l.runJob(a.run)

@@ -62,9 +62,12 @@ func (l *lookup) addRun(ticket uint64) (admission, error) {
 }
 
 // ownCopy returns the request for a run that may outlive its caller, and so shares no memory with it.
+// The door that starts a job gives the arguments away, so those are held only once.
 func ownCopy(r driver.Request) driver.Request {
 	r = r.Joined()
-	r.Payload = bytes.Clone(r.Payload)
+	if r.Job != driver.JobStart {
+		r.Payload = bytes.Clone(r.Payload)
+	}
 	r.Metadata = maps.Clone(r.Metadata)
 	r.Awaited = false
 	r.InPlace = false

@@ -51,6 +51,7 @@ type Table struct {
 	running  runningCalls
 	quick    quickTools
 	jobs     jobCounts
+	waiting  jobBytes
 	passed   passedJobs
 	arrivals arrivals
 

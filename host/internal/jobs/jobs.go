@@ -70,6 +70,7 @@ type Door func(ctx context.Context, r driver.Request, each func(driver.Message) 
 
 // Start starts a job, or finds the call that has r.CallID. Without an id it makes one. The job has the
 // deadline of ctx, or else stream_timeout, and outlives ctx. A refusal that comes at once is returned.
+// The job keeps r.Payload, which the caller must never change again.
 func (run Door) Start(ctx context.Context, r driver.Request) (State, error) {
 	r.Job, r.Named, r.CallID = driver.JobStart, true, cmp.Or(r.CallID, rand.Text())
 	return run.ask(ctx, r)

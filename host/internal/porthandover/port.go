@@ -48,7 +48,7 @@ type Port struct {
 
 // Engine is what the next process must have before it serves the port.
 type Engine struct {
-	Jobs      []byte   `json:"jobs"`       // that waited in queues
+	Jobs      []byte   `json:"-"`          // that waited in queues; they are too large for JSON
 	HostTools []string `json:"host_tools"` // that clients will offer again
 	MCP       []byte   `json:"mcp"`        // the sessions of its clients
 }
@@ -79,6 +79,7 @@ func New(dir string, from upgrade.Parcel) (*Port, error) {
 	var s state
 	_ = json.Unmarshal(from.State, &s) // Without it, the port is bound anew, and browsers sign in again.
 	p.address, p.Inherited, p.Engine = s.Address, s.Server, s.Engine
+	p.Engine.Jobs = from.Jobs
 	p.Carrier.AddFragileTools(s.Fragile...)
 	return p, nil
 }
@@ -132,6 +133,7 @@ func (p *Port) Parcel(engine Engine) upgrade.Parcel {
 		return upgrade.Parcel{}
 	}
 	parcel := p.takeCopies()
+	parcel.Jobs = engine.Jobs
 	parcel.State, _ = json.Marshal(state{Address: p.address, Server: p.Export(), Engine: engine, Fragile: p.Carrier.FragileTools()}) // Export returns JSON.
 	return parcel
 }

@@ -122,8 +122,8 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 	}
 	_ = in.control.SetReadDeadline(time.Now().Add(resultsWait))
 	if in.WantsPort {
+		in.Port = readParcel(from)
 		in.Port.Files = received.files
-		in.Port.State, _ = from.ReadBytes('\n') // Its reader notices a state that is cut off.
 	}
 	in.results, _ = io.ReadAll(from) // their reader notices a list that is cut off
 	return in.control.Close()

@@ -1,6 +1,9 @@
 package upgrade
 
 import (
+	"bufio"
+	"encoding/binary"
+	"io"
 	"net"
 	"os"
 )
@@ -9,6 +12,7 @@ import (
 type Parcel struct {
 	Files []*os.File
 	State []byte // one line
+	Jobs  []byte // any bytes; they follow State and their own length
 }
 
 // Close closes the files.
@@ -16,6 +20,32 @@ func (p Parcel) Close() {
 	for _, f := range p.Files {
 		_ = f.Close() // Nothing was written.
 	}
+}
+
+// maxJobs bounds what a damaged length makes a successor allocate.
+const maxJobs = 1 << 32
+
+// write sends all but the files.
+func (p Parcel) write(to io.Writer) error {
+	head := binary.BigEndian.AppendUint64(append(p.State, '\n'), uint64(len(p.Jobs)))
+	if _, err := to.Write(head); err != nil {
+		return err
+	}
+	_, err := to.Write(p.Jobs)
+	return err
+}
+
+// readParcel reads what write has sent. The readers of State and Jobs notice what is cut off.
+func readParcel(from *bufio.Reader) (p Parcel) {
+	p.State, _ = from.ReadBytes('\n')
+	var size uint64
+	if binary.Read(from, binary.BigEndian, &size) != nil || size > maxJobs {
+		return p
+	}
+	p.Jobs = make([]byte, size)
+	n, _ := io.ReadFull(from, p.Jobs)
+	p.Jobs = p.Jobs[:n]
+	return p
 }
 
 // fileReader reads a connection, and collects the files that come with its bytes.

@@ -187,7 +187,7 @@ func (s *Successor) Release(port Parcel, results func(io.Writer) error) error {
 	}
 	_ = s.control.SetWriteDeadline(time.Now().Add(resultsWait))
 	if s.takesPort {
-		_, _ = s.control.Write(append(port.State, '\n')) // The successor does without a state that is cut off.
+		_ = port.write(s.control) // The successor does without a parcel that is cut off.
 	}
 	_ = results(s.control) // an earlier version doesn't read them, and any other reports what is missing
 	err = errors.Join(err, s.control.Close())
