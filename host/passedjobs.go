@@ -18,12 +18,15 @@ func (h *Host) PassedJobs() []byte {
 }
 
 // Succeed says that the last host still has HTTP callers, and takes its PassedJobs. It's called before
-// Run. start queues the jobs, and is called once while the host runs.
+// Run, when KeptResults has the last host's results. start queues the jobs, and is called once while the host runs.
 func (h *Host) Succeed(passedJobs []byte) (start func(context.Context)) {
 	h.callIDs.ExpectCarriers()
 	passed, err := callids.DecodePassed(passedJobs)
 	if err != nil {
 		h.log.Warn("the jobs that waited under the last process are lost", "error", err)
+	}
+	for _, key := range passed.Delivered {
+		h.KeptResults().MarkDelivered(key)
 	}
 	jobs := passed.Jobs
 	var runs []func()

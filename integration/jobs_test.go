@@ -144,3 +144,21 @@ func TestWaitingJobsOutliveMovesAndTheStopOfTheirNode(t *testing.T) {
 	}
 	followed()
 }
+
+func TestFetchedResultsGiveWayToThoseOfLaterJobs(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	m := p.memberOn(t, "n1", seat{freeAddress(t), "n1", p.adapter(t, "steady.py"), knobs("result_memory=10MiB", "orphan_grace=10")})
+	s := p.steadyAt(t, "n1", m.server)
+	s.token = doors{place: p}.token(t, "shop", s.dataDir)
+	const async, wait = "Prefer: respond-async", "Prefer: wait=50"
+	for _, id := range []string{"first", "second"} {
+		s.expect("202", "POST /v1/tools/large", async, "Idempotency-Key: "+id)
+		s.expect("200", "GET /v1/jobs/"+id, wait)
+	}
+	s.upgrade()
+	s.expect("202", "POST /v1/tools/large", async, "Idempotency-Key: third")
+	s.expect("200", "GET /v1/jobs/third", wait)
+	s.expect(`"state":"failed"`, "POST /v1/tools/large", async, "Idempotency-Key: first")
+	s.expect("outcome_unknown", "GET /v1/jobs/second")
+}

@@ -96,13 +96,19 @@ func (a API) writeJob(w http.ResponseWriter, r *http.Request, req *request, job 
 		return a.followJob(w, r, req, job)
 	case !job.HasEnded():
 		writeState(w, r, http.StatusAccepted, job)
+		return nil
 	case job.Stream:
 		err = a.writeChunks(r.Context(), w, job)
 	default:
 		err = a.jobs().Read(r.Context(), job, 0, func(m driver.Message) error { return writeResult(w, m, req.wanted) })
 	}
-	if err != nil && job.Phase == jobs.Cancelled {
+	switch {
+	case err == nil && r.Method != http.MethodHead:
+		a.jobs().MarkDelivered(r.Context(), job.ID)
+	case err != nil && job.Phase == jobs.Cancelled:
 		return withStatus(err, http.StatusGone)
+	case errdefs.ReasonOf(err) == errdefs.OutcomeUnknown: // A part of the result is lost.
+		w.Header().Set(headerJob, string(jobs.Failed))
 	}
 	return err
 }
@@ -130,6 +136,9 @@ func (a API) followJob(w http.ResponseWriter, r *http.Request, req *request, job
 	})
 	if reason := errdefs.ReasonOf(err); !job.HasEnded() && (reason == errdefs.HostUnreachable || reason == errdefs.Draining) {
 		s.allowReconnect()
+	}
+	if err == nil {
+		a.jobs().MarkDelivered(ctx, job.ID)
 	}
 	return s.end(err)
 }

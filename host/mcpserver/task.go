@@ -185,6 +185,9 @@ func (t task) result(ctx context.Context, end *mcpjobs.End) *mcp.CallToolResult 
 	if end.Reason == "" && end.Payload == nil {
 		end = t.fetch(ctx)
 	}
+	if end.Reason == "" && t.node.stdio == nil {
+		jobs.Door(t.node.Host.Run).MarkDelivered(ctx, t.id.callID())
+	}
 	return toolResult(t.tool, end)
 }
 

@@ -31,13 +31,17 @@ func (t *Table) collect(ctx context.Context, call results.Call, expiry time.Time
 	if err != nil && !keptresults.IsMissing(t.kept.Find(key)) {
 		return // two workers may have run an idempotent call, and a result counts before an error
 	}
+	whole := call
 	if kept != nil {
-		whole := call
 		kept.Chunks = slices.Concat(t.inherit(&whole), kept.GetChunks())
 		kept.FirstChunk = whole.FirstChunk
 	}
 	isOwnEnd := ctx.Err() == nil && !outcome.Interrupted(err)
-	if !isOwnEnd || !t.kept.Add(key, kept, time.Until(expiry)) {
+	add := t.kept.Add
+	if whole.IsJob {
+		add = t.kept.AddForJob
+	}
+	if !isOwnEnd || !add(key, kept, time.Until(expiry)) {
 		t.addEnded(call, expiry, worker) //nolint:contextcheck // a later reader fetches it
 	}
 }

@@ -153,10 +153,20 @@ func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 	return state
 }
 
+// actOnKept answers a request with a job's action for a call that has ended.
+func (l *lookup) actOnKept(kept *keptresults.Result) Reading {
+	if l.Request.Job == jobs.Delivered {
+		l.kept.MarkDelivered(l.key)
+	}
+	return l.answerWith(l.stateOfKept(kept))
+}
+
 func (l *lookup) stateOfKept(kept *keptresults.Result) jobs.State {
 	ended := l.kept.Expiry(l.key).Add(-l.cfg.ResultTTL)
 	state := jobs.State{Phase: jobs.Done, Tool: kept.GetTool(), Stream: kept.GetStream(), Ended: ended, Digest: kept.GetDigest()}
-	if kept.GetError() != nil {
+	if kept.GetDropped() {
+		state.Phase = jobs.Failed
+	} else if kept.GetError() != nil {
 		state.Phase = jobs.PhaseAfter(errdefs.FromProto(kept.GetError()))
 	}
 	return state

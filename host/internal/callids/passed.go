@@ -4,12 +4,16 @@ import (
 	"bytes"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/internal/claims"
 )
 
 // Passed is what the next host gets of the jobs in an upgrade. The HTTP port waits while it's encoded and
 // decoded, so each step copies the jobs' arguments only once.
 type Passed struct {
 	Jobs []QueuedJob
+	// Delivered are the kept results that may give way to those of jobs.
+	Delivered []claims.Key
 }
 
 // Encode returns the bytes for [DecodePassed].

@@ -49,7 +49,7 @@ func (t *Table) PassedJobs() Passed {
 	t.passed.mu.Lock()
 	defer t.passed.mu.Unlock()
 	byAge := func(a, b QueuedJob) int { return a.Since.Compare(b.Since) }
-	return Passed{Jobs: slices.SortedFunc(slices.Values(t.passed.all), byAge)}
+	return Passed{Jobs: slices.SortedFunc(slices.Values(t.passed.all), byAge), Delivered: t.kept.Delivered()}
 }
 
 // passOn ends an accepted job that a closing queue has refused, and reports whether err was such a refusal.

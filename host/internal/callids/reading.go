@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/results"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -55,11 +56,14 @@ func (l *lookup) readHere() (Reading, error) {
 		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.Request.Skip, l.owns()))
 		reading.Place.Run = e.Run
 	} else if kept := l.kept.Find(l.key); kept != nil && !l.isReplaced(kept.GetRun()) {
+		if l.Request.Job == jobs.Delivered && kept.GetCopy() { // The room is that of the result's own node.
+			return reading, nil
+		}
 		if err := l.compare(kept); err != nil {
 			return Reading{}, err
 		}
 		if l.Request.Job != "" {
-			return l.answerWith(l.stateOfKept(kept)), nil
+			return l.actOnKept(kept), nil
 		}
 		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.Request.Skip)
 		reading.Place.Run = kept.GetRun()

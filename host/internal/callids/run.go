@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/results"
 	"github.com/snakepit-go/snakepit/internal/claims"
@@ -214,13 +215,27 @@ func (r *namedRun) keep(result []byte, err error) {
 	if err != nil && r.isQueued.Load() { // a job has ended in its queue
 		kept.Error.NotBegun = errdefs.ReasonOf(err) == errdefs.Cancelled && !errdefs.MayHaveRun(err)
 	}
-	fits := t.kept.Add(r.key, kept, t.cfg.ResultTTL)
+	fits := r.store(kept)
 	t.shorten(r.key, r.ticket, t.cfg.ResultTTL)
 	r.remove()
 	if fits || r.entry.Claimed() {
 		r.entry.Forget()
 	}
 	r.entry.End(result, err)
+}
+
+// store adds the run's end to the kept results, and reports whether it fits. The caller of a job comes
+// later. Any other call's end goes to its caller now, unless that caller is lost.
+func (r *namedRun) store(kept *keptresults.Result) (fits bool) {
+	t := r.table
+	if r.isJob() {
+		return t.kept.AddForJob(r.key, kept, t.cfg.ResultTTL)
+	}
+	fits = t.kept.Add(r.key, kept, t.cfg.ResultTTL)
+	if r.entry.Claimed() && r.lostCallers.Load() == 0 {
+		t.kept.MarkDelivered(r.key)
+	}
+	return fits
 }
 
 // forRepeats is the error that later callers of an id get for the first call's.

@@ -31,6 +31,12 @@ const (
 // lookTimeout bounds a request for a state. It outlasts the wait for a node that is away.
 const lookTimeout = 50 * time.Second
 
+// Delivered is the action of [Door.MarkDelivered].
+const Delivered driver.JobAction = "delivered"
+
+// markTimeout bounds [Door.MarkDelivered].
+const markTimeout = time.Second
+
 // stateMark begins an encoded state. No value begins with this byte.
 const stateMark = "\xc1"
 
@@ -92,6 +98,14 @@ func (run Door) Read(ctx context.Context, job State, skip uint64, each func(driv
 	r := resultOf(job.ID)
 	r.Stream, r.Skip = job.Stream, skip
 	return run(ctx, r, each)
+}
+
+// MarkDelivered says that a job's caller has got its whole result, which may then give way to other jobs'
+// results. Read doesn't say so, because doors also read in order to wait. If this fails, the result stays.
+func (run Door) MarkDelivered(ctx context.Context, id string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
+	defer cancel()
+	_, _ = run.act(ctx, id, Delivered)
 }
 
 func (run Door) act(ctx context.Context, id string, action driver.JobAction) (State, error) {

@@ -38,13 +38,17 @@ type Store struct {
 	expiring map[time.Duration]*bucket // by the second in which they are removed
 	backlogs map[*backlog]bool
 	stopped  bool
+
+	delivered      []claims.Key // in the order of their delivery; some rows may be gone
+	deliveredBytes int64
 }
 
 type row struct {
-	data    []byte
-	charge  int64 // what it takes of the room
-	expires time.Duration
-	isCopy  bool
+	data        []byte
+	charge      int64 // what it takes of the room
+	expires     time.Duration
+	isCopy      bool
+	isDelivered bool
 }
 
 type bucket struct {
@@ -63,15 +67,23 @@ func New(bytes int64) *Store {
 // Add keeps a result for a time, in place of an earlier one. If the result doesn't fit, Add
 // reports false, and keeps only the fact that the call has run. Of a copy it then keeps nothing.
 func (s *Store) Add(key claims.Key, r *Result, keep time.Duration) (fits bool) {
+	const makesRoom = false
+	return s.add(key, r, keep, makesRoom)
+}
+
+func (s *Store) add(key claims.Key, r *Result, keep time.Duration, makesRoom bool) (fits bool) {
 	charge, room := sizeOf(r), s.roomFor(r.GetCopy())
 	fits = room.Add(-charge) >= 0 && !r.GetDropped()
+	if !fits && makesRoom {
+		fits = s.makeRoom()
+	}
 	if !fits {
 		room.Add(charge)
 		if r.GetCopy() {
 			return false
 		}
 		charge = 0
-		r = &Result{Tool: r.GetTool(), Session: r.GetSession(), Digest: r.GetDigest(), Stream: r.GetStream(), Run: r.GetRun(), Dropped: true}
+		r = droppedOf(r)
 	}
 	data, err := proto.Marshal(r)
 	if err != nil { // an error's text isn't UTF-8
@@ -80,6 +92,18 @@ func (s *Store) Add(key claims.Key, r *Result, keep time.Duration) (fits bool) {
 	s.put(key, row{data: data, charge: charge, expires: time.Since(s.began) + keep, isCopy: r.GetCopy()})
 	s.journal.Load().add(key, data, keep)
 	return fits
+}
+
+func droppedOf(r *Result) *Result {
+	return &Result{Tool: r.GetTool(), Session: r.GetSession(), Digest: r.GetDigest(), Stream: r.GetStream(), Run: r.GetRun(), Dropped: true}
+}
+
+// release gives the room of a row back. The mutex is held.
+func (s *Store) release(r row) {
+	s.roomFor(r.isCopy).Add(r.charge)
+	if r.isDelivered {
+		s.deliveredBytes -= r.charge
+	}
 }
 
 func (s *Store) roomFor(isCopy bool) *atomic.Int64 {
@@ -106,8 +130,7 @@ func sizeOf(r *Result) int64 {
 func (s *Store) put(key claims.Key, r row) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	former := s.rows[key]
-	s.roomFor(former.isCopy).Add(former.charge)
+	s.release(s.rows[key])
 	s.rows[key] = r
 	for b := range s.backlogs {
 		if !r.isCopy && len(b.keys) < b.most {
@@ -131,11 +154,12 @@ func (s *Store) expire(second time.Duration) {
 	defer s.mu.Unlock()
 	for _, key := range s.expiring[second].keys {
 		if r := s.rows[key]; r.expires <= second { // otherwise a later call has the id
-			s.roomFor(r.isCopy).Add(r.charge)
+			s.release(r)
 			delete(s.rows, key)
 		}
 	}
 	delete(s.expiring, second)
+	s.trimDelivered()
 	if len(s.rows) == 0 {
 		s.rows = map[claims.Key]row{} // a map never shrinks
 	}

@@ -110,3 +110,23 @@ func TestResultOfALaterRunReplacesThatOfAnEarlierOne(t *testing.T) {
 		t.Errorf("it has run %d", got)
 	}
 }
+
+func TestDeliveredResultsGiveWayOnlyToAJobAndNeverInVain(t *testing.T) {
+	t.Parallel()
+	s := keptresults.New(9)
+	defer s.Stop()
+	addJob := func(id string) bool {
+		return s.AddForJob(claims.KeyOf(id), &keptresults.Result{Result: []byte(id)}, time.Hour)
+	}
+	for _, id := range []string{"one", "two", "six"} {
+		add(s, id, time.Hour)
+	}
+	s.MarkDelivered(claims.KeyOf("two"))
+	s.MarkDelivered(claims.KeyOf("one"))
+	if add(s, "ten", time.Hour) || addJob("too long") || !has(s, "one") || !has(s, "two") {
+		t.Error("a result has given way to a plain call's, or in vain")
+	}
+	if !addJob("job") || !s.Find(claims.KeyOf("two")).GetDropped() || !has(s, "one") || !has(s, "six") || s.Room() != 0 {
+		t.Error("want the result that was delivered first to give way, and its id to stay")
+	}
+}
