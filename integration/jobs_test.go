@@ -58,6 +58,9 @@ func TestJobsWaitRunAndAreFollowedAndCancelled(t *testing.T) {
 		{bob, "DELETE /v1/jobs/ann%2Ffirst", "", "404"},
 		{ann, "DELETE /v1/jobs/first", "", "20"},
 		{ann, "GET /v1/jobs/first", wait, `410…"may_have_run":true`},
+		{ann, "GET /v1/jobs/first", wait, `410…"detail":"the job was cancelled"`},
+		{ann, "GET /v1/jobs/first", events, `200…event: error…"status":410…"detail":"the job was cancelled"`},
+		{bob, "GET /v1/jobs/dropped", events, `200…event: error…"status":410…"detail":"the job was cancelled"`},
 	} {
 		d.want(t, c[0], c[1], c[2], c[3])
 	}

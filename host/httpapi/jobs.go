@@ -139,6 +139,8 @@ func (a API) followJob(w http.ResponseWriter, r *http.Request, req *request, job
 	}
 	if err == nil {
 		a.jobs().MarkDelivered(ctx, job.ID)
+	} else if jobs.PhaseAfter(err) == jobs.Cancelled && ctx.Err() == nil {
+		err = withStatus(err, http.StatusGone)
 	}
 	return s.end(err)
 }

@@ -209,6 +209,11 @@ func (r *namedRun) endUnstarted(err error) {
 
 // keep moves the run's end to the kept results. One that doesn't fit waits for its first reader.
 func (r *namedRun) keep(result []byte, err error) {
+	if r.isCancelled.Load() && errdefs.ReasonOf(err) == errdefs.Cancelled {
+		e := *errdefs.Of(err)
+		e.Message = "the job was cancelled"
+		err = &e
+	}
 	t, kept := r.table, describe(r.entry.Call)
 	kept.FirstChunk, kept.Chunks = r.entry.Chunks()
 	kept.Result, kept.Error = result, errdefs.ToProto(forRepeats(err))
