@@ -135,7 +135,8 @@ func (t task) look(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, err
 
 // mayGoOn reports whether a job may have ended only because it has lost its call.
 func mayGoOn(end *mcpjobs.End) bool {
-	return end != nil && slices.Contains([]errdefs.Reason{errdefs.Cancelled, errdefs.Draining, errdefs.HostUnreachable}, end.Reason)
+	losses := []errdefs.Reason{errdefs.Cancelled, errdefs.Draining, errdefs.HostUnreachable, errdefs.OutcomeUnknown}
+	return end != nil && slices.Contains(losses, end.Reason)
 }
 
 func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, error) {
@@ -154,7 +155,7 @@ func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.New
 	}
 	switch {
 	case errdefs.ReasonOf(err) == errdefs.OutcomeUnknown:
-		news.End = mcpjobs.Failed(err)
+		news.End = lost("the task's node doesn't answer, or has lost the task")
 	case err != nil:
 		return nil, err
 	case state.HasEnded():
@@ -174,10 +175,22 @@ func (t task) fetch(ctx context.Context) *mcpjobs.End {
 		end.Payload = m.Payload
 		return nil
 	})
+	if errdefs.ReasonOf(err) == errdefs.OutcomeUnknown && !errdefs.Of(err).Ran {
+		return lost("the task's result was lost with its node, or had no room in result_memory")
+	}
 	if err != nil {
 		return mcpjobs.Failed(err)
 	}
 	return end
+}
+
+// lost is the end of a task whose outcome isn't known. The host's own error advises to repeat the call's
+// id, which a client of MCP doesn't have.
+func lost(why string) *mcpjobs.End {
+	e := errdefs.New(errdefs.OutcomeUnknown, "%s", why)
+	e.MayHaveRun = true
+	e.Hint = "the tool may have run: check what it has done before you call it again"
+	return mcpjobs.Failed(e)
 }
 
 // result returns the result of a task that has ended.
