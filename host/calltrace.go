@@ -8,12 +8,16 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // startSpan continues the caller's trace. Only the node where a call enters may begin a trace,
 // and not for a nested call, because sampling is decided once.
 func (c *Call) startSpan(ctx context.Context) {
+	if c.namesRelay() {
+		return
+	}
 	c.req.Metadata = tracing.Inject(ctx, c.req.Metadata)
 	enters := !c.isForwarded && pool.LineageOf(ctx) == nil
 	c.span = c.host.cfg.Tracer.Start(ctx, c.req.Metadata, c.req.Tool, enters)
@@ -66,6 +70,9 @@ func (a *attempt) finishSpan() {
 
 // traceTool is serveTool within the trace of the worker's call.
 func (h *Host) traceTool(ctx context.Context, line *pool.Lineage, inv driver.Invocation) (result []byte, err error) {
+	if toolhints.IsRelay(inv.Tool) {
+		return h.serveTool(ctx, line, inv)
+	}
 	// The span and the baggage of the worker's call count, unless the worker has sent its own.
 	inv.Metadata = tracing.Inject(tracing.Extract(ctx, line.Metadata()), inv.Metadata)
 	const onlyInATrace = false

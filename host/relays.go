@@ -17,3 +17,7 @@ func (h *Host) Relays() (names []string) {
 }
 
 func isRelay(t driver.OfferedTool) bool { return t.Pool == "" && toolhints.IsRelay(t.Name) }
+
+// namesRelay reports whether the call is a message to an MCP server. Users haven't made such a call, and its
+// sender cancels it as soon as another node has answered. So no figure, list or trace has it.
+func (c *Call) namesRelay() bool { return c.req.Pool == "" && toolhints.IsRelay(c.req.Tool) }
