@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/callread"
 	"github.com/snakepit-go/snakepit/internal/claims"
@@ -109,6 +110,22 @@ func TestJobsGetRoomForTheirArgumentsWhenEarlierOnesHaveBegun(t *testing.T) {
 			r.wantReason(err, errdefs.RateLimited)
 			_, err = r.readJob(last.ID)
 			r.wantReason(err, errdefs.PythonException)
+		}
+	})
+}
+
+func TestResultWhoseCallerLeftEarlyIsNotDelivered(t *testing.T) {
+	inBubble(t, nil, func(r *rig) {
+		r.must(host.Request{Tool: "work", CallID: "read", Named: true, Payload: []byte("a")})
+		ctx, cancel := context.WithCancel(callerloss.With(r.Context(), func() bool { return true }))
+		left := r.start(ctx, host.Request{Tool: "work", CallID: "unread", Named: true, Payload: []byte("b")})
+		cancel()
+		<-left
+		if got, err := r.readJob("unread"); string(got) != "b" {
+			r.Fatalf("%q, %v", got, err)
+		}
+		if got := r.KeptResults().Delivered(); !slices.Equal(got, []claims.Key{claims.KeyOf("read")}) {
+			r.Errorf("delivered: %x", got)
 		}
 	})
 }

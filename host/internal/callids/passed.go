@@ -32,7 +32,8 @@ func (p Passed) Encode() []byte {
 func DecodePassed(data []byte) (Passed, error) {
 	var p Passed
 	decoder := msgpack.NewDecoder(bytes.NewReader(data))
-	decoder.DisableAllocLimit(true)
+	const allocatesAtOnce = true
+	decoder.DisableAllocLimit(allocatesAtOnce)
 	if err := decoder.Decode(&p); err != nil {
 		return Passed{}, err
 	}
