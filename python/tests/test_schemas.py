@@ -7,7 +7,7 @@ import ipaddress
 import json
 import pathlib
 from collections.abc import Callable
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 import msgspec
 import numpy as np
@@ -175,3 +175,14 @@ def test_schema_has_the_models_of_pydantic_among_its_definitions() -> None:
         "title": "Price",
         "type": "number",
     }
+
+
+class Size(enum.Enum):
+    SMALL = "small"
+    MEDIUM = "medium"
+    LARGE = "large"
+
+
+@pytest.mark.parametrize("hint", [Size, Literal["small", "medium", "large"]])
+def test_choices_keep_their_declared_order(hint: object) -> None:
+    assert schema_of(hint)["enum"] == ["small", "medium", "large"]

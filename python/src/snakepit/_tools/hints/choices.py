@@ -62,10 +62,7 @@ class Choice(Node):
 
     @override
     def schema(self, defs: Definitions) -> Schema:
-        values = self.values
-        with contextlib.suppress(TypeError):
-            values = sorted(values)
-        return {"enum": values}
+        return {"enum": list(self.values)}
 
 
 _TYPE_NAMES: Final = {int: "int", str: "str", type(None): "null", bool: "bool", float: "float"}
