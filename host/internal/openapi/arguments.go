@@ -20,23 +20,32 @@ func (t tool) required() []any {
 
 // argumentsBody describes the arguments as JSON, and as a form if the tool takes files.
 func (t tool) argumentsBody(schemas object) object {
-	asJSON := object{"schema": t.input}
+	isRequired, body := len(t.required()) > 0, t.input
+	if !isRequired {
+		body = orNull(body)
+	}
+	asJSON := object{"schema": body}
 	if example := exampleOf(t.input, schemas, 0); example != nil {
 		asJSON["example"] = example
 	}
 	content := object{typeJSON: asJSON}
-	takesFiles, mayBeNull := len(t.FileParameters()) > 0, len(t.required()) == 0
-	if takesFiles || mayBeNull { // Generators would otherwise rename the body's type, to tell it from its alternative.
-		schemas[t.id+".body"], asJSON["schema"] = t.input, refTo(t.id+".body")
-	}
-	if mayBeNull {
-		asJSON["schema"] = object{"anyOf": []any{asJSON["schema"], object{"type": "null"}}}
-	}
-	if takesFiles {
+	if len(t.FileParameters()) > 0 {
+		// Generators would rename the type of an inline body, to tell it from the form.
+		schemas[t.id+".body"], asJSON["schema"] = body, refTo(t.id+".body")
 		schemas[t.id+".form"] = t.form()
 		content[typeForm] = object{"schema": refTo(t.id + ".form")}
 	}
-	return object{"required": !mayBeNull, "content": content}
+	return object{"required": isRequired, "content": content}
+}
+
+// orNull copies the schema of an object, and allows null, which the host takes for no arguments. The two types
+// stand under allOf, where openapi-python-client sees no union: its clients can't leave out a body that is a union.
+func orNull(schema object) object {
+	schema = maps.Clone(schema)
+	delete(schema, "type")
+	others, _ := schema["allOf"].([]any)
+	schema["allOf"] = append(slices.Clone(others), object{"type": []string{"object", "null"}})
+	return schema
 }
 
 func (t tool) form() object {

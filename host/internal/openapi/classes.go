@@ -28,8 +28,9 @@ type class struct {
 	title, tool string
 	use         use
 	schema      object
-	key         string // equal for the copies of one class
-	name        string // of its component
+	fields      []string // their names in Python; empty if the tool's types don't have the class
+	key         string   // equal for the copies of one class
+	name        string   // of its component
 }
 
 // MarshalJSON makes the key of a class depend on the keys of the classes that it refers to.
@@ -46,7 +47,7 @@ func (cs *classes) collect(t tool, as use, root object) object {
 		delete(root, "title") // the arguments are no class
 	}
 	add := func(title string, schema object) *class {
-		cs.all = append(cs.all, &class{title: title, tool: t.id, use: as, schema: schema})
+		cs.all = append(cs.all, &class{title: title, tool: t.id, use: as, schema: schema, fields: fieldNames(t.Signature, title)})
 		return cs.all[len(cs.all)-1]
 	}
 	defined, schemas := map[string]*class{}, []any{root}
@@ -101,6 +102,7 @@ func (cs *classes) nameInto(schemas object, tools []tool) {
 	for name := range schemas {
 		taken.take(name)
 	}
+	own := maps.Clone(taken)
 	var referring []any
 	for _, t := range tools {
 		taken.take(t.id + ".body")
@@ -108,8 +110,11 @@ func (cs *classes) nameInto(schemas object, tools []tool) {
 		referring = append(referring, t.input, t.output)
 	}
 	distinct, byKey, byTitle := cs.distinct()
+	if slices.ContainsFunc(distinct, (*class).isFile) {
+		own.take(fileTitle)
+	}
 	for _, c := range distinct {
-		c.name = taken.take(c.nameAmong(byTitle[c.title]))
+		c.name = taken.take(c.nameAmong(byTitle[c.title], own))
 		schemas[c.name] = c.schema
 		referring = append(referring, c.schema)
 	}
@@ -170,14 +175,34 @@ func (cs *classes) distinct() (all []*class, byKey map[string]*class, byTitle ma
 	return all, byKey, byTitle
 }
 
-func (c *class) nameAmong(sameTitle []*class) string {
+// nameAmong returns the name that a class wants. own has the names of Snakepit's components, which never give way.
+func (c *class) nameAmong(sameTitle []*class, own takenNames) string {
+	rivals := slices.DeleteFunc(slices.Clone(sameTitle), func(other *class) bool {
+		return other == c || other.isFile() != c.isFile()
+	})
 	switch {
-	case len(sameTitle) == 1:
+	case !c.isFile() && own[bareName(c.title)]:
+		return c.tool + "." + c.title
+	case len(rivals) == 0:
 		return c.title
-	case len(sameTitle) == 2 && sameTitle[0].use != sameTitle[1].use:
+	case len(rivals) == 1 && c.isOtherFormOf(rivals[0]):
 		return c.title + "-" + string(c.use)
 	}
 	return c.tool + "." + c.title
+}
+
+func (c *class) isFile() bool { return isNamedFile(c.schema) }
+
+// isOtherFormOf reports whether two classes of one title are the argument and the result of one Python class.
+// Schemas don't name a class's module, so a field in common has to tell.
+func (c *class) isOtherFormOf(other *class) bool {
+	if c.use == other.use {
+		return false
+	}
+	if len(c.fields) == 0 || len(other.fields) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(c.fields, func(name string) bool { return slices.Contains(other.fields, name) })
 }
 
 var (
@@ -196,7 +221,7 @@ func (taken takenNames) take(wanted string) string {
 	}
 	name := stem
 	for n := 2; ; n++ {
-		bare := strings.ToLower(notInType.ReplaceAllString(name, ""))
+		bare := bareName(name)
 		if !taken[bare] {
 			taken[bare] = true
 			return name
@@ -204,3 +229,5 @@ func (taken takenNames) take(wanted string) string {
 		name = fmt.Sprint(stem, n)
 	}
 }
+
+func bareName(name string) string { return strings.ToLower(notInType.ReplaceAllString(name, "")) }

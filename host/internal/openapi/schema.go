@@ -15,9 +15,12 @@ import (
 // isDefinition marks a schema that is a class already, until normalize removes the mark.
 const isDefinition = "x-definition"
 
+// fileTitle names the component of snakepit.File, since generated clients have a type File of their own.
+const fileTitle = "NamedFile"
+
 func titleOfDefinition(name string, schema object) string {
 	if isNamedFile(schema) {
-		return "NamedFile" // generated clients have a type File of their own
+		return fileTitle
 	}
 	title, _ := schema["title"].(string)
 	return cmp.Or(title, name)
@@ -50,6 +53,19 @@ func enumNames(s *tooltypes.Signature) map[string]string {
 				members = append(members, m.Value)
 			}
 			names[membersKey(members)] = t.Name
+		}
+	}
+	return names
+}
+
+// fieldNames returns the names that the fields of a tool's class have in Python, whatever their aliases are.
+func fieldNames(s *tooltypes.Signature, title string) (names []string) {
+	for _, t := range s.Structs {
+		if t.Name != title {
+			continue
+		}
+		for _, f := range t.Fields {
+			names = append(names, cmp.Or(f.Name, f.Key))
 		}
 	}
 	return names
