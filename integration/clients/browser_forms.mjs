@@ -79,6 +79,13 @@ test("a file inside a class has a picker", async () => {
   await run("mail 9007199254740993 has a.txt and b'front'");
 });
 
+test("a file inside a pydantic model has a picker, and comes back as a file", async () => {
+  await open("rescan");
+  await field("Files,").setInputFiles(file("a.png", screenshot));
+  await run("new-a.png");
+  assert.deepEqual(await widths(), [1280]);
+});
+
 test("images are shown as pictures, small or large, declared or not", async () => {
   const small = file("small.png", await page.screenshot({ clip: { x: 0, y: 0, width: 40, height: 30 } }));
   await open("flip");
@@ -149,7 +156,7 @@ test("tools are searched and paged, and the form keeps its content", async () =>
   await open("lines");
   await field("source").fill("kept");
   await press("button", "Next tools");
-  await see("51–100 of 2,012");
+  await see("51–100 of 2,013");
   await page.getByRole("searchbox").fill("HISTOGRAM picture");
   await see("Tint a picture");
   assert.equal(await page.locator(".links a").count(), 1);

@@ -27,6 +27,10 @@ def file(content=b"abc"):
 address = call("check", m.CheckBody(m.Address("a", 2)))
 parcel = call("ship", m.ShipBody(address, m.Speed.FAST))
 assert (parcel.to, parcel.speed) == (address, m.Speed.FAST)
+letter = call("reply", m.ReplyBody(m.Letter(subject="tax", scan=m.NamedFile("a.txt", "YWJj"))))
+assert letter == m.Letter(subject="Re: tax", scan=m.NamedFile("re-a.txt", "QUJD"))
+assert call("greet") == "hello you"
+assert call("greet", m.GreetBody("Ann")) == "hello Ann"
 assert call("wrap", m.WrapBody(m.Folder([], "a"))).inside == [m.Folder([], "a")]
 bill = m.BillBody(price="1.50", due=dt.date(2030, 1, 1), order=uuid.UUID(int=0))
 assert call("bill", bill)[:2] == ["1.50", 2030]

@@ -95,6 +95,15 @@ def mail(mail: Mail, cover: bytes) -> str:
     return f"mail {mail.number} has {mail.attachments[0].name} and {cover!r}"
 
 
+class Scan(BaseModel):
+    pages: list[File]
+
+
+@tool
+def rescan(scan: Scan) -> Scan:
+    return Scan(pages=[File("new-" + page.name, page.content) for page in scan.pages])
+
+
 @tool
 def exact(text: str | None):
     return {"10": text, "2": 2.0, "~1": [Image.new("L", (3, 2))]}

@@ -33,6 +33,11 @@ class Parcel(BaseModel):
     speed: Speed = Speed.SLOW
 
 
+class Letter(BaseModel):
+    subject: str
+    scan: File
+
+
 @dataclasses.dataclass
 class Folder:
     name: str
@@ -52,6 +57,17 @@ def check(address: Address) -> Address:
 @tool
 def ship(to: Address, speed: Speed = Speed.SLOW) -> Parcel:
     return Parcel(to=to, speed=speed)
+
+
+@tool
+def reply(letter: Letter) -> Letter:
+    scan = File("re-" + letter.scan.name, letter.scan.content.upper())
+    return Letter(subject="Re: " + letter.subject, scan=scan)
+
+
+@tool
+def greet(name: str = "you") -> str:
+    return f"hello {name}"
 
 
 @tool

@@ -26,6 +26,7 @@ from typing import (
 )
 
 from snakepit._tools.hints import containers
+from snakepit._tools.hints.coreschema import has_own_core_schema
 from snakepit._tools.hints.node import NOT_NATIVE, HintError, Node, type_name
 from snakepit._tools.hints.unions import OneOf
 
@@ -215,7 +216,7 @@ def _may_have_other_class(node: Node) -> bool:
     if any(hasattr(type(part), "__get_pydantic_core_schema__") for part in metadata):
         return True
     kind = _class_of(node)
-    if not hasattr(kind, "__get_pydantic_core_schema__"):
+    if not has_own_core_schema(kind):
         return False
     return kind.__init__ is object.__init__ and kind.__new__ is object.__new__
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+from snakepit._api.file import File
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
@@ -80,6 +82,28 @@ def with_result_names(schema: Core, *, aliases: bool) -> Core:
         return made
 
     return schema if aliases else renamed(schema, keeps=False)
+
+
+def has_own_core_schema(kind: Any) -> bool:
+    """Reports whether a class tells pydantic how to check it.
+
+    File doesn't count: the SDK reads it as a record, and its core schema only serves models.
+    """
+    name = "__get_pydantic_core_schema__"
+    owners = (base for base in getattr(kind, "__mro__", ()) if name in vars(base))
+    return hasattr(kind, name) and next(owners, None) is not File
+
+
+def is_file_check(schema: Core) -> bool:
+    """Reports whether a schema is the check of the instance in File's core schema."""
+    kind = schema["cls"] if schema["type"] == "is-instance" else None
+    return isinstance(kind, type) and issubclass(kind, File) and not has_own_core_schema(kind)
+
+
+def is_files_own(schema: Core) -> bool:
+    """Reports whether a schema is a part of File's, whose functions are no code of the author."""
+    is_reader = schema["type"] == "function-before" and "serialization" not in schema
+    return is_file_check(schema["schema"] if is_reader else schema)
 
 
 def is_pydantics(kind: Any) -> bool:

@@ -55,7 +55,8 @@ def _generator() -> Any:
             found: Schema | None = super().ser_schema(schema)
             function = schema.get("function")
             library = str(getattr(function, "__module__", "")).partition(".")[0]
-            is_unknown = found is None and function is not None and library != "pydantic"
+            is_authors = function is not None and library not in ("pydantic", "snakepit")
+            is_unknown = found is None and is_authors
             return {} if is_unknown else found
 
         def handle_invalid_for_json_schema(self, _schema: Core, _why: str) -> Schema:

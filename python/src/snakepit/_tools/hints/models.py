@@ -14,7 +14,13 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
 from typing_extensions import override
 
 from snakepit._tools.hints.clashes import Clashes
-from snakepit._tools.hints.coreschema import Core, has_own_dump, inside, is_root_model
+from snakepit._tools.hints.coreschema import (
+    Core,
+    has_own_core_schema,
+    has_own_dump,
+    inside,
+    is_root_model,
+)
 from snakepit._tools.hints.decoders import Decoders
 from snakepit._tools.hints.dumpschema import dump_schema
 from snakepit._tools.hints.inapplicable import validator_of
@@ -46,7 +52,7 @@ def is_model(kind: Any) -> bool:
     """Reports whether pydantic knows how to check a class."""
     if "pydantic" not in sys.modules:
         return False
-    return hasattr(kind, "__get_pydantic_core_schema__") or "__pydantic_validator__" in vars(kind)
+    return has_own_core_schema(kind) or "__pydantic_validator__" in vars(kind)
 
 
 def takes_raw(constraint: Any) -> bool:

@@ -33,6 +33,7 @@ from snakepit._tools.hints import (
     records,
     tensors,
 )
+from snakepit._tools.hints.coreschema import has_own_core_schema
 from snakepit._tools.hints.node import (
     Definitions,
     HintError,
@@ -228,7 +229,7 @@ class Reader:
             self._ignored.append(
                 f"closed and extra_items of {kind.__name__}: other keys are dropped"
             )
-        if hasattr(kind, "__get_pydantic_core_schema__") and "pydantic_core" in sys.modules:
+        if has_own_core_schema(kind) and "pydantic_core" in sys.modules:
             self._ignored.append(f"the schema of {kind.__name__}; import pydantic in the adapter")
         elif hasattr(kind, "__get_validators__"):
             self._ignored.append(f"the validators of {kind.__name__}, which are for pydantic 1")

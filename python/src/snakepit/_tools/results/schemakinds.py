@@ -6,7 +6,14 @@ import dataclasses
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics, is_root_model
+from snakepit._tools.hints.coreschema import (
+    Core,
+    children,
+    inside,
+    is_file_check,
+    is_pydantics,
+    is_root_model,
+)
 from snakepit._tools.results import masks, sources
 
 if TYPE_CHECKING:
@@ -95,6 +102,8 @@ def _has_records(value: Any) -> bool:
 
 def _is_for(option: Core, value: Any) -> bool:
     """Reports whether an option that is no class may be meant for a value that may have fields."""
+    if is_file_check(option):
+        return "$file" in value if isinstance(value, Mapping) else isinstance(value, option["cls"])
     if isinstance(value, Mapping):
         if option["type"] == "json":
             return _is_for(option.get("schema", {"type": "any"}), value)

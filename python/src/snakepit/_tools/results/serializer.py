@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._tools.hints.coreschema import (
     Core,
     children,
+    is_file_check,
     with_children,
 )
 from snakepit._tools.results import (
@@ -143,7 +144,7 @@ class _Rewriter:
 
     def _options(self, schema: Core) -> Iterator[Core]:
         """Gives the schemas of which a value must fit one, without wrappers and references."""
-        schema = self._list_for_sequence(schema)
+        schema = self._list_for_sequence(_without_file_serializer(schema))
         kind = schema["type"]
         if "serialization" in schema and kind not in CLASSES:
             yield _ANY  # a serializer may take anything
@@ -168,7 +169,7 @@ class _Rewriter:
 
     def _as_given(self, schema: Core) -> Core:
         """Rewrites a schema for a value that goes to it as it is."""
-        schema = self._list_for_sequence(schema)
+        schema = self._list_for_sequence(_without_file_serializer(schema))
         bare = {k: v for k, v in schema.items() if k not in ("serialization", "ref")}
         own = schema.get("serialization")
         if own is None:
@@ -293,6 +294,13 @@ class _Rewriter:
         if not isinstance(value, kind):
             raise _unexpected()
         return self._json_value(value)
+
+
+def _without_file_serializer(schema: Core) -> Core:
+    """Lets a File pass as an instance. The doors know a file by its content in bytes."""
+    if not is_file_check(schema):
+        return schema
+    return {key: part for key, part in schema.items() if key != "serialization"}
 
 
 def _fields_of_call(schema: Core) -> list[Core]:

@@ -7,7 +7,14 @@ import sys
 from typing import TYPE_CHECKING, Any, Final, NewType, get_args, get_origin, get_type_hints
 
 from snakepit._tools.hints import unaliased
-from snakepit._tools.hints.coreschema import Core, children, inside, is_pydantics, is_root_model
+from snakepit._tools.hints.coreschema import (
+    Core,
+    children,
+    inside,
+    is_files_own,
+    is_pydantics,
+    is_root_model,
+)
 from snakepit._tools.hints.models import config_of, core_schema_of
 
 if TYPE_CHECKING:
@@ -176,7 +183,8 @@ def is_changed_by_serializing(hint: Any) -> bool:
 
 @functools.lru_cache(maxsize=MAX_CLASSES)
 def _has_mark(hint: Any, marks: tuple[str, ...]) -> bool:
-    return any(part.get(mark) for part in inside(core_schema_of(hint)) for mark in marks)
+    parts = (part for part in inside(core_schema_of(hint)) if not is_files_own(part))
+    return any(part.get(mark) for part in parts for mark in marks)
 
 
 def _sends_all(kind: Any) -> bool:
@@ -196,6 +204,8 @@ def _hint_of(computed: Any) -> Any:
 
 
 def _has_code(schema: Core) -> bool:
+    if is_files_own(schema):
+        return False
     if schema["type"].startswith("function-") or schema["type"] == "computed-field":
         return True
     if schema.get("serialization_alias") or schema.get("serialization_exclude"):
@@ -238,7 +248,7 @@ def _serializations_in_schema(kind: Any) -> Iterator[tuple[str, Core]]:
     left = [pair for pair in _schemas_of_fields(kind).items() if pair[0] in fields_of(kind)]
     while left:
         name, schema = left.pop()
-        if schema["type"] in ("model", "dataclass", "typed-dict"):
+        if schema["type"] in ("model", "dataclass", "typed-dict") or is_files_own(schema):
             continue
         left += [(name, child) for child in children(schema)]
         function = schema.get("serialization", {}).get("function")
