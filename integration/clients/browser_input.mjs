@@ -2,6 +2,7 @@
 // The arguments are Chromium's path and the folder of the page's files.
 
 import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
 import { crash, FakeHost, problem, tool, worker } from "./fake_host.mjs";
@@ -198,19 +199,85 @@ test("a proxy's own error page is reported with its status", async (t) => {
   await see(/413 .* a proxy has answered/);
 });
 
-test("a selected chunk stays when later chunks push the oldest out", async (t) => {
-  let stream;
-  const send = (event) => stream.write(`${JSON.stringify(event)}\n`);
-  const begin = (response) => {
-    stream = response;
-    send({ chunk: "the first" });
-  };
-  await open(t, "tools", { "/v1/tools/add": begin });
+/** Runs a tool that streams, and gives the function that sends events to the page. */
+async function stream(t) {
+  let begin;
+  const begun = new Promise((resolve) => (begin = resolve));
+  const forms = { tools: [tool("add")], offset: 0, total: 1, chosen: { ...tool("add"), stream: true } };
+  await open(t, "tools", { "/v1/forms": forms, "/v1/tools/add": begin });
   await role("button", "Run").press("Enter");
+  const response = await begun;
+  return (events) => response.write(events.map((event) => `${JSON.stringify(event)}\n`).join(""));
+}
+
+const range = (length, make) => Array.from({ length }, (_, i) => make(i));
+const asEvents = (chunks) => [...chunks.map((chunk) => ({ chunk })), { done: {} }];
+const shownTexts = () => page.locator("section:last-child > div pre").allTextContents();
+
+async function savedJSON() {
+  const saved = page.waitForEvent("download");
+  await role("button", "Save as JSON").press("Enter");
+  return JSON.parse(await readFile(await (await saved).path(), "utf8"));
+}
+
+test("a selected chunk stays when later chunks come", async (t) => {
+  const send = await stream(t);
+  send([{ chunk: "the first" }]);
   await page.getByText("the first", { exact: true }).selectText();
-  for (let i = 0; i < 250; i++) send({ chunk: `chunk ${i}` });
-  send({ done: {} });
+  const lines = range(250, (i) => `chunk ${i}`);
+  send(asEvents(lines));
   await see("Done in");
   assert.equal(await selection(), "the first");
-  assert.equal(await page.getByText(/^chunk \d+$/).count(), 199);
+  assert.deepEqual(await shownTexts(), [`the first\n${lines.join("\n")}\n`]);
+});
+
+test("a model's tokens are shown as one whole text, and are all saved", async (t) => {
+  const tokens = range(5000, (i) => ` word${i}`);
+  (await stream(t))(asEvents(tokens));
+  await see("Done in");
+  await see("5,000 chunks");
+  assert.deepEqual(await shownTexts(), [tokens.join("")]);
+  assert.deepEqual(await savedJSON(), tokens);
+  await page.getByLabel("A line for each chunk").check();
+  await page.waitForFunction(() => document.querySelector("section:last-child pre").textContent.startsWith(" word0\n word1\n"));
+});
+
+test("chunks that aren't shown are counted, can be shown, and are saved", async (t) => {
+  const rows = range(350, (n) => ({ n }));
+  (await stream(t))(asEvents(rows));
+  await see("Done in");
+  await see("149 more aren't shown");
+  assert.deepEqual((await shownTexts()).map(JSON.parse), [...rows.slice(0, 200), rows.at(-1)]);
+  await role("button", "Show more").press("Enter");
+  assert.deepEqual((await shownTexts()).map(JSON.parse), rows);
+  assert.deepEqual(await savedJSON(), rows);
+});
+
+test("a quick stream changes the page in few steps, and can be cancelled", async (t) => {
+  const send = await stream(t);
+  await page.evaluate(() => {
+    globalThis.changes = 0;
+    new globalThis.MutationObserver((all) => (globalThis.changes += all.length)).observe(document.body, { subtree: true, childList: true, attributes: true, characterData: true });
+  });
+  send(range(20_000, (n) => ({ chunk: { n }, progress: { done: n, total: 20_000 } })));
+  await see("20,000 chunks");
+  assert.ok(await page.evaluate(() => globalThis.changes) < 5000);
+  await role("button", "Cancel").click();
+  await see("Cancelled.");
+});
+
+test("a stream beyond the page's bounds says what is missing", async (t) => {
+  (await stream(t))(asEvents(range(130, () => "a line\n".padStart(128, "-").repeat(2 ** 13))));
+  await see("Done in");
+  await see("Only the first 1,000,000 of");
+  await see("the last 4 chunks are neither shown nor saved");
+});
+
+test("a result that is cut says so, and is saved whole", async (t) => {
+  const chunk = { files: range(201, (i) => ({ $file: `${i}.txt`, content: "YQ==" })), text: "a ".repeat(60_000) };
+  await open(t, "tools", { "/v1/tools/add": (response) => response.end(`${JSON.stringify({ chunk })}\n{"done":{}}\n`) });
+  await role("button", "Run").press("Enter");
+  await see(/Only the first 100,000 of [\d,]+ characters/);
+  await see("Only the first 200 of 201 files");
+  assert.deepEqual(await savedJSON(), chunk);
 });

@@ -27,7 +27,8 @@ export async function calls() {
     p99: (t) => span(t.p99),
     "Total time": (t) => span(t.time),
     Reasons: (t) => reasons(t) || "–",
-  }, "No tool has been called."))];
+  }, "No tool has been called."),
+  tools.some((t) => t.tool === "(other)") && h("p", { class: "quiet" }, "A node counts 128 tools of a pool by name. The row (other) sums up the further tools."))];
 }
 
 export async function errors() {

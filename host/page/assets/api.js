@@ -3,6 +3,7 @@ import { parse } from "./json.js";
 /** A proxy may serve the host under a sub-path, and other hosts beside it. */
 const BASE = new URL("..", import.meta.url);
 const LOGIN = `login ${BASE.pathname}`;
+const MAX_BUSY_MS = 20; // of reading a stream without a pause
 
 /** @param {string} path as the host's routes have it */
 export const addressOf = (path) => new URL(`.${path}`, BASE).href;
@@ -49,10 +50,25 @@ export async function signIn(secret) {
 export async function* events(response) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
+  let pausedAt = performance.now();
   for (let part = await reader.read(); !part.done; part = await reader.read()) {
     const lines = part.value.split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop();
-    for (const line of lines) yield parse(line);
+    for (const line of lines) {
+      yield parse(line);
+      if (performance.now() - pausedAt < MAX_BUSY_MS) continue;
+      await pause();
+      pausedAt = performance.now();
+    }
   }
+}
+
+/** Lets the browser handle clicks and draw. A timer would wait for a second in a hidden tab. */
+function pause() {
+  const { port1, port2 } = new MessageChannel();
+  return new Promise((resolve) => {
+    port1.onmessage = resolve;
+    port2.postMessage(null);
+  }).finally(() => port1.close());
 }

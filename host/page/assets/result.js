@@ -1,7 +1,7 @@
 // Shows a result or a chunk: its JSON, and the files, pictures and sounds at any depth of it.
 
 import { h, pre, save } from "./dom.js";
-import { bytes } from "./format.js";
+import { bytes, count } from "./format.js";
 import { bytesOf, pngOf } from "./pixels.js";
 import { fileKind, mapParts, optionsOf, partOf, resolve } from "./schema.js";
 
@@ -15,26 +15,37 @@ const MEDIA = {
   "audio/wav": /^RIFF.{4}WAVE/s, "audio/mp3": /^(ID3|\xff\xfb)/, "audio/ogg": /^OggS/, "audio/flac": /^fLaC/,
 };
 
+/** Says that only the beginning of something is shown. @param {number} shown @param {number} all @param {string} what */
+export const cutNote = (shown, all, what) =>
+  h("p", { class: "quiet" }, `Only the first ${count(shown)} of ${count(all)} ${what} are shown. "Save as JSON" gives them all.`);
+
+/** Reports whether a chunk is a text, and no file in base64. @param {Record<string, any>} tool @param {unknown} value */
+export const isText = (tool, value) => typeof value === "string" && !fileOf(value, schemaOf(tool), tool.output_schema);
+
 /** @param {Record<string, any>} tool @param {unknown} value */
 export function resultOf(tool, value) {
   const root = tool.output_schema;
-  const files = [];
+  const figures = [];
+  let files = 0;
   const withoutFiles = (part, schema, path) => {
-    const file = files.length < MAX_FILES && fileOf(part, schema, root);
+    const file = fileOf(part, schema, root);
     if (!file) return mapParts(part, (inner, key) => withoutFiles(inner, partOf(schema, key, root), [...path, key]));
     const suffix = mediaOf(file.content)?.split("/")[1] ?? "bin";
     const name = file.name ?? `${path.join("-")}.${suffix}`;
-    files.push(figure(name, file.content));
+    files++;
+    if (files <= MAX_FILES) figures.push(figure(name, file.content));
     return `‹${name}›`;
   };
-  const rest = withoutFiles(value, resolve(tool.stream ? root.items : root, root), [tool.name]);
+  const rest = withoutFiles(value, schemaOf(tool), [tool.name]);
   const text = typeof rest === "string" ? rest : JSON.stringify(rest, null, 2);
-  const isOnlyFile = files.length > 0 && typeof rest === "string";
-  const isCut = text.length > MAX_TEXT;
-  const saveAll = () => save(`${tool.name}.json`, JSON.stringify(value));
-  return h("div", {}, !isOnlyFile && pre(isCut ? `${text.slice(0, MAX_TEXT)} …` : text), files,
-    (isCut || files.length > 0) && h("button", { onclick: saveAll }, "Save as JSON"));
+  const isOnlyFile = files > 0 && typeof rest === "string";
+  return h("div", {},
+    !isOnlyFile && pre(text.slice(0, MAX_TEXT)), text.length > MAX_TEXT && cutNote(MAX_TEXT, text.length, "characters"),
+    figures, files > MAX_FILES && cutNote(MAX_FILES, files, "files"));
 }
+
+/** Gives the schema of the result, or of one chunk. @param {Record<string, any>} tool */
+const schemaOf = ({ stream, output_schema: root }) => resolve(stream ? root.items : root, root);
 
 /** @returns {{name?: string, content: string} | undefined} */
 function fileOf(value, schema, root) {

@@ -1,15 +1,13 @@
 // A tool's form, and the card with its result.
 
 import { events, Problem, send } from "./api.js";
-import { card, h, more, pre, show } from "./dom.js";
+import { card, h, more, pre } from "./dom.js";
 import { fieldsOf, streamField } from "./form.js";
 import { span } from "./format.js";
-import { parse, plain } from "./json.js";
-import { inUse } from "./patch.js";
+import { parse } from "./json.js";
+import { Output } from "./output.js";
 import { bodyOf, curl } from "./request.js";
-import { resultOf } from "./result.js";
 
-const MAX_CHUNKS = 200;
 const ARGS = /\n+Args:(\n +.*)+/; // the fields show that part of a docstring
 
 /** A browser reads no answer until it has sent the body. A tool that answers a larger stream piece by piece would wait for ever. */
@@ -74,12 +72,14 @@ export class Trial {
     this.#running.abort();
     const own = new AbortController();
     this.#running = own;
-    this.#output.replaceChildren();
+    const output = new Output(this.#tool);
+    this.#output.replaceChildren(output.element);
     this.#tell("quiet", "Running …");
     this.#state.scrollIntoView({ block: "nearest" });
     const began = performance.now();
-    const failure = await this.#call(own.signal).catch((e) => e);
+    const failure = await this.#call(output, own.signal).catch((e) => e);
     if (this.#running !== own) return; // the result's card belongs to a later run
+    output.draw();
     this.#showFaults(failure?.details ?? {});
     if (own.signal.aborted) this.#tell("bad", "Cancelled.");
     else if (failure) this.#tell("bad", failure.message);
@@ -90,8 +90,8 @@ export class Trial {
     Object.assign(this.#state, { className, textContent });
   }
 
-  /** @param {AbortSignal} signal */
-  async #call(signal) {
+  /** @param {Output} output @param {AbortSignal} signal */
+  async #call(output, signal) {
     const tool = this.#tool;
     const body = await bodyOf(this.#fields, this.#stream, tool.input_schema);
     signal.throwIfAborted();
@@ -100,8 +100,10 @@ export class Trial {
     const headers = { Accept: isLive ? "application/x-ndjson" : "application/json", "Content-Type": body.type, "Snakepit-Session": asHeader(this.#session.value) };
     headers["Snakepit-Pictures"] = "true";
     const response = await send("POST", tool.path, { body: body.content, headers, signal });
-    if (isLive) return showEvents(tool, response, this.#output);
-    this.#output.append(resultOf({ ...tool, stream: false }, parse(await response.text())));
+    if (isLive) return readEvents(response, output);
+    const result = parse(await response.text());
+    const chunks = tool.stream && Array.isArray(result) ? result : [result];
+    for (const chunk of chunks) output.add(chunk);
   }
 
   /** Lists all faults of the arguments, and marks their fields. @param {Record<string, any>} problem */
@@ -121,23 +123,13 @@ const asHeader = (text) => String.fromCharCode(...new TextEncoder().encode(text)
 /** Names the argument that a path leads into: "pixels" for $.pixels[3]. @param {string} path */
 const argumentOf = (path) => path.split(/[.[]/)[1];
 
-/** @param {Record<string, any>} tool @param {Response} response @param {HTMLElement} output */
-async function showEvents(tool, response, output) {
-  const progress = h("div");
-  const chunks = h("div");
-  output.append(progress, chunks);
+/** @param {Response} response @param {Output} output */
+async function readEvents(response, output) {
   for await (const event of events(response)) {
     if (event.done) return;
     if (event.error) throw new Problem(event.error);
-    const p = event.progress;
-    if (p) show(progress, h("label", {}, p.message || "Progress", h("progress", plain(p.total) ? { value: plain(p.done), max: plain(p.total) } : {})));
-    if ("chunk" in event) chunks.append(resultOf(tool, event.chunk));
-    if (chunks.childElementCount > MAX_CHUNKS) dropOldest(chunks);
+    if (event.progress) output.setProgress(event.progress);
+    if ("chunk" in event) output.add(event.chunk);
   }
   throw new Error("The connection broke; the call may have run.");
-}
-
-/** Removes the oldest chunk that has neither the focus nor a part of the selection. @param {HTMLElement} chunks */
-function dropOldest(chunks) {
-  [...chunks.children].find((chunk) => !inUse(chunk))?.remove();
 }

@@ -167,5 +167,5 @@ function crash(c) {
     h("p", { class: "row" }, badge(c.exit, false), `${new Date(c.at).toLocaleString()} · ${c.message} · ${bytes(c.rss_bytes)}`),
     table(c.calls, { Tool: (x) => x.tool, Session: (x) => x.session ?? "–", "Bytes of arguments": (x) => count(x.argument_bytes), Time: (x) => span(x.seconds) }, "It had no call."),
     c.stacks.length > 0 && pre(stacksText(c.stacks)),
-    c.log.length > 0 && pre(c.log.join("\n"))));
+    c.log.length > 0 && [h("small", {}, "The last lines of its output"), pre(c.log.join("\n"))]));
 }
