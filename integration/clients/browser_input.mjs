@@ -281,3 +281,26 @@ test("a result that is cut says so, and is saved whole", async (t) => {
   await see("Only the first 200 of 201 files");
   assert.deepEqual(await savedJSON(), chunk);
 });
+
+test("fields read numbers as people write them, and refuse broken JSON", async (t) => {
+  const properties = { n: { type: "number" }, any: {}, named: { anyOf: [{ type: "string" }, { type: "object" }, { type: "integer" }] } };
+  const chosen = { ...tool("add"), input_schema: { properties } };
+  await open(t, "tools", { "/v1/forms": { tools: [chosen], offset: 0, total: 1, chosen } });
+  const field = (name) => page.getByLabel(new RegExp(`^${name} `));
+  for (const [name, typed, json] of [
+    ["n", ".5", "0.5"], ["n", "+1", "1"], ["n", "007", "7"], ["n", " -00.50E3 ", "-0.50E3"], ["n", "5.", "5"], ["n", "00", "0"],
+    ["n", "+9007199254740993", "9007199254740993"], ["n", ".", '"."'], ["any", "007", '"007"'], ["named", "007", '"007"'], ["named", "{a}", '"{a}"'],
+  ]) {
+    await field(name).fill(typed);
+    const sent = page.waitForRequest(/tools\/add$/);
+    await role("button", "Run").press("Enter");
+    assert.equal((await sent).postData(), `{"${name}": ${json}}`);
+    await field(name).fill("");
+  }
+  for (const broken of ['{"a":1,}', " [1, 2"]) {
+    await field("any").fill(broken);
+    await role("button", "Run").press("Enter");
+    await see("write it as a JSON string");
+    assert.equal(await field("any").getAttribute("aria-invalid"), "true");
+  }
+});

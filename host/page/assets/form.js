@@ -75,21 +75,41 @@ function jsonControl(schema, root, required) {
   const input = isNumber ? h("input", { placeholder: example }) : textArea(example);
   if (required && (schema.examples || typeof value === "object")) input.value = example;
   const files = new Map();
-  const isStructured = optionsOf(schema, root).every((s) => ["object", "array"].includes(s.type));
-  const read = () => (input.value ? { json: asJSON(input.value, isStructured), files: [...files.values()] } : undefined);
+  const read = () => (input.value ? { json: asJSON(input.value, optionsOf(schema, root)), files: [...files.values()] } : undefined);
   const note = schema.$ref ? schema.title : (schema.type ?? "JSON");
   return { input, example, read, note, more: holdsFiles(schema, root) && innerPicker(input, files) };
 }
 
-/** Takes a text that isn't JSON for a string, unless only JSON can be meant. @param {string} text @param {boolean} isStructured */
-function asJSON(text, isStructured) {
+/** Reads what was typed. A text that isn't JSON is a string, unless a number, a list or an object is meant.
+ * @param {string} text @param {Schema[]} options the types that the parameter takes */
+function asJSON(text, options) {
+  const trimmed = text.trim();
+  const fault = syntaxFaultOf(trimmed);
+  if (!fault) return trimmed;
+  const takes = (type) => options.some((s) => [s.type].flat().includes(type) && !fileKind(s) && !s.enum);
+  if (takes("string") || options.some((s) => s.enum?.includes(text))) return JSON.stringify(text);
+  const number = numberOf(trimmed);
+  if (number && (takes("number") || takes("integer"))) return number;
+  if (options.every((s) => ["object", "array"].includes(s.type))) throw fault;
+  if (/^[[{]/.test(trimmed)) throw new Error(`${fault.message}. To send this as a text, write it as a JSON string.`);
+  return JSON.stringify(text); // the tool says what it wants instead
+}
+
+/** @param {string} text @returns {Error | undefined} */
+function syntaxFaultOf(text) {
   try {
     JSON.parse(text);
-    return text.trim();
   } catch (e) {
-    if (isStructured) throw e;
-    return JSON.stringify(text); // the tool says what it wants instead
+    return e;
   }
+}
+
+/** Writes a number such as .5, +1, 5. or 007 as JSON, with all its digits. Gives undefined for another text. @param {string} text */
+function numberOf(text) {
+  const found = /^([+-]?)(?=\.?\d)0*(\d*)(?:\.(\d*))?(e[+-]?\d+)?$/i.exec(text);
+  if (!found) return undefined;
+  const [, sign, whole, fraction, exponent = ""] = found;
+  return [sign === "-" ? sign : "", whole || "0", fraction ? `.${fraction}` : "", exponent].join("");
 }
 
 /** Picks the files inside a class or a dict, and writes their names into its JSON. @param {HTMLTextAreaElement} json @param {Map<string, File>} files */
