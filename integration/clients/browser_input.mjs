@@ -304,3 +304,20 @@ test("fields read numbers as people write them, and refuse broken JSON", async (
     assert.equal(await field("any").getAttribute("aria-invalid"), "true");
   }
 });
+
+test("a login that the next node doesn't know is explained", async (t) => {
+  const unknown = (response) => response.writeHead(401).end(JSON.stringify({ status: 401, reason: "unauthenticated", detail: "no token" }));
+  const host = await open(t, "tools", { "/v1/whoami": unknown, "/v1/tools/add": unknown, "/login": { key: "k" }, "/logout": {} });
+  await page.getByLabel("Token").fill("spk_right");
+  assert.equal(await page.getByText("must be sticky").count(), 0);
+  await role("button", "Sign in").press("Enter");
+  await see("must be sticky");
+  host.answers["/v1/whoami"] = { name: "me", role: "call" };
+  await role("button", "Sign in").press("Enter");
+  await role("button", "Run").press("Enter");
+  await see("must be sticky");
+  host.answers["/v1/whoami"] = unknown;
+  await role("button", "Sign out").press("Enter");
+  await page.getByLabel("Token").waitFor();
+  assert.equal(await page.getByText("must be sticky").count(), 0);
+});

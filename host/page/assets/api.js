@@ -5,6 +5,9 @@ const BASE = new URL("..", import.meta.url);
 const LOGIN = `login ${BASE.pathname}`;
 const MAX_BUSY_MS = 20; // of reading a stream without a pause
 
+export const LOST_LOGIN = "The node that has answered doesn't know your login. A login holds on one node, for 12 hours or until that node restarts. " +
+  "A proxy in front of several nodes must be sticky: it must send all requests of a browser to the same node.";
+
 /** @param {string} path as the host's routes have it */
 export const addressOf = (path) => new URL(`.${path}`, BASE).href;
 
@@ -45,6 +48,11 @@ export async function signIn(secret) {
   const { key } = await (await send("POST", "/login", { body: secret })).json();
   localStorage.setItem(LOGIN, key);
 }
+
+/** Reports whether this browser has signed in, and not out. The host may have forgotten the login. */
+export const hasSignedIn = () => localStorage.getItem(LOGIN) !== null;
+
+export const endLogin = () => send("POST", "/logout").finally(() => localStorage.removeItem(LOGIN));
 
 /** Yields the objects of a stream. @param {Response} response */
 export async function* events(response) {

@@ -4,7 +4,7 @@
 // fills an empty view or patches the one that is shown, so it discards nothing, however late it comes.
 
 import { calls, errors, logs } from "./activity.js";
-import { get, send, signIn } from "./api.js";
+import { endLogin, get, hasSignedIn, LOST_LOGIN, signIn } from "./api.js";
 import { h, show } from "./dom.js";
 import { ToolsView } from "./tools.js";
 import { crashes, nodes, overview, sessions } from "./views.js";
@@ -53,14 +53,14 @@ async function route() {
   const [wanted, argument, next = ""] = address();
   if (wanted === "code") {
     history.replaceState(null, "", `#${next}`);
-    return signIn(argument).then(route, () => signInForm("This address works once, for 15 minutes. Sign in with a token."));
+    return signIn(argument).then(route, () => signInForm("This address works once, for 15 minutes, on the node that printed it. Sign in with a token."));
   }
   try {
     await follow(wanted, argument, signal);
   } catch (e) {
     if (signal.aborted) return;
     // A tool's own 401 never comes here, since its form shows the errors of a call.
-    if (e.details?.status === 401) return signInForm("");
+    if (e.details?.status === 401) return signInForm(hasSignedIn() ? LOST_LOGIN : "");
     show(trouble, e.details ? e.message : "The host doesn't answer. What is shown may be out of date.");
     setTimeout(() => {
       if (!signal.aborted) route();
@@ -107,7 +107,7 @@ async function showTools(path, left) {
 function signOut() {
   following.abort();
   enter("");
-  send("POST", "/logout").finally(route);
+  endLogin().finally(route);
 }
 
 /** Shows the form for a token. @param {string} why the refusal to show; if it's empty, the form keeps its last one */

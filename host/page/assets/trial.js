@@ -1,6 +1,6 @@
 // A tool's form, and the card with its result.
 
-import { events, Problem, send } from "./api.js";
+import { events, LOST_LOGIN, Problem, send } from "./api.js";
 import { card, h, more, pre } from "./dom.js";
 import { fieldsOf, streamField } from "./form.js";
 import { span } from "./format.js";
@@ -82,6 +82,7 @@ export class Trial {
     output.draw();
     this.#showFaults(failure?.details ?? {});
     if (own.signal.aborted) this.#tell("bad", "Cancelled.");
+    else if (isLoginRefused(failure?.details)) this.#tell("bad", LOST_LOGIN);
     else if (failure) this.#tell("bad", failure.message);
     else this.#tell("good", `Done in ${span((performance.now() - began) / 1000)}.`);
   }
@@ -122,6 +123,9 @@ const asHeader = (text) => String.fromCharCode(...new TextEncoder().encode(text)
 
 /** Names the argument that a path leads into: "pixels" for $.pixels[3]. @param {string} path */
 const argumentOf = (path) => path.split(/[.[]/)[1];
+
+/** Tells the host's 401 from a tool's own, which names its worker. @param {Record<string, any> | undefined} problem */
+const isLoginRefused = (problem) => problem?.reason === "unauthenticated" && !problem.where?.worker;
 
 /** @param {Response} response @param {Output} output */
 async function readEvents(response, output) {
