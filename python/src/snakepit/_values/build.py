@@ -7,6 +7,7 @@ import re
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from msgspec.msgpack import Ext
+from typing_extensions import override
 
 from snakepit._values import codes, pictures
 from snakepit._values.codes import MAX_DEPTH, Marker, encoder
@@ -176,6 +177,7 @@ class Builder:
 class RepeatableBuilder(Builder):
     """Gives a set the same bytes in every process, although the order of its items differs."""
 
+    @override
     def _members(self, code: int, values: Iterable[Any]) -> Ext:
         return Ext(code, encoder.encode(sorted(self._items(values), key=encoder.encode)))
 
