@@ -121,7 +121,7 @@ func (l *lookup) compareReading(first *keptresults.Result) error {
 	r := l.Request
 	if first.GetStream() && !r.Stream {
 		err := errdefs.New(errdefs.Conflict, "the call with this id is a stream")
-		err.Hint = "read it as one, as with --stream or `Accept: application/x-ndjson`"
+		err.Hint = "read it as one, as with --stream, `Accept: application/x-ndjson` or Python's result_stream"
 		return err
 	}
 	asksOnlyWhether := l.asksForResult() && l.isSearch() && string(r.Payload) == toLocate
