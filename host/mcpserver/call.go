@@ -24,8 +24,9 @@ type invocation struct {
 	key         string           // the idempotency key; may be empty
 	asksNothing bool             // the request's method has no way to ask a question
 
-	task   string             // the id of the job, if the call is a task
-	starts chan<- *jobs.State // gets the state of a task's call once the host has accepted it, or nil for a refusal
+	task      string             // the id of the job, if the call is a task
+	hasOwnKey bool               // the client has chosen the task's key, and may give it to another call later
+	starts    chan<- *jobs.State // gets the state of a task's call once the host has accepted it, or nil for a refusal
 
 	// With these a client of a stateless revision goes on with a call that has asked it questions.
 	state   string

@@ -56,10 +56,7 @@ func (s *server) withResource(next mcp.MethodHandler) mcp.MethodHandler {
 		if !isRead {
 			return next(ctx, method, r)
 		}
-		s.mu.Lock()
-		all := slices.Collect(maps.Values(s.templates))
-		s.mu.Unlock()
-		template := mcpschema.MostSpecific(all, p.URI)
+		template := s.templateFor(p.URI)
 		if template == nil {
 			return next(ctx, method, r)
 		}
@@ -69,6 +66,14 @@ func (s *server) withResource(next mcp.MethodHandler) mcp.MethodHandler {
 		}
 		return next(ctx, method, r)
 	}
+}
+
+// templateFor returns the template that serves a URI, or nil.
+func (s *server) templateFor(uri string) *mcpschema.Template {
+	s.mu.Lock()
+	all := slices.Collect(maps.Values(s.templates))
+	s.mu.Unlock()
+	return mcpschema.MostSpecific(all, uri)
 }
 
 func (s *server) readResource(ctx context.Context, r *mcp.ReadResourceRequest) (*mcp.ReadResourceResult, error) {

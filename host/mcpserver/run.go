@@ -24,7 +24,8 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 		return nil, err
 	}
 	spec := mcpjobs.Spec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != ""}
-	if c.principal != nil { // Calls can outlast their requests, so the listener's count misses them.
+	spec.KeepsResult = in.hasOwnKey && n.stdio != nil // That door can't ask whether the key still means the task's call.
+	if c.principal != nil {                           // Calls can outlast their requests, so the listener's count misses them.
 		spec.Limit = c.principal.MaxRequests
 	}
 	return n.jobs.Start(ctx, spec, func(ctx context.Context, job *mcpjobs.Job) *mcpjobs.End {

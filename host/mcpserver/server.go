@@ -68,10 +68,10 @@ type server struct {
 
 	listing sync.Mutex // is held during offer, so that an older list never replaces a newer one
 
-	mu        sync.Mutex // guards the fields below, and is held while mcp gets the changes
-	starting  []string   // the pools whose tools aren't known yet
-	offered   map[offerKey]driver.OfferedTool
-	templates map[string]*mcpschema.Template // of all resources
+	mu         sync.Mutex // guards the fields below, and is held while mcp gets the changes
+	isStarting bool       // a pool's tools aren't known yet
+	offered    map[offerKey]driver.OfferedTool
+	templates  map[string]*mcpschema.Template // of all resources
 }
 
 func newServer(n *node, rights *access.Principal) *server {

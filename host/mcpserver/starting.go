@@ -14,11 +14,17 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// startPoll is how often a request that waits for a pool looks again.
-const startPoll = 100 * time.Millisecond
+const (
+	// startPoll is how often a request that waits for a pool looks again.
+	startPoll = 100 * time.Millisecond
+	// listWait is how long a list waits that has other pools' tools already. A pool may load its model for
+	// minutes, and clients are told when the list changes.
+	listWait = 5 * time.Second
+)
 
-// list returns the host's tools, and the pools that it lacks because they are starting.
-func (s *server) list(ctx context.Context) (all []driver.OfferedTool, starting []string, err error) {
+// list returns the host's tools, and reports whether they lack those of a pool that is starting.
+func (s *server) list(ctx context.Context) (all []driver.OfferedTool, isStarting bool, err error) {
+	var starting []string
 	// A pool may get ready between the two questions, so this one comes first.
 	if host, ok := s.Host.(interface {
 		StartingPools(ctx context.Context) []string
@@ -29,7 +35,7 @@ func (s *server) list(ctx context.Context) (all []driver.OfferedTool, starting [
 	starting = slices.DeleteFunc(starting, func(pool string) bool {
 		return slices.ContainsFunc(all, func(t driver.OfferedTool) bool { return t.Pool == pool })
 	})
-	return all, starting, err
+	return all, len(starting) > 0, err
 }
 
 // withStarted holds a request back whose answer would lack the tools of a pool that starts. A client that
@@ -37,13 +43,9 @@ func (s *server) list(ctx context.Context) (all []driver.OfferedTool, starting [
 func (s *server) withStarted(next mcp.MethodHandler) mcp.MethodHandler {
 	return func(ctx context.Context, method string, r mcp.Request) (mcp.Result, error) {
 		began := time.Now()
-		for {
-			starting := s.startingPools()
-			if len(starting) == 0 || !s.needsAllTools(method, r) {
-				return next(ctx, method, r)
-			}
+		for s.mustWait(method, r, time.Since(began)) {
 			if time.Since(began) >= s.Knobs.CallTimeout {
-				e := errdefs.New(errdefs.PoolStarting, "the tools of pool %s aren't known yet, because it's still starting; nothing has run", starting[0])
+				e := errdefs.New(errdefs.PoolStarting, "a pool is still starting, so its tools aren't known yet; this request has done nothing")
 				e.Hint = "ask again"
 				return nil, protocolError(mcpjobs.Failed(e))
 			}
@@ -54,20 +56,38 @@ func (s *server) withStarted(next mcp.MethodHandler) mcp.MethodHandler {
 				return nil, errdefs.Ended(ctx, "while a pool was starting")
 			}
 		}
+		return next(ctx, method, r)
 	}
 }
 
-func (s *server) startingPools() []string {
+func (s *server) mustWait(method string, r mcp.Request, waited time.Duration) bool {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.starting
+	isStarting, isEmpty := s.isStarting, len(s.offered) == 0
+	s.mu.Unlock()
+	if !isStarting {
+		return false
+	}
+	if strings.HasSuffix(method, "/list") {
+		return isEmpty || waited < min(listWait, s.Knobs.CallTimeout)
+	}
+	return !s.knowsSubjectOf(r)
 }
 
-func (s *server) needsAllTools(method string, r mcp.Request) bool {
-	if call, isCall := r.GetParams().(*mcp.CallToolParamsRaw); isCall {
-		_, isKnown := s.find(toolhints.Tool, call.Name)
-		return !isKnown
+// knowsSubjectOf reports false if a request names a tool, a prompt or a resource that isn't offered.
+func (s *server) knowsSubjectOf(r mcp.Request) (isKnown bool) {
+	switch p := r.GetParams().(type) {
+	case *mcp.CallToolParamsRaw:
+		_, isKnown = s.find(toolhints.Tool, p.Name)
+	case *mcp.GetPromptParams:
+		_, isKnown = s.find(toolhints.Prompt, p.Name)
+	case *mcp.ReadResourceParams:
+		isKnown = s.templateFor(p.URI) != nil
+	case *taskParams:
+		id, isWellFormed := parseTaskID(p)
+		_, isKnown = s.find(toolhints.Tool, id.Tool)
+		isKnown = isKnown || !isWellFormed
+	default:
+		isKnown = true
 	}
-	subject, _, _ := strings.Cut(method, "/")
-	return slices.Contains([]string{"tools", "prompts", "resources", "completion", "tasks"}, subject)
+	return isKnown
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
@@ -25,6 +27,20 @@ func TestListsAndCallsWaitForAPoolThatStarts(t *testing.T) {
 		if got := asJSON(w.t, c.call("echo", `{"value": 1}`).StructuredContent); got != `{"result":1}` {
 			w.t.Errorf("got %s", got)
 		}
+	})
+}
+
+func TestPoolThatStartsForLongKeepsNoOtherPoolFromItsClients(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(w way) {
+		w.host.restart()
+		w.host.offer(offered("other", "echo"))
+		c, began := w.connect(), time.Now()
+		c.call("echo", `{}`)
+		if _, err := c.GetPrompt(w.t.Context(), &mcp.GetPromptParams{Name: "unknown"}); err == nil || time.Since(began) != 30*time.Second {
+			w.t.Errorf("only the unknown prompt may wait; after %s: %v", time.Since(began), err)
+		}
+		c.wantTools("echo")
 	})
 }
 

@@ -45,11 +45,6 @@ func (id taskID) callID() string { return cmp.Or(id.Key, "mcp-task-"+digest(id.N
 // jobID names the task's job, which begins before Key and Digest are known.
 func (id taskID) jobID() string { return taskPrefix + id.Nonce }
 
-// means reports whether the call with the task's key is the task's own, and not a later one.
-func (id taskID) means(state jobs.State) bool {
-	return id.Digest == 0 || state.Digest == 0 || id.Digest == state.Digest
-}
-
 func isTaskID(job string) bool { return strings.HasPrefix(job, taskPrefix) }
 
 // task is one request's way to a task.
@@ -78,6 +73,7 @@ func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.Cal
 	}
 	starts := make(chan *jobs.State, 1)
 	in.key, in.task, in.starts = id.callID(), id.jobID(), starts
+	in.hasOwnKey = id.Key != ""
 	if _, err := s.start(ctx, c, in); err != nil {
 		return task{}, err
 	}
@@ -99,17 +95,22 @@ func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.Cal
 }
 
 // taskOf returns the task with an id, if the client may still see the task's tool.
-func (s *server) taskOf(c *client, text string) (task, error) {
-	var id taskID
-	decoded, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(text, taskPrefix))
-	if !isTaskID(text) || len(text) > maxTaskID || err != nil || json.Unmarshal(decoded, &id) != nil {
-		return task{}, errNoTask()
-	}
+func (s *server) taskOf(c *client, p *taskParams) (task, error) {
+	id, isWellFormed := parseTaskID(p)
 	t, found := s.find(toolhints.Tool, id.Tool)
-	if !found {
+	if !isWellFormed || !found {
 		return task{}, errNoTask()
 	}
 	return s.newTask(c, id, t), nil
+}
+
+func parseTaskID(p *taskParams) (id taskID, ok bool) {
+	if p == nil || !isTaskID(p.TaskID) || len(p.TaskID) > maxTaskID {
+		return id, false
+	}
+	decoded, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(p.TaskID, taskPrefix))
+	ok = err == nil && json.Unmarshal(decoded, &id) == nil
+	return id, ok
 }
 
 func errNoTask() error {
@@ -142,8 +143,7 @@ func mayGoOn(end *mcpjobs.End) bool {
 func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.News, error) {
 	door := jobs.Door(t.node.Host.Run)
 	state, err := door.Look(ctx, t.id.callID())
-	isOtherTool := state.Tool != "" && state.Tool != t.tool.Name
-	if isOtherTool || !t.id.means(state) {
+	if t.isOtherCall(state) {
 		return nil, errNoTask()
 	}
 	if err == nil && visit.Cancel {
@@ -168,6 +168,12 @@ func (t task) lookAtCall(ctx context.Context, visit mcpjobs.Visit) (*mcpjobs.New
 	return news, nil
 }
 
+// isOtherCall reports whether a later call has got the task's key.
+func (t task) isOtherCall(state jobs.State) bool {
+	isOtherTool := state.Tool != "" && state.Tool != t.tool.Name
+	return isOtherTool || (t.id.Digest != 0 && state.Digest != 0 && t.id.Digest != state.Digest)
+}
+
 // fetch reads the end of the task's call by its id.
 func (t task) fetch(ctx context.Context) *mcpjobs.End {
 	end := &mcpjobs.End{}
@@ -184,6 +190,21 @@ func (t task) fetch(ctx context.Context) *mcpjobs.End {
 	return end
 }
 
+// fetchOwn is fetch for a task whose job has ended. The job of a repeat outlives the key's first call.
+func (t task) fetchOwn(ctx context.Context) *mcpjobs.End {
+	if t.id.Digest == 0 {
+		return t.fetch(ctx)
+	}
+	state, err := jobs.Door(t.node.Host.Run).Look(ctx, t.id.callID())
+	switch {
+	case t.isOtherCall(state), errdefs.ReasonOf(err) == errdefs.CallNotFound:
+		return lost("the task's result has expired, since the first call with its key has ended more than result_ttl ago")
+	case err != nil:
+		return mcpjobs.Failed(err)
+	}
+	return t.fetch(ctx)
+}
+
 // lost is the end of a task whose outcome isn't known. The host's own error advises to repeat the call's
 // id, which a client of MCP doesn't have.
 func lost(why string) *mcpjobs.End {
@@ -196,7 +217,7 @@ func lost(why string) *mcpjobs.End {
 // result returns the result of a task that has ended.
 func (t task) result(ctx context.Context, end *mcpjobs.End) *mcp.CallToolResult {
 	if end.Reason == "" && end.Payload == nil {
-		end = t.fetch(ctx)
+		end = t.fetchOwn(ctx)
 	}
 	if end.Reason == "" && t.node.stdio == nil {
 		jobs.Door(t.node.Host.Run).MarkDelivered(ctx, t.id.callID())

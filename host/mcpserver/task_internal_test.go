@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -30,6 +31,31 @@ func TestLostTaskDoesNotAdviseToRepeatAnID(t *testing.T) {
 	for _, end := range []*mcpjobs.End{news.End, lostTask.fetch(t.Context())} {
 		if end.Reason != errdefs.OutcomeUnknown || strings.Contains(end.Failure, " id") || !strings.Contains(end.Failure, "check what it has done") {
 			t.Errorf("%s: %s", end.Reason, end.Failure)
+		}
+	}
+}
+
+// hostWithCall has one ended call, whichever id is asked for.
+type hostWithCall struct {
+	Host
+
+	state jobs.State
+}
+
+func (h hostWithCall) Run(_ context.Context, r driver.Request, each func(driver.Message) error) error {
+	if r.Job != "" {
+		return each(driver.Message{Payload: h.state.Encode(), Last: true})
+	}
+	return each(driver.Message{Payload: []byte("\xa6result"), Last: true})
+}
+
+func TestEndedTaskNeverGivesTheResultOfALaterCallWithItsKey(t *testing.T) {
+	for state, isOwn := range map[jobs.State]bool{{Tool: "echo", Digest: 2}: true, {Tool: "echo", Digest: 4}: false, {Tool: "other", Digest: 2}: false} {
+		n := &node{}
+		n.Host = hostWithCall{state: state}
+		ended := task{&visitor{node: n, tool: driver.OfferedTool{Tool: driver.Tool{Name: "echo"}}}, taskID{Key: "k", Digest: 2}}
+		if got := ended.result(t.Context(), &mcpjobs.End{}); got.IsError == isOwn {
+			t.Errorf("beside the call %+v: %+v", state, got.Content[0])
 		}
 	}
 }

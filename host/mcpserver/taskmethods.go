@@ -120,7 +120,7 @@ func (s *server) addTaskMethods() {
 			if p == nil {
 				return nil, invalidParams("%s needs a taskId", method)
 			}
-			t, err := s.taskOf(clientOf(ctx), p.TaskID)
+			t, err := s.taskOf(clientOf(ctx), p)
 			if err != nil {
 				return nil, err
 			}

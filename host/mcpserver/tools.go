@@ -30,14 +30,14 @@ type offerKey struct {
 func (s *server) offer(ctx context.Context) {
 	s.listing.Lock()
 	defer s.listing.Unlock()
-	all, starting, err := s.list(access.With(ctx, s.rights))
+	all, isStarting, err := s.list(access.With(ctx, s.rights))
 	if err != nil {
 		return // the host is away, and calls say so
 	}
 	now := s.byKey(all)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.starting = starting
+	s.isStarting = isStarting
 	for key := range s.offered {
 		if _, stays := now[key]; !stays {
 			s.remove(key)

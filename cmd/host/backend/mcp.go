@@ -41,6 +41,9 @@ func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Mess
 // StartingPools names the pools that have no worker yet, and will probably get one.
 func (h ForMCP) StartingPools(ctx context.Context) (names []string) {
 	status, _ := h.Status(ctx) // Tools reports a host that is away.
+	if len(status.Pools) == 0 && status.State == "starting" { // A token with the role call sees no pools.
+		return []string{"(any)"}
+	}
 	for _, p := range status.Pools {
 		if p.Ready == 0 && p.Size > 0 && p.LastStartError == "" {
 			names = append(names, p.Name)

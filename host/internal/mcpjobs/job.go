@@ -61,7 +61,7 @@ type Answer struct {
 	Failure string          `json:"failure"`
 }
 
-// End is a job's result or error. A task has no Payload, because its call's id keeps that.
+// End is a job's result or error. Most tasks have no Payload, because their calls' ids keep that.
 type End struct {
 	Payload []byte         `json:"payload"`
 	Reason  errdefs.Reason `json:"reason"` // empty: the call has succeeded

@@ -37,7 +37,9 @@ type Spec struct {
 	Tool  string
 	Pool  string
 	Task  bool
-	Limit int64 // of the owner's jobs at once; zero: none
+	// KeepsResult makes an ended task hold its result, which is otherwise read by the call's id.
+	KeepsResult bool
+	Limit       int64 // of the owner's jobs at once; zero: none
 }
 
 // Table has the jobs of one process. The zero value is empty.
@@ -196,7 +198,11 @@ func (t *Table) finish(j *Job, end *End) {
 	if j.Task {
 		t.retire(j)
 		failure := strings.Clone(end.Failure[:min(len(end.Failure), maxFailure)])
-		end = &End{Reason: end.Reason, Failure: failure}
+		kept := &End{Reason: end.Reason, Failure: failure}
+		if j.KeepsResult {
+			kept.Payload = end.Payload
+		}
+		end = kept
 	}
 	j.finish(end)
 }
