@@ -10,7 +10,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/callread"
 	"github.com/snakepit-go/snakepit/internal/claims"
@@ -114,17 +113,17 @@ func TestJobsGetRoomForTheirArgumentsWhenEarlierOnesHaveBegun(t *testing.T) {
 	})
 }
 
-func TestResultWhoseCallerLeftEarlyIsNotDelivered(t *testing.T) {
+func TestOnlyAFetchedJobsResultMayGiveWay(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "work", CallID: "read", Named: true, Payload: []byte("a")})
-		ctx, cancel := context.WithCancel(callerloss.With(r.Context(), func() bool { return true }))
-		left := r.start(ctx, host.Request{Tool: "work", CallID: "unread", Named: true, Payload: []byte("b")})
-		cancel()
-		<-left
-		if got, err := r.readJob("unread"); string(got) != "b" {
-			r.Fatalf("%q, %v", got, err)
+		r.must(host.Request{Tool: "work", CallID: "call", Named: true, Payload: []byte("a")})
+		for _, id := range []string{"fetched", "unfetched"} {
+			r.startJob(host.Request{Tool: "work", CallID: id, Payload: []byte(id)})
+			if got, err := r.readJob(id); string(got) != id {
+				r.Fatalf("%q, %v", got, err)
+			}
 		}
-		if got := r.KeptResults().Delivered(); !slices.Equal(got, []claims.Key{claims.KeyOf("read")}) {
+		r.jobs().MarkDelivered(r.Context(), "fetched")
+		if got := r.KeptResults().Delivered(); !slices.Equal(got, []claims.Key{claims.KeyOf("fetched")}) {
 			r.Errorf("delivered: %x", got)
 		}
 	})

@@ -56,10 +56,11 @@ func (m *move) run(ctx context.Context) error {
 	switch {
 	case err == nil, errdefs.ReasonOf(err) == errdefs.Conflict:
 		m.done(err == nil)
-	case !m.host.background(m.resumeHere):
+		finishJobs(ctx, err)
+	case !m.host.background(func() { m.settle(finishJobs) }): //nolint:contextcheck // it outlasts the caller
 		m.done(perhapsNotMade) // the host ends, and starts no further call of the session
+		finishJobs(ctx, err)
 	}
-	finishJobs(ctx, err)
 	return err
 }
 
@@ -128,11 +129,20 @@ func (m *move) done(made bool) {
 	m.session.Pass()
 }
 
+// settle finds out what has become of a move, and lets the session's jobs follow if it has left.
+func (m *move) settle(finishJobs func(context.Context, error)) {
+	var notMade error
+	if m.resumeHere() {
+		notMade = errdefs.New(errdefs.Conflict, "the session has stayed")
+	}
+	finishJobs(context.Background(), notMade)
+}
+
 // resumeHere settles a move whose outcome isn't known. It raises the session's epoch, since
 // the move could only be made from the old epoch. If that succeeds the move can't be made any
 // more, and the session's calls go on here. If it fails with conflict, the move was made, or
 // another node has taken the session over.
-func (m *move) resumeHere() {
+func (m *move) resumeHere() (hasStayed bool) {
 	for {
 		record, err := m.renew()
 		switch {
@@ -140,10 +150,10 @@ func (m *move) resumeHere() {
 			m.withdrawSaved()
 			m.session.Renew(record)
 			m.session.Pass()
-			return
+			return true
 		case errdefs.ReasonOf(err) == errdefs.Conflict, isGone(err), !m.host.sleep(context.Background(), moveRetry):
 			m.done(perhapsNotMade)
-			return
+			return false
 		}
 	}
 }

@@ -137,7 +137,7 @@ func (a API) followJob(w http.ResponseWriter, r *http.Request, req *request, job
 	if reason := errdefs.ReasonOf(err); !job.HasEnded() && (reason == errdefs.HostUnreachable || reason == errdefs.Draining) {
 		s.allowReconnect()
 	}
-	if err == nil {
+	if err == nil && skip == 0 && r.Method != http.MethodHead {
 		a.jobs().MarkDelivered(ctx, job.ID)
 	} else if jobs.PhaseAfter(err) == jobs.Cancelled && ctx.Err() == nil {
 		err = withStatus(err, http.StatusGone)

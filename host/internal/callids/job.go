@@ -85,6 +85,7 @@ func (l *lookup) startJob(a admission) (Reading, error) {
 		l.runJob(run)
 	})
 	awaitEnd(run.entry, refusalWait)
+	l.awaitUnannouncedMove(run.Request.Session)
 	run.answer.CompareAndSwap(unanswered, accepted)
 	if run.answer.Load() == refused {
 		<-run.entry.Ended()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
@@ -156,15 +157,32 @@ func (t *Table) movingRun(id string) *namedRun {
 // blocks until the jobs have left, or its context ends.
 func (t *Table) AnnounceJobs(ctx context.Context, id driver.SessionID, node string) (finish func(context.Context, error)) {
 	isAnnounced := len(t.waitingJobs(id)) > 0
+	over := make(chan struct{})
 	if isAnnounced {
 		t.tell(ctx, node, id, expectJobs)
+	} else {
+		t.unannounced.Store(id, over)
 	}
 	return func(ctx context.Context, err error) {
+		defer close(over)
+		defer t.unannounced.CompareAndDelete(id, over)
 		if err == nil {
 			t.awaitDeparture(ctx, id)
 		}
 		if isAnnounced {
 			t.tell(context.WithoutCancel(ctx), node, id, expectNoJobs)
+		}
+	}
+}
+
+// awaitUnannouncedMove delays the answer to a job that has come during a move. The next owner doesn't expect
+// that job, so its caller's next call would overtake it.
+func (t *Table) awaitUnannouncedMove(id driver.SessionID) {
+	found, _ := t.unannounced.Load(id)
+	if over, isMoving := found.(chan struct{}); isMoving {
+		select {
+		case <-over:
+		case <-time.After(arrivalWait):
 		}
 	}
 }

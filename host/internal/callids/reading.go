@@ -152,7 +152,6 @@ func (l *lookup) follower(e *results.Entry, r *results.Reader) driver.Running {
 	if l.Request.ResumedTool != "" {
 		run.callerIsBack()
 	}
-	run.callers.Add(1)
 	return &owner{Reader: r, run: run, isLost: l.isLost}
 }
 
@@ -175,7 +174,6 @@ type owner struct {
 // Cancel implements driver.Running.
 func (o *owner) Cancel(cause error) {
 	o.leaving.Do(func() {
-		o.run.callers.Add(-1)
 		if o.isLost() && callerloss.IsCancel(cause) {
 			o.run.lostCallers.Add(1)
 		}

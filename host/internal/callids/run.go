@@ -32,7 +32,6 @@ type namedRun struct {
 	place       uint64 // in the order of arrival
 	idempotent  bool
 	hasBegun    bool         // none of its errors is a refusal, whatever the error says
-	callers     atomic.Int64 // that wait for the end
 	lostCallers atomic.Int64 // callers that have left without a cancel, and haven't come back
 	isQueued    atomic.Bool
 	answer      atomic.Int32 // what the caller of a job was told
@@ -230,18 +229,14 @@ func (r *namedRun) keep(result []byte, err error) {
 	r.entry.End(result, err)
 }
 
-// store adds the run's end to the kept results, and reports whether it fits. The caller of a job comes
-// later. Any other call's end goes to its caller now, unless that caller has left.
+// store adds the run's end to the kept results, and reports whether it fits. Only a job's end makes room,
+// because no caller waits for it.
 func (r *namedRun) store(kept *keptresults.Result) (fits bool) {
 	t := r.table
 	if r.isJob() {
 		return t.kept.AddForJob(r.key, kept, t.cfg.ResultTTL)
 	}
-	fits = t.kept.Add(r.key, kept, t.cfg.ResultTTL)
-	if r.callers.Load() > 0 {
-		t.kept.MarkDelivered(r.key)
-	}
-	return fits
+	return t.kept.Add(r.key, kept, t.cfg.ResultTTL)
 }
 
 // forRepeats is the error that later callers of an id get for the first call's.

@@ -54,6 +54,8 @@ type Table struct {
 	waiting  jobBytes
 	passed   passedJobs
 	arrivals arrivals
+	// unannounced has a channel for each session that moves without an announcement of jobs. It's closed after the move.
+	unannounced sync.Map
 
 	hasCarriers bool // the last host has handed over, and still has its HTTP connections
 
