@@ -96,7 +96,7 @@ test-slow: need-go need-cc dev ## The Go tests that take long, with the race det
 
 .PHONY: test-norace
 test-norace: need-go ## The Go tests that can't have the race detector
-	$(GO_TEST) -count=1 ./cluster ./plugin/shim
+	$(GO_TEST) -count=1 ./cluster ./host/httpapi ./plugin/shim
 
 .PHONY: test-tags
 test-tags: need-go dev ## What a program without MCP and OTLP refuses

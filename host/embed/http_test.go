@@ -33,7 +33,7 @@ var leastRoles = map[access.Role][]string{
 	"call": {
 		"POST /v1/tools/{tool}", "POST /v1/pools/{pool}/tools/{tool}", "GET /v1/results/{id}", "DELETE /v1/sessions/{session}", "/mcp",
 		"GET /v1/tools/{tool}", "GET /v1/pools/{pool}/tools/{tool}", "GET /v1/jobs/{id}", "DELETE /v1/jobs/{id}",
-		"OPTIONS /v1/tools/{tool}", "OPTIONS /v1/pools/{pool}/tools/{tool}", "PUT /v1/tools/{tool}", "PUT /v1/pools/{pool}/tools/{tool}",
+		"/v1/tools/{tool}", "/v1/pools/{pool}/tools/{tool}",
 		"Host/Call", "Host/Stream", "Host/CloseSession",
 	},
 	"operate": {

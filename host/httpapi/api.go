@@ -31,10 +31,8 @@ func (a API) Routes() []web.Route {
 		{Pattern: "GET /v1/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
 		{Pattern: "GET /v1/pools/{pool}/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
 		// The tool decides which methods a refusal names.
-		{Pattern: "OPTIONS /v1/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
-		{Pattern: "OPTIONS /v1/pools/{pool}/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
-		{Pattern: "PUT /v1/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call}, // as curl -T sends
-		{Pattern: "PUT /v1/pools/{pool}/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
+		{Pattern: "/v1/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
+		{Pattern: "/v1/pools/{pool}/tools/{tool}", Role: access.Call, Streams: true, Serve: a.call},
 		{Pattern: "GET /v1/results/{id}", Role: access.Call, Serve: a.fetchResult},
 		{Pattern: "GET /v1/jobs/{id}", Role: access.Call, Serve: a.getJob},
 		{Pattern: "DELETE /v1/jobs/{id}", Role: access.Call, Serve: a.cancelJob},

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,7 +35,7 @@ func (a API) findTool(ctx context.Context, req *request) (*upload.Tool, error) {
 // readArguments sets the request's payload, and c.upload if the arguments aren't JSON.
 func (c *toolCall) readArguments(ctx context.Context) (err error) {
 	tool, err := c.findTool(ctx, c.request)
-	if c.r.Method == http.MethodOptions || c.r.Method == http.MethodPut {
+	if !slices.Contains([]string{http.MethodPost, http.MethodGet, http.MethodHead}, c.r.Method) {
 		return c.refuseMethod(err == nil && tool.TakesGet())
 	}
 	// Without its tool, a plain call still goes to the engine, which may have the result for its key.

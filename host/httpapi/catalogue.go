@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
@@ -16,8 +17,12 @@ import (
 	"github.com/snakepit-go/snakepit/host/web"
 )
 
-// startWait is how long a list of tools waits for pools that start.
-const startWait = 30 * time.Second
+const (
+	// startWait is how long an empty list of tools waits for pools that start.
+	startWait = 30 * time.Second
+	// headerStarting names the pools whose tools a list lacks.
+	headerStarting = "Snakepit-Starting"
+)
 
 type object = map[string]any
 
@@ -46,25 +51,27 @@ func pathOf(all []driver.OfferedTool, i int) string {
 	return "/v1/tools/" + t.Name
 }
 
-// awaitTools keeps a list from lacking the tools of a pool that starts. It fails with pool_starting.
-func (a API) awaitTools(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startWait)
+// listed returns the endpoints for a list, and names the pools that it lacks in a header. A list that would
+// be empty waits for those pools first, so that a script can start a host and ask at once.
+func (a API) listed(w http.ResponseWriter, r *http.Request) []openapi.Endpoint {
+	ctx, cancel := context.WithTimeout(r.Context(), startWait)
 	defer cancel()
-	for _, pool := range a.StartingPools(ctx) {
-		err := a.Engine.ReadyPool(ctx, pool, 1)
-		if err != nil && ctx.Err() != nil { // A pool that can't start has no tools.
-			return access.Of(ctx).Redact(err)
+	starting := a.StartingPools(ctx)
+	if len(starting) > 0 && len(a.endpoints(ctx)) == 0 {
+		for _, pool := range starting {
+			_ = a.Engine.ReadyPool(ctx, pool, 1) // A pool that can't start has no tools.
 		}
+		starting = a.StartingPools(ctx)
 	}
-	return nil
+	if len(starting) > 0 {
+		w.Header().Set(headerStarting, strings.Join(starting, ", "))
+	}
+	return a.endpoints(ctx)
 }
 
 func (a API) listTools(w http.ResponseWriter, r *http.Request) error {
-	if err := a.awaitTools(r.Context()); err != nil {
-		return err
-	}
 	list := []object{}
-	for _, e := range a.endpoints(r.Context()) {
+	for _, e := range a.listed(w, r) {
 		t := e.Tool.Tool
 		var input any = jsontool.Input(t)
 		if e.Pool != "" && t.InputSchema != "" {
@@ -79,10 +86,7 @@ func (a API) listTools(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a API) openAPI(w http.ResponseWriter, r *http.Request) error {
-	if err := a.awaitTools(r.Context()); err != nil {
-		return err
-	}
-	text, err := json.Marshal(openapi.Document(a.endpoints(r.Context()), a.Version, arrival.Base(r)))
+	text, err := json.Marshal(openapi.Document(a.listed(w, r), a.Version, arrival.Base(r)))
 	if err == nil {
 		web.WriteCached(w, r, typeJSON, text)
 	}

@@ -18,8 +18,7 @@ func TestEachRouteNeedsTheRoleOfTheManual(t *testing.T) {
 		"GET /v1/tools": everyone, "GET /v1/forms": everyone, "GET /openapi.json": everyone, "GET /v1/status": everyone,
 		"POST /v1/tools/{tool}": callers, "POST /v1/pools/{pool}/tools/{tool}": callers, "GET /v1/results/{id}": callers, "DELETE /v1/sessions/{session}": callers,
 		"GET /v1/tools/{tool}": callers, "GET /v1/pools/{pool}/tools/{tool}": callers, "GET /v1/jobs/{id}": callers, "DELETE /v1/jobs/{id}": callers,
-		"OPTIONS /v1/tools/{tool}": callers, "OPTIONS /v1/pools/{pool}/tools/{tool}": callers,
-		"PUT /v1/tools/{tool}": callers, "PUT /v1/pools/{pool}/tools/{tool}": callers,
+		"/v1/tools/{tool}": callers, "/v1/pools/{pool}/tools/{tool}": callers,
 		"GET /v1/workers": readers, "GET /v1/sessions": readers, "GET /v1/cluster": readers,
 		"GET /v1/crashes": operators, "GET /v1/workers/{worker}/stacks": operators,
 		"POST /v1/workers/{worker}/drain": operators, "POST /v1/workers/{worker}/kill": operators,
@@ -32,6 +31,9 @@ func TestEachRouteNeedsTheRoleOfTheManual(t *testing.T) {
 	d := openDoor(t, newHost(t, "ml"), tokens...)
 	for _, route := range d.Routes() {
 		request := strings.NewReplacer("{", "", "}", "").Replace(route.Pattern)
+		if strings.HasPrefix(request, "/") { // The route takes all other methods.
+			request = "PUT " + request
+		}
 		for _, role := range everyone {
 			got := d.send(role, request, "")
 			if refused := got.status == http.StatusForbidden; refused == slices.Contains(allowed[route.Pattern], role) {
