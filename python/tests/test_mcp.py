@@ -3,6 +3,7 @@
 import io
 import json
 import os
+import pathlib
 import subprocess
 import sys
 from dataclasses import dataclass
@@ -12,7 +13,7 @@ import pydantic
 import pytest
 from PIL import Image
 
-from snakepit import Adapter, DefinitionError, errors, mcp, tool
+from snakepit import Adapter, DefinitionError, _values, errors, mcp, tool
 from snakepit._api.mcpclient import McpClient
 from snakepit._telemetry import log
 from snakepit._values import pictures
@@ -223,3 +224,36 @@ def test_only_the_secrets_of_pydantic_are_masked():
 
     with Harness(Keeping, declared=True) as harness:
         assert harness.call("both") == [{"name": "a"}, "**********", "**********"]
+
+
+@pytest.mark.parametrize("path", ["../a", "a/../../b", "/etc/passwd"])
+def test_a_resource_that_is_called_as_a_tool_checks_its_path(path):
+    class Docs(Adapter):
+        @mcp.resource("docs://{path*}{?near}")
+        async def docs(self, path: pathlib.Path, near: str = "") -> str:
+            return f"{path} {near}"
+
+    with Harness(Docs) as harness:
+        assert harness.call("docs", path="a/..b", near=path) == f"a/..b {path}"
+        with pytest.raises(errors.InvalidArgumentsError, match="segment"):
+            harness.call("docs", path=path)
+
+
+def test_an_opened_photo_is_upright_and_one_that_was_turned_stays():
+    exif, file = Image.Exif(), io.BytesIO()
+    exif[0x0112] = 6
+    Image.new("RGB", (40, 20)).save(file, "JPEG", exif=exif)
+    photo = Image.open(file)
+    assert shown(photo).size == shown(photo.rotate(-90, expand=True)).size == (20, 40)
+
+
+def test_a_picture_that_cannot_be_drawn_is_an_error(tmp_path):
+    Image.new("RGB", (4, 4)).save(tmp_path / "a.png")
+    with Image.open(tmp_path / "a.png") as closed:
+        pass
+    wanted = pictures.wish.set(pictures.Wish(images=True, media_type="", sent_figures=[]))
+    try:
+        with pytest.raises(errors.InvalidResultError, match=r"\$\.a.*can't be drawn: \w"):
+            _values.encode({"a": closed})
+    finally:
+        pictures.wish.reset(wanted)

@@ -138,6 +138,7 @@ def make_tool(
     _warn_of_hints(s)
     _check_fit(d, s, options, in_session=any(p.scope == "session" for p in needs.values()))
     function = calling.adapted(function, shape, s)
+    function = uritemplate.guarded(function, str(dict(d.annotations).get("uri", "")))
     if needs:
         function = resources.inject(function, needs, is_async=s.is_async)
     if d.batch:

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import json
+import os
 import re
+from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._api.tool import DefinitionError
+from snakepit.errors import InvalidArgumentsError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
 _LITERAL: Final = r"[\w!#$&()*+,./:;=?@~-]|%[0-9A-Fa-f]{2}"
 _TEMPLATE: Final = (
     r"[A-Za-z][A-Za-z0-9+.-]*:(?:" + _LITERAL + r"|\{\+?\w+\})+(?:\{\?\w+(?:,\w+)*\})?"
 )
+_IN_PATH: Final = re.compile(r"\{\+?(\w+)\}")
 # The host's URL parser takes what follows :// for a host and a numeric port.
 _BAD_AUTHORITY: Final = r"[^:]*://[^/?#]*(?:%|:\d*[^\d/?#])[^{]*"
 
@@ -39,6 +43,35 @@ def standard(uri: object) -> str:
     return written
 
 
+def guarded(function: Callable[..., Any], uri: str) -> Callable[..., Any]:
+    """Makes a resource refuse a value of its path that could name a file outside of a folder.
+
+    A resource is also a tool, which callers reach without its URI.
+    """
+    names = _IN_PATH.findall(uri.partition("{?")[0])
+    if not names:
+        return function
+
+    def run(*positional: Any, **named: Any) -> Any:
+        for name in names:
+            _refuse_escape(name, named.get(name))
+        for number, value in enumerate(positional):
+            _refuse_escape(str(number), value)
+        return function(*positional, **named)
+
+    return run
+
+
+def _refuse_escape(name: str, value: object) -> None:
+    if isinstance(value, list | tuple):
+        for item in value:
+            _refuse_escape(name, item)
+    text = os.fsdecode(value) if isinstance(value, str | bytes | PurePath) else ""
+    if text.startswith("/") or ".." in text.split("/"):
+        msg = f"the part {{{name}}} of the URI has the segment .. or is an absolute path"
+        raise InvalidArgumentsError(msg, path=f"$.{name}")
+
+
 def check_offers(schemas: Mapping[str, str]) -> None:
     """Checks an adapter's resources and completions, given the input schemas of its tools by name.
 
@@ -55,7 +88,7 @@ def check_offers(schemas: Mapping[str, str]) -> None:
         if hints.get("kind") != "resource":
             continue
         path, _, query = hints["uri"].partition("{?")
-        always, optional = re.findall(r"\{\+?(\w+)\}", path), re.findall(r"\w+", query)
+        always, optional = _IN_PATH.findall(path), re.findall(r"\w+", query)
         _check_parameters(name, schema, always=set(always), optional=set(optional))
         first = by_uri.setdefault(hints["uri"], name)
         if first != name:

@@ -65,6 +65,8 @@ class Builder:
         """Build the value, or its marker."""
         try:
             return self._build(value)
+        except pictures.Undrawable as e:
+            raise _unencodable_error(_path(self._path), type(value).__name__, str(e)) from e
         except Unencodable as e:
             return self._marker(value, str(e))
         except RecursionError:

@@ -45,7 +45,7 @@ def _whole(library: Any, value: Any) -> Any:
 def as_file(figure: Any, number: int, media_type: str) -> dict[str, Any]:
     """Draws a figure in the form of a ``snakepit.File``. The numbers of a result begin at 1."""
     suffix, content = _FORMATS.get(media_type, "png"), io.BytesIO()
-    figure.savefig(content, format=suffix)
+    figure.savefig(content, format=suffix, bbox_inches="tight")  # with legends beside the axes
     name = "figure" if number == 1 else f"figure-{number}"
     return {"$file": f"{name}.{suffix}", "content": content.getvalue()}
 

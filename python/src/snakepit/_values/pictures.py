@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import array
 import contextvars
+import importlib
 import io
 import math
 from dataclasses import dataclass
@@ -62,15 +63,21 @@ def figure_once(value: Any, names: dict[Any, str]) -> dict[str, Any] | str | Non
     return file
 
 
-def undrawable(cause: Exception) -> Unfaithful:
-    """Makes the error for a picture that its library can't write."""
-    return Unfaithful(f"it can't be drawn: {str(cause)[:200]}")
+class Undrawable(Unfaithful):
+    """A picture that its library can't write. Its caller shows results, so a marker won't do."""
+
+
+def undrawable(cause: Exception) -> Undrawable:
+    why = str(cause)[:200] or f"{type(cause).__name__}; is its file closed already?"
+    return Undrawable(f"it can't be drawn: {why}")
 
 
 def as_file(image: Any, media_type: str = "") -> dict[str, Any] | None:
     """Gives an image in the form of a ``snakepit.File``; None for any other value."""
     if not isinstance(image, getattr(imported("PIL.Image"), "Image", ())):
         return None
+    if image.format:  # Only an opened file is as its tag says; its copies may be turned already.
+        image = _upright(image)
     kind = _format_of(media_type) if media_type else None
     if kind is None or kind == "PNG":
         return _as_png(image, may_be_jpeg=kind is None)
@@ -80,6 +87,13 @@ def as_file(image: Any, media_type: str = "") -> dict[str, Any] | None:
     except (OSError, ValueError):  # The format lacks the image's mode.
         content = _saved(_on_white(image), format=kind, **options)
     return {"$file": f"image.{kind.lower()}", "content": content}
+
+
+def _upright(image: Any) -> Any:
+    orientation = 0x0112
+    if image.getexif().get(orientation, 1) == 1:
+        return image
+    return importlib.import_module("PIL.ImageOps").exif_transpose(image)
 
 
 def _format_of(media_type: str) -> str | None:
