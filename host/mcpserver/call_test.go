@@ -180,6 +180,25 @@ func TestParallelCallsWaitForOneSlotBeyondTheQueuesTimeout(t *testing.T) {
 	})
 }
 
+func TestParallelCallsOnStandardInputHaveTheTimeToWaitInTheirWorker(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost()
+		h.offer(offered("ml", "batched"))
+		c := overStdio(t, mcpserver.Config{Host: h}, withSessions)
+		var calls sync.WaitGroup
+		for range 6 {
+			calls.Go(func() {
+				if got := c.call("batched", "{}"); got.IsError {
+					t.Error(textOf(got))
+				}
+			})
+			synctest.Wait()
+		}
+		calls.Wait()
+	})
+}
+
 func TestCallOverHTTPDoesNotOutwaitOtherCallers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -126,7 +126,7 @@ func TestNarrowedTokenHasOnlyItsResourcesAndPrompts(t *testing.T) {
 			c := e.connect(access.NewPrincipal(access.Token{Name: "agent", Role: access.Call, Tools: []string{allowed}}), withSessions)
 			c.wantTools()
 			_, reading := c.ReadResource(t.Context(), &mcp.ReadResourceParams{URI: "notes://a"})
-			_, getting := c.GetPrompt(t.Context(), &mcp.GetPromptParams{Name: "review"})
+			_, getting := c.GetPrompt(t.Context(), &mcp.GetPromptParams{Name: "review", Arguments: map[string]string{"value": "a"}})
 			_, completing := c.Complete(t.Context(), &mcp.CompleteParams{
 				Ref: &mcp.CompleteReference{Type: "ref/prompt", Name: "review"}, Argument: mcp.CompleteParamsArgument{Name: "a"},
 			})

@@ -122,6 +122,17 @@ func (h *fakeHost) Run(ctx context.Context, r driver.Request, each func(driver.M
 		case <-time.After(5 * time.Second):
 			return errdefs.New(errdefs.QueueTimeout, "no worker was free")
 		}
+	case "batched": // It waits in its worker, with the default deadline unless it has its own.
+		deadline, hasDeadline := ctx.Deadline()
+		if !hasDeadline {
+			deadline = time.Now().Add(30 * time.Second)
+		}
+		h.slot <- struct{}{}
+		time.Sleep(12 * time.Second)
+		<-h.slot
+		if time.Now().After(deadline) {
+			return errdefs.New(errdefs.Deadline, "the deadline has passed")
+		}
 	case "wait":
 		_ = each(driver.Message{Progress: &driver.Progress{Done: 1, Total: 2, Message: "waiting"}})
 		select {

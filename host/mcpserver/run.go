@@ -76,7 +76,8 @@ func requestOf(c *client, in invocation) (req driver.Request, err error) {
 func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcpjobs.Job, req driver.Request) (payload []byte, err error) {
 	began := time.Now()
 	for {
-		err = run(ctx, req, func(m driver.Message) error {
+		attempt, cancel := n.boundAttempt(ctx, job)
+		err = run(attempt, req, func(m driver.Message) error {
 			if p := m.Progress; p != nil && isFinite(p.Done+p.Total) { // JSON has no other numbers.
 				job.Note(mcpjobs.Note{Progress: p})
 			}
@@ -85,6 +86,7 @@ func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcpjobs.Job, r
 			}
 			return nil
 		})
+		cancel()
 		neverRan := errdefs.ReasonOf(err) == errdefs.QueueTimeout && !errdefs.MayHaveRun(err) && !errdefs.Of(err).Ran
 		if neverRan && n.jobs.GiveWay(req.Pool) {
 			told := *errdefs.Of(err)
@@ -95,6 +97,17 @@ func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcpjobs.Job, r
 			return payload, err
 		}
 	}
+}
+
+// boundAttempt gives a call on standard input the time of the client's other calls too. An adapter with batches
+// takes more calls than it has slots, so a call may wait in its worker, where its deadline is running.
+func (n *node) boundAttempt(ctx context.Context, job *mcpjobs.Job) (context.Context, context.CancelFunc) {
+	calls := n.jobs.Count(job.Owner)
+	if _, hasDeadline := ctx.Deadline(); hasDeadline || n.stdio == nil || calls < 2 {
+		return ctx, func() {}
+	}
+	each := min(n.Knobs.CallTimeout, n.longTimeout())
+	return context.WithTimeout(ctx, each*time.Duration(min(calls, int64(n.longTimeout()/max(each, 1)))))
 }
 
 // detached returns the door for one call that goes on when ctx ends. An upgrade passes that call on, even

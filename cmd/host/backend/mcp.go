@@ -40,7 +40,7 @@ func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Mess
 
 // StartingPools names the pools that have no worker yet, and will probably get one.
 func (h ForMCP) StartingPools(ctx context.Context) (names []string) {
-	status, _ := h.Status(ctx) // Tools reports a host that is away.
+	status, _ := h.Status(ctx)                                // Tools reports a host that is away.
 	if len(status.Pools) == 0 && status.State == "starting" { // A token with the role call sees no pools.
 		return []string{"(any)"}
 	}

@@ -3,6 +3,7 @@ package mcpcontent
 import (
 	"bytes"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -93,14 +94,23 @@ func (f file) block(uri string) mcp.Content {
 
 func (f file) contents(uri string) *mcp.ResourceContents {
 	if f.isText() {
+		if f.mediaType == mediatype.Unknown { // It's also the type of HTML, which is harmless as text.
+			f.mediaType = "text/plain"
+		}
 		return &mcp.ResourceContents{URI: uri, MIMEType: f.mediaType, Text: string(f.Content)}
 	}
 	return &mcp.ResourceContents{URI: uri, MIMEType: f.mediaType, Blob: append([]byte{}, f.Content...)}
 }
 
+// isText goes by a file's type, and else by its content, since most kinds of text have no type of their own.
 func (f file) isText() bool {
 	isTextType := strings.HasPrefix(f.mediaType, "text/") || strings.HasSuffix(f.mediaType, "json") || strings.HasSuffix(f.mediaType, "yaml")
-	return f.Name != "" && isTextType && len(f.Content) <= maxText && utf8.Valid(f.Content)
+	if f.Name == "" || len(f.Content) > maxText || !utf8.Valid(f.Content) {
+		return false
+	}
+	isControl := func(c rune) bool { return unicode.IsControl(c) && !unicode.IsSpace(c) }
+	isDocument := f.isMedia() || f.mediaType == "application/pdf"
+	return isTextType || (len(f.Content) > 0 && !isDocument && !bytes.ContainsFunc(f.Content, isControl))
 }
 
 // replaceFiles returns a copy of a value in which the content of each attached file is the text that

@@ -21,6 +21,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
+const typeJSON = "application/json"
+
 // ToolResult returns a result as blocks, and as structured content, in which programs find all its bytes.
 func ToolResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 	if picture := pictureOf(t, payload); picture != nil {
@@ -75,14 +77,21 @@ func Resource(uri, mediaType string, payload []byte) ([]*mcp.ResourceContents, e
 	}
 	text, textType, err := textOf(payload)
 	all[0].Text, all[0].MIMEType = text, cmp.Or(mediaType, textType)
+	if textType == typeJSON && !strings.Contains(mediaType, "json") && !strings.HasPrefix(mediaType, "text/plain") {
+		all[0].MIMEType = typeJSON // A data frame that is declared as CSV is still JSON.
+	}
 	return all, err
 }
 
 // Messages returns a result as the messages of a prompt. The result is a message or a list of messages.
 // A message is a map with a role and a content; any other value is a content of the user.
 func Messages(tool string, payload []byte) (messages []*mcp.PromptMessage, err error) {
-	if _, err := jsontool.Result(payload); err != nil {
+	whole, err := jsontool.Result(payload)
+	if err != nil {
 		return nil, err
+	}
+	if string(whole) == "null" {
+		return nil, errdefs.New(errdefs.InvalidResult, "the prompt %s has returned None, and must return its messages", tool)
 	}
 	items, ok := itemsOf(payload)
 	if !ok {
@@ -94,7 +103,9 @@ func Messages(tool string, payload []byte) (messages []*mcp.PromptMessage, err e
 		if role != "user" && role != "assistant" {
 			return nil, errdefs.New(errdefs.InvalidResult, `the prompt %s has a message with the role %.40q; MCP has only "user" and "assistant"`, tool, role)
 		}
-		if err := b.add(content); err != nil {
+		if block := blockOf(content); block != nil {
+			b.blocks = append(b.blocks, block)
+		} else if err := b.add(content); err != nil {
 			return nil, err
 		}
 		for _, block := range b.blocks[len(messages):] {
@@ -117,6 +128,27 @@ func messageOf(value []byte) (role string, content []byte) {
 		content = []byte{msgpcode.Nil}
 	}
 	return role, content
+}
+
+// blockOf reads a content that has the protocol's own form, such as {"type": "text", "text": "…"}. It returns
+// nil for any other value.
+func blockOf(content []byte) mcp.Content {
+	text, _ := jsontool.Result(content) // Messages has checked the whole.
+	var members map[string]any
+	if json.Unmarshal(text, &members) != nil {
+		return nil
+	}
+	kind, _ := members["type"].(string)
+	needs := map[string][]string{"text": {"text"}, "image": {"data", "mimeType"}, "audio": {"data", "mimeType"}, "resource": {"resource"}}[kind]
+	isBlock := len(needs) > 0 && !slices.ContainsFunc(needs, func(name string) bool { return members[name] == nil })
+	for name := range members {
+		isBlock = isBlock && (slices.Contains(needs, name) || slices.Contains([]string{"type", "annotations", "_meta"}, name))
+	}
+	var message mcp.PromptMessage
+	if !isBlock || json.Unmarshal(slices.Concat([]byte(`{"content":`), text, []byte("}")), &message) != nil {
+		return nil
+	}
+	return message.Content
 }
 
 // builder gathers the blocks of one result, and numbers its files.
@@ -184,7 +216,7 @@ func uriOf(place string, f file) string {
 func textOf(value []byte) (text, mediaType string, err error) {
 	encoded, err := jsontool.Result(value)
 	if err != nil || encoded[0] != '"' {
-		return string(encoded), "application/json", err
+		return string(encoded), typeJSON, err
 	}
 	err = json.Unmarshal(encoded, &text)
 	return text, "text/plain", err

@@ -121,3 +121,41 @@ func TestMessageWithoutContentKeepsItsRole(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
+
+func TestFileIsTextByItsContent(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, content, want string }{
+		{"a.toml", "a = 1\n", "a = 1\n"}, {"a.html", "<p>é</p>", "<p>é</p>"}, {"Makefile", "a:\n\tb", "a:\n\tb"}, {"a.bin", "a\x00", ""}, {"a.pdf", "%PDF-1.0", ""},
+	} {
+		got, err := mcpcontent.Resource("a://b", "", encoded(t, values.File{Name: c.name, Content: []byte(c.content)}))
+		if err != nil || got[0].Text != c.want || (c.want == "") != (got[0].Blob != nil) {
+			t.Errorf("%s: %+v, %v", c.name, got[0], err)
+		}
+	}
+}
+
+func TestJSONIsNeverLabelledAsAnotherFormat(t *testing.T) {
+	t.Parallel()
+	for declared, want := range map[string]string{"text/csv": "application/json", "application/geo+json": "application/geo+json", "text/plain": "text/plain"} {
+		if got, err := mcpcontent.Resource("a://b", declared, encoded(t, []any{1})); err != nil || got[0].MIMEType != want {
+			t.Errorf("%s: %+v, %v", declared, got[0], err)
+		}
+	}
+}
+
+func TestPromptTakesTheProtocolsOwnBlocksAndNoNone(t *testing.T) {
+	t.Parallel()
+	for want, content := range map[string]map[string]any{
+		"x":                                {"type": "text", "text": "x"},
+		"image/png":                        {"type": "image", "data": "YQ==", "mimeType": "image/png"},
+		`{"n":1,"text":"x","type":"text"}`: {"type": "text", "text": "x", "n": 1},
+	} {
+		got, err := mcpcontent.Messages("t", encoded(t, []any{map[string]any{"role": "assistant", "content": content}}))
+		if err != nil || len(got) != 1 || len(summary(got[0].Content)) != len(want) {
+			t.Errorf("%v: %v, %v", content, got, err)
+		}
+	}
+	if _, err := mcpcontent.Messages("t", encoded(t, nil)); errdefs.ReasonOf(err) != errdefs.InvalidResult {
+		t.Errorf("None gives %v", err)
+	}
+}
