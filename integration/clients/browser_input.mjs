@@ -290,6 +290,7 @@ test("fields read numbers as people write them, and refuse broken JSON", async (
   for (const [name, typed, json] of [
     ["n", ".5", "0.5"], ["n", "+1", "1"], ["n", "007", "7"], ["n", " -00.50E3 ", "-0.50E3"], ["n", "5.", "5"], ["n", "00", "0"],
     ["n", "+9007199254740993", "9007199254740993"], ["n", ".", '"."'], ["any", "007", '"007"'], ["named", "007", '"007"'], ["named", "{a}", '"{a}"'],
+    ["named", "7", "7"], ["named", "true", '"true"'],
   ]) {
     await field(name).fill(typed);
     const sent = page.waitForRequest(/tools\/add$/);
@@ -303,6 +304,17 @@ test("fields read numbers as people write them, and refuse broken JSON", async (
     await see("write it as a JSON string");
     assert.equal(await field("any").getAttribute("aria-invalid"), "true");
   }
+});
+
+test("the long integers of a schema keep their digits", async (t) => {
+  const properties = { n: { type: "integer", default: "LONG", maximum: "LONG" }, choice: { enum: ["LONG", 1] } };
+  const chosen = { ...tool("add"), input_schema: { properties } };
+  const forms = JSON.stringify({ tools: [chosen], offset: 0, total: 1, chosen }).replaceAll('"LONG"', "9007199254740993");
+  await open(t, "tools", { "/v1/forms": (response) => response.end(forms) });
+  await role("button", "Fill in examples").press("Enter");
+  const sent = page.waitForRequest(/tools\/add$/);
+  await role("button", "Run").press("Enter");
+  assert.equal((await sent).postData(), '{"n": 9007199254740993, "choice": 9007199254740993}');
 });
 
 test("a login that the next node doesn't know is explained", async (t) => {

@@ -55,7 +55,7 @@ function fileControl(schema, root, required) {
 function choiceControl(schema) {
   const choices = schema.type === "boolean" ? [true, false] : schema.enum;
   if (!choices) return undefined;
-  const input = h("select", {}, h("option"), choices.map((c) => h("option", { value: JSON.stringify(c) }, String(c))));
+  const input = h("select", {}, h("option"), choices.map((c) => h("option", { value: JSON.stringify(c) }, typeof c === "string" ? c : JSON.stringify(c))));
   return { input, example: JSON.stringify(exampleOf(schema, {})), read: () => (input.value ? { json: input.value } : undefined) };
 }
 
@@ -85,14 +85,20 @@ function jsonControl(schema, root, required) {
 function asJSON(text, options) {
   const trimmed = text.trim();
   const fault = syntaxFaultOf(trimmed);
-  if (!fault) return trimmed;
   const takes = (type) => options.some((s) => [s.type].flat().includes(type) && !fileKind(s) && !s.enum);
+  if (!fault) return takes("string") && !mayFit(JSON.parse(trimmed), options) ? JSON.stringify(text) : trimmed;
   if (takes("string") || options.some((s) => s.enum?.includes(text))) return JSON.stringify(text);
   const number = numberOf(trimmed);
   if (number && (takes("number") || takes("integer"))) return number;
   if (options.every((s) => ["object", "array"].includes(s.type))) throw fault;
   if (/^[[{]/.test(trimmed)) throw new Error(`${fault.message}. To send this as a text, write it as a JSON string.`);
   return JSON.stringify(text); // the tool says what it wants instead
+}
+
+/** Reports false for a number or a bool that none of the options takes. @param {unknown} value @param {Schema[]} options */
+function mayFit(value, options) {
+  const types = { number: ["number", "integer"], boolean: ["boolean"] }[typeof value];
+  return !types || options.some((s) => !s.type || [s.type].flat().some((type) => types.includes(type)));
 }
 
 /** @param {string} text @returns {Error | undefined} */

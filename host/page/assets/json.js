@@ -23,5 +23,11 @@ function asWritten(_, value, context) {
   return ordered(Object.entries(value).map(([key, part]) => [key.replace(TILDE, ""), part]));
 }
 
+/** Reads a text with schemas. Their long integers keep all digits, apart from bounds, with which the page calculates. @param {string} text */
+export function parseSchemas(text) {
+  const isLong = (value, context) => typeof value === "number" && !Number.isSafeInteger(value) && /^-?\d+$/.test(context?.source);
+  return JSON.parse(text, (key, value, context) => (isLong(value, context) && !/(inimum|aximum|^multipleOf)$/.test(key) ? JSON.rawJSON(context.source) : value));
+}
+
 /** @param {any} value as parse gives it */
 export const plain = (value) => (JSON.isRawJSON?.(value) ? Number(value.rawJSON) : value);

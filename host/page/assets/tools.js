@@ -1,7 +1,8 @@
 // The view in which tools are found, read about and tried.
 
-import { get, send } from "./api.js";
+import { send } from "./api.js";
 import { h, notify, save, show } from "./dom.js";
+import { parseSchemas } from "./json.js";
 import { PAGE, pager, searchBox } from "./lists.js";
 import { Trial } from "./trial.js";
 
@@ -37,7 +38,8 @@ export class ToolsView {
 
   /** Lists a page of tools. If no form is shown, it shows that of the chosen tool. @param {string | undefined} path @param {AbortSignal} left */
   async load(path, left) {
-    const page = await get(`/v1/forms?${new URLSearchParams({ ...this.#query, chosen: path ?? "" })}`);
+    const answer = await send("GET", `/v1/forms?${new URLSearchParams({ ...this.#query, chosen: path ?? "" })}`);
+    const page = parseSchemas(await answer.text());
     if (left.aborted) return;
     if (!path) this.#firstPath = page.chosen?.path;
     const opens = !this.#trial && page.chosen;
