@@ -19,10 +19,16 @@ func Ended(ctx context.Context, doing string) *Error {
 		return &e
 	}
 	e := New(Cancelled, "the caller cancelled %s", doing)
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) || isOverdue(ctx) {
 		e = New(Deadline, "the caller's deadline passed %s", doing)
 	}
 	return e.causedBy(ctx)
+}
+
+// isOverdue reports whether a deadline has passed whose timer hasn't ended its context yet.
+func isOverdue(ctx context.Context) bool {
+	deadline, hasDeadline := ctx.Deadline()
+	return ctx.Err() == nil && hasDeadline && !time.Now().Before(deadline)
 }
 
 const (

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -68,5 +69,17 @@ func TestErrorOfAContextHasItsCause(t *testing.T) {
 	}
 	if err := errdefs.WithCause(ctx, nil); err != nil {
 		t.Errorf("no error: %v", err)
+	}
+}
+
+// overdue is a context whose deadline has passed, and whose timer hasn't fired yet.
+type overdue struct{ context.Context } //nolint:containedctx // it is a context
+
+func (overdue) Deadline() (time.Time, bool) { return time.Now().Add(-time.Millisecond), true }
+
+func TestPassedDeadlineIsNoCancelEvenBeforeItsTimerFires(t *testing.T) {
+	t.Parallel()
+	if got := errdefs.Ended(overdue{t.Context()}, "while it waited"); got.Reason != errdefs.Deadline {
+		t.Error(got)
 	}
 }
