@@ -103,7 +103,7 @@ func (a API) writeJob(w http.ResponseWriter, r *http.Request, req *request, job 
 		err = a.jobs().Read(r.Context(), job, 0, func(m driver.Message) error { return writeResult(w, m, req.wanted) })
 	}
 	switch {
-	case err == nil && r.Method != http.MethodHead:
+	case err == nil && wasSent(w, r):
 		a.jobs().MarkDelivered(r.Context(), job.ID)
 	case err != nil && job.Phase == jobs.Cancelled:
 		return withStatus(err, http.StatusGone)
@@ -111,6 +111,11 @@ func (a API) writeJob(w http.ResponseWriter, r *http.Request, req *request, job 
 		w.Header().Set(headerJob, string(jobs.Failed))
 	}
 	return err
+}
+
+// wasSent reports whether the connection has taken the whole body that was written.
+func wasSent(w http.ResponseWriter, r *http.Request) bool {
+	return r.Method != http.MethodHead && http.NewResponseController(w).Flush() == nil && r.Context().Err() == nil
 }
 
 // followJob sends a job's events from its beginning, or after the last event that the client has.
@@ -137,7 +142,7 @@ func (a API) followJob(w http.ResponseWriter, r *http.Request, req *request, job
 	if reason := errdefs.ReasonOf(err); !job.HasEnded() && (reason == errdefs.HostUnreachable || reason == errdefs.Draining) {
 		s.allowReconnect()
 	}
-	if err == nil && skip == 0 && r.Method != http.MethodHead {
+	if err == nil && skip == 0 && wasSent(w, r) {
 		a.jobs().MarkDelivered(ctx, job.ID)
 	} else if jobs.PhaseAfter(err) == jobs.Cancelled && ctx.Err() == nil {
 		err = withStatus(err, http.StatusGone)

@@ -108,7 +108,7 @@ func (p *Pool) queued() int { return p.waiting + p.auto.held }
 // Barrier.ErrorTypes that has no effect, because no call may follow a call that taints its worker.
 func (t *Ticket) AllowRevoking() {
 	c := t.pool.Config()
-	t.revocable = c.AutoPrefetch && c.Prefetch == 0 && len(c.Barrier.ErrorTypes) == 0 && t.line == nil && t.session == ""
+	t.revocable = c.AutoPrefetch && c.Prefetch == 0 && len(c.Barrier.ErrorTypes) == 0 && t.line == nil && t.session == "" && !t.isJob
 }
 
 // WasRevoked gives a call the place in the queue that it had before it was prefetched.

@@ -89,6 +89,9 @@ func (v *Verifier) verifyAnew(ctx context.Context, text string) (*access.Princip
 	if err != nil {
 		return nil, v.refusal("is malformed, or isn't signed with RSA, ECDSA or Ed25519")
 	}
+	if signed.Signatures[0].Protected.ExtraHeaders["crit"] != nil {
+		return nil, v.refusal("has the header crit, whose extensions this host doesn't know")
+	}
 	// The claims come first, so that a JWT which is of no use anyway never waits for the issuer.
 	payload := signed.UnsafePayloadWithoutVerification()
 	claims, err := v.checkClaims(payload)

@@ -51,6 +51,11 @@ func orNull(schema object) object {
 func (t tool) form() object {
 	form, properties := maps.Clone(t.input), maps.Clone(t.properties())
 	form["properties"] = properties
+	for name, schema := range properties {
+		if own, ok := schema.(object); ok {
+			properties[name] = withoutNullBesideText(own)
+		}
+	}
 	for _, f := range t.FileParameters() {
 		file := binary()
 		if !upload.TakesFile(f.Type) {
@@ -62,6 +67,27 @@ func (t tool) form() object {
 		properties[f.Key] = file
 	}
 	return form
+}
+
+// withoutNullBesideText describes a parameter such as str | None for a form, in which each text stays a text.
+// A generated client would send the text "None".
+func withoutNullBesideText(schema object) object {
+	options, _ := schema["anyOf"].([]any)
+	hasType := func(name string) func(any) bool {
+		return func(option any) bool {
+			own, _ := option.(object)
+			return own["type"] == name
+		}
+	}
+	if !slices.ContainsFunc(options, hasType("string")) {
+		return schema
+	}
+	schema = maps.Clone(schema)
+	schema["anyOf"] = slices.DeleteFunc(slices.Clone(options), hasType("null"))
+	if schema["default"] == nil {
+		delete(schema, "default")
+	}
+	return schema
 }
 
 // query describes the arguments as the parameters of a query.

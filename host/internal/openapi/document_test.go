@@ -87,3 +87,13 @@ func TestOptionalBodyTakesNullAndIsNoUnion(t *testing.T) {
 		t.Errorf("got %+v", body)
 	}
 }
+
+func TestFormHasNoNullWhereATextStaysAText(t *testing.T) {
+	t.Parallel()
+	doc := describe(t, driver.Tool{Name: "take", InputSchema: `{"type":"object","properties":{"data":{"type":"string","contentEncoding":"base64"},
+		"note":{"anyOf":[{"type":"string"},{"type":"null"}],"default":null},"n":{"anyOf":[{"type":"integer"},{"type":"null"}]}}}`})
+	form, body := fmt.Sprint(doc.Components.Schemas["take.form"]), fmt.Sprint(doc.Components.Schemas["take.body"])
+	if !strings.Contains(form, "note:map[anyOf:[map[type:string]]]") || strings.Count(form, "type:null") != 1 || strings.Count(body, "type:null") != 2 {
+		t.Errorf("the form is %s, and the body %s", form, body)
+	}
+}

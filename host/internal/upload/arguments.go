@@ -165,7 +165,7 @@ func (a *Arguments) checkRaw(mediaType, fileName string, in *bufio.Reader) error
 		e = web.Refusal(http.StatusUnsupportedMediaType, "tool %s takes the body as its stream %s, and its other arguments in the query; "+
 			"a body like this with the Content-Type %.60q may be meant as arguments", t.Name, t.InputStream, mediaType)
 		e.Hint = "send the Content-Type application/octet-stream for a file or lines, or application/x-ndjson for values"
-	case t.InputStream == "" && isLikeArguments && t.RawParameter() != "":
+	case t.InputStream == "" && isLikeArguments && t.RawParameter() != "" && mediaType != typeURLEncoded:
 		e = web.Refusal(http.StatusUnsupportedMediaType, "the body names a parameter of tool %s, so it may be meant as arguments and not as the file", t.Name)
 		e.Hint = "send arguments as application/json, with curl by --json; send a file as application/octet-stream, or with a filename in Content-Disposition"
 	case t.InputStream == "" && (isMistaken || t.RawParameter() == ""):

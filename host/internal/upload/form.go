@@ -169,6 +169,9 @@ func (f *form) next() (name string, _ source, _ error) {
 		if err != nil {
 			return "", source{}, formError(err)
 		}
+		if len(part.Header) == 0 {
+			return "", source{}, web.Refusal(http.StatusBadRequest, "the form ends before its closing boundary, or has a part without headers")
+		}
 		if err := f.countHeaders(part); err != nil {
 			return "", source{}, err
 		}
