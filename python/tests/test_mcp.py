@@ -160,8 +160,10 @@ def test_a_large_photo_is_a_jpeg():
 
 
 PLOT = """
-import contextlib, dataclasses
+import contextlib, dataclasses, io
 import matplotlib.pyplot as plt
+from PIL import Image
+from snakepit._values import figures
 from snakepit import Adapter, errors, tool
 from snakepit.testing import Harness
 
@@ -198,6 +200,15 @@ with Harness(Plots, declared=True) as harness:
     with contextlib.suppress(errors.Error, AssertionError):
         harness.call("frames", fails=True)
 assert plt.get_fignums() == []
+
+def size_with_a_label_at(x):
+    figure, axes = plt.subplots()
+    axes.text(x, 0.5, "label")
+    return Image.open(io.BytesIO(figures.as_file(figure, 1, "")["content"])).size
+
+assert size_with_a_label_at(0.5) == (640, 480)
+assert 700 < size_with_a_label_at(1.3)[0] < 900
+assert size_with_a_label_at(1000) == (1280, 480)
 """
 
 
@@ -226,15 +237,20 @@ def test_only_the_secrets_of_pydantic_are_masked():
         assert harness.call("both") == [{"name": "a"}, "**********", "**********"]
 
 
+Below = Annotated[
+    pathlib.Path, pydantic.Field(alias="path"), pydantic.AfterValidator(lambda path: "/srv" / path)
+]
+
+
 @pytest.mark.parametrize("path", ["../a", "a/../../b", "/etc/passwd"])
 def test_a_resource_that_is_called_as_a_tool_checks_its_path(path):
     class Docs(Adapter):
         @mcp.resource("docs://{path*}{?near}")
-        async def docs(self, path: pathlib.Path, near: str = "") -> str:
-            return f"{path} {near}"
+        async def docs(self, file: Below, near: str = "", /) -> str:
+            return f"{file} {near}"
 
     with Harness(Docs) as harness:
-        assert harness.call("docs", path="a/..b", near=path) == f"a/..b {path}"
+        assert harness.call("docs", path="a/..b", near=path) == f"/srv/a/..b {path}"
         with pytest.raises(errors.InvalidArgumentsError, match="segment"):
             harness.call("docs", path=path)
 
@@ -245,6 +261,12 @@ def test_an_opened_photo_is_upright_and_one_that_was_turned_stays():
     Image.new("RGB", (40, 20)).save(file, "JPEG", exif=exif)
     photo = Image.open(file)
     assert shown(photo).size == shown(photo.rotate(-90, expand=True)).size == (20, 40)
+
+
+def test_a_photo_with_a_damaged_tag_is_sent_as_it_is():
+    file = io.BytesIO()
+    Image.new("RGB", (40, 20)).save(file, "PNG", exif=b"Exif\0\0garbagegarbage")
+    assert shown(Image.open(file)).size == (40, 20)
 
 
 def test_a_picture_that_cannot_be_drawn_is_an_error(tmp_path):

@@ -386,7 +386,7 @@ def current() -> Context:
     """
     found = running.get()
     if found is None:
-        raise RuntimeError("no tool is running here")
+        raise RuntimeError("no tool is running here; a thread has its call if ctx.thread starts it")
     return found if isinstance(found, Context) else found.context()
 
 

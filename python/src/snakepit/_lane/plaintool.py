@@ -66,7 +66,7 @@ def _reader(tool: Tool) -> Callable[[bytes | memoryview], dict[str, Any]]:
         return signature.bind(given, payload)[1]  # a plain tool has only named arguments
 
     simple = all(_is_simple(c.native) for c in signature.checkers.values())
-    if signature.extra or tool.views is not None or not simple:
+    if signature.extra or signature.in_path or tool.views is not None or not simple:
         return in_two_steps
     decode = msgspec.msgpack.Decoder(signature.struct, ext_hook=decoder.ext_hook).decode
 

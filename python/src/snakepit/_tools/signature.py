@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import msgspec
 
 from snakepit import _values, errors
-from snakepit._tools import faults
+from snakepit._tools import faults, uritemplate
 from snakepit._tools.check import Checker, suggest
 from snakepit._tools.hints import as_it_is, finetimes
 
@@ -100,6 +100,8 @@ class Signature:
     """The same holds for the arguments of ``**kwargs``."""
     whole_batch: Any = None
     """For a batch tool, the hint of what has an item for each call."""
+    in_path: tuple[str, ...] = ()
+    """For an MCP resource, the keys of the arguments that stand in its URI's path."""
 
     def bind(
         self, given: object, payload: bytes | memoryview = b""
@@ -116,6 +118,9 @@ class Signature:
         """
         if self.synonyms:
             given = self._by_keys(given)
+        if self.in_path and isinstance(given, dict):
+            for key in self.in_path:
+                uritemplate.refuse_escape(key, given.get(key))
         if self.has_times and isinstance(given, dict) and finetimes.may_be_in(payload):
             given = {key: self._with_cut_times(key, value) for key, value in given.items()}
         searches_first = self.user_code or (self.numbers and self._has_text_for_a_number(given))

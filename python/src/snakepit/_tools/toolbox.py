@@ -138,7 +138,6 @@ def make_tool(
     _warn_of_hints(s)
     _check_fit(d, s, options, in_session=any(p.scope == "session" for p in needs.values()))
     function = calling.adapted(function, shape, s)
-    function = uritemplate.guarded(function, str(dict(d.annotations).get("uri", "")))
     if needs:
         function = resources.inject(function, needs, is_async=s.is_async)
     if d.batch:
@@ -179,7 +178,8 @@ def _with_annotations(s: Signature, d: Definition) -> Signature:
     if not d.annotations:
         return s
     schema = json.loads(s.input_schema) | {"x-snakepit": dict(d.annotations)}
-    return replace(s, input_schema=json.dumps(schema))
+    in_path = uritemplate.names_in_path(str(dict(d.annotations).get("uri", "")))
+    return replace(s, input_schema=json.dumps(schema), in_path=in_path)
 
 
 def _with_factories(s: Signature) -> Signature:

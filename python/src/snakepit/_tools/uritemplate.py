@@ -12,13 +12,12 @@ from snakepit._api.tool import DefinitionError
 from snakepit.errors import InvalidArgumentsError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Mapping
 
 _LITERAL: Final = r"[\w!#$&()*+,./:;=?@~-]|%[0-9A-Fa-f]{2}"
 _TEMPLATE: Final = (
     r"[A-Za-z][A-Za-z0-9+.-]*:(?:" + _LITERAL + r"|\{\+?\w+\})+(?:\{\?\w+(?:,\w+)*\})?"
 )
-_IN_PATH: Final = re.compile(r"\{\+?(\w+)\}")
 # The host's URL parser takes what follows :// for a host and a numeric port.
 _BAD_AUTHORITY: Final = r"[^:]*://[^/?#]*(?:%|:\d*[^\d/?#])[^{]*"
 
@@ -43,29 +42,22 @@ def standard(uri: object) -> str:
     return written
 
 
-def guarded(function: Callable[..., Any], uri: str) -> Callable[..., Any]:
-    """Makes a resource refuse a value of its path that could name a file outside of a folder.
+def names_in_path(uri: str) -> tuple[str, ...]:
+    """Lists the variables of a template, apart from those of its query."""
+    return tuple(re.findall(r"\{\+?(\w+)\}", uri.partition("{?")[0]))
 
-    A resource is also a tool, which callers reach without its URI.
+
+def refuse_escape(name: str, value: object) -> None:
+    """Refuses a value of a URI's path that could name a file outside of a folder.
+
+    A host checks the URI, but a resource is also a tool, which callers reach without its URI.
+
+    Raises:
+        InvalidArgumentsError: the value is such a path, or a list with one.
     """
-    names = _IN_PATH.findall(uri.partition("{?")[0])
-    if not names:
-        return function
-
-    def run(*positional: Any, **named: Any) -> Any:
-        for name in names:
-            _refuse_escape(name, named.get(name))
-        for number, value in enumerate(positional):
-            _refuse_escape(str(number), value)
-        return function(*positional, **named)
-
-    return run
-
-
-def _refuse_escape(name: str, value: object) -> None:
-    if isinstance(value, list | tuple):
+    if isinstance(value, list | tuple | set | frozenset):
         for item in value:
-            _refuse_escape(name, item)
+            refuse_escape(name, item)
     text = os.fsdecode(value) if isinstance(value, str | bytes | PurePath) else ""
     if text.startswith("/") or ".." in text.split("/"):
         msg = f"the part {{{name}}} of the URI has the segment .. or is an absolute path"
@@ -87,8 +79,8 @@ def check_offers(schemas: Mapping[str, str]) -> None:
             _check_target(name, marked.get(hints["completes"]), hints["argument"])
         if hints.get("kind") != "resource":
             continue
-        path, _, query = hints["uri"].partition("{?")
-        always, optional = _IN_PATH.findall(path), re.findall(r"\w+", query)
+        query = hints["uri"].partition("{?")[2]
+        always, optional = names_in_path(hints["uri"]), re.findall(r"\w+", query)
         _check_parameters(name, schema, always=set(always), optional=set(optional))
         first = by_uri.setdefault(hints["uri"], name)
         if first != name:

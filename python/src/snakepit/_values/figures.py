@@ -45,9 +45,21 @@ def _whole(library: Any, value: Any) -> Any:
 def as_file(figure: Any, number: int, media_type: str) -> dict[str, Any]:
     """Draws a figure in the form of a ``snakepit.File``. The numbers of a result begin at 1."""
     suffix, content = _FORMATS.get(media_type, "png"), io.BytesIO()
-    figure.savefig(content, format=suffix, bbox_inches="tight")  # with legends beside the axes
+    figure.savefig(content, format=suffix, bbox_inches=_frame_of(figure))
     name = "figure" if number == 1 else f"figure-{number}"
     return {"$file": f"{name}.{suffix}", "content": content.getvalue()}
+
+
+def _frame_of(figure: Any) -> Any:
+    """Gives a larger box if a legend or a label is beside the figure; None: the usual box.
+
+    The box grows by at most the figure's size on each side, since data can put a text anywhere.
+    """
+    box = imported("matplotlib.transforms").Bbox
+    own, content = figure.bbox_inches, figure.get_tightbbox()
+    if all(own.contains(*corner) for corner in content.corners()):
+        return None
+    return box.intersection(box.union([own, content.padded(0.1)]), own.expanded(3, 3))
 
 
 def note(sent: list[Any], figure: Any) -> None:

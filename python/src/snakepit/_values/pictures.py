@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import array
+import contextlib
 import contextvars
 import importlib
 import io
@@ -76,8 +77,7 @@ def as_file(image: Any, media_type: str = "") -> dict[str, Any] | None:
     """Gives an image in the form of a ``snakepit.File``; None for any other value."""
     if not isinstance(image, getattr(imported("PIL.Image"), "Image", ())):
         return None
-    if image.format:  # Only an opened file is as its tag says; its copies may be turned already.
-        image = _upright(image)
+    image = _upright(image)
     kind = _format_of(media_type) if media_type else None
     if kind is None or kind == "PNG":
         return _as_png(image, may_be_jpeg=kind is None)
@@ -90,10 +90,12 @@ def as_file(image: Any, media_type: str = "") -> dict[str, Any] | None:
 
 
 def _upright(image: Any) -> Any:
+    """Turns an opened file as its tag says. A copy has the tag too, and may be turned already."""
     orientation = 0x0112
-    if image.getexif().get(orientation, 1) == 1:
-        return image
-    return importlib.import_module("PIL.ImageOps").exif_transpose(image)
+    with contextlib.suppress(Exception):  # A damaged tag leaves the pixels good.
+        if image.format and image.getexif().get(orientation, 1) != 1:
+            return importlib.import_module("PIL.ImageOps").exif_transpose(image)
+    return image
 
 
 def _format_of(media_type: str) -> str | None:

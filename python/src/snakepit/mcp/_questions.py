@@ -101,7 +101,9 @@ def _answer(form: Form, result: dict[str, Any]) -> Answer[Any]:
     return Answer("decline" if result.get("action") == "decline" else "cancel")
 
 
-def _sampling(prompt: str, system_prompt: str, max_tokens: int) -> dict[str, Any]:
+def _sampling(prompt: object, system_prompt: object, max_tokens: int) -> dict[str, Any]:
+    if not isinstance(prompt, str) or not isinstance(system_prompt, str):
+        raise TypeError("sample: the prompt and the system prompt must be texts")
     message = {"role": "user", "content": {"type": "text", "text": prompt}}
     params: dict[str, Any] = {"messages": [message], "maxTokens": max_tokens}
     if system_prompt:

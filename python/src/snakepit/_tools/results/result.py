@@ -15,6 +15,7 @@ from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
 from snakepit._values import figures
+from snakepit._values.libraries import imported
 from snakepit._values.pictures import Wish, wish
 
 if TYPE_CHECKING:
@@ -110,6 +111,8 @@ class Result:
             InvalidResultError: the value doesn't fit.
         """
         dump_model = None
+        if declared:
+            self._refuse_response(value)
         if declared or knobs.aliases:
             dump = dumper.by_own_class if declared else dumper.as_python
             dump_model = functools.partial(dump, aliases=knobs.aliases)
@@ -132,6 +135,15 @@ class Result:
             wish.reset(before)
             if sent and sent_figures is None:
                 figures.close(sent)
+
+    def _refuse_response(self, value: object) -> None:
+        """Keeps a refusal that was written for FastAPI from reaching its caller as a success."""
+        if isinstance(value, getattr(imported("starlette.responses"), "Response", ())):
+            text = f"{self._tool} has returned a {type(value).__name__}, which can't be sent"
+            hint = (
+                "the tool has run; return a value or a File, and raise HTTPException for a status"
+            )
+            raise errors.InvalidResultError(text, hint=hint)
 
     def _check(self, value: object) -> None:
         try:

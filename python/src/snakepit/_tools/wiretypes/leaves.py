@@ -139,8 +139,11 @@ def _choice(hint: Any) -> Type:
         found = enum_of(named, name=hint.__name__, doc=own_docstring(hint))
         return found | {"flags": True} if issubclass(hint, enum.Flag) else found
     values = [v.value if isinstance(v, enum.Enum) else v for v in get_args(hint)]
-    found = enum_of([(str(v), v) for v in values if v is not None])
-    return {"kind": "union", "of": [found, {"kind": "none"}]} if None in values else found
+    kinds = dict.fromkeys(type(v) for v in values if v is not None) or [object]
+    options = [enum_of([(str(v), v) for v in values if type(v) is kind]) for kind in kinds]
+    if None in values:
+        options.append({"kind": "none"})
+    return {"kind": "union", "of": options} if len(options) > 1 else options[0]
 
 
 def enum_of(members: list[tuple[str, Any]], **about: str) -> Type:
