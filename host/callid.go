@@ -28,7 +28,7 @@ func (h *Host) newCallIDs() *callids.Table {
 	engine := callids.Engine{
 		Go: h.work.Go, Stopping: h.stopping, UntilStopping: h.untilStopping,
 		Leaving: h.leaving.Load, Describe: h.describe, Yields: h.yields, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.takeResumed,
-		SendJob: h.sendJob, Explain: h.resumables.Explain,
+		SendJob: h.sendJob, AwaitStop: h.awaitStop, Explain: h.resumables.Explain,
 	}
 	return callids.New(cfg, engine, h.sessions)
 }
@@ -161,6 +161,16 @@ func (h *Host) awaitOwnSession(ctx context.Context, r driver.Request) error {
 		return driver.SessionMoved(r.Session)
 	}
 	return nil
+}
+
+// awaitStop is callids.Engine.AwaitStop. The pool ends a tool that doesn't stop within cancel_grace.
+func (h *Host) awaitStop(run callids.Run) {
+	if c, isOwn := run.(*Call); isOwn {
+		select {
+		case <-c.attempt.Load().run.Done():
+		case <-h.stopping:
+		}
+	}
 }
 
 // newDetached makes a call that goes on without its caller, and stays on this node.

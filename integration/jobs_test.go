@@ -165,3 +165,15 @@ func TestFetchedResultsGiveWayToThoseOfLaterJobs(t *testing.T) {
 	s.expect(`"state":"failed"`, "POST /v1/tools/large", async, "Idempotency-Key: first")
 	s.expect("outcome_unknown", "GET /v1/jobs/second")
 }
+
+func TestCancelledJobEndsOnlyWhenItsToolHasStopped(t *testing.T) {
+	t.Parallel()
+	d := newOffice(t, "cancel_grace=1m")
+	token := d.token(t)
+	held, release := d.heldJob(t)
+	d.want(t, token, strings.Replace(held, "local_await", "local_stubborn", 1), asJob+"a", "202")
+	d.awaitProgress(t, token, "a")
+	d.want(t, token, "DELETE /v1/jobs/a", "", "202…running")
+	release()
+	d.want(t, token, "GET /v1/jobs/a", "Prefer: wait=50", "410")
+}

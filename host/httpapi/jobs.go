@@ -115,7 +115,7 @@ func (a API) writeJob(w http.ResponseWriter, r *http.Request, req *request, job 
 
 // wasSent reports whether the connection has taken the whole body that was written.
 func wasSent(w http.ResponseWriter, r *http.Request) bool {
-	return r.Method != http.MethodHead && http.NewResponseController(w).Flush() == nil && r.Context().Err() == nil
+	return r.Method != http.MethodHead && http.NewResponseController(w).Flush() == nil
 }
 
 // followJob sends a job's events from its beginning, or after the last event that the client has.

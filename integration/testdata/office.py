@@ -180,3 +180,26 @@ def local_attach(
 @tool
 def local_away() -> None:
     raise errors.UnavailableError("the bank is away", retry_after=5)
+
+
+@tool
+def local_stubborn(ctx: Context, path: str) -> None:
+    """Goes on after its cancel, until the file is there."""
+    try:
+        ctx.progress(1, 2)
+        time.sleep(600)
+    finally:
+        while not Path(path).exists():
+            time.sleep(0.01)
+
+
+@tool(read_only=True)
+def local_mixed(choice: Literal[1, 2, "auto"] | None = 1, ratio: float = 0) -> str:
+    return repr((choice, ratio))
+
+
+@tool
+def local_response() -> dict:
+    from starlette.responses import JSONResponse  # noqa: PLC0415  the other tests start sooner without it
+
+    return JSONResponse({"error": "no"}, status_code=403)

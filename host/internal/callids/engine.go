@@ -30,6 +30,8 @@ type Engine struct {
 	// SendJob gives a request to the owner of its session, which may be this node, and blocks until that
 	// node has answered.
 	SendJob func(context.Context, driver.Request) error
+	// AwaitStop blocks until the tool of a cancelled run has stopped, or the host stops.
+	AwaitStop func(Run)
 	// Explain is [Resumables.Explain].
 	Explain func(error) error
 	// Resume takes a running call of an earlier host among the host's calls, or fails with draining.

@@ -119,7 +119,17 @@ func (l *lookup) runJob(run *namedRun) {
 	defer call.Close()
 	run.isQueued.Store(false)
 	run.hasBegun = !l.inPool
-	run.end(l.record(run.ctx, run.entry, call.Recv))
+	run.end(l.recordRun(run.ctx, run.entry, call))
+}
+
+// recordRun is record for a call that a job's cancel may end. The job then lasts until its tool has stopped,
+// so that a caller who sees its end can clean up after the tool.
+func (t *Table) recordRun(ctx context.Context, e *results.Entry, call Run) ([]byte, error) {
+	result, err := t.record(ctx, e, call.Recv)
+	if run := t.runOf(e); err != nil && run != nil && run.isCancelled.Load() {
+		t.engine.AwaitStop(call)
+	}
+	return result, err
 }
 
 func awaitEnd(e *results.Entry, most time.Duration) {
@@ -148,8 +158,11 @@ func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 		state.Phase = jobs.Queued
 	} else if ended || e.Fetch != nil { // an entry with Fetch has ended on its worker
 		state.Phase = jobs.PhaseAfter(err)
-	} else if run := l.runOf(e); run != nil && run.isQueued.Load() {
-		state.Phase = jobs.Queued
+	} else if run := l.runOf(e); run != nil {
+		state.IsStopping = run.isCancelled.Load()
+		if run.isQueued.Load() {
+			state.Phase = jobs.Queued
+		}
 	}
 	return state
 }

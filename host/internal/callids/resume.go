@@ -87,7 +87,7 @@ func (t *Table) resumeRunning(call results.Call, deadline time.Time, g *pool.Gra
 		})
 		defer unclaimed.Stop()
 		defer run.Close()
-		end(t.record(ctx, e, run.Recv))
+		end(t.recordRun(ctx, e, run))
 	})
 }
 

@@ -133,7 +133,7 @@ func (l *lookup) start(ctx context.Context, a admission, claiming time.Duration)
 		a.reading.Place = run.Place()
 		a.run.hasBegun = !l.inPool // a host tool may pass on the refusal of a call that it has made
 		started <- nil
-		a.run.end(l.record(a.run.ctx, a.run.entry, run.Recv))
+		a.run.end(l.recordRun(a.run.ctx, a.run.entry, run))
 		l.quick.note(l.Request, claiming, time.Since(queued))
 	})
 	select {

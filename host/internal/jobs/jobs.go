@@ -42,13 +42,14 @@ const stateMark = "\xc1"
 
 // State describes a job. It travels between nodes, so its fields keep their names.
 type State struct {
-	ID       string `msgpack:"-"` // as the caller knows it
-	Phase    Phase
-	Tool     string
-	Stream   bool // the result must be read as a stream
-	Progress *driver.Progress
-	Ended    time.Time // zero: not known
-	Digest   uint64    // tells the call from another one that gets its id later; zero: not known
+	ID         string `msgpack:"-"` // as the caller knows it
+	Phase      Phase
+	Tool       string
+	Stream     bool // the result must be read as a stream
+	Progress   *driver.Progress
+	Ended      time.Time // zero: not known
+	IsStopping bool      // it's cancelled, and its tool hasn't stopped yet
+	Digest     uint64    // tells the call from another one that gets its id later; zero: not known
 }
 
 // HasEnded reports whether the job's result or error can be read without waiting.
