@@ -40,7 +40,7 @@ func (s *Server) checkOrigin(r *http.Request) error {
 	if !isCrossOrigin(r) || (s.cors != nil && s.cors.OriginAllowed(r)) {
 		return nil
 	}
-	e := errdefs.New(errdefs.PermissionDenied, "pages of other origins can't use this host, unless the knob http_cors_origins names them")
+	e := errdefs.New(errdefs.PermissionDenied, "pages of other origins can't use this host, unless the knob http_cors_origins names them; this page is from %.200q", r.Header.Get("Origin"))
 	e.Hint = "for the host's own page behind a proxy, set http_public_url, or let the proxy pass the header Host on unchanged"
 	return e
 }

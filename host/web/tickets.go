@@ -29,6 +29,9 @@ func (s *Server) issueTicket(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	ticket, expires := s.tickets.Seal(r.Context(), c.reference(), address)
+	if !c.Expires.IsZero() && c.Expires.Before(expires) {
+		expires = c.Expires
+	}
 	separator := "&"
 	if strings.HasSuffix(address, "?") {
 		separator = ""

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -159,7 +161,11 @@ func parse(t *tooltypes.Type, text string) (_ any, ok bool) {
 	case kindBytes, tooltypes.Image, "decimal", "uuid", "date", "time", "datetime", "naive_datetime": // JSON has these as text too
 		return nil, false
 	}
-	return numbertext.Parse(text)
+	if number, isNumber := numbertext.Parse(text); isNumber || !strings.HasPrefix(t.Kind, "float") {
+		return number, isNumber
+	}
+	number, err := strconv.ParseFloat(text, 64) // nan and inf, as Python writes them
+	return number, err == nil && (math.IsNaN(number) || math.IsInf(number, 0))
 }
 
 func parseBool(text string) (value, ok bool) {
