@@ -185,7 +185,7 @@ func TestParallelCallsOnStandardInputHaveTheTimeToWaitInTheirWorker(t *testing.T
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost()
 		h.offer(offered("ml", "batched"))
-		c := overStdio(t, mcpserver.Config{Host: h}, withSessions)
+		c := overStdio(t, mcpserver.Config{Host: h, OwnsHost: true}, withSessions)
 		var calls sync.WaitGroup
 		for range 6 {
 			calls.Go(func() {

@@ -13,6 +13,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -149,6 +150,24 @@ func TestOnlyOpenSessionsPassToASuccessorAndNoneOutlivesARestart(t *testing.T) {
 		third.Inherit(second.Sessions())
 		if got := [3]int{afterRestart, third.post(agent, open.ID(), ping), third.post(agent, closed.ID(), ping)}; got != [3]int{404, 200, 404} {
 			t.Errorf("after a restart, after two upgrades, and when closed: %v", got)
+		}
+	})
+}
+
+func TestResourcesThatNoURITellsApartAreRefusedUnlessTheTokenHasOnlyOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		resource := func(pool, uri string) driver.OfferedTool {
+			return driver.OfferedTool{Pool: pool, Tool: driver.Tool{Name: "doc", InputSchema: `{"x-snakepit": {"kind": "resource", "uri": "` + uri + `"}}`}}
+		}
+		h := newHost()
+		h.offer(resource("a", "doc://{name}"), resource("b", "doc://{id}"), resource("c", "doc://{+path}"))
+		e, read := newEndpoint(t, h), &mcp.ReadResourceParams{URI: "doc://x"}
+		_, refusal := e.connect(caller("all"), stateless).ReadResource(t.Context(), read)
+		narrow := access.NewPrincipal(access.Token{Name: "narrow", Role: access.Call, Pools: []string{"b", "c"}})
+		_, err := e.connect(narrow, stateless).ReadResource(t.Context(), read)
+		if refusal == nil || !strings.Contains(refusal.Error(), "doc of pool a and doc of pool b;") || err != nil || h.lastRequest().Pool != "b" {
+			t.Errorf("with both: %v; with one: %v", refusal, err)
 		}
 	})
 }

@@ -49,10 +49,7 @@ func completionName(pool, tool, argument string) string { return pool + "/" + to
 
 // complete suggests values for an argument: those of its completion function, or else those of its enum.
 func (s *server) complete(ctx context.Context, r *mcp.CompleteRequest) (*mcp.CompleteResult, error) {
-	kind, name := toolhints.Prompt, r.Params.Ref.Name
-	if r.Params.Ref.Type == "ref/resource" {
-		kind, name = toolhints.Resource, r.Params.Ref.URI
-	}
+	kind, name := subjectOf(r.Params.Ref)
 	t, found := s.find(kind, name)
 	if !found {
 		return nil, invalidParams("unknown %s %.256q", kind, name)
@@ -70,6 +67,13 @@ func (s *server) complete(ctx context.Context, r *mcp.CompleteRequest) (*mcp.Com
 		return nil, errdefs.Wrap(errdefs.InvalidResult, err, "the completion %s must return a list of texts", function.Name)
 	}
 	return completionOf(suggested), nil
+}
+
+func subjectOf(ref *mcp.CompleteReference) (toolhints.Kind, string) {
+	if ref.Type == "ref/resource" {
+		return toolhints.Resource, ref.URI
+	}
+	return toolhints.Prompt, ref.Name
 }
 
 func choicesFor(t driver.OfferedTool, argument mcp.CompleteParamsArgument) []string {

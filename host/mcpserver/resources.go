@@ -1,16 +1,19 @@
 package mcpserver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcpcontent"
 	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
@@ -37,6 +40,36 @@ func (s *server) addResource(t driver.OfferedTool) {
 	} else if _, err := url.Parse(hints.URI); err == nil {
 		s.mcp.AddResource(&mcp.Resource{URI: hints.URI, Name: t.Name, Title: hints.Title, Description: t.Description, MIMEType: hints.MediaType}, s.readResource)
 	}
+}
+
+// pathVariable is a variable of a template's path. Its name makes no difference to the URIs that fit.
+var pathVariable = regexp.MustCompile(`\{(\+?)\w+\}`)
+
+// rivalsAmong finds the offered resources that no URI tells apart.
+func (s *server) rivalsAmong(all []driver.OfferedTool) map[string]string {
+	uris, names := map[string][]string{}, map[string][]string{}
+	for _, t := range all {
+		if hints := toolhints.Of(t.Tool); hints.Kind == toolhints.Resource && access.Matches(s.Tools, t.Name) {
+			shape := pathVariable.ReplaceAllString(hints.URI, "{$1}")
+			uris[shape] = append(uris[shape], hints.URI)
+			names[shape] = append(names[shape], fmt.Sprintf("%s of pool %s", t.Name, cmp.Or(t.Pool, "host")))
+		}
+	}
+	rivals := map[string]string{}
+	for shape, same := range uris {
+		for _, uri := range same {
+			if len(same) > 1 {
+				rivals[uri] = strings.Join(names[shape], " and ")
+			}
+		}
+	}
+	return rivals
+}
+
+func (s *server) rivalsOf(uri string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.rivals[uri]
 }
 
 // reading is the resource that a request asks for.
@@ -80,6 +113,9 @@ func (s *server) readResource(ctx context.Context, r *mcp.ReadResourceRequest) (
 	asked, found := ctx.Value(readingKey{}).(reading)
 	if !found {
 		return nil, mcp.ResourceNotFoundError(r.Params.URI)
+	}
+	if rivals := s.rivalsOf(asked.template.String()); rivals != "" {
+		return nil, invalidParams("the URI fits several resources alike: %s; give each a URI of its own, or narrow the token or the knob mcp_tools to one", rivals)
 	}
 	arguments, err := asked.arguments()
 	if err != nil {

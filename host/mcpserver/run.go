@@ -23,7 +23,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 	if err != nil {
 		return nil, err
 	}
-	spec := mcpjobs.Spec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != ""}
+	spec := mcpjobs.Spec{ID: cmp.Or(in.task, in.job, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != ""}
 	spec.KeepsResult = in.hasOwnKey && n.stdio != nil // That door can't ask whether the key still means the task's call.
 	if c.principal != nil {                           // Calls can outlast their requests, so the listener's count misses them.
 		spec.Limit = c.principal.MaxRequests
@@ -99,11 +99,11 @@ func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcpjobs.Job, r
 	}
 }
 
-// boundAttempt gives a call on standard input the time of the client's other calls too. An adapter with batches
+// boundAttempt gives a call on the command's own host the time of the client's other calls too. An adapter with batches
 // takes more calls than it has slots, so a call may wait in its worker, where its deadline is running.
 func (n *node) boundAttempt(ctx context.Context, job *mcpjobs.Job) (context.Context, context.CancelFunc) {
 	calls := n.jobs.Count(job.Owner)
-	if _, hasDeadline := ctx.Deadline(); hasDeadline || n.stdio == nil || calls < 2 {
+	if _, hasDeadline := ctx.Deadline(); hasDeadline || !n.OwnsHost || calls < 2 {
 		return ctx, func() {}
 	}
 	each := min(n.Knobs.CallTimeout, n.longTimeout())

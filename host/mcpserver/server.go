@@ -40,6 +40,8 @@ type Config struct {
 	Version string
 	Tools   []string         // names, in which * is any text; none: all
 	Knobs   *config.Settings // for the server's name, its instructions, the log and timeouts; nil: the defaults
+	// OwnsHost says that Host runs with Knobs, and serves only this server's client.
+	OwnsHost bool
 }
 
 // node is what all clients of one process share.
@@ -68,10 +70,11 @@ type server struct {
 
 	listing sync.Mutex // is held during offer, so that an older list never replaces a newer one
 
-	mu         sync.Mutex // guards the fields below, and is held while mcp gets the changes
-	isStarting bool       // a pool's tools aren't known yet
-	offered    map[offerKey]driver.OfferedTool
-	templates  map[string]*mcpschema.Template // of all resources
+	mu            sync.Mutex // guards the fields below, and is held while mcp gets the changes
+	startingSince time.Time  // zero: the tools of all pools are known
+	offered       map[offerKey]driver.OfferedTool
+	templates     map[string]*mcpschema.Template // of all resources
+	rivals        map[string]string              // by the URIs that mean the same in several pools: which resources have them
 }
 
 func newServer(n *node, rights *access.Principal) *server {

@@ -17,7 +17,7 @@ import (
 const (
 	// startPoll is how often a request that waits for a pool looks again.
 	startPoll = 100 * time.Millisecond
-	// listWait is how long a list waits that has other pools' tools already. A pool may load its model for
+	// listWait is for how long of a pool's start a list waits that has other pools' tools already. A pool may load its model for
 	// minutes, and clients are told when the list changes.
 	listWait = 5 * time.Second
 )
@@ -33,7 +33,7 @@ func (s *server) list(ctx context.Context) (all []driver.OfferedTool, isStarting
 	}
 	all, err = s.Host.Tools(ctx)
 	starting = slices.DeleteFunc(starting, func(pool string) bool {
-		return slices.ContainsFunc(all, func(t driver.OfferedTool) bool { return t.Pool == pool })
+		return slices.ContainsFunc(all, func(t driver.OfferedTool) bool { return t.Pool == pool || pool == "" })
 	})
 	return all, len(starting) > 0, err
 }
@@ -43,7 +43,7 @@ func (s *server) list(ctx context.Context) (all []driver.OfferedTool, isStarting
 func (s *server) withStarted(next mcp.MethodHandler) mcp.MethodHandler {
 	return func(ctx context.Context, method string, r mcp.Request) (mcp.Result, error) {
 		began := time.Now()
-		for s.mustWait(method, r, time.Since(began)) {
+		for s.mustWait(method, r) {
 			if time.Since(began) >= s.Knobs.CallTimeout {
 				e := errdefs.New(errdefs.PoolStarting, "a pool is still starting, so its tools aren't known yet; this request has done nothing")
 				e.Hint = "ask again"
@@ -60,34 +60,42 @@ func (s *server) withStarted(next mcp.MethodHandler) mcp.MethodHandler {
 	}
 }
 
-func (s *server) mustWait(method string, r mcp.Request, waited time.Duration) bool {
+func (s *server) mustWait(method string, r mcp.Request) bool {
 	s.mu.Lock()
-	isStarting, isEmpty := s.isStarting, len(s.offered) == 0
+	since, isEmpty := s.startingSince, len(s.offered) == 0
 	s.mu.Unlock()
-	if !isStarting {
+	if since.IsZero() {
 		return false
 	}
+	isEarly := time.Since(since) < min(listWait, s.Knobs.CallTimeout)
 	if strings.HasSuffix(method, "/list") {
-		return isEmpty || waited < min(listWait, s.Knobs.CallTimeout)
+		return isEmpty || isEarly
 	}
-	return !s.knowsSubjectOf(r)
+	// The pool that starts may have a more specific template for a URI.
+	return !s.knowsSubjectOf(r) || (method == "resources/read" && isEarly)
 }
 
 // knowsSubjectOf reports false if a request names a tool, a prompt or a resource that isn't offered.
 func (s *server) knowsSubjectOf(r mcp.Request) (isKnown bool) {
 	switch p := r.GetParams().(type) {
 	case *mcp.CallToolParamsRaw:
-		_, isKnown = s.find(toolhints.Tool, p.Name)
+		isKnown = s.isOffered(toolhints.Tool, p.Name)
 	case *mcp.GetPromptParams:
-		_, isKnown = s.find(toolhints.Prompt, p.Name)
+		isKnown = s.isOffered(toolhints.Prompt, p.Name)
 	case *mcp.ReadResourceParams:
 		isKnown = s.templateFor(p.URI) != nil
+	case *mcp.CompleteParams:
+		isKnown = p == nil || p.Ref == nil || s.isOffered(subjectOf(p.Ref))
 	case *taskParams:
 		id, isWellFormed := parseTaskID(p)
-		_, isKnown = s.find(toolhints.Tool, id.Tool)
-		isKnown = isKnown || !isWellFormed
+		isKnown = !isWellFormed || s.isOffered(toolhints.Tool, id.Tool)
 	default:
 		isKnown = true
 	}
 	return isKnown
+}
+
+func (s *server) isOffered(kind toolhints.Kind, name string) bool {
+	_, found := s.find(kind, name)
+	return found
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
@@ -37,7 +38,11 @@ func (s *server) offer(ctx context.Context) {
 	now := s.byKey(all)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.isStarting = isStarting
+	if !isStarting {
+		s.startingSince = time.Time{}
+	} else if s.startingSince.IsZero() {
+		s.startingSince = time.Now()
+	}
 	for key := range s.offered {
 		if _, stays := now[key]; !stays {
 			s.remove(key)
@@ -49,6 +54,7 @@ func (s *server) offer(ctx context.Context) {
 		}
 	}
 	s.offered = now
+	s.rivals = s.rivalsAmong(all)
 }
 
 func (s *server) find(kind toolhints.Kind, name string) (driver.OfferedTool, bool) {
@@ -60,7 +66,7 @@ func (s *server) find(kind toolhints.Kind, name string) (driver.OfferedTool, boo
 
 func (s *server) byKey(all []driver.OfferedTool) map[offerKey]driver.OfferedTool {
 	offered, named := map[offerKey]driver.OfferedTool{}, map[toolhints.Kind][]driver.OfferedTool{}
-	for _, t := range slices.Backward(all) { // Of two resources with one URI, the first is offered.
+	for _, t := range slices.Backward(all) { // Of two resources with one URI, the first is listed, and neither is read.
 		hints := toolhints.Of(t.Tool)
 		switch {
 		case t.InputStream != "", driver.IsReserved(t.Name), toolhints.IsRelay(t.Name):

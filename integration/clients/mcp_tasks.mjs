@@ -46,6 +46,24 @@ await request("tasks/update", { taskId, inputResponses: { [key]: { action: "acce
 assert.deepEqual((await settled(taskId)).result.structuredContent, { result: 7 });
 assert((await settled(await start("hold", {}))).result.isError);
 
+// A repeat with the same key gets the open question, as a task and as a plain call.
+meta["snakepit/idempotency-key"] = "asks";
+await settled(await start("survey"));
+const repeat = await start("survey");
+const [open] = Object.keys((await settled(repeat)).inputRequests);
+await request("tasks/update", { taskId: repeat, inputResponses: { [open]: { action: "accept", content: { value: 8 } } } }, schemas.UpdateTaskResultV2Schema);
+assert.deepEqual((await settled(repeat)).result.structuredContent, { result: 8 });
+
+meta["snakepit/idempotency-key"] = "orders";
+const order = (more) => request("tools/call", { name: "order", ...more }, { parse: (result) => result });
+await order();
+let step = await order();
+for (const content of [{ size: "small" }, {}]) {
+  step = await order({ requestState: step.requestState, inputResponses: { [Object.keys(step.inputRequests)[0]]: { action: "accept", content } } });
+}
+assert.deepEqual([step.structuredContent, (await order()).structuredContent], [{ result: "1 SMALL: accept" }, { result: "1 SMALL: accept" }]);
+delete meta["snakepit/idempotency-key"];
+
 const path = `${process.cwd()}/held`;
 const held = await start("hold", { path });
 while (!existsSync(path)) await setTimeout(20);

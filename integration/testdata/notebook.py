@@ -54,6 +54,12 @@ class Notes(Adapter):
     def scan(self) -> Scan:
         return Scan(page=File.image(noise()).content)
 
+    @tool
+    def table(self) -> object:
+        import pandas as pd  # noqa: PLC0415  the other tests start sooner without it
+
+        return pd.DataFrame({"n": [1.5], "file": [File("a.txt", b"hi")]})
+
     @tool(timeout=0.3)
     def hurry(self) -> None:
         mcp.elicit("Quick!")

@@ -38,11 +38,11 @@ func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Mess
 	return each(driver.Message{Payload: result, Last: true})
 }
 
-// StartingPools names the pools that have no worker yet, and will probably get one.
+// StartingPools names the pools that have no worker yet, and will probably get one. An empty name is any pool.
 func (h ForMCP) StartingPools(ctx context.Context) (names []string) {
 	status, _ := h.Status(ctx)                                // Tools reports a host that is away.
 	if len(status.Pools) == 0 && status.State == "starting" { // A token with the role call sees no pools.
-		return []string{"(any)"}
+		return []string{""}
 	}
 	for _, p := range status.Pools {
 		if p.Ready == 0 && p.Size > 0 && p.LastStartError == "" {

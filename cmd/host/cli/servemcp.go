@@ -21,6 +21,7 @@ func (p *program) serveMCP(ctx context.Context, f callFlags, tools []string) err
 	}
 	return p.call(ctx, f, "", nil, func(ctx context.Context, h backend.Host, _ callFlags, _ string, _ []string) error {
 		cfg := mcpserver.Config{Host: backend.ForMCP{Host: h}, Version: version(), Tools: tools, Knobs: &c.Settings}
+		cfg.OwnsHost = f.adapter != "" || f.config != ""
 		err := mcpserver.ServeStdio(ctx, cfg, p.stdin, p.stdout)
 		return output.UnlessDone(ctx, err)
 	})

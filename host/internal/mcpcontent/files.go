@@ -23,8 +23,8 @@ const (
 	maxDigest = 64
 
 	// These are from proto/VALUES.md.
-	extTuple, extSet, extFrozenSet, extByteArray, extMap = 8, 9, 10, 13, 20
-	fileHead                                             = "\x82\xa5$file"
+	extTuple, extSet, extFrozenSet, extByteArray, extMap, extTable = 8, 9, 10, 13, 20, 21
+	fileHead                                                       = "\x82\xa5$file"
 )
 
 // file is a snakepit.File, or bytes, which have no name.
@@ -152,7 +152,7 @@ func isList(code byte) bool {
 
 func writeToken(out *bytes.Buffer, token []byte, replace func(file) string) error {
 	switch code, data := extensionOf(token); code {
-	case extTuple, extSet, extFrozenSet, extMap:
+	case extTuple, extSet, extFrozenSet, extMap, extTable:
 		inner, err := replaceFiles(data, replace)
 		if err == nil {
 			err = msgpack.NewEncoder(out).EncodeExtHeader(code, len(inner))

@@ -10,6 +10,7 @@ package mcpjobs
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -29,6 +30,9 @@ const (
 	// maxEndedTasks and maxFailure bound what is remembered of tasks besides their calls' ids.
 	maxEndedTasks, maxFailure = 4096, 4 << 10
 )
+
+// ErrTaken says that a job has the id already.
+var ErrTaken = errors.New("a job has this id")
 
 // Spec describes a job.
 type Spec struct {
@@ -53,13 +57,15 @@ type Table struct {
 	endedTasks []*Job         // the oldest first
 }
 
-// Start runs a call in the background, with the values of ctx. It fails with rate_limited.
+// Start runs a call in the background, with the values of ctx. It fails with rate_limited or [ErrTaken].
 func (t *Table) Start(ctx context.Context, spec Spec, run func(context.Context, *Job) *End) (*Job, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case spec.Limit > 0 && t.counts[spec.Owner] >= spec.Limit:
 		return nil, errdefs.New(errdefs.RateLimited, "the token may have %d calls at once", spec.Limit)
+	case t.byID[spec.ID] != nil:
+		return nil, ErrTaken
 	case len(t.bySecret) >= maxJobs:
 		return nil, errdefs.New(errdefs.RateLimited, "the host has %d MCP calls at once", maxJobs)
 	case t.byID == nil:
