@@ -1,7 +1,6 @@
 package mcpserver
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,7 +22,6 @@ type invocation struct {
 	arguments   json.RawMessage
 	session     driver.SessionID // empty: the client's own
 	key         string           // the idempotency key; may be empty
-	job         string           // the id of the job, if a repeat must find it; empty: any
 	asksNothing bool             // the request's method has no way to ask a question
 
 	task      string             // the id of the job, if the call is a task
@@ -33,19 +31,6 @@ type invocation struct {
 	// With these a client of a stateless revision goes on with a call that has asked it questions.
 	state   string
 	answers mcp.InputResponseMap
-}
-
-// fingerprint is the same for the repeats of a call with a key, on all nodes.
-func (in invocation) fingerprint(c *client) string {
-	session := string(in.session)
-	if session == "" && c.session != nil {
-		session = c.session.id
-	}
-	var arguments any // Its encoding has sorted keys.
-	d := json.NewDecoder(bytes.NewReader(in.arguments))
-	d.UseNumber()
-	_ = d.Decode(&arguments) // Malformed arguments are refused later.
-	return digest(c.owner(), in.key, in.tool.Pool, in.tool.Name, session, string(encode(arguments)))
 }
 
 // outcome is the end of a call, or else the questions for which it waits.
@@ -113,18 +98,7 @@ func (n *node) call(ctx context.Context, in invocation) outcome {
 	if in.state != "" && c.stateless {
 		return n.resume(ctx, c, in)
 	}
-	if in.key != "" && c.stateless { // The response with the call's questions may have been lost.
-		in.job = in.fingerprint(c)
-		if news := n.visitor(c, in.job, in.tool).find(ctx, mcpjobs.Visit{}); news != nil && len(news.Questions) > 0 {
-			in.state, in.answers = in.job, nil
-			return n.resume(ctx, c, in)
-		}
-	}
 	job, err := n.start(ctx, c, in)
-	if errors.Is(err, mcpjobs.ErrTaken) { // The host joins this job's call with the first.
-		in.job = ""
-		job, err = n.start(ctx, c, in)
-	}
 	if err != nil {
 		return failed(err)
 	}

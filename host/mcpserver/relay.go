@@ -42,6 +42,7 @@ type message struct {
 	Question *mcpjobs.Question `json:"question,omitempty"`
 
 	Visit *mcpjobs.Visit `json:"visit,omitempty"`
+	Call  string         `json:"call,omitempty"` // asks for the jobs of a call with a key
 
 	Session string `json:"session,omitempty"`
 	Change  change `json:"change,omitzero"`
@@ -51,6 +52,7 @@ type message struct {
 type reply struct {
 	Answer  *mcpjobs.Answer `json:"answer,omitempty"`
 	News    *mcpjobs.News   `json:"news,omitempty"`
+	Jobs    []string        `json:"jobs,omitempty"`
 	Session *change         `json:"session,omitempty"` // brings a new session to the state of this node's
 }
 
@@ -112,6 +114,8 @@ func (n *node) serveRelay(ctx context.Context, args []byte) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, remoteWait)
 		defer cancel()
 		return seal(reply{News: n.jobs.Visit(ctx, *m.Visit)})
+	case m.Call != "":
+		return seal(reply{Jobs: n.jobs.OfCall(m.Call)})
 	case m.Session != "":
 		return seal(reply{Session: n.sessions.apply(m.Session, m.Change)})
 	}

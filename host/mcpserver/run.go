@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"math"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -23,9 +24,12 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 	if err != nil {
 		return nil, err
 	}
-	spec := mcpjobs.Spec{ID: cmp.Or(in.task, in.job, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != ""}
+	spec := mcpjobs.Spec{ID: cmp.Or(in.task, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != ""}
 	spec.KeepsResult = in.hasOwnKey && n.stdio != nil // That door can't ask whether the key still means the task's call.
-	if c.principal != nil {                           // Calls can outlast their requests, so the listener's count misses them.
+	if in.hasOwnKey || (in.key != "" && in.task == "") {
+		spec.Call = digest(spec.Owner, in.key, req.Pool, req.Tool, string(req.Session), canonical(in.arguments))
+	}
+	if c.principal != nil { // Calls can outlast their requests, so the listener's count misses them.
 		spec.Limit = c.principal.MaxRequests
 	}
 	return n.jobs.Start(ctx, spec, func(ctx context.Context, job *mcpjobs.Job) *mcpjobs.End {
@@ -37,6 +41,13 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcpjobs.Jo
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, n.longTimeout())
 			defer cancel()
+		}
+		if job.Call != "" && c.abilities != "" {
+			var mirroring sync.WaitGroup
+			defer mirroring.Wait()
+			untilEnd, stop := context.WithCancel(ctx)
+			defer stop()
+			mirroring.Go(func() { n.mirrorQuestions(untilEnd, c, job, in.tool) })
 		}
 		run := jobs.Door(n.Host.Run)
 		if job.Task && n.stdio == nil {

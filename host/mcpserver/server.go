@@ -97,12 +97,7 @@ func newServer(n *node, rights *access.Principal) *server {
 
 // every calls do each followInterval until ctx ends.
 func every(ctx context.Context, do func()) {
-	for {
-		select {
-		case <-time.After(followInterval):
-			do()
-		case <-ctx.Done():
-			return
-		}
+	for sleep(ctx, followInterval) {
+		do()
 	}
 }

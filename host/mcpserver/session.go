@@ -54,10 +54,13 @@ func newSession(id string, owner *access.Principal) *session {
 // requestKey is the same for a request's id and for that id inside a notification.
 func requestKey(id any) string { return string(encode(id)) }
 
+// refusedByClient begins the failure of a question that its client has answered with an error.
+const refusedByClient = "it has refused: "
+
 func answerChange(r *jsonrpc.Response) change {
 	answer := &mcpjobs.Answer{Result: r.Result}
 	if r.Error != nil {
-		answer.Failure = fmt.Sprintf("it has refused: %.1000s", r.Error)
+		answer.Failure = fmt.Sprintf("%s%.1000s", refusedByClient, r.Error)
 	}
 	return change{Request: requestKey(r.ID.Raw()), Answer: answer}
 }

@@ -33,7 +33,7 @@ func (s *server) list(ctx context.Context) (all []driver.OfferedTool, isStarting
 	}
 	all, err = s.Host.Tools(ctx)
 	starting = slices.DeleteFunc(starting, func(pool string) bool {
-		return slices.ContainsFunc(all, func(t driver.OfferedTool) bool { return t.Pool == pool || pool == "" })
+		return slices.ContainsFunc(all, func(t driver.OfferedTool) bool { return t.Pool != "" && (t.Pool == pool || pool == "") })
 	})
 	return all, len(starting) > 0, err
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -72,39 +71,10 @@ func (s *server) startTask(ctx context.Context, t driver.OfferedTool, p *mcp.Cal
 	if err := names.CheckID("call", id.callID()); err != nil {
 		return task{}, err
 	}
-	if id.Key != "" {
-		first := id
-		first.Nonce = in.fingerprint(c)
-		news := s.newTask(c, first, t).find(ctx, mcpjobs.Visit{})
-		if news != nil && news.End == nil {
-			return s.joinTask(ctx, first, t), nil
-		}
-		if news == nil {
-			id = first
-		}
-	}
-	return s.beginTask(ctx, id, in)
-}
-
-// joinTask gives the repeat of a running task that task's job, which has its questions.
-func (s *server) joinTask(ctx context.Context, id taskID, t driver.OfferedTool) task {
-	if s.stdio == nil {
-		state, _ := jobs.Door(s.Host.Run).Look(ctx, id.callID()) // Without it the tool's name is still compared.
-		id.Digest = state.Digest
-	}
-	return s.newTask(clientOf(ctx), id, t)
-}
-
-func (s *server) beginTask(ctx context.Context, id taskID, in invocation) (task, error) {
-	c, t := clientOf(ctx), in.tool
 	starts := make(chan *jobs.State, 1)
 	in.key, in.task, in.starts = id.callID(), id.jobID(), starts
 	in.hasOwnKey = id.Key != ""
-	_, err := s.start(ctx, c, in)
-	if errors.Is(err, mcpjobs.ErrTaken) { // A repeat has come at the same time.
-		return s.joinTask(ctx, id, t), nil
-	}
-	if err != nil {
+	if _, err := s.start(ctx, c, in); err != nil {
 		return task{}, err
 	}
 	if id.Key == "" || s.stdio != nil {
@@ -222,7 +192,7 @@ func (t task) fetch(ctx context.Context) *mcpjobs.End {
 
 // fetchOwn is fetch for a task whose job has ended. The job of a repeat outlives the key's first call.
 func (t task) fetchOwn(ctx context.Context) *mcpjobs.End {
-	if t.id.Key == "" || t.node.stdio != nil {
+	if t.id.Digest == 0 {
 		return t.fetch(ctx)
 	}
 	state, err := jobs.Door(t.node.Host.Run).Look(ctx, t.id.callID())

@@ -50,6 +50,7 @@ type Question struct {
 	Number int             `json:"number"`
 	Method string          `json:"method"`
 	Params json.RawMessage `json:"params"`
+	IsCopy bool            `json:"is_copy"` // of a question of another job with the same call
 
 	answer chan Answer
 	posed  time.Time

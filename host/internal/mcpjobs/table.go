@@ -10,7 +10,6 @@ package mcpjobs
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -31,15 +30,13 @@ const (
 	maxEndedTasks, maxFailure = 4096, 4 << 10
 )
 
-// ErrTaken says that a job has the id already.
-var ErrTaken = errors.New("a job has this id")
-
 // Spec describes a job.
 type Spec struct {
 	ID    string
 	Owner string // the principal's name
 	Tool  string
 	Pool  string
+	Call  string // is the same for the repeats of a call with a key; empty: it has none
 	Task  bool
 	// KeepsResult makes an ended task hold its result, which is otherwise read by the call's id.
 	KeepsResult bool
@@ -50,32 +47,34 @@ type Spec struct {
 type Table struct {
 	mu         sync.Mutex // guards the fields below
 	byID       map[string]*Job
-	bySecret   map[string]*Job // the jobs that count for their owners
+	bySecret   map[string]*Job   // the jobs that count for their owners
+	byCall     map[string][]*Job // the same, the oldest first
 	counts     map[string]int64
 	questions  int            // how many are open
 	askers     map[string]int // the same by owner
 	endedTasks []*Job         // the oldest first
 }
 
-// Start runs a call in the background, with the values of ctx. It fails with rate_limited or [ErrTaken].
+// Start runs a call in the background, with the values of ctx. It fails with rate_limited.
 func (t *Table) Start(ctx context.Context, spec Spec, run func(context.Context, *Job) *End) (*Job, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case spec.Limit > 0 && t.counts[spec.Owner] >= spec.Limit:
 		return nil, errdefs.New(errdefs.RateLimited, "the token may have %d calls at once", spec.Limit)
-	case t.byID[spec.ID] != nil:
-		return nil, ErrTaken
 	case len(t.bySecret) >= maxJobs:
 		return nil, errdefs.New(errdefs.RateLimited, "the host has %d MCP calls at once", maxJobs)
 	case t.byID == nil:
 		t.byID, t.bySecret = map[string]*Job{}, map[string]*Job{}
-		t.counts, t.askers = map[string]int64{}, map[string]int{}
+		t.byCall, t.counts, t.askers = map[string][]*Job{}, map[string]int64{}, map[string]int{}
 	}
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	j := &Job{Spec: spec, Secret: rand.Text(), stop: stop, changed: make(chan struct{}), news: News{Updated: time.Now()}}
 	t.byID[j.ID], t.bySecret[j.Secret] = j, j
 	t.counts[j.Owner]++
+	if j.Call != "" {
+		t.byCall[j.Call] = append(t.byCall[j.Call], j)
+	}
 	j.running.Go(func() {
 		defer stop()
 		t.finish(j, run(ctx, j))
@@ -95,6 +94,17 @@ func (t *Table) OfSecret(secret string) *Job {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.bySecret[secret]
+}
+
+// OfCall returns the ids of the first few jobs that have a call.
+func (t *Table) OfCall(call string) (ids []string) {
+	const most = 8
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, j := range t.byCall[call][:min(len(t.byCall[call]), most)] {
+		ids = append(ids, j.ID)
+	}
+	return ids
 }
 
 // Ask blocks until a job's client has answered a question, or ctx has ended.
@@ -239,6 +249,10 @@ func (t *Table) uncount(j *Job) {
 		return
 	}
 	delete(t.bySecret, j.Secret)
+	t.byCall[j.Call] = slices.DeleteFunc(t.byCall[j.Call], func(other *Job) bool { return other == j })
+	if len(t.byCall[j.Call]) == 0 {
+		delete(t.byCall, j.Call)
+	}
 	t.counts[j.Owner]--
 	if t.counts[j.Owner] == 0 {
 		delete(t.counts, j.Owner)
