@@ -163,9 +163,10 @@ func (h *Host) awaitOwnSession(ctx context.Context, r driver.Request) error {
 	return nil
 }
 
-// awaitStop is callids.Engine.AwaitStop. The pool ends a tool that doesn't stop within cancel_grace.
+// awaitStop is callids.Engine.AwaitStop. A pool ends a tool that doesn't stop within cancel_grace. Nothing
+// can end a host tool, so it isn't waited for.
 func (h *Host) awaitStop(run callids.Run) {
-	if c, isOwn := run.(*Call); isOwn {
+	if c, isOwn := run.(*Call); isOwn && c.target.pool != nil {
 		select {
 		case <-c.attempt.Load().run.Done():
 		case <-h.stopping:

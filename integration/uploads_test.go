@@ -74,6 +74,8 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 		{get + "find?text=%zz", "", "400"},
 		{get + "local_mixed?choice=2&ratio=nan", "", "200…(2, nan)"},
 		{get + "local_mixed?choice=auto&ratio=-inf", "", "200…('auto', -inf)"},
+		{get + "local_mixed?choice=off", "", "200…('off',"},
+		{get + "local_mixed?choice=3", "", "200…('3',"},
 		{post + "local_response", "", "500…JSONResponse…HTTPException"},
 		{get + "who", "", "405…read_only"},
 		{get + "count?to=1", "Accept: text/event-stream", "200 text/event-stream; charset=utf-8 id: 1\ndata: 1\n\nid: end\nevent: done"},

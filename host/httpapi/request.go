@@ -57,7 +57,7 @@ type request struct {
 func requestOf(r *http.Request) (_ *request, err error) {
 	h := r.Header
 	req := &request{preferences: preferencesOf(h), wanted: accepted(h.Get("Accept"))}
-	req.query, err = url.ParseQuery(strings.ReplaceAll(r.URL.RawQuery, ";", "%3B")) // Go refuses a semicolon, which is text.
+	req.query, err = url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return nil, web.Refusal(http.StatusBadRequest, "the query: %v; percent-encode its values", err)
 	}

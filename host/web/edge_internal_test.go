@@ -88,6 +88,14 @@ func (s site) ticket(address, token string) string {
 	return ticketParameter + "=" + got["ticket"]
 }
 
+func TestATicketsQueryMayHaveASemicolon(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, edge.Config{})
+	ticket := s.ticket("/v1/whoami?a=b;c", s.shop)
+	s.want(200, "shop", "GET /v1/whoami?a=b;c&"+ticket)
+	s.want(401, "", "GET /v1/whoami?a=b;d&"+ticket)
+}
+
 func TestAForwardedRequestNeedsATokenForMetricsButNotForHealth(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, edge.Config{Origins: []string{"*"}})

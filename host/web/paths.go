@@ -7,8 +7,13 @@ import (
 	"strings"
 )
 
-// withoutPrefix returns an address as the routes know it, which is without the public sub-path.
+// withoutPrefix returns an address as the routes know it, which is without the public sub-path. It also
+// escapes the query's semicolons, at which package url would drop their pairs.
 func (s *Server) withoutPrefix(u *url.URL, prefix string) (*url.URL, error) {
+	if strings.Contains(u.RawQuery, ";") {
+		u = new(*u)
+		u.RawQuery = strings.ReplaceAll(u.RawQuery, ";", "%3B")
+	}
 	escaped := u.EscapedPath()
 	clean := path.Clean(escaped)
 	if escaped == "//" || (clean != escaped && clean+"/" != escaped) {

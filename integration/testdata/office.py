@@ -194,7 +194,7 @@ def local_stubborn(ctx: Context, path: str) -> None:
 
 
 @tool(read_only=True)
-def local_mixed(choice: Literal[1, 2, "auto"] | None = 1, ratio: float = 0) -> str:
+def local_mixed(choice: Literal[1, 2, True, "auto", "off", "3"] | None = 1, ratio: float = 0) -> str:
     return repr((choice, ratio))
 
 

@@ -279,3 +279,21 @@ def test_a_picture_that_cannot_be_drawn_is_an_error(tmp_path):
             _values.encode({"a": closed})
     finally:
         pictures.wish.reset(wanted)
+
+
+@pytest.mark.parametrize(
+    ("hint", "sent"),
+    [
+        (Annotated[str, pydantic.StringConstraints(strip_whitespace=True)], " ../x"),
+        (bytes, "Li4veA=="),
+        (bytes, bytearray(b"../x")),
+    ],
+)
+def test_a_path_is_also_checked_as_its_hint_converts_it(hint, sent):
+    class Docs(Adapter):
+        @mcp.resource("docs://{path*}")
+        def docs(self, path: hint) -> None:
+            pass
+
+    with Harness(Docs) as harness, pytest.raises(errors.InvalidArgumentsError, match="segment"):
+        harness.call("docs", path=sent)

@@ -136,6 +136,9 @@ func valueOfText(t *tooltypes.Type, text string) any {
 		return text
 	}
 	options, nullable := t.Options()
+	if slices.ContainsFunc(options, func(option *tooltypes.Type) bool { return isChoiceOf(option, text) }) {
+		return text
+	}
 	for _, option := range options {
 		if value, ok := parse(option, text); ok {
 			return value
@@ -147,6 +150,12 @@ func valueOfText(t *tooltypes.Type, text string) any {
 	return text
 }
 
+// isChoiceOf reports whether an enum of texts has the text.
+func isChoiceOf(t *tooltypes.Type, text string) bool {
+	isMember := func(m tooltypes.Member) bool { return m.Value == text }
+	return t.Kind == tooltypes.Enum && has(t.Of[0], tooltypes.Str) && slices.ContainsFunc(t.Members, isMember)
+}
+
 func parse(t *tooltypes.Type, text string) (_ any, ok bool) {
 	switch t.Kind {
 	case "bool":
@@ -155,7 +164,7 @@ func parse(t *tooltypes.Type, text string) (_ any, ok bool) {
 		if !has(t.Of[0], tooltypes.Str) {
 			return parse(t.Of[0].Resolved(), text)
 		}
-		return text, slices.ContainsFunc(t.Members, func(m tooltypes.Member) bool { return m.Value == text })
+		return text, isChoiceOf(t, text)
 	case tooltypes.List, tooltypes.Tuple, tooltypes.Map, tooltypes.Struct, tooltypes.Array, tooltypes.Frame, tooltypes.Any, "table", "arrow", "complex":
 		return json.RawMessage(text), json.Valid([]byte(text))
 	case kindBytes, tooltypes.Image, "decimal", "uuid", "date", "time", "datetime", "naive_datetime": // JSON has these as text too

@@ -58,7 +58,9 @@ def refuse_escape(name: str, value: object) -> None:
     if isinstance(value, list | tuple | set | frozenset):
         for item in value:
             refuse_escape(name, item)
-    text = os.fsdecode(value) if isinstance(value, str | bytes | PurePath) else ""
+    if isinstance(value, bytearray | memoryview):
+        value = bytes(value)
+    text = os.fsdecode(value).strip() if isinstance(value, str | bytes | PurePath) else ""
     if text.startswith("/") or ".." in text.split("/"):
         msg = f"the part {{{name}}} of the URI has the segment .. or is an absolute path"
         raise InvalidArgumentsError(msg, path=f"$.{name}")
