@@ -56,7 +56,11 @@ func (s *server) withClient(next mcp.MethodHandler) mcp.MethodHandler {
 		ctx, cancel := context.WithCancel(context.WithValue(ctx, clientKey{}, c))
 		defer cancel()
 		if c.session != nil {
-			defer c.session.enter(requestKey(r.GetID().Raw()), cancel)()
+			key := requestKey(r.GetID().Raw())
+			defer c.session.enter(key, cancel)()
+			if s.stdio == nil {
+				defer s.watchForCancel(ctx, c.session, key, cancel)()
+			}
 		}
 		switch p := r.GetParams().(type) {
 		case *mcp.ReadResourceParams:

@@ -2,6 +2,7 @@ package mcpserver
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"maps"
 	"net/http"
@@ -25,11 +26,13 @@ const (
 type Endpoint struct {
 	Config
 
-	offering sync.Once // offers the relay
-	starting sync.Once // sets the fields up to mu
-	node     *node
-	started  time.Time
-	stopped  chan struct{}
+	offering  sync.Once // offers the relay
+	starting  sync.Once // sets the fields up to mu
+	node      *node
+	started   time.Time
+	stopped   chan struct{}
+	relayName string    // Inherit replaces it
+	handing   sync.Once // closes node.handedOver
 
 	mu      sync.Mutex             // guards servers, and their fields requests and used
 	servers map[string]*httpServer // by the pools and tools that they are narrowed to
@@ -87,13 +90,14 @@ func (e *Endpoint) Run(ctx context.Context) {
 
 func (e *Endpoint) start(ctx context.Context) {
 	e.prepare()
-	e.offering.Do(func() { e.node.offerRelay(context.WithoutCancel(ctx), endpointRelay) })
+	e.offering.Do(func() { e.node.offerRelay(context.WithoutCancel(ctx), e.relayName) })
 }
 
 func (e *Endpoint) prepare() {
 	e.starting.Do(func() {
 		e.node = newNode(e.Config)
 		e.started = time.Now()
+		e.relayName = endpointRelay + rand.Text()
 		e.stopped = make(chan struct{})
 		e.servers = map[string]*httpServer{}
 	})

@@ -142,12 +142,11 @@ func TestOnlyOpenSessionsPassToASuccessorAndNoneOutlivesARestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h, agent := newHost(), caller("agent")
-		first, second, third := newEndpoint(t, h), newEndpoint(t, h), newEndpoint(t, h)
+		first := newEndpoint(t, h)
 		open, closed := first.connect(agent, withSessions), first.connect(agent, withSessions)
 		_ = closed.Close()
-		afterRestart := second.post(agent, open.ID(), ping)
-		second.Inherit(first.Sessions())
-		third.Inherit(second.Sessions())
+		afterRestart := newEndpoint(t, h).post(agent, open.ID(), ping)
+		third := first.successor(h).successor(h)
 		if got := [3]int{afterRestart, third.post(agent, open.ID(), ping), third.post(agent, closed.ID(), ping)}; got != [3]int{404, 200, 404} {
 			t.Errorf("after a restart, after two upgrades, and when closed: %v", got)
 		}

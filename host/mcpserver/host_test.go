@@ -242,7 +242,19 @@ type endpoint struct {
 
 func newEndpoint(t *testing.T, h *fakeHost) endpoint {
 	t.Helper()
-	e := endpoint{&mcpserver.Endpoint{Config: mcpserver.Config{Host: h}}, t}
+	return runEndpoint(t, &mcpserver.Endpoint{Config: mcpserver.Config{Host: h}})
+}
+
+// successor returns the endpoint of the next process after an upgrade.
+func (e endpoint) successor(h *fakeHost) endpoint {
+	next := &mcpserver.Endpoint{Config: mcpserver.Config{Host: h}}
+	next.Inherit(e.Sessions())
+	return runEndpoint(e.t, next)
+}
+
+func runEndpoint(t *testing.T, inner *mcpserver.Endpoint) endpoint {
+	t.Helper()
+	e := endpoint{inner, t}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { e.Run(t.Context()) })

@@ -89,7 +89,7 @@ func TestRefusedInitializeLeavesNoSession(t *testing.T) {
 	if err := e.Serve(w, r); err != nil || w.Code != http.StatusBadRequest {
 		t.Fatalf("got %d, %v", w.Code, err)
 	}
-	if left := string(e.Sessions()); left != "{}" {
+	if left := string(e.Sessions()); !strings.Contains(left, `"sessions":{}`) {
 		t.Errorf("it has %s", left)
 	}
 }
@@ -98,11 +98,11 @@ func TestInheritedSessionEndsIfItsClientStaysAwayOrItsTokenEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		before, after := newHost(), newHost()
-		first, second := newEndpoint(t, before), newEndpoint(t, after)
+		first := newEndpoint(t, before)
 		brief := access.NewPrincipal(access.Token{Name: "brief", Role: access.Call, Expires: time.Now().Add(time.Minute)})
 		away, back := first.connect(caller("away"), withSessions), first.connect(brief, withSessions)
 		ofAway, ofBack := away.sessionOf(before, "echo"), back.sessionOf(before, "echo")
-		second.Inherit(first.Sessions())
+		second := first.successor(after)
 		second.post(brief, back.ID(), ping)
 		pass(2 * time.Minute)
 		early := after.closedSessions()

@@ -2,7 +2,6 @@ package mcpserver
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -46,12 +45,14 @@ type message struct {
 
 	Session string `json:"session,omitempty"`
 	Change  change `json:"change,omitzero"`
+	Watches bool   `json:"watches,omitempty"` // an earlier process asks for the session's cancels
 }
 
 // reply is empty if the node doesn't know a message's subject.
 type reply struct {
 	Answer  *mcpjobs.Answer `json:"answer,omitempty"`
 	News    *mcpjobs.News   `json:"news,omitempty"`
+	Cancels []string        `json:"cancels,omitempty"`
 	Jobs    []string        `json:"jobs,omitempty"`
 	Session *change         `json:"session,omitempty"` // brings a new session to the state of this node's
 }
@@ -73,11 +74,11 @@ func unseal(payload []byte, value any) error {
 
 // offerRelay offers the host tool by which workers and other nodes reach this node. If the host refuses
 // it, clients get no log, and a tool's question fails with that reason.
-func (n *node) offerRelay(ctx context.Context, prefix string) {
+func (n *node) offerRelay(ctx context.Context, name string) {
 	offerer, ok := n.Host.(interface {
 		Offer(ctx context.Context, tool snakepit.HostTool) error
 	})
-	tool := snakepit.HostTool{Name: prefix + rand.Text(), Description: "Internal: passes messages to MCP clients.", Func: n.serveRelay}
+	tool := snakepit.HostTool{Name: name, Description: "Internal: passes messages to MCP clients.", Func: n.serveRelay}
 	if ok && offerer.Offer(ctx, tool) == nil {
 		n.relay = tool.Name
 	}
@@ -116,6 +117,12 @@ func (n *node) serveRelay(ctx context.Context, args []byte) ([]byte, error) {
 		return seal(reply{News: n.jobs.Visit(ctx, *m.Visit)})
 	case m.Call != "":
 		return seal(reply{Jobs: n.jobs.OfCall(m.Call)})
+	case m.Watches:
+		var r reply
+		if s, _ := n.sessions.find(m.Session); s != nil {
+			r.Cancels = s.watch()
+		}
+		return seal(r)
 	case m.Session != "":
 		return seal(reply{Session: n.sessions.apply(m.Session, m.Change)})
 	}

@@ -52,13 +52,15 @@ type node struct {
 	sessions sessionTable // of HTTP clients
 	relay    string       // the name of the host tool by which workers and other nodes reach this node; may be empty
 	stdio    *session     // the one client on standard input and output; nil over HTTP
+
+	handedOver chan struct{} // closed when the next process gets the sessions
 }
 
 func newNode(cfg Config) *node {
 	if cfg.Knobs == nil {
 		cfg.Knobs = &config.Settings{MCPLog: "operators", CallTimeout: 30 * time.Second, StreamTimeout: 15 * time.Minute, ResultTTL: 10 * time.Minute}
 	}
-	return &node{Config: cfg}
+	return &node{Config: cfg, handedOver: make(chan struct{})}
 }
 
 // server has the tools, resources and prompts of all principals that are narrowed alike.

@@ -31,6 +31,7 @@ type session struct {
 	pools     map[string]int // the generation of the host's session in each pool, which grows when one expires
 	used      time.Time
 	hasEnded  bool
+	late      lateCancels
 	requests  map[*context.CancelFunc]string   // the keys of the client's running requests
 	questions map[string]chan<- mcpjobs.Answer // by the keys of their requests
 }
@@ -152,6 +153,9 @@ func (s *session) deliver(c change) (delivered bool) {
 			(*cancel)()
 			delivered = true
 		}
+	}
+	if !delivered {
+		s.late.note(c.Request)
 	}
 	return delivered
 }

@@ -155,6 +155,7 @@ func (n *node) expireSessions(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		s.forgetUnwatchedCancels()
 		if s.idle() >= sessionTimeout {
 			n.changeEverywhere(ctx, s, change{})
 		}

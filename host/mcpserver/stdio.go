@@ -16,7 +16,7 @@ import (
 func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) error {
 	n := newNode(cfg)
 	n.stdio = newSession(rand.Text(), nil)
-	n.offerRelay(ctx, toolhints.RelayPrefix)
+	n.offerRelay(ctx, toolhints.RelayPrefix+rand.Text())
 	s := newServer(n, nil)
 	s.offer(ctx)
 	defer n.closeHostSessions(ctx, n.stdio)

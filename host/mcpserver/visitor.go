@@ -65,7 +65,7 @@ func (v *visitor) follow(ctx context.Context) (outcome, error) {
 	for asked := 0; ; {
 		news := v.visit(ctx, mcpjobs.Visit{Follow: true, Asked: asked})
 		if ctx.Err() != nil {
-			return outcome{}, errdefs.Ended(ctx, "while the tool ran")
+			return outcome{}, errdefs.Ended(ctx, "before the call's end")
 		}
 		if news == nil {
 			return outcome{}, errCallGone()

@@ -97,6 +97,18 @@ assert.equal((await tasks.getTaskResult(held, types.CallToolResultSchema)).conte
 assert.equal((await tasks.getTaskResult(queued, types.CallToolResultSchema)).content[0].text, "8");
 assert.equal(await result("visit"), 5);
 
+if (process.env.UPGRADE) { // The first process still has the request when its cancel comes to the third.
+  const [command, ...words] = JSON.parse(process.env.UPGRADE);
+  const late = new AbortController();
+  const carried = assert.rejects(result("hold", { path }, { signal: late.signal }));
+  await until(() => existsSync(path));
+  await promisify(execFile)(command, words);
+  await promisify(execFile)(command, words);
+  late.abort();
+  await carried;
+  await until(() => !existsSync(path));
+}
+
 assert.deepEqual(await result("whoami"), args.length ? ["", ""] : ["agent", "127.0.0.1"]);
 
 client.setRequestHandler(types.ElicitRequestSchema, () => new Promise(() => {}));
