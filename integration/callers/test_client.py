@@ -110,9 +110,13 @@ def test_a_missing_input_is_refused(client, log):
 
 
 def test_input_beyond_a_tokens_limit_is_never_whole(host, token, log):
-    blocks = (bytes(1 << 20) for _ in range(64))
+    def blocks():
+        yield b"a"
+        log.wait("block")  # Otherwise the refusal may come before the tool has begun.
+        yield from (bytes(1 << 20) for _ in range(64))
+
     with pytest.raises(errors.PayloadTooLargeError):
-        Client(f"http://{host.http}", token=token).call("size", blocks=blocks, log=log)
+        Client(f"http://{host.http}", token=token).call("size", blocks=blocks(), log=log)
     log.wait("cut")
 
 
@@ -129,7 +133,7 @@ def test_sessions_and_ids(client, log):
     with client.session() as one, client.session() as other, client.session():
         assert [c.call("visits") for c in (one, one, other)] == [1, 2, 1]
     with pytest.raises(errors.NotFoundError):
-        one.using(must_exist=True).call("visits")
+        one.call("visits")
     name = str(uuid.uuid4())
     once = client.using(call_id=name)
     assert once.call("mark", log=log, word="a") == once.call("mark", log=log, word="a")

@@ -3,10 +3,11 @@
 from types import SimpleNamespace
 from unittest.mock import Mock
 
+import pandas as pd
 import pytest
 
 from snakepit import errors
-from snakepit.client import _payloads
+from snakepit.client import _inputs, _payloads
 from snakepit.client._address import Address
 from snakepit.client._attempts import Attempts
 from snakepit.client._nodes import Nodes
@@ -39,3 +40,8 @@ def test_an_async_function_is_refused_as_a_token():
 
     with pytest.raises(errors.Error, match="plain function"):
         Address("a:1", token=token).metadata()
+
+
+def test_a_data_frame_is_no_input_but_its_column_is():
+    frame = pd.DataFrame({"a": [1]})
+    assert (_inputs.has_chunks(frame), _inputs.has_chunks(frame["a"])) == (False, True)

@@ -63,7 +63,7 @@ class AsyncClient(Configured):
             yield client
             has_failed = False
         finally:
-            await self._leave_session(client.session_id, has_failed=has_failed)
+            await client._leave_session(has_failed=has_failed)  # noqa: SLF001  of this class
 
     async def close_session(self, session: str | None = None) -> None:
         """Ends a session, by default that of this client's calls."""

@@ -63,7 +63,7 @@ class Client(Configured):
             yield client
             has_failed = False
         finally:
-            finish(self._leave_session(client.session_id, has_failed=has_failed))
+            finish(client._leave_session(has_failed=has_failed))  # noqa: SLF001  of this class
 
     def close_session(self, session: str | None = None) -> None:
         """Ends a session, by default that of this client's calls."""

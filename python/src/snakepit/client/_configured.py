@@ -109,10 +109,14 @@ class Configured:
             raise ValueError("name the session to close: its id is missing or empty")
         await self._query().close_session(session)
 
-    async def _leave_session(self, session: str, *, has_failed: bool) -> None:
-        """Closes a session that may never have been opened, and doesn't hide its block's error."""
+    async def _leave_session(self, *, has_failed: bool) -> None:
+        """Closes a session that may never have been opened, and doesn't hide its block's error.
+
+        A later call of this client fails, instead of opening the session anew without its state.
+        """
+        self._settings = self.using(must_exist=True)._settings  # noqa: SLF001  of this class
         with contextlib.suppress(errors.Error if has_failed else errors.NotFoundError):
-            await self._close_session(session)
+            await self._close_session(None)
 
     def _close(self) -> None:
         if self._owns_connections:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import numbers
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal, TypedDict
 
@@ -61,7 +62,7 @@ def invocation_of(options: Options) -> host_pb2.Invocation:
             msg = f"the option {name} can't be empty; pass None for a call without one"
             raise ValueError(msg)
     timeout = options.get("timeout")
-    if timeout is not None and not math.isfinite(timeout):
+    if timeout is not None and not (isinstance(timeout, numbers.Real) and math.isfinite(timeout)):
         raise ValueError("timeout is a number of seconds, or None for the host's default")
     priority = _PRIORITIES.get(options.get("priority", "normal"))
     if priority is None:
