@@ -76,6 +76,8 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 		{get + "local_mixed?choice=auto&ratio=-inf", "", "200…('auto', -inf)"},
 		{get + "local_mixed?choice=off", "", "200…('off',"},
 		{get + "local_mixed?choice=3", "", "200…('3',"},
+		{get + "local_mixed?choice=1", "", "200…(1,"},
+		{post + "local_picture", "Accept: image/avif,image/webp,image/*,*/*;q=0.8", "200 image/png"},
 		{post + "local_response", "", "500…JSONResponse…HTTPException"},
 		{get + "who", "", "405…read_only"},
 		{get + "count?to=1", "Accept: text/event-stream", "200 text/event-stream; charset=utf-8 id: 1\ndata: 1\n\nid: end\nevent: done"},

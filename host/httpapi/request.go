@@ -88,7 +88,9 @@ func requestOf(r *http.Request) (_ *request, err error) {
 // metadataOf returns the trace, and the wish for images as files. A worker gives those to an MCP client, so
 // the wish is that client's entry without a way to a client.
 func metadataOf(h http.Header) map[string]string {
-	if h.Get(headerPictures) != "true" {
+	wanted := accepted(h.Get("Accept"))
+	isShown := strings.HasPrefix(wanted, "image/") && wanted != "image/png" // as by a browser's <img>
+	if h.Get(headerPictures) != "true" && !isShown {
 		return traceOf(h)
 	}
 	metadata := map[string]string{"snakepit-mcp": ""}

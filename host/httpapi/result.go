@@ -60,7 +60,7 @@ func writeResult(w http.ResponseWriter, m driver.Message, wanted string) error {
 	if !m.Last || (wanted != typeJSON && writeFile(w, m.Payload)) {
 		return nil
 	}
-	if wanted == pixels.MediaType || wanted == "image/*" {
+	if strings.HasPrefix(wanted, "image/") {
 		if picture := pixels.PNG(m.Payload); picture != nil {
 			web.Write(w, pixels.MediaType, picture)
 			return nil

@@ -194,8 +194,15 @@ def local_stubborn(ctx: Context, path: str) -> None:
 
 
 @tool(read_only=True)
-def local_mixed(choice: Literal[1, 2, True, "auto", "off", "3"] | None = 1, ratio: float = 0) -> str:
+def local_mixed(choice: Literal[True, 1, 2, "auto", "off", "3"] | None = 1, ratio: float = 0) -> str:
     return repr((choice, ratio))
+
+
+@tool
+def local_picture() -> object:
+    from PIL import Image  # noqa: PLC0415  the other tests start sooner without it
+
+    return Image.new("CMYK", (2, 2))
 
 
 @tool

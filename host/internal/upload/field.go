@@ -139,6 +139,10 @@ func valueOfText(t *tooltypes.Type, text string) any {
 	if slices.ContainsFunc(options, func(option *tooltypes.Type) bool { return isChoiceOf(option, text) }) {
 		return text
 	}
+	isBool := func(option *tooltypes.Type) bool { return option.Kind == "bool" }
+	if slices.ContainsFunc(options, isBool) { // For bool | int, 1 is the number.
+		options = append(slices.DeleteFunc(slices.Clone(options), isBool), &tooltypes.Type{Kind: "bool"})
+	}
 	for _, option := range options {
 		if value, ok := parse(option, text); ok {
 			return value
