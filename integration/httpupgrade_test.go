@@ -256,7 +256,7 @@ func TestNodesUpgradeFailsNoHTTPRequestAndTicketsHoldOnAllNodes(t *testing.T) {
 		m := p.memberOn(t, name, seat{freeAddress(t), name, p.adapter(t, "steady.py"), knobs("slots=16", "orphan_grace=10")}, members...)
 		members, nodes = append(members, m), append(nodes, p.steadyAt(t, name, m.server))
 	}
-	eventually(t, "three nodes vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+	p.awaitThreeVoters(t)
 	a, b := nodes[0], nodes[1]
 	a.token = doors{place: p}.token(t, "shop", a.dataDir)
 	b.token = a.token

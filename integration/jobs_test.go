@@ -124,7 +124,7 @@ func TestWaitingJobsOutliveMovesAndTheStopOfTheirNode(t *testing.T) {
 		m := p.memberOn(t, name, seat{freeAddress(t), name, p.adapter(t, "steady.py"), knobs("slots=2", "queue_timeout=50s")}, members...)
 		members, nodes = append(members, m), append(nodes, p.steadyAt(t, name, m.server))
 	}
-	eventually(t, "three nodes vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+	p.awaitThreeVoters(t)
 	a := nodes[0]
 	a.token = doors{place: p}.token(t, "shop", a.dataDir)
 	const inSession, async, visits = "Snakepit-Session: s", "Prefer: respond-async", 8

@@ -83,7 +83,7 @@ func TestMCPClientsUseEveryFeatureBehindRoundRobin(t *testing.T) {
 		m := p.memberOn(t, name, at, members[:min(len(members), 1)]...)
 		members, hosts = append(members, m), append(hosts, decode[struct{ URL string }](t, m.ready).URL)
 	}
-	eventually(t, "three nodes vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+	p.awaitThreeVoters(t)
 	d := doors{place: p}
 	other := d.token(t, "other", "--host", members[0].Address)
 	token := d.token(t, "agent", "--host", members[0].Address)

@@ -175,7 +175,7 @@ func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
 	prom.wantDashboard(t)
 
 	others := []*member{p.member(t, "n2", first), p.member(t, "n3", first)}
-	eventually(t, "three vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+	p.awaitThreeVoters(t)
 	prom.wantAlert(t, "NoMajority", func() {
 		for _, m := range others {
 			m.stop(t, syscall.SIGKILL)

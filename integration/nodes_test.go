@@ -69,6 +69,12 @@ func (p *place) memberOn(t *testing.T, name string, at seat, join ...*member) *m
 	return m
 }
 
+// awaitThreeVoters waits until the cluster of n1 survives a loss. A new node is ready before it votes.
+func (p *place) awaitThreeVoters(t *testing.T) {
+	t.Helper()
+	eventually(t, "three nodes vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+}
+
 func addresses(members ...*member) string {
 	var all []string
 	for _, m := range members {
@@ -103,6 +109,7 @@ func TestSessionsSurviveTheLossOfTheirNode(t *testing.T) {
 	first := p.member(t, "n1")
 	second := p.member(t, "n2", first)
 	third := p.member(t, "n3", first, second)
+	p.awaitThreeVoters(t)
 	for i, m := range []*member{first, second, third} {
 		got := p.on(t, m.Address, "s", "note", fmt.Sprintf("word=w%d", i))
 		if len(got.Memory) != i+1 || len(got.State) != i+1 {
@@ -136,6 +143,7 @@ func TestSessionsMoveWithWhatTheirWorkersSaveWhenANodeStops(t *testing.T) {
 	all := []*member{p.member(t, "n1")}
 	all = append(all, p.member(t, "n2", all[0]))
 	all = append(all, p.member(t, "n3", all[0]))
+	p.awaitThreeVoters(t)
 	hosts := addresses(all...)
 	p.on(t, all[0].Address, "rolling", "note", "word=a")
 	for i, m := range all {
@@ -158,6 +166,7 @@ func TestNodeThatStartsWithoutAMajorityServesWhatItCan(t *testing.T) {
 	all := []*member{p.member(t, "n1")}
 	all = append(all, p.member(t, "n2", all[0]))
 	all = append(all, p.member(t, "n3", all[0]))
+	p.awaitThreeVoters(t)
 	p.on(t, all[0].Address, "s", "note", "word=a")
 	for _, m := range all {
 		m.stop(t, syscall.SIGKILL)
@@ -200,6 +209,7 @@ func TestNodeThatStoodStillServesAgainWithoutItsFormerSessions(t *testing.T) {
 	first := p.member(t, "n1")
 	second := p.member(t, "n2", first)
 	third := p.member(t, "n3", first)
+	p.awaitThreeVoters(t)
 	defer func() {
 		if t.Failed() {
 			_ = syscall.Kill(first.PID, syscall.SIGCONT)
@@ -275,6 +285,7 @@ func TestANodesUpgradeUnderLoadLosesNoCallAndNoSession(t *testing.T) {
 	first := p.memberAt(t, "n1", freeAddress(t))
 	second := p.member(t, "n2", first)
 	third := p.member(t, "n3", first)
+	p.awaitThreeVoters(t)
 	const sessions = 4
 	for i := range sessions {
 		p.on(t, first.Address, fmt.Sprintf("s%d", i), "note", "word=0")

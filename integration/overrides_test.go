@@ -44,6 +44,7 @@ func TestKnobsSetOnOneHostHoldOnAll(t *testing.T) {
 	first := p.memberAt(t, "n1", freeAddress(t))
 	second := p.memberAt(t, "n2", freeAddress(t), first)
 	third := p.memberAt(t, "n3", freeAddress(t), first)
+	p.awaitThreeVoters(t)
 	set := p.must(t, "pools", "set", "default", "pool_size=2", "queue_size=7", "--host", third.Address)
 	if set != "set pool=default pool_size=2 queue_size=7\n" {
 		t.Errorf("set prints %q", set)
@@ -81,6 +82,7 @@ func TestKnobsSetOnOneHostHoldOnAll(t *testing.T) {
 		t.Errorf("unset prints %q", text)
 	}
 	third = p.memberAt(t, "n3", third.Address)
+	p.awaitThreeVoters(t)
 	has(t, 1, "", first, second, third)
 }
 

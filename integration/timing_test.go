@@ -70,7 +70,7 @@ func TestTimingIsChangedUnderLoadWithoutAFailedCall(t *testing.T) {
 		at := seat{address: freeAddress(t), machine: name, adapter: p.adapter(t, "node.py"), more: []string{"-c", file}}
 		nodes = append(nodes, p.memberOn(t, name, at, nodes...))
 	}
-	eventually(t, "three vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+	p.awaitThreeVoters(t)
 	var stop atomic.Bool
 	var load sync.WaitGroup
 	var calls atomic.Int64

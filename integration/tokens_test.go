@@ -37,7 +37,7 @@ func TestTokensHoldOnAllNodesAndThroughARestartWithoutAMajority(t *testing.T) {
 	n1, d1 := start("n1")
 	n2, d2 := start("n2", n1)
 	n3, d3 := start("n3", n1)
-	eventually(t, "three nodes vote", func() bool { return p.clusterOn(t, "n1").voters() == 3 })
+	p.awaitThreeVoters(t)
 	d3.want(t, own, "GET /v1/whoami", "", "401")
 	p.must(t, "token", "import", on("n1"))
 	d3.awaitAnswer(t, own, "200")
