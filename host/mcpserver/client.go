@@ -117,6 +117,14 @@ func abilitiesOf(declared *mcp.ClientCapabilities) (letters string) {
 	return letters
 }
 
+// answers reports whether the client has declared that it takes a method's questions.
+func (c *client) answers(method string) bool {
+	if method == "elicitation/create" {
+		return strings.Contains(c.abilities, canElicit)
+	}
+	return strings.Contains(c.abilities, canSample)
+}
+
 func isLevel(name string) bool {
 	return slices.Contains([]string{"debug", "info", "notice", "warning", "error", "critical", "alert", "emergency"}, name)
 }

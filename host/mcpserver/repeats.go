@@ -19,11 +19,15 @@ import (
 // mirrorPoll is how often a repeat looks for questions. A call that ends sooner looks for no other job.
 const mirrorPoll = 200 * time.Millisecond
 
-// mirrorQuestions blocks until ctx ends, or no other job has the same call any more.
+// mirrorQuestions blocks until ctx ends. It looks for other jobs ever more rarely, since a node may miss one look.
 func (n *node) mirrorQuestions(ctx context.Context, c *client, own *mcpjobs.Job, t driver.OfferedTool) {
-	if !sleep(ctx, mirrorPoll) {
-		return
+	for wait := mirrorPoll; sleep(ctx, wait); wait *= 4 {
+		n.mirrorAll(ctx, c, own, t)
 	}
+}
+
+// mirrorAll blocks until ctx ends, or the other jobs that have the same call now have ended.
+func (n *node) mirrorAll(ctx context.Context, c *client, own *mcpjobs.Job, t driver.OfferedTool) {
 	byRelay := map[string][]string{"": n.jobs.OfCall(own.Call)}
 	for relay, r := range n.broadcast(ctx, message{Call: own.Call}) {
 		byRelay[relay] = r.Jobs
@@ -47,7 +51,7 @@ func (n *node) mirror(ctx context.Context, other *visitor, own *mcpjobs.Job) {
 	defer stop()
 	withdrawals := map[int]context.CancelFunc{} // by the numbers of the other job's open questions
 	for isRunning := true; isRunning; isRunning = sleep(ctx, mirrorPoll) {
-		news := other.visit(ctx, mcpjobs.Visit{})
+		news := other.visit(ctx, mcpjobs.Visit{Silence: new(own.Silence())})
 		if news == nil || news.End != nil {
 			return
 		}
@@ -58,29 +62,23 @@ func (n *node) mirror(ctx context.Context, other *visitor, own *mcpjobs.Job) {
 			}
 		}
 		for _, q := range news.Questions {
-			if q.IsCopy || withdrawals[q.Number] != nil {
+			if q.IsCopy || withdrawals[q.Number] != nil || !other.client.answers(q.Method) {
 				continue
 			}
 			open, withdraw := context.WithCancel(ctx)
 			withdrawals[q.Number] = withdraw
-			asking.Go(func() {
-				if !n.askCopy(open, other, own, q) {
-					stop() // Further visits would make the other job look attended.
-				}
-			})
+			asking.Go(func() { n.askCopy(open, other, own, q) })
 		}
 	}
 }
 
-// askCopy passes the client's answer to the other job. It reports false if the client has gone.
-func (n *node) askCopy(ctx context.Context, other *visitor, own *mcpjobs.Job, q mcpjobs.Question) (isPresent bool) {
+// askCopy passes the client's answer or refusal to the other job, whose question outlasts any other failure.
+func (n *node) askCopy(ctx context.Context, other *visitor, own *mcpjobs.Job, q mcpjobs.Question) {
 	q.IsCopy = true
 	answer := n.jobs.Ask(ctx, own, q)
-	if answer.Failure != "" && !strings.HasPrefix(answer.Failure, refusedByClient) {
-		return ctx.Err() != nil // The question was withdrawn.
+	if answer.Failure == "" || strings.HasPrefix(answer.Failure, refusedByClient) {
+		other.visit(ctx, mcpjobs.Visit{Answers: map[int]mcpjobs.Answer{q.Number: answer}})
 	}
-	other.visit(ctx, mcpjobs.Visit{Answers: map[int]mcpjobs.Answer{q.Number: answer}})
-	return true
 }
 
 // sleep reports false if ctx ends first.

@@ -27,6 +27,8 @@ type Visit struct {
 	// Follow waits for news, and takes the job's notes and its result.
 	Follow bool `json:"follow"`
 	Asked  int  `json:"asked"` // Questions up to this number are no news.
+	// Silence is set if another job visits, and no client. It's [Job.Silence] of that job.
+	Silence *time.Duration `json:"silence,omitempty"`
 }
 
 // News is the state of a job at a visit.
@@ -84,16 +86,17 @@ type Job struct {
 
 	running sync.WaitGroup
 
-	mu        sync.Mutex         // guards the fields below
-	stop      context.CancelFunc // nil once the job has ended
-	news      News
-	changed   chan struct{} // closed and replaced at each change of news
-	noteBytes int
-	dropped   int // the log lines for which there was no room
-	asked     int
-	left      bool // no client will come for the job any more
-	visitors  int
-	visited   time.Time // when the last visit has ended
+	mu          sync.Mutex         // guards the fields below
+	stop        context.CancelFunc // nil once the job has ended
+	news        News
+	changed     chan struct{} // closed and replaced at each change of news
+	noteBytes   int
+	dropped     int // the log lines for which there was no room
+	asked       int
+	left        bool // no client will come for the job any more
+	visitors    int
+	visited     time.Time // when the last visit has ended
+	visitedCopy time.Time // when a client has last visited a job that copies the questions
 }
 
 // Note keeps a note for the client. It never waits, and drops what a slow client has no room for.

@@ -69,7 +69,7 @@ func (t *Table) Start(ctx context.Context, spec Spec, run func(context.Context, 
 		t.byCall, t.counts, t.askers = map[string][]*Job{}, map[string]int64{}, map[string]int{}
 	}
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	j := &Job{Spec: spec, Secret: rand.Text(), stop: stop, changed: make(chan struct{}), news: News{Updated: time.Now()}}
+	j := &Job{Spec: spec, Secret: rand.Text(), stop: stop, changed: make(chan struct{}), news: News{Updated: time.Now()}, visited: time.Now()}
 	t.byID[j.ID], t.bySecret[j.Secret] = j, j
 	t.counts[j.Owner]++
 	if j.Call != "" {
@@ -109,6 +109,9 @@ func (t *Table) OfCall(call string) (ids []string) {
 
 // Ask blocks until a job's client has answered a question, or ctx has ended.
 func (t *Table) Ask(ctx context.Context, j *Job, q Question) Answer {
+	if q.IsCopy { // No host tool waits for it.
+		return j.ask(ctx, q)
+	}
 	if !t.addAsker(j.Owner) {
 		return Answer{Failure: "too many questions wait for their clients"}
 	}
@@ -145,8 +148,12 @@ func (t *Table) Visit(ctx context.Context, v Visit) *News {
 	if j == nil || j.Owner != v.Owner || j.Tool != v.Tool {
 		return nil
 	}
-	j.enter()
-	defer j.exit()
+	if v.Silence != nil {
+		j.noteCopyVisited(*v.Silence)
+	} else {
+		j.enter()
+		defer j.exit()
+	}
 	j.apply(v)
 	for {
 		news, changed := j.read(v)

@@ -44,7 +44,7 @@ func (j *Job) giveWay() (isAsking bool) {
 	}
 	news, _ := j.read(Visit{})
 	for _, q := range news.Questions {
-		if min(time.Since(q.posed), j.silence()) >= patience {
+		if min(time.Since(q.posed), j.Silence(), j.silenceOfCopies()) >= patience {
 			failure := fmt.Sprintf("it has been silent for %s, and other calls wait for the tool's slot", patience)
 			j.apply(Visit{Answers: map[int]Answer{q.Number: {Failure: failure}}})
 		}
@@ -66,8 +66,22 @@ func (j *Job) exit() {
 	j.visited = time.Now()
 }
 
-// silence is the time since a request has last been with the job.
-func (j *Job) silence() time.Duration {
+func (j *Job) noteCopyVisited(ago time.Duration) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if ago < time.Since(j.visitedCopy) {
+		j.visitedCopy = time.Now().Add(-ago)
+	}
+}
+
+func (j *Job) silenceOfCopies() time.Duration {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return time.Since(j.visitedCopy)
+}
+
+// Silence is the time since a client's request has last been with the job.
+func (j *Job) Silence() time.Duration {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.visitors > 0 {
