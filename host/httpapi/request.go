@@ -88,9 +88,7 @@ func requestOf(r *http.Request) (_ *request, err error) {
 // metadataOf returns the trace, and the wish for images as files. A worker gives those to an MCP client, so
 // the wish is that client's entry without a way to a client.
 func metadataOf(h http.Header) map[string]string {
-	wanted := accepted(h.Get("Accept"))
-	isShown := strings.HasPrefix(wanted, "image/") && wanted != "image/png" // as by a browser's <img>
-	if h.Get(headerPictures) != "true" && !isShown {
+	if h.Get(headerPictures) != "true" && !strings.HasPrefix(accepted(h.Get("Accept")), "image/") {
 		return traceOf(h)
 	}
 	metadata := map[string]string{"snakepit-mcp": ""}

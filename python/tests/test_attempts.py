@@ -1,10 +1,13 @@
-"""What the client does after a failed request."""
+"""What the client sends, and what it does after a failed request."""
 
+import io
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pandas as pd
 import pytest
+import sqlalchemy
+from PIL import Image
 
 from snakepit import errors
 from snakepit.client import _inputs, _payloads
@@ -45,3 +48,15 @@ def test_an_async_function_is_refused_as_a_token():
 def test_a_data_frame_is_no_input_but_its_column_is():
     frame = pd.DataFrame({"a": [1]})
     assert (_inputs.has_chunks(frame), _inputs.has_chunks(frame["a"])) == (False, True)
+
+
+def test_an_opened_photo_is_sent_upright():
+    exif, file = Image.Exif(), io.BytesIO()
+    exif[0x0112] = 6
+    Image.new("RGB", (4, 2)).save(file, "JPEG", exif=exif)
+    assert _payloads.Decoder(Image.Image).decode(_payloads.encode(Image.open(file))).size == (2, 4)
+
+
+def test_the_rows_of_a_database_are_an_input():
+    with sqlalchemy.create_engine("sqlite://").connect() as connection:
+        assert _inputs.has_chunks(connection.exec_driver_sql("select 1").mappings())

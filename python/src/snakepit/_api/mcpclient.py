@@ -75,3 +75,14 @@ def answer_in(reply: Mapping[str, bytes]) -> dict[str, Any]:
         text = f"asking the MCP client failed: {answer['failure'] or 'its result is no object'}"
         raise errors.InvalidArgumentsError(text)
     return result
+
+
+def pictures_for(metadata: Mapping[str, str]) -> str | None:
+    """Gives the media type in which a caller takes images; empty for any, and None for pixels.
+
+    An HTTP caller that wants pictures has the entry of an MCP client, without a way to a client.
+    """
+    address = metadata.get(KEY)
+    if address is None:
+        return None
+    return "" if address else "image/png"

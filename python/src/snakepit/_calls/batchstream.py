@@ -64,7 +64,7 @@ class _Reader:
                 call.knobs,
                 strict=call.strict,
                 declared=request.declared,
-                pictures=request.by_mcp,
+                pictures=request.pictures,
                 sent_figures=call.sent_figures,
             )
         except Exception as e:  # noqa: BLE001  the item's own methods may raise

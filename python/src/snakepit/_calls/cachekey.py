@@ -39,7 +39,7 @@ class CacheKeys:
             knobs: the pool's other knobs for results.
         """
         codec = id(request.codec)  # codecs are constants
-        form = request.declared, request.by_mcp
+        form = request.declared, request.pictures
         self._always = arguments, codec, form, strict, knobs.aliases, knobs.check
         # The host gives a new epoch to a session that is opened under the id of one that has ended.
         self._session = request.session, request.epoch, request.away

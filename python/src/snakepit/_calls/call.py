@@ -361,7 +361,7 @@ class Call:
             self.knobs,
             strict=self.strict,
             declared=request.declared,
-            pictures=request.by_mcp,
+            pictures=request.pictures,
             sent_figures=None if self.ended else self.sent_figures,
         )
 

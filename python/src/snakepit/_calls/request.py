@@ -59,9 +59,9 @@ class Request:
     """When the dispatcher has set the group, on the monotonic clock."""
 
     @property
-    def by_mcp(self) -> bool:
-        """Whether the caller is an MCP client, or takes images as one does."""
-        return mcpclient.KEY in self.metadata
+    def pictures(self) -> str | None:
+        """How the caller takes images, as mcpclient.pictures_for says."""
+        return mcpclient.pictures_for(self.metadata)
 
     def check(self) -> None:
         """Checks the sizes of id, session and metadata.

@@ -190,7 +190,7 @@ class FastPath:
             dispatcher.knobs,
             strict=dispatcher.strict,
             declared=asked.declared,
-            pictures=mcpclient.KEY in (asked.metadata or ()),
+            pictures=mcpclient.pictures_for(asked.metadata or {}),
         )
 
     def _finish(

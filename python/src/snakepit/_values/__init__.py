@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from snakepit._values.build import Builder, DumpModel, RepeatableBuilder, is_plain
+from snakepit._values.build import ArgumentBuilder, Builder, DumpModel, is_plain
 from snakepit._values.codes import DecodeError, Marker, encoder
 from snakepit._values.convert import LARGE, buffer_parts
 from snakepit._values.inplace import decode_views
@@ -42,7 +42,7 @@ def encode(
     reprs: bool = False,
     tables: bool = False,
     dump_model: DumpModel = None,
-    repeatable: bool = False,
+    arguments: bool = False,
 ) -> bytes:
     """Encode a value.
 
@@ -53,7 +53,7 @@ def encode(
         tables: Write data frames as tables. Without it they become maps, for readers that don't
             know tables.
         dump_model: Serializes pydantic's models and dataclasses, in place of the usual way.
-        repeatable: Sort the items of sets, so that a host recognizes a repeated call.
+        arguments: A client sends the value, so sets are sorted and photos turned upright.
 
     Raises:
         InvalidResultError: Only with ``strict``; the error has the path.
@@ -63,7 +63,7 @@ def encode(
             return encoder.encode(value)
     except (OverflowError, UnicodeEncodeError, RuntimeError):
         pass  # a big int, a lone surrogate, or a dict that another thread changed
-    kind = RepeatableBuilder if repeatable else Builder
+    kind = ArgumentBuilder if arguments else Builder
     builder = kind(strict=strict, reprs=reprs, tables=tables, dump_model=dump_model)
     return encoder.encode(builder.build(value))
 

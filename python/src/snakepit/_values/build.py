@@ -176,11 +176,17 @@ class Builder:
         return Ext(codes.MARKER, encoder.encode(Marker(type=name, why=why, repr=text)))
 
 
-class RepeatableBuilder(Builder):
-    """Gives a set the same bytes in every process, although the order of its items differs."""
+class ArgumentBuilder(Builder):
+    """Builds what a client sends."""
+
+    @override
+    def _converted(self, value: Any) -> Any:
+        """Turns a photo upright, since its pixels travel without its tag."""
+        return super()._converted(pictures.upright(value))
 
     @override
     def _members(self, code: int, values: Iterable[Any]) -> Ext:
+        """Gives a set the same bytes in every process, so that a host recognizes a repeat."""
         return Ext(code, encoder.encode(sorted(self._items(values), key=encoder.encode)))
 
 

@@ -75,9 +75,9 @@ def undrawable(cause: Exception) -> Undrawable:
 
 def as_file(image: Any, media_type: str = "") -> dict[str, Any] | None:
     """Gives an image in the form of a ``snakepit.File``; None for any other value."""
-    if not isinstance(image, getattr(imported("PIL.Image"), "Image", ())):
+    if not _is_image(image):
         return None
-    image = _upright(image)
+    image = upright(image)
     kind = _format_of(media_type) if media_type else None
     if kind is None or kind == "PNG":
         return _as_png(image, may_be_jpeg=kind is None)
@@ -89,8 +89,17 @@ def as_file(image: Any, media_type: str = "") -> dict[str, Any] | None:
     return {"$file": f"image.{kind.lower()}", "content": content}
 
 
-def _upright(image: Any) -> Any:
-    """Turns an opened file as its tag says. A copy has the tag too, and may be turned already."""
+def _is_image(value: object) -> bool:
+    return isinstance(value, getattr(imported("PIL.Image"), "Image", ()))
+
+
+def upright(image: Any) -> Any:
+    """Turns an opened file as its tag says. A copy has the tag too, and may be turned already.
+
+    Any value but an image stays as it is.
+    """
+    if not _is_image(image):
+        return image
     orientation = 0x0112
     with contextlib.suppress(Exception):  # A damaged tag leaves the pixels good.
         if image.format and image.getexif().get(orientation, 1) != 1:

@@ -25,7 +25,8 @@ def is_stream(value: object) -> bool:
 def has_chunks(value: object) -> bool:
     """Tells whether a value can be the argument of an Input parameter."""
     is_whole = isinstance(value, str | bytes | bytearray | memoryview | Mapping)
-    is_frame = hasattr(type(value), "columns")  # A data frame would give the names of its columns.
+    # A data frame would give the names of its columns. A database's result has a method there.
+    is_frame = not callable(getattr(type(value), "columns", len))
     return isinstance(value, Iterable | AsyncIterable) and not (is_whole or is_frame)
 
 

@@ -15,7 +15,7 @@ from snakepit._values.libraries import is_secret
 def encode(value: object) -> bytes:
     """Encodes arguments or a chunk. A value without an encoding is an error, never a marker."""
     try:
-        return _values.encode(value, strict=True, tables=True, dump_model=_dump, repeatable=True)
+        return _values.encode(value, strict=True, tables=True, dump_model=_dump, arguments=True)
     except errors.InvalidResultError as e:
         raise errors.InvalidArgumentsError(e.message, path=e.path) from None
 

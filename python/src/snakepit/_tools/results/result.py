@@ -93,7 +93,7 @@ class Result:
         *,
         strict: bool,
         declared: bool,
-        pictures: bool = False,
+        pictures: str | None = None,
         sent_figures: list[Any] | None = None,
     ) -> Parts:
         """Encodes a result or a chunk.
@@ -104,7 +104,8 @@ class Result:
             knobs: the pool's knobs.
             strict: a value that can't be encoded is an error, not a marker.
             declared: the caller asks for what the schema says.
-            pictures: the caller takes images as files. With this or declared, figures are files.
+            pictures: the media type of images as files; empty for any, and None for their pixels.
+                With this or declared, figures are files.
             sent_figures: gets the figures, to be closed later. Without it they are closed at once.
 
         Raises:
@@ -117,7 +118,9 @@ class Result:
             dump = dumper.by_own_class if declared else dumper.as_python
             dump_model = functools.partial(dump, aliases=knobs.aliases)
         sent = [] if sent_figures is None else sent_figures
-        before = wish.set(Wish(pictures, self.media_type, sent) if declared or pictures else None)
+        as_files = pictures is not None
+        media_type = self.media_type or pictures or ""
+        before = wish.set(Wish(as_files, media_type, sent) if declared or as_files else None)
         try:
             if knobs.check:
                 self._check(value)
