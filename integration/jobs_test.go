@@ -72,6 +72,9 @@ func TestJobsWaitRunAndAreFollowedAndCancelled(t *testing.T) {
 		{"GET /v1/jobs/file", wait, "200 image/png"},
 		{"GET /v1/jobs/wrong", wait, "422…$.paid"},
 		{"POST /v1/tools/who", "Prefer: respond-async, wait=50", "200…token:ann"},
+		{"GET /v1/jobs/file", events, "200…data: …event: done"},
+		{`POST /v1/tools/count {"to": 2}`, "Idempotency-Key: gathered", "200 application/json [1,2]"},
+		{"GET /v1/jobs/gathered", events, `200…event: error…"status":409…gathered its chunks`},
 	} {
 		d.want(t, ann, c[0], c[1], c[2])
 	}
@@ -164,6 +167,17 @@ func TestFetchedResultsGiveWayToThoseOfLaterJobs(t *testing.T) {
 	s.expect("200", "GET /v1/jobs/third", wait)
 	s.expect(`"state":"failed"`, "POST /v1/tools/large", async, "Idempotency-Key: first")
 	s.expect("outcome_unknown", "GET /v1/jobs/second")
+}
+
+func TestProgressWithAnEndlessTotalIsReportedWithoutIt(t *testing.T) {
+	t.Parallel()
+	d := newOffice(t)
+	token := d.token(t)
+	d.want(t, token, "POST /v1/tools/local_endless", asJob+"a", "202")
+	eventually(t, "the job reports progress", func() bool {
+		return strings.Contains(d.ask(t.Context(), token, "GET /v1/jobs/a"), `{"done":1,"message":"counting","total":0}`)
+	})
+	d.want(t, token, "DELETE /v1/jobs/a", "", "20")
 }
 
 func TestCancelledJobEndsOnlyWhenItsToolHasStopped(t *testing.T) {

@@ -133,7 +133,9 @@ func (a API) followJob(w http.ResponseWriter, r *http.Request, req *request, job
 	defer cancel()
 	s := newEventStream(w, req.wanted, numbering{isOn: true, chunks: skip})
 	_ = s.write("alive", struct{}{}) // An EventSource can't read an error that comes as a status.
-	err = a.jobs().Read(ctx, job, skip, func(m driver.Message) error {
+	asStream := job
+	asStream.Stream = true // The host refuses a call that has gathered its chunks, whose list is no chunk.
+	err = a.jobs().Read(ctx, asStream, skip, func(m driver.Message) error {
 		if m.Last && skip > 0 && !job.Stream {
 			return nil // the client has the result already
 		}
@@ -172,7 +174,7 @@ func (a API) writeChunks(ctx context.Context, w http.ResponseWriter, job jobs.St
 
 func writeState(w http.ResponseWriter, r *http.Request, status int, job jobs.State) {
 	state := object{"id": job.ID, "state": job.Phase, "tool": job.Tool, "url": addressOf(r, job)}
-	if p := job.Progress; p != nil && !math.IsNaN(p.Done+p.Total) && !math.IsInf(p.Done+p.Total, 0) {
+	if p := job.Progress; p != nil {
 		state["progress"] = progressOf(p)
 	}
 	if status == http.StatusAccepted {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"math"
 	"strings"
 	"sync"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/host/internal/numbertext"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -89,8 +89,8 @@ func (n *node) runInTurn(ctx context.Context, run jobs.Door, job *mcpjobs.Job, r
 	for {
 		attempt, cancel := n.boundAttempt(ctx, job)
 		err = run(attempt, req, func(m driver.Message) error {
-			if p := m.Progress; p != nil && isFinite(p.Done+p.Total) { // JSON has no other numbers.
-				job.Note(mcpjobs.Note{Progress: p})
+			if p := m.Progress; p != nil {
+				job.Note(mcpjobs.Note{Progress: &driver.Progress{Done: numbertext.Finite(p.Done), Total: numbertext.Finite(p.Total), Message: p.Message}})
 			}
 			if m.Last {
 				payload = m.Payload
@@ -138,8 +138,6 @@ func detached(door jobs.Door, starts chan<- *jobs.State) jobs.Door {
 		return door.Read(ctx, state, 0, each)
 	}
 }
-
-func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
 
 // patience is how long a call may wait for a slot beyond queue_timeout. That knob still sheds the load
 // that other callers cause over HTTP.

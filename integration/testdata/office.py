@@ -206,6 +206,12 @@ def local_picture() -> object:
 
 
 @tool
+def local_endless(ctx: Context) -> None:
+    ctx.progress(1, float("inf"), "counting")
+    time.sleep(600)
+
+
+@tool
 def local_response() -> dict:
     from starlette.responses import JSONResponse  # noqa: PLC0415  the other tests start sooner without it
 

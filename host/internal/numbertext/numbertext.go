@@ -1,8 +1,10 @@
-// Package numbertext reads the numbers in queries, forms and URIs, which people write more freely than JSON allows.
+// Package numbertext has the numbers that JSON doesn't allow: those that people write in queries, forms and
+// URIs, and those that aren't finite.
 package numbertext
 
 import (
 	"encoding/json"
+	"math"
 	"math/big"
 	"regexp"
 	"strconv"
@@ -26,4 +28,12 @@ func Parse(text string) (number any, ok bool) {
 	}
 	number, err := strconv.ParseFloat(text, 64)
 	return number, err == nil
+}
+
+// Finite gives zero for NaN and the infinities, which JSON lacks. In a report of progress, zero is "not known".
+func Finite(number float64) float64 {
+	if math.IsNaN(number) || math.IsInf(number, 0) {
+		return 0
+	}
+	return number
 }
