@@ -57,6 +57,14 @@ def test_an_opened_photo_is_sent_upright():
     assert _payloads.Decoder(Image.Image).decode(_payloads.encode(Image.open(file))).size == (2, 4)
 
 
+@pytest.mark.parametrize("mode", ["CMYK", "HSV", "YCbCr"])
+def test_an_image_keeps_its_colours(mode):
+    sent = _payloads.encode(Image.new("RGB", (1, 1), "red").convert(mode))
+    assert _payloads.Decoder(Image.Image).decode(sent).getpixel((0, 0)) == pytest.approx(
+        (255, 0, 0), abs=2
+    )
+
+
 def test_the_rows_of_a_database_are_an_input():
     with sqlalchemy.create_engine("sqlite://").connect() as connection:
         assert _inputs.has_chunks(connection.exec_driver_sql("select 1").mappings())

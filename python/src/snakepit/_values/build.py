@@ -181,8 +181,7 @@ class ArgumentBuilder(Builder):
 
     @override
     def _converted(self, value: Any) -> Any:
-        """Turns a photo upright, since its pixels travel without its tag."""
-        return super()._converted(pictures.upright(value))
+        return super()._converted(pictures.as_seen(value))
 
     @override
     def _members(self, code: int, values: Iterable[Any]) -> Ext:

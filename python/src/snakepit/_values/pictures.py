@@ -77,7 +77,7 @@ def as_file(image: Any, media_type: str = "") -> dict[str, Any] | None:
     """Gives an image in the form of a ``snakepit.File``; None for any other value."""
     if not _is_image(image):
         return None
-    image = upright(image)
+    image = _upright(image)
     kind = _format_of(media_type) if media_type else None
     if kind is None or kind == "PNG":
         return _as_png(image, may_be_jpeg=kind is None)
@@ -93,13 +93,19 @@ def _is_image(value: object) -> bool:
     return isinstance(value, getattr(imported("PIL.Image"), "Image", ()))
 
 
-def upright(image: Any) -> Any:
-    """Turns an opened file as its tag says. A copy has the tag too, and may be turned already.
+def as_seen(value: Any) -> Any:
+    """Makes an image upright and RGB, since its pixels travel without its tag and its mode.
 
-    Any value but an image stays as it is.
+    Any other value stays as it is.
     """
-    if not _is_image(image):
-        return image
+    if not _is_image(value):
+        return value
+    image = _upright(value)
+    return image.convert("RGB") if image.mode in ("CMYK", "YCbCr", "HSV", "LAB") else image
+
+
+def _upright(image: Any) -> Any:
+    """Turns an opened file as its tag says. A copy has the tag too, and may be turned already."""
     orientation = 0x0112
     with contextlib.suppress(Exception):  # A damaged tag leaves the pixels good.
         if image.format and image.getexif().get(orientation, 1) != 1:
