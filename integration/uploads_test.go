@@ -140,6 +140,15 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 	} {
 		d.want(t, token, c[0], c[1], c[2])
 	}
+	for written, name := range map[string]string{
+		`filename*=UTF-8''report%20(1).pdf`: "report (1).pdf", `filename="a (1)"; filename*=UTF-8''é(1)`: "é(1)", `filename*=ISO-8859-1''%E9.pdf`: "é.pdf",
+		`filename=résumé.pdf`: "résumé.pdf", `filename=my file(1).txt; size=1`: "my file(1).txt", `filename="a;b\"c"; x=(`: `a;b\"c`,
+	} {
+		want := `200…"` + name + `"`
+		d.want(t, token, post+"names "+formOf("files; "+written, "a"), asForm, want)
+		d.want(t, token, post+"local_name a", asBytes+"|Content-Disposition: attachment; "+written, want)
+		d.want(t, token, post+"local_name", "Content-Type: |Content-Disposition: "+written, want)
+	}
 	checkCutBodies(t, d, token)
 	checkDuplex(t, d, token)
 	got, err := snakepit.Call[string](t.Context(), d.Client, "who", nil, snakepit.As("shop"), snakepit.Metadata(map[string]string{"identity": "shop"}))

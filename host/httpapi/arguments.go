@@ -81,7 +81,7 @@ func (c *toolCall) isJSON() bool {
 func (c *toolCall) isEmptyFile(tool *upload.Tool) bool {
 	mediaType := mediaTypeOf(c.r)
 	isNamed := c.r.Header.Get("Content-Disposition") != "" && tool.RawParameter() != ""
-	return mediaType != typeJSON && mediaType != "" && (isNamed || tool.NeedsFile())
+	return mediaType != typeJSON && (isNamed || (mediaType != "" && tool.NeedsFile()))
 }
 
 // checkTool refuses a request that would give the tool less than it asks for, or more than it allows.

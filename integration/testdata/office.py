@@ -212,6 +212,11 @@ def local_endless(ctx: Context) -> None:
 
 
 @tool
+def local_name(file: File | None = None) -> str | None:
+    return file and file.name
+
+
+@tool
 def local_response() -> dict:
     from starlette.responses import JSONResponse  # noqa: PLC0415  the other tests start sooner without it
 

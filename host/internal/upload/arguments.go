@@ -67,7 +67,7 @@ func (a *Arguments) ReadBody(h http.Header, body io.Reader) error {
 		return a.readForm(body, params["boundary"])
 	}
 	in := bufio.NewReader(body)
-	_, disposition, _ := mime.ParseMediaType(h.Get("Content-Disposition")) // it's optional
+	disposition := dispositionOf(h.Get("Content-Disposition"))
 	if err := a.checkRaw(mediaType, disposition["filename"], in); err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (a *Arguments) checkRaw(mediaType, fileName string, in *bufio.Reader) error
 	isDefaultType := mediaType == "" || mediaType == typeURLEncoded
 	mayBeArguments := isDefaultType || mediaType == "text/plain" || mediaType == "text/json" || strings.HasSuffix(mediaType, "+json")
 	isLikeArguments := fileName == "" && mayBeArguments && a.looksLikeArguments(head)
-	isMistaken := (isDefaultType && len(head) == 0) || isLikeArguments || strings.HasPrefix(mediaType, "multipart/")
+	isMistaken := (isDefaultType && len(head) == 0 && fileName == "") || isLikeArguments || strings.HasPrefix(mediaType, "multipart/")
 	var e *errdefs.Error
 	switch {
 	case t.InputStream != "" && (isMistaken || (mediaType == typeJSON && !isListOfChunks(t, head))):

@@ -175,10 +175,11 @@ func (f *form) next() (name string, _ source, _ error) {
 		if err := f.countHeaders(part); err != nil {
 			return "", source{}, err
 		}
-		from, err := sourceOf(part)
+		disposition := dispositionOf(part.Header.Get("Content-Disposition"))
+		from, err := sourceOf(part, disposition)
 		if from.Reader != nil || err != nil {
 			f.count++
-			return part.FormName(), from, err
+			return disposition["name"], from, err
 		}
 	}
 	return "", source{}, errdefs.New(errdefs.PayloadTooLarge, "the form has more than %d parts", maxParts)
@@ -197,12 +198,11 @@ func (f *form) countHeaders(part *multipart.Part) error {
 }
 
 // sourceOf returns no reader for what a browser sends if no file was chosen.
-func sourceOf(part *multipart.Part) (source, error) {
-	if part.FormName() == "" || strings.EqualFold(part.Header.Get("Content-Transfer-Encoding"), "base64") {
+func sourceOf(part *multipart.Part, disposition map[string]string) (source, error) {
+	if disposition["name"] == "" || strings.EqualFold(part.Header.Get("Content-Transfer-Encoding"), "base64") {
 		return source{}, web.Refusal(http.StatusBadRequest, "a part of the form has no readable name in its Content-Disposition, or is in base64")
 	}
-	_, disposition, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // FormName has checked it
-	mediaType, params, _ := mime.ParseMediaType(part.Header.Get("Content-Type"))     // it's optional
+	mediaType, params, _ := mime.ParseMediaType(part.Header.Get("Content-Type")) // it's optional
 	in := bufio.NewReader(partReader{part})
 	from := source{Reader: in, mediaType: mediaType, charset: params["charset"], isPart: true}
 	fileName, isFile := disposition["filename"]
