@@ -65,7 +65,7 @@ func (n *node) mirror(ctx context.Context, other *visitor, own *mcpjobs.Job) {
 			if q.IsCopy || withdrawals[q.Number] != nil || !other.client.answers(q.Method) {
 				continue
 			}
-			open, withdraw := context.WithCancel(ctx)
+			open, withdraw := context.WithCancel(ctx) //nolint:gosec // the loop above calls it, or stop ends its parent
 			withdrawals[q.Number] = withdraw
 			asking.Go(func() { n.askCopy(open, other, own, q) })
 		}

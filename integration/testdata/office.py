@@ -194,7 +194,9 @@ def local_stubborn(ctx: Context, path: str) -> None:
 
 
 @tool(read_only=True)
-def local_mixed(choice: Literal[True, 1, 2, "auto", "off", "3"] | None = 1, ratio: float = 0) -> str:
+def local_mixed(
+    choice: Literal[True, 1, 2, "auto", "off", "3"] | None = 1, ratio: float = 0
+) -> str:
     return repr((choice, ratio))
 
 
