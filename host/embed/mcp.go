@@ -36,6 +36,8 @@ func (m mcpHost) Offer(ctx context.Context, tool snakepit.HostTool) error {
 	return m.host.Offer(ctx, tool)
 }
 
+func (m mcpHost) IsNode() bool { return m.host.node != nil }
+
 func (m mcpHost) Relays() []string { return m.Engine.Relays() }
 
 // checkMCP accepts every configuration, because this program has MCP.

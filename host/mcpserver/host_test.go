@@ -34,6 +34,7 @@ type fakeHost struct {
 	mu       sync.Mutex // guards the fields below
 	tools    []driver.OfferedTool
 	away     bool
+	isNode   bool
 	starting []string
 	requests []driver.Request
 	closed   []string
@@ -69,6 +70,12 @@ func (h *fakeHost) StartingPools(context.Context) []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.starting)
+}
+
+func (h *fakeHost) IsNode() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.isNode
 }
 
 func (h *fakeHost) leave() {

@@ -111,16 +111,16 @@ func (e *Endpoint) sessionOf(ctx context.Context, id sessionID) (*session, error
 	}
 	own = newSession(strings.Clone(id.text), sessionOwner(access.Of(ctx)))
 	isKnown := false
-	replies := e.node.broadcast(ctx, message{Session: id.text})
-	for _, r := range replies {
+	for _, r := range e.node.broadcast(ctx, message{Session: id.text}) {
 		if r.Session != nil {
 			own.apply(*r.Session)
 			isKnown = true
 		}
 	}
-	// A cluster keeps the state of a session whose node is lost. A single host's restart may have dropped it.
+	// A cluster keeps the state of a session whose node is lost or upgraded. A single host's restart may have dropped it.
 	isRecent := time.Since(id.begun) < sessionTimeout || time.Since(e.started) < sessionTimeout
-	mayBeAlive := isKnown || (isRecent && len(replies) > 0)
+	cluster, ok := e.Host.(interface{ IsNode() bool })
+	mayBeAlive := isKnown || (isRecent && ok && cluster.IsNode())
 	if !mayBeAlive || own.snapshot().End {
 		return nil, errNoSession()
 	}

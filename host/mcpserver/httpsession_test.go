@@ -112,3 +112,16 @@ func TestInheritedSessionEndsIfItsClientStaysAwayOrItsTokenEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeServesARecentSessionWhileNoOtherNodeIsListed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h, agent := newHost(), caller("agent")
+		h.isNode = true
+		began, other := newEndpoint(t, h).connect(agent, withSessions), newEndpoint(t, h)
+		first := began.sessionOf(h, "echo")
+		if status := other.post(agent, began.ID(), callEcho); status != http.StatusOK || string(h.lastRequest().Session) != first {
+			t.Errorf("got %d, in the session %s after %s", status, h.lastRequest().Session, first)
+		}
+	})
+}
