@@ -143,12 +143,18 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 	for written, name := range map[string]string{
 		`filename*=UTF-8''report%20(1).pdf`: "report (1).pdf", `filename="a (1)"; filename*=UTF-8''é(1)`: "é(1)", `filename*=ISO-8859-1''%E9.pdf`: "é.pdf",
 		`filename=résumé.pdf`: "résumé.pdf", `filename=my file(1).txt; size=1`: "my file(1).txt", `filename="a;b\"c"; x=(`: `a;b\"c`,
+		`filename="good.pdf"; filename*=`: "good.pdf", `filename*=John's and Mary's.pdf`: "John's and Mary's.pdf",
 	} {
 		want := `200…"` + name + `"`
 		d.want(t, token, post+"names "+formOf("files; "+written, "a"), asForm, want)
 		d.want(t, token, post+"local_name a", asBytes+"|Content-Disposition: attachment; "+written, want)
 		d.want(t, token, post+"local_name", "Content-Type: |Content-Disposition: "+written, want)
 	}
+	for _, unclear := range []string{`filename="12" pizza.jpg"`, `filename="x"; name="other"; filename=".txt"`, `filename="a", size="1"`} {
+		d.want(t, token, post+"names "+formOf("files; "+unclear, "a"), asForm, "400…Content-Disposition")
+		d.want(t, token, post+"local_name a", asBytes+"|Content-Disposition: attachment; "+unclear, "400…Content-Disposition")
+	}
+	d.want(t, token, post+"local_name", "Content-Type: |Content-Disposition: attachment", "200 application/json null")
 	checkCutBodies(t, d, token)
 	checkDuplex(t, d, token)
 	got, err := snakepit.Call[string](t.Context(), d.Client, "who", nil, snakepit.As("shop"), snakepit.Metadata(map[string]string{"identity": "shop"}))

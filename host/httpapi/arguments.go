@@ -80,7 +80,7 @@ func (c *toolCall) isJSON() bool {
 // isEmptyFile reports whether a request without a body is the upload of a file, which has a name or is required.
 func (c *toolCall) isEmptyFile(tool *upload.Tool) bool {
 	mediaType := mediaTypeOf(c.r)
-	isNamed := c.r.Header.Get("Content-Disposition") != "" && tool.RawParameter() != ""
+	isNamed := strings.Contains(strings.ToLower(c.r.Header.Get("Content-Disposition")), "filename") && tool.RawParameter() != ""
 	return mediaType != typeJSON && (isNamed || (mediaType != "" && tool.NeedsFile()))
 }
 

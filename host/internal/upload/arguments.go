@@ -67,7 +67,10 @@ func (a *Arguments) ReadBody(h http.Header, body io.Reader) error {
 		return a.readForm(body, params["boundary"])
 	}
 	in := bufio.NewReader(body)
-	disposition := dispositionOf(h.Get("Content-Disposition"))
+	disposition, err := dispositionOf(h.Get("Content-Disposition"))
+	if err != nil {
+		return err
+	}
 	if err := a.checkRaw(mediaType, disposition["filename"], in); err != nil {
 		return err
 	}

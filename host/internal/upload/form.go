@@ -175,7 +175,10 @@ func (f *form) next() (name string, _ source, _ error) {
 		if err := f.countHeaders(part); err != nil {
 			return "", source{}, err
 		}
-		disposition := dispositionOf(part.Header.Get("Content-Disposition"))
+		disposition, err := dispositionOf(part.Header.Get("Content-Disposition"))
+		if err != nil {
+			return "", source{}, err
+		}
 		from, err := sourceOf(part, disposition)
 		if from.Reader != nil || err != nil {
 			f.count++
