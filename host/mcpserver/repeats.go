@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -16,31 +17,46 @@ import (
 // A repeat with an idempotency key has a job of its own, but the tool sends its questions to the job of the
 // first request. So the repeat's job poses copies of them, and passes the answers back.
 
-// mirrorPoll is how often a repeat looks for questions. A call that ends sooner looks for no other job.
-const mirrorPoll = 200 * time.Millisecond
+const (
+	// mirrorPoll is how often a repeat looks for questions. A call that ends sooner looks for no other job.
+	mirrorPoll = 200 * time.Millisecond
+	// maxSearchPause is the longest time between two searches for other jobs. A node may miss a search.
+	maxSearchPause = 10 * time.Second
+)
 
-// mirrorQuestions blocks until ctx ends. It looks for other jobs ever more rarely, since a node may miss one look.
+// mirrorQuestions blocks until ctx ends.
 func (n *node) mirrorQuestions(ctx context.Context, c *client, own *mcpjobs.Job, t driver.OfferedTool) {
-	for wait := mirrorPoll; sleep(ctx, wait); wait *= 4 {
-		n.mirrorAll(ctx, c, own, t)
+	var mirrors sync.WaitGroup
+	defer mirrors.Wait()
+	var mirrored sync.Map // by the ids of the other jobs
+	for pause := mirrorPoll; sleep(ctx, pause); pause = min(4*pause, maxSearchPause) {
+		for id, relay := range n.otherJobs(ctx, own) {
+			if _, isMirrored := mirrored.LoadOrStore(id, true); isMirrored {
+				continue
+			}
+			other := n.visitor(c, id, t)
+			other.relay = relay
+			mirrors.Go(func() {
+				defer mirrored.Delete(id)
+				n.mirror(ctx, other, own)
+			})
+		}
 	}
 }
 
-// mirrorAll blocks until ctx ends, or the other jobs that have the same call now have ended.
-func (n *node) mirrorAll(ctx context.Context, c *client, own *mcpjobs.Job, t driver.OfferedTool) {
-	byRelay := map[string][]string{"": n.jobs.OfCall(own.Call)}
+// otherJobs returns the relays of the other jobs with the same call, by their ids. This node's relay is empty.
+func (n *node) otherJobs(ctx context.Context, own *mcpjobs.Job) map[string]string {
+	relays := map[string]string{}
 	for relay, r := range n.broadcast(ctx, message{Call: own.Call}) {
-		byRelay[relay] = r.Jobs
-	}
-	var mirroring sync.WaitGroup
-	defer mirroring.Wait()
-	for relay, ids := range byRelay {
-		for _, id := range slices.DeleteFunc(ids, func(id string) bool { return id == own.ID }) {
-			other := n.visitor(c, id, t)
-			other.relay = relay
-			mirroring.Go(func() { n.mirror(ctx, other, own) })
+		for _, id := range r.Jobs {
+			relays[id] = relay
 		}
 	}
+	for _, id := range n.jobs.OfCall(own.Call) {
+		relays[id] = ""
+	}
+	delete(relays, own.ID)
+	return relays
 }
 
 // mirror poses the questions of another job for as long as they are open there.
@@ -51,7 +67,11 @@ func (n *node) mirror(ctx context.Context, other *visitor, own *mcpjobs.Job) {
 	defer stop()
 	withdrawals := map[int]context.CancelFunc{} // by the numbers of the other job's open questions
 	for isRunning := true; isRunning; isRunning = sleep(ctx, mirrorPoll) {
-		news := other.visit(ctx, mcpjobs.Visit{Silence: new(own.Silence())})
+		silence := time.Duration(math.MaxInt64) // A client without a copy doesn't attend the question.
+		if len(withdrawals) > 0 {
+			silence = own.Silence()
+		}
+		news := other.visit(ctx, mcpjobs.Visit{Silence: &silence})
 		if news == nil || news.End != nil {
 			return
 		}

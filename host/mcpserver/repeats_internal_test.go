@@ -68,7 +68,7 @@ func TestEachRepeatThatCanAnswerGetsTheQuestionUntilOneHas(t *testing.T) {
 func TestQuestionGivesWayOnlyWhenTheClientsOfAllRepeatsAreSilent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		call := newAskedCall(t, canElicit, canElicit)
+		call := newAskedCall(t, canElicit, canElicit, canSample)
 		for range 4 {
 			call.questionsOf(2)
 			time.Sleep(50 * time.Second)
@@ -78,6 +78,7 @@ func TestQuestionGivesWayOnlyWhenTheClientsOfAllRepeatsAreSilent(t *testing.T) {
 		if len(call.answer) != 0 {
 			t.Fatal("it has given way while a repeat's client was there")
 		}
+		call.questionsOf(3) // This client can't answer.
 		time.Sleep(11 * time.Second)
 		call.jobs.GiveWay("")
 		if got := <-call.answer; got.Failure == "" {
