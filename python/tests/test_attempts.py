@@ -65,6 +65,14 @@ def test_an_image_keeps_its_colours(mode):
     )
 
 
+def test_an_image_whose_file_is_closed_is_a_wrong_argument(tmp_path):
+    Image.new("CMYK", (1, 1)).save(tmp_path / "a.jpg")
+    with Image.open(tmp_path / "a.jpg") as closed:
+        pass
+    with pytest.raises(errors.InvalidArgumentsError, match=r"\$\.photo"):
+        _payloads.encode({"photo": closed})
+
+
 def test_the_rows_of_a_database_are_an_input():
     with sqlalchemy.create_engine("sqlite://").connect() as connection:
         assert _inputs.has_chunks(connection.exec_driver_sql("select 1").mappings())

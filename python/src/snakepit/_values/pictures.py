@@ -97,11 +97,19 @@ def as_seen(value: Any) -> Any:
     """Makes an image upright and RGB, since its pixels travel without its tag and its mode.
 
     Any other value stays as it is.
+
+    Raises:
+        Undrawable: its file is closed or damaged.
     """
     if not _is_image(value):
         return value
     image = _upright(value)
-    return image.convert("RGB") if image.mode in ("CMYK", "YCbCr", "HSV", "LAB") else image
+    if image.mode not in ("CMYK", "YCbCr", "HSV", "LAB"):
+        return image
+    try:
+        return image.convert("RGB")
+    except Exception as e:
+        raise undrawable(e) from e
 
 
 def _upright(image: Any) -> Any:
