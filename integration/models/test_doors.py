@@ -86,12 +86,15 @@ def test_each_door_takes_what_it_gives(tmp_path):
         for tool, x in samples.items():
             assert host.call(tool, x=x) == x
             assert json.loads(host.run("call", tool, f"x={json.dumps(x)}")) == x
-            assert over_mcp(host, tool, x)["structuredContent"] == {"result": x}
+            if tool != "image":  # MCP gives an image as a picture, and never its pixels.
+                assert over_mcp(host, tool, x)["structuredContent"] == {"result": x}
         host.run("call", "image", f"x=@{path}", "--save", tmp_path / "saved.png")
         with host.post("/v1/tools/image", {"x": file}, "image/png") as answer:
             pictures = [answer.read(), (tmp_path / "saved.png").read_bytes()]
-        pictures.append(base64.b64decode(over_mcp(host, "image", file)["content"][1]["data"]))
-    assert [Image.open(io.BytesIO(p)).tobytes() for p in pictures] == [red.tobytes()] * 3
+        for x in file, samples["image"]:
+            [block] = over_mcp(host, "image", x)["content"]
+            pictures.append(base64.b64decode(block["data"]))
+    assert [Image.open(io.BytesIO(p)).tobytes() for p in pictures] == [red.tobytes()] * 4
 
 
 def over_mcp(host, tool, x):
