@@ -28,10 +28,10 @@ const (
 func (n *node) mirrorQuestions(ctx context.Context, c *client, own *mcpjobs.Job, t driver.OfferedTool) {
 	var mirrors sync.WaitGroup
 	defer mirrors.Wait()
-	var mirrored sync.Map // by the ids of the other jobs
+	var mirrored sync.Map // the relays of the mirrored jobs, by their ids
 	for pause := mirrorPoll; sleep(ctx, pause); pause = min(4*pause, maxSearchPause) {
 		for id, relay := range n.otherJobs(ctx, own) {
-			if _, isMirrored := mirrored.LoadOrStore(id, true); isMirrored {
+			if _, isMirrored := mirrored.LoadOrStore(id, relay); isMirrored {
 				continue
 			}
 			other := n.visitor(c, id, t)
