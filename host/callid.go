@@ -90,9 +90,15 @@ func (h *Host) openByID(o opening, c *Call) error {
 	}
 	a := &attempt{call: c, run: reading.Running, place: &reading.Place, atHome: reading.Place.Home, resumable: resumable}
 	a.isReader = c.req.Tool == driver.Result
+	watched := make(chan struct{})
 	hasJoined := !a.isReader && c.poolOfRun.Load() == nil
 	if hasJoined || (a.isReader && !c.isForwarded) {
 		a.reopen = func(ctx context.Context) error {
+			select { // The next attempt changes what this attempt's watcher reads.
+			case <-watched:
+			case <-ctx.Done():
+				return c.locate(errdefs.Ended(ctx, "while the call was looked for again"))
+			}
 			if a.isReader {
 				c.req.Tool = driver.Result
 			}
@@ -111,6 +117,7 @@ func (h *Host) openByID(o opening, c *Call) error {
 	}
 	c.attempt.Store(a)
 	h.work.Go(func() {
+		defer close(watched)
 		ctx, cancel := reading.Context(o.whole)
 		defer cancel()
 		a.watch(ctx)
