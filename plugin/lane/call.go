@@ -278,10 +278,10 @@ func (l *Lane) finish(c *Call) chan struct{} {
 func (c *Call) Done() <-chan struct{} {
 	c.lane.mu.Lock()
 	defer c.lane.mu.Unlock()
+	if c.ended { // Recv can return the end before c.done is closed.
+		return c.lane.closedChan
+	}
 	if c.done == nil {
-		if c.ended {
-			return c.lane.closedChan
-		}
 		c.done = make(chan struct{})
 	}
 	return c.done

@@ -103,6 +103,32 @@ func TestSlowReaderOfManyChunksHoldsAWindow(t *testing.T) {
 	})
 }
 
+func TestCallIsDoneAsSoonAsItsEndCanBeReceived(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		host, _ := lanes(t, Limits{}, func(ctx context.Context, in *Inbound) {
+			<-ctx.Done()
+			in.End(nil, nil)
+		})
+		c := openCall(t, host, Request{Tool: "wait"})
+		_ = c.Done()
+		synctest.Wait()
+		host.mu.Lock()
+		c.err = ErrRevoked
+		late := effects{done: host.finish(c)}
+		host.mu.Unlock()
+		defer late.fire()
+		if _, err := c.Recv(t.Context()); !errors.Is(err, ErrRevoked) {
+			t.Fatalf("Recv gave %v, want ErrRevoked", err)
+		}
+		select {
+		case <-c.Done():
+		default:
+			t.Error("the call isn't done after its end was received")
+		}
+	})
+}
+
 func TestEmptyChunksAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sent := 0
