@@ -142,6 +142,28 @@ def test_tool_may_clean_up_in_peace_after_the_interrupt(make_token: MakeToken) -
     assert interrupted(token, body) is None
 
 
+@pytest.mark.parametrize("is_asked_first", [True, False])
+def test_no_interrupt_follows_a_cancelled_that_the_sdk_raises(
+    make_token: MakeToken, *, is_asked_first: bool
+) -> None:
+    token = make_token()
+
+    def body() -> str:
+        try:
+            with token:
+                if is_asked_first:
+                    token.request("cancelled")
+                token.spend()
+                raise Cancelled("cancelled")  # noqa: TRY301
+        except Cancelled:
+            token.request("cancelled")
+            token.resend()
+            time.sleep(0.001)
+        return "clean"
+
+    assert run(token, body) == ("clean", None)
+
+
 def test_anything_that_a_body_raises_is_caught(make_token: MakeToken) -> None:
     def leave() -> None:
         raise SystemExit(3)

@@ -8,7 +8,6 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, cast
 
-from snakepit import errors
 from snakepit._api import mcpclient
 from snakepit._api.caller import Caller, caller_of
 from snakepit._api.pickling import pickled_in
@@ -47,6 +46,10 @@ class Port(HostTools, Protocol):
     @property
     def reason(self) -> str | None:
         """Why the call is being stopped; None while it may run."""
+        ...
+
+    def raise_if_stopped(self) -> None:
+        """Raises Cancelled if the call is being stopped."""
         ...
 
     def report(self, done: float, total: float, message: str) -> None:
@@ -239,9 +242,7 @@ class Context:
         Raises:
             Cancelled: the caller gave up, or the deadline has passed.
         """
-        reason = self._port.reason
-        if reason is not None:
-            raise errors.Cancelled(reason)
+        self._port.raise_if_stopped()
 
     def progress(self, done: float, total: float | None = 0.0, message: str = "") -> None:
         """Reports progress to the caller. It never waits, and reports may be skipped.

@@ -89,7 +89,12 @@ class BatchPort:
 
     def check_running(self) -> None:
         """Raises Cancelled if the run is being stopped."""
+        self.raise_if_stopped()
+
+    def raise_if_stopped(self) -> None:
+        """Raises Cancelled if the run is being stopped. No interrupt follows it."""
         if self.reason is not None:
+            self._token.spend()
             raise errors.Cancelled(self.reason)
 
     def mask_interrupt(self) -> Token:

@@ -374,7 +374,7 @@ class Call:
         self._gathered += len(data) + 8
         if self._gathered > self.link.max_payload:
             raise _too_large("the list of chunks", self._gathered, self.link.max_payload)
-        self._raise_if_stopped()
+        self.raise_if_stopped()
         return None
 
     def _check_size(self, data: bytes) -> None:
@@ -557,7 +557,7 @@ class Call:
     def check_running(self) -> None:
         """Raises Cancelled if the call is being stopped, and an Error after its end."""
         self._refuse_in_child()
-        self._raise_if_stopped()
+        self.raise_if_stopped()
         if self.ended:
             raise errors.CallCancelledError("the call has ended, and its context with it")
 
@@ -567,7 +567,7 @@ class Call:
     def _open(self, tool: str, arguments: Mapping[str, object]) -> HostCall:
         if self.ended:
             raise errors.CallCancelledError("the call has ended, and its context with it")
-        self._raise_if_stopped()
+        self.raise_if_stopped()
         payload = _values.encode(dict(arguments), strict=True, tables=self.link.tables)
         if self.tool.cache is not None:
             self.host_tools.add(tool)
@@ -639,7 +639,7 @@ class Call:
     def _wait(self, ready: Callable[[], bool]) -> None:
         if not ready() and self.reason is None:
             self._block(lambda: ready() or self.reason is not None)
-        self._raise_if_stopped()
+        self.raise_if_stopped()
 
     def _block(self, ready: Callable[[], bool]) -> None:
         if self.main_thread is not None and self.main_thread.is_main_thread():
@@ -673,11 +673,16 @@ class Call:
                     changed.clear()
             finally:
                 self._watchers.remove(wake)
-        self._raise_if_stopped()
+        self.raise_if_stopped()
 
-    def _raise_if_stopped(self) -> None:
-        if self.reason is not None:
-            raise errors.Cancelled(self.reason)
+    def raise_if_stopped(self) -> None:
+        """Raises Cancelled if the call is being stopped. No interrupt follows it."""
+        if self.reason is None:
+            return
+        # A batch's token is for all of its calls.
+        if self.token is not None and self.interrupt == self.token.request:
+            self.token.spend()
+        raise errors.Cancelled(self.reason)
 
 
 def in_loop() -> bool:

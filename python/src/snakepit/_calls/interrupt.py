@@ -82,7 +82,7 @@ class Token:
             if self.reason is not None:
                 return
             self.reason = reason
-            if self.armed and not self._masked:
+            if self.armed and not self._masked and not self.raised:
                 self.sent = self._send()
 
     def resend(self) -> bool:
@@ -104,6 +104,13 @@ class Token:
         if self.armed and self.reason is not None and not self._masked and not self.raised:
             self.raised = True
             raise Cancelled(self.reason)
+
+    def spend(self) -> None:
+        """Counts a Cancelled that the SDK is about to raise in this thread as the interrupt."""
+        if threading.get_ident() == self.thread:
+            with self._lock:
+                if not self.sent:  # one that is on its way arrives first
+                    self.raised = True
 
     def arm(self) -> None:
         """Allows the interrupt, and raises it if it was requested before."""

@@ -84,6 +84,11 @@ class PlainCall(msgspec.Struct, eq=False):
         """Why the call is being stopped. It's promoted before anything stops it."""
         return None if self.call is None else self.call.reason
 
+    def raise_if_stopped(self) -> None:
+        """Raises Cancelled if the call is being stopped."""
+        if self.call is not None:
+            self.call.raise_if_stopped()
+
     def in_loop(self) -> bool:
         """Tells whether this thread runs an event loop."""
         return in_loop()
