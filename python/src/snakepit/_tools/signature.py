@@ -138,9 +138,8 @@ class Signature:
                 faults.complete(e)
                 raise
             named = self._check_again(given, quoted)
-        for (
-            key
-        ) in self.in_path:  # Only now is base64 decoded. A text or path may be the author's own.
+        # Only now is base64 decoded. A text or path may be the author's own.
+        for key in self.in_path:
             value = named.get(self.renamed.get(key, key))
             if not self.user_code or isinstance(value, bytes | bytearray):
                 uritemplate.refuse_escape(key, value)
