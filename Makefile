@@ -79,7 +79,7 @@ include packaging/dist.mk packaging/install.mk
 
 include integration/tests.mk
 
-# The benchmark has an environment of its own, with what draws its chart.
+# The benchmark has an environment of its own, with FastAPI and what draws its chart.
 BENCH_VENV := .venv-bench
 
 .PHONY: bench
@@ -89,12 +89,12 @@ bench: build $(BENCH_VENV)/.ready $(if $(RAY),$(BENCH_VENV)/.ray) ## Measure cal
 	$(BENCH_VENV)/bin/python integration/bench/chart.py out/bench.json out/bench.png
 
 .PHONY: bench-check
-bench-check: setup ## Fail when calls are slower than integration/DESIGN.md allows
-	go run ./integration/bench --check
+bench-check: build $(BENCH_VENV)/.ready ## Fail when calls are slower than integration/DESIGN.md allows
+	go run ./integration/bench --python $(BENCH_VENV)/bin/python --check --rounds 5
 
-$(BENCH_VENV)/.ready: python/pyproject.toml
+$(BENCH_VENV)/.ready: python/pyproject.toml integration/bench/requirements.txt
 	@.ci/step "making $(BENCH_VENV)" .ci/python venv $(BENCH_VENV)
-	@.ci/step "installing what the benchmark needs" .ci/python install $(BENCH_VENV) -e ./python numpy matplotlib
+	@.ci/step "installing what the benchmark needs" .ci/python install $(BENCH_VENV) -e ./python -r integration/bench/requirements.txt
 	@touch $@
 
 $(BENCH_VENV)/.ray: $(BENCH_VENV)/.ready

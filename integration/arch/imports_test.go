@@ -190,7 +190,7 @@ func mayImport() map[string][]string {
 		"examples/search/tools": {""},
 		"examples/web":          {"", "host/embed", "proto/errdefs"},
 		"integration/arch":      {},
-		"integration/bench":     {"", "cmd/host/loadgen", "cmd/host/output", "host/client", "host/embed", "proto/values"},
+		"integration/bench":     {"", "cmd/host/cli", "cmd/host/loadgen", "cmd/host/output", "host/client", "host/embed", "integration/internal/release", "proto/values"},
 		"integration/deploys":   {},
 		"integration/census":    {"plugin/proc"},
 		"integration/gengo":     {},

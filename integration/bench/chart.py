@@ -8,7 +8,12 @@ from typing import Any
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-OURS = {"embedded": "#1b7f5c", "embedded, in place": "#1b7f5c", "client": "#7cc4a8"}
+OURS = {
+    "embedded": "#1b7f5c",
+    "embedded, in place": "#1b7f5c",
+    "client": "#7cc4a8",
+    "client over TCP": "#7cc4a8",
+}
 # The workload, its figure, the factor to the unit, and what the axis says.
 PANELS = (
     ("100 B", "p50", 1e6, "median in µs; less is better"),

@@ -3,12 +3,29 @@
 from collections.abc import Iterator
 from typing import Any
 
-from snakepit import tool
+from snakepit import Context, tool
 
 
 @tool
 def echo(data: bytes) -> bytes:
     return data
+
+
+@tool
+async def echo_async(data: bytes) -> bytes:
+    return data
+
+
+@tool
+def echo_text(data: str) -> str:
+    return data
+
+
+@tool
+def count(ctx: Context) -> int:
+    n = ctx.session.state.get("n", 0) + 1
+    ctx.session.state["n"] = n
+    return n
 
 
 @tool

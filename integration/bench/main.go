@@ -10,23 +10,32 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime/pprof"
+	"slices"
 	"syscall"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/cmd/host/cli"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 )
 
 const (
 	workers = 2
 	folder  = "integration/bench/"
+	anyPort = "127.0.0.1:0"
+
+	// profiledHost as the first argument makes this program a host: the second is the file for its
+	// profile, and the others are those of snakepit.
+	profiledHost = "profiled-host"
 )
 
 type options struct {
 	python, program, out, only, profile string
+	hostProfiles, child                 string
 	set                                 []string
 	rounds                              int
 	each                                time.Duration
@@ -34,16 +43,21 @@ type options struct {
 }
 
 func main() {
+	if len(os.Args) > 2 && os.Args[1] == profiledHost {
+		os.Exit(runAsHost())
+	}
 	var o options
-	pflag.StringVar(&o.python, "python", ".venv/bin/python", "the interpreter, with the SDK and numpy")
-	pflag.StringVar(&o.program, "program", "bin/snakepit", "the host for the client")
+	pflag.StringVar(&o.python, "python", ".venv/bin/python", "the interpreter, with the SDK and requirements.txt")
+	pflag.StringVar(&o.program, "program", "bin/snakepit", "the program for served hosts")
 	pflag.StringVar(&o.out, "out", "", "write the figures to this `FILE` as JSON")
-	pflag.StringVar(&o.only, "only", "", "measure only what matches this `REGEXP`, as in '64 callers/embedded', or telemetry")
+	pflag.StringVar(&o.only, "only", "", "measure only what matches this `REGEXP`: rows as in '64 callers/embedded', both sides of ratios as in 'ratio/(async|http)', or telemetry")
 	pflag.StringVar(&o.profile, "cpuprofile", "", "write a profile of this process to `FILE`")
-	pflag.StringArrayVar(&o.set, "set", nil, "a `KNOB=VALUE` of the embedded host")
+	pflag.StringVar(&o.hostProfiles, "hostprofiles", "", "run served hosts from this program's code, and write a profile of each into `FOLDER`")
+	pflag.StringVar(&o.child, "child", "", "measure this `SYSTEM` for the benchmark that has started this one")
+	pflag.StringArrayVar(&o.set, "set", nil, "a `KNOB=VALUE` of all hosts")
 	pflag.IntVar(&o.rounds, "rounds", 9, "measurements for each figure")
 	pflag.DurationVar(&o.each, "each", 400*time.Millisecond, "the length of one measurement")
-	pflag.BoolVar(&o.check, "check", false, "measure only what has a target, and fail if one is missed")
+	pflag.BoolVar(&o.check, "check", false, "measure only what has a must, and fail if one is missed")
 	pflag.BoolVar(&o.ray, "ray", false, "measure Ray too")
 	pflag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -55,7 +69,21 @@ func main() {
 	}
 }
 
+func runAsHost() int {
+	stop, err := profile(os.Args[2])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		return 1
+	}
+	defer stop()
+	os.Args = slices.Delete(os.Args, 1, 3)
+	return cli.Main()
+}
+
 func run(ctx context.Context, o options) error {
+	if o.child != "" {
+		return runAsChild(ctx, o)
+	}
 	r, err := newReport(o)
 	if err != nil {
 		return err
@@ -84,6 +112,9 @@ func run(ctx context.Context, o options) error {
 }
 
 func profile(path string) (stop func(), err error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+		return nil, err
+	}
 	file, err := os.Create(path)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
@@ -25,6 +26,10 @@ type figures struct {
 	P99  float64 `json:"p99"`
 	Rate float64 `json:"rate"`
 	CPU  float64 `json:"cpu"` // of the whole machine, for each call
+
+	// In bytes, without the pages of files; zero unless the workload has hosts of its own.
+	HostMemory   uint64 `json:"host_memory,omitempty"`
+	WorkerMemory uint64 `json:"worker_memory,omitempty"`
 }
 
 // row is one workload on one system.
@@ -43,20 +48,35 @@ func newReport(o options) (*report, error) {
 	r := &report{}
 	for _, w := range workloads() {
 		for _, s := range w.systems {
-			checked := slices.ContainsFunc(targets(), func(t target) bool {
-				return t.must > 0 && t.workload == w.Name && (s == t.system || s == t.beside)
-			})
-			if only.MatchString(w.Name+"/"+s) && (checked || !o.check) && (o.ray || s != ray) {
+			if o.selects(rowName{w.Name, s}, only) {
 				r.Rows = append(r.Rows, &row{workload: w, System: s})
 			}
 		}
 	}
+	if len(r.Rows) == 0 && o.only != "telemetry" {
+		return nil, fmt.Errorf("no WORKLOAD/SYSTEM and no ratio/NAME matches %q", o.only)
+	}
 	return r, nil
+}
+
+// selects reports whether a row is measured: for itself, or as a side of a ratio.
+func (o options) selects(name rowName, only *regexp.Regexp) bool {
+	byRatio := strings.HasPrefix(o.only, "ratio/")
+	if !byRatio && (!only.MatchString(name.String()) || name.system == ray && !o.ray) {
+		return false
+	}
+	if !byRatio && !o.check {
+		return true
+	}
+	return slices.ContainsFunc(targets(), func(t target) bool {
+		compares := name == t.ours || name == t.beside
+		return compares && (t.must > 0 || !o.check) && (!byRatio || only.MatchString("ratio/"+t.name))
+	})
 }
 
 // measure adds a round, after a warm-up of half its length.
 func (r *row) measure(ctx context.Context, all *systems, d time.Duration) error {
-	s, err := all.started(ctx, r.System)
+	s, err := all.started(ctx, r.System, r.workload)
 	if err != nil {
 		return err
 	}
@@ -68,8 +88,12 @@ func (r *row) measure(ctx context.Context, all *systems, d time.Duration) error 
 	f.CPU = (busySeconds() - before) / time.Since(began).Seconds() / f.Rate
 	r.rounds = append(r.rounds, f)
 	r.figures = figures{
-		median(r.rounds, func(f figures) float64 { return f.P50 }), median(r.rounds, func(f figures) float64 { return f.P99 }),
-		median(r.rounds, func(f figures) float64 { return f.Rate }), median(r.rounds, func(f figures) float64 { return f.CPU }),
+		P50:          median(r.rounds, latency.of),
+		P99:          median(r.rounds, func(f figures) float64 { return f.P99 }),
+		Rate:         median(r.rounds, rate.of),
+		CPU:          median(r.rounds, cpu.of),
+		HostMemory:   uint64(median(r.rounds, func(f figures) float64 { return float64(f.HostMemory) })),
+		WorkerMemory: uint64(median(r.rounds, func(f figures) float64 { return float64(f.WorkerMemory) })),
 	}
 	return errors.Join(err, ctx.Err())
 }
@@ -113,7 +137,7 @@ func (r *report) write(o options) error {
 	ratios, missed := r.ratios()
 	costs, tooHigh := r.Telemetry.table()
 	missed = errors.Join(missed, tooHigh)
-	for _, table := range [][][]string{calls, starts, ratios, costs} {
+	for _, table := range [][][]string{calls, starts, r.memoryTable(), ratios, costs} {
 		if len(table) > 1 {
 			_, _ = fmt.Fprintln(os.Stdout) // the table meets the same error
 			if err := output.Table(os.Stdout, table); err != nil {
@@ -140,39 +164,25 @@ func (r *report) save(path string) error {
 
 // ratios is the table of the targets that were measured. missed names the musts that aren't met.
 func (r *report) ratios() (table [][]string, missed error) {
-	table = [][]string{{"WORKLOAD", "RATIO OF", "IS", "MUST", "GOAL"}}
+	table = [][]string{{"RATIO", "IS", "MUST", "GOAL", "OF"}}
 	for _, t := range targets() {
-		ours, theirs := r.find(t.workload, t.system), r.find(t.workload, t.beside)
+		ours, theirs := r.find(t.ours), r.find(t.beside)
 		if ours == nil || theirs == nil {
 			continue
 		}
-		what, of := "p50", func(a, b figures) float64 { return a.P50 / b.P50 }
-		if t.rate {
-			what, of = "calls/s", func(a, b figures) float64 { return a.Rate / b.Rate }
-		}
-		ratio := pairedMedian(ours.rounds, theirs.rounds, of)
-		what = fmt.Sprintf("%s, %s to %s", what, t.system, t.beside)
-		table = append(table, []string{t.workload, what, fmt.Sprintf("%.3f", ratio), t.verdict(ratio, t.must), t.verdict(ratio, t.goal)})
-		if t.must > 0 && !t.meets(ratio, t.must) {
-			missed = errors.Join(missed, fmt.Errorf("%s: %s is %.3f, and the limit is %g", t.workload, what, ratio, t.must))
+		q := t.quantity
+		ratio := pairedMedian(ours.rounds, theirs.rounds, func(a, b figures) float64 { return q.of(a) / q.of(b) })
+		table = append(table, []string{t.name, fmt.Sprintf("%.3f", ratio), q.verdict(ratio, t.must), q.verdict(ratio, t.goal), t.String()})
+		if t.must > 0 && !q.meets(ratio, t.must) {
+			missed = errors.Join(missed, fmt.Errorf("%s is %.3f, and the limit is %g", t, ratio, t.must))
 		}
 	}
 	return table, missed
 }
 
-func (t target) verdict(ratio, limit float64) string {
-	switch {
-	case limit == 0:
-		return ""
-	case t.meets(ratio, limit):
-		return fmt.Sprintf("%g: met", limit)
-	}
-	return fmt.Sprintf("%g: missed", limit)
-}
-
-func (r *report) find(workload, system string) *row {
+func (r *report) find(name rowName) *row {
 	for _, row := range r.Rows {
-		if row.Name == workload && row.System == system {
+		if row.Name == name.workload && row.System == name.system {
 			return row
 		}
 	}

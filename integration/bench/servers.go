@@ -19,11 +19,24 @@ import (
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
-// server starts one of servers.py, and returns its socket.
+// server starts one of servers.py at a new Unix socket, and returns its path.
 func (s *systems) server(ctx context.Context, kind string) (string, error) {
 	socket := filepath.Join(s.dir, fmt.Sprint(kind, len(s.closers)))
-	_, _, err := s.process(ctx, s.python, folder+"servers.py", kind, socket)
+	_, err := s.process(ctx, s.python, folder+"servers.py", kind, socket)
 	return socket, err
+}
+
+// grpcServer starts the server of a system, and returns its target.
+func (s *systems) grpcServer(ctx context.Context, name string) (string, error) {
+	if name != grpcOverTCP {
+		socket, err := s.server(ctx, "grpc")
+		return "unix:" + socket, err
+	}
+	p, err := s.process(ctx, s.python, folder+"servers.py", "grpc", anyPort)
+	if err != nil {
+		return "", err
+	}
+	return "127.0.0.1:" + p.ready, nil
 }
 
 // pipeline shares a connection that answers in order among callers. None waits with its request
@@ -52,7 +65,7 @@ func (p *pipeline) call(request []byte) ([]byte, error) {
 	return p.receive()
 }
 
-func (s *systems) startFramed(ctx context.Context, _ string) (system, error) {
+func (s *systems) startFramed(ctx context.Context) (system, error) {
 	var pipelines [workers]*pipeline
 	for i := range pipelines {
 		socket, err := s.server(ctx, "framed")
@@ -99,11 +112,11 @@ func framesOn(conn net.Conn) *pipeline {
 func (s *systems) startGRPC(ctx context.Context, name string) (system, error) {
 	var conns [workers]*grpc.ClientConn
 	for i := range conns {
-		socket, err := s.server(ctx, "grpc")
+		target, err := s.grpcServer(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		conns[i], err = grpc.NewClient("unix:"+socket, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)))
+		conns[i], err = grpc.NewClient(target, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)))
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-"""Echo servers for callers in Go: servers.py framed|grpc SOCKET."""
+"""Echo servers for callers in Go: servers.py framed SOCKET, or servers.py grpc SOCKET|HOST:PORT."""
 
 import socket
 import sys
@@ -30,7 +30,7 @@ def serve_framed(path: str) -> None:
             conn.sendall(len(answer).to_bytes(4) + answer)
 
 
-def serve_grpc(path: str) -> None:
+def serve_grpc(address: str) -> None:
     codec = (BytesValue.FromString, BytesValue.SerializeToString)
 
     def unary(request: BytesValue, _context: object) -> BytesValue:
@@ -49,9 +49,9 @@ def serve_grpc(path: str) -> None:
         handlers=[grpc.method_handlers_generic_handler("Echo", methods)],
         options=[("grpc.max_receive_message_length", -1)],
     )
-    server.add_insecure_port(f"unix:{path}")
+    port = server.add_insecure_port(f"unix:{address}" if "/" in address else address)
     server.start()
-    print("ready", flush=True)
+    print(port, flush=True)
     sys.stdin.read()  # until the benchmark has ended
 
 

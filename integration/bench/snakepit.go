@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
+	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit"
-	hostclient "github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -21,58 +19,81 @@ type arguments struct {
 	Data any `json:"data"`
 }
 
-func startHost(ctx context.Context, o options, set ...string) (*embed.Host, error) {
-	set = append(set, o.set...)
-	return embed.Start(ctx, embed.Config{Adapter: adapter, Set: append(set, "python="+o.python, "pool_size="+strconv.Itoa(workers))})
+// knobs are those of a host for this workload. The user's come last, and so they win.
+func (o options) knobs(w workload, more ...string) []string {
+	knobs := []string{"python=" + o.python, "pool_size=" + strconv.Itoa(workers)}
+	if w.slots > 0 {
+		knobs = append(knobs, "slots="+strconv.Itoa(w.slots))
+	}
+	return slices.Concat(knobs, more, o.set)
 }
 
-func (s *systems) startEmbedded(ctx context.Context, name string) (_ system, err error) {
-	var sp *embed.Host
-	if name == unobserved {
-		sp, err = startHost(ctx, s.options)
-	} else {
-		sp, err = s.startObserved(ctx)
+func (s *systems) startEmbedded(ctx context.Context, name string, w workload) (system, error) {
+	var telemetry []string
+	if name != unobserved {
+		telemetry = s.telemetryKnobs()
 	}
+	sp, err := embed.Start(ctx, embed.Config{Adapter: adapter, Set: s.knobs(w, telemetry...)})
 	if err != nil {
 		return nil, err
 	}
 	s.closers = append(s.closers, sp.Close)
-	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
-		if !w.put {
-			return timed(ctx, w, d, echoBy(sp, w, w.value()))
-		}
-		value, release, err := sp.Put(w.value())
-		if err != nil {
-			return figures{}, err
-		}
-		defer release()
-		return timed(ctx, w, d, echoBy(sp, w, value))
-	}, nil
+	if name != unobserved {
+		s.scrape(ctx, sp.URL())
+	}
+	if !w.apart {
+		return callsOf(sp), nil
+	}
+	var pids []int
+	for _, worker := range sp.Workers("") {
+		pids = append(pids, worker.Process.PID)
+	}
+	return withMemory(callsOf(sp), os.Getpid(), pids), nil
 }
 
-func (s *systems) startInPlace(ctx context.Context, _ string) (system, error) {
-	host, err := s.started(ctx, embedded)
+func (s *systems) startInPlace(ctx context.Context, w workload) (system, error) {
+	host, err := s.started(ctx, embedded, w)
 	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
 		w.inPlace = true
 		return host(ctx, w, d)
 	}, err
 }
 
-func (s *systems) startClient(ctx context.Context, _ string) (system, error) {
-	socket := filepath.Join(s.dir, "host")
-	_, _, err := s.process(ctx, s.program, "serve", "-o", "json", "--adapter", adapter, "--workers", strconv.Itoa(workers),
-		"--data-dir", filepath.Join(s.dir, "data"), "--set", "python="+s.python, "--set", "socket="+socket)
-	if err != nil {
-		return nil, err
-	}
-	sp, err := hostclient.Dial(ctx, socket)
-	if err != nil {
-		return nil, err
-	}
-	s.closers = append(s.closers, sp.Close)
+// putter is a caller that can place a buffer in shared memory.
+type putter interface {
+	Put(buffer any) (value any, release func(), err error)
+}
+
+// callsOf runs workloads through an embedded host or a client.
+func callsOf(sp snakepit.Caller) system {
+	visits := map[string]*sessionVisits{} // by workload
 	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
-		return timed(ctx, w, d, echoBy(sp, w, w.value()))
-	}, nil
+		switch {
+		case w.put:
+			return timedPut(ctx, sp, w, d)
+		case w.sessions == 0:
+			return timed(ctx, w, d, echoBy(sp, w, w.value()))
+		case visits[w.Name] == nil:
+			visits[w.Name] = newSessionVisits(sp, w)
+			if err := visits[w.Name].openAll(ctx); err != nil {
+				return figures{}, err
+			}
+		}
+		return timed(ctx, w, d, visits[w.Name].callNext)
+	}
+}
+
+func timedPut(ctx context.Context, sp snakepit.Caller, w workload, d time.Duration) (figures, error) {
+	p, ok := sp.(putter)
+	if !ok {
+		return figures{}, fmt.Errorf("%T has no Put", sp)
+	}
+	value, release, err := p.Put(w.value())
+	if err != nil {
+		return figures{}, err
+	}
+	defer release()
+	return timed(ctx, w, d, echoBy(sp, w, value))
 }
 
 func (w workload) value() any {
@@ -83,8 +104,11 @@ func (w workload) value() any {
 }
 
 func echoBy(sp snakepit.Caller, w workload, value any) func(context.Context, int) (int, error) {
-	return func(ctx context.Context, caller int) (int, error) {
-		var opts []snakepit.CallOption
+	tool := "echo"
+	if w.async {
+		tool = "echo_async"
+	}
+	return func(ctx context.Context, _ int) (int, error) {
 		switch {
 		case w.inPlace:
 			return echoInPlace(ctx, sp, w, value)
@@ -95,10 +119,8 @@ func echoBy(sp snakepit.Caller, w workload, value any) func(context.Context, int
 			return len(got.Data), err
 		case w.chunks > 0:
 			return streamBy(ctx, sp, map[string]any{"data": value, "times": w.chunks})
-		case w.session:
-			opts = append(opts, snakepit.Session(strconv.Itoa(caller)))
 		}
-		got, err := snakepit.Call[[]byte](ctx, sp, "echo", arguments{value}, opts...)
+		got, err := snakepit.Call[[]byte](ctx, sp, tool, arguments{value})
 		return len(got), err
 	}
 }
@@ -122,62 +144,4 @@ func streamBy(ctx context.Context, sp snakepit.Caller, args any) (size int, _ er
 		size += len(chunk)
 	}
 	return size, nil
-}
-
-// start is what one more worker costs.
-type start struct {
-	Method  string  `json:"method"`
-	Seconds float64 `json:"seconds"`
-	Memory  uint64  `json:"memory"`
-}
-
-func measureStarts(ctx context.Context, o options) (all []start, _ error) {
-	for _, method := range []string{"start=exec", "start=fork", "start=fork spare_workers=1"} {
-		s, err := measureStart(ctx, o, method)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", method, err)
-		}
-		all = append(all, s)
-	}
-	return all, nil
-}
-
-// measureStart lets a pool grow by one worker in each round.
-func measureStart(ctx context.Context, o options, method string) (start, error) {
-	dir, err := os.MkdirTemp("", "bench")
-	if err != nil {
-		return start{}, err
-	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	sp, err := startHost(ctx, o, append(strings.Fields(method), "data_dir="+dir)...)
-	if err != nil {
-		return start{}, err
-	}
-	defer func() { _ = sp.Shutdown(ctx) }() // the figures stand
-	var times []time.Duration
-	for size := workers + 1; size <= workers+o.rounds; size++ {
-		<-time.After(o.each) // the machine comes to rest, and a spare worker is replaced
-		began := time.Now()
-		if _, err := sp.SetPoolOverrides(ctx, "default", map[string]string{"pool_size": strconv.Itoa(size)}); err != nil {
-			return start{}, err
-		}
-		for tick := time.Tick(time.Millisecond); sp.Status().Pools[0].Ready < size && ctx.Err() == nil; {
-			<-tick
-		}
-		times = append(times, time.Since(began))
-	}
-	memory, err := proportionalMemory(sp.Workers("")[0].Process.PID)
-	return start{method, median(times, time.Duration.Seconds), memory}, err
-}
-
-// proportionalMemory counts a page that n processes share as 1/n.
-func proportionalMemory(pid int) (uint64, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
-	if err != nil {
-		return 0, err
-	}
-	_, rest, _ := strings.Cut(string(text), "\nPss:")
-	var kib uint64
-	_, err = fmt.Sscan(rest, &kib)
-	return kib << 10, err
 }

@@ -5,11 +5,13 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -22,24 +24,68 @@ type system func(ctx context.Context, w workload, d time.Duration) (figures, err
 // systems starts each system at its first use, and ends them all.
 type systems struct {
 	options
+	self    string // this program
 	dir     string // for sockets and data
-	running map[string]system
+	running map[instance]system
 	closers []func() error
 }
 
-func newSystems(o options) (*systems, error) {
-	dir, err := os.MkdirTemp("", "bench")
-	return &systems{options: o, dir: dir, running: map[string]system{}}, err
+// instance names a running system. Workloads share one unless they need other hosts.
+type instance struct {
+	system string
+	slots  int
+	only   string // the workload that has it to itself
 }
 
-func (s *systems) started(ctx context.Context, name string) (_ system, err error) {
-	if s.running[name] == nil {
-		s.running[name], err = map[string]func(context.Context, string) (system, error){
-			embedded: s.startEmbedded, unobserved: s.startEmbedded, inPlace: s.startInPlace, client: s.startClient, framed: s.startFramed,
-			grpcUnary: s.startGRPC, grpcBidi: s.startGRPC, processPool: s.startInPython, ray: s.startInPython,
-		}[name](ctx, name)
+func newSystems(o options) (*systems, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
 	}
-	return s.running[name], err
+	dir, err := os.MkdirTemp("", "bench")
+	return &systems{options: o, self: self, dir: dir, running: map[instance]system{}}, err
+}
+
+func (s *systems) started(ctx context.Context, name string, w workload) (_ system, err error) {
+	key := instance{system: name, slots: w.slots}
+	if w.apart {
+		key.only = w.Name
+	}
+	if s.running[key] == nil {
+		s.running[key], err = s.start(ctx, name, w)
+	}
+	return s.running[key], err
+}
+
+func (s *systems) start(ctx context.Context, name string, w workload) (system, error) {
+	switch name {
+	case embedded, unobserved:
+		if w.apart && s.child == "" {
+			return s.startChild(ctx, s.self, name)
+		}
+		return s.startEmbedded(ctx, name, w)
+	case inPlace:
+		return s.startInPlace(ctx, w)
+	case client:
+		return s.startClient(ctx, w)
+	case tcpClient:
+		return s.startTCPClient(ctx, w)
+	case cluster:
+		return s.startCluster(ctx, w)
+	case overHTTP:
+		return s.startHTTP(ctx, w)
+	case releaseEmbedded:
+		return s.startRelease(ctx, embedded)
+	case releaseCluster:
+		return s.startRelease(ctx, cluster)
+	case framed:
+		return s.startFramed(ctx)
+	case grpcUnary, grpcOverTCP, grpcBidi:
+		return s.startGRPC(ctx, name)
+	case fastAPI:
+		return s.startFastAPI(ctx)
+	}
+	return s.startInPython(ctx, name)
 }
 
 func (s *systems) close() {
@@ -49,44 +95,58 @@ func (s *systems) close() {
 	_ = os.RemoveAll(s.dir)
 }
 
+// process is a program that the benchmark has started.
+type process struct {
+	pid   int
+	ready string // the first line that it has printed
+	in    io.Writer
+	out   *bufio.Reader
+}
+
 // process starts a program, and returns once that has printed a line.
-func (s *systems) process(ctx context.Context, path string, args ...string) (io.Writer, *bufio.Reader, error) {
+func (s *systems) process(ctx context.Context, path string, args ...string) (*process, error) {
 	ctx, stop := context.WithCancel(ctx)
 	cmd := exec.CommandContext(ctx, path, args...) //nolint:gosec // the user's own
 	cmd.Stderr, cmd.WaitDelay = os.Stderr, time.Minute
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	s.closers = append(s.closers, func() error { stop(); return cmd.Wait() })
 	in, err := cmd.StdinPipe()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
+	cmd.Cancel = func() error { return errors.Join(cmd.Process.Signal(syscall.SIGTERM), in.Close()) }
 	out, err := cmd.StdoutPipe()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if err := cmd.Start(); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	lines := bufio.NewReader(out)
-	if _, err := lines.ReadString('\n'); err != nil {
-		return nil, nil, fmt.Errorf("%s has ended before it was ready: %w", cmd, err)
+	ready, err := lines.ReadString('\n')
+	if err != nil {
+		return nil, fmt.Errorf("%s has ended before it was ready: %w", cmd, err)
 	}
-	return in, lines, nil
+	return &process{cmd.Process.Pid, strings.TrimSpace(ready), in, lines}, nil
 }
 
-// startInPython starts a system whose caller is Python too, and measures itself.
-func (s *systems) startInPython(ctx context.Context, name string) (system, error) {
-	in, out, err := s.process(ctx, s.python, folder+"executors.py", name, s.dir)
-	return func(_ context.Context, w workload, d time.Duration) (f figures, err error) {
-		if _, err := fmt.Fprintln(in, w.Size, w.Callers, w.Array, d.Seconds()); err != nil {
-			return f, err
-		}
-		line, err := out.ReadBytes('\n')
-		if err != nil {
-			return f, err
-		}
-		err = json.Unmarshal(line, &f)
+// measure sends a line to a process that measures itself, and reads the figures.
+func (p *process) measure(request string) (f figures, _ error) {
+	if _, err := fmt.Fprintln(p.in, request); err != nil {
 		return f, err
+	}
+	line, err := p.out.ReadBytes('\n')
+	if err != nil {
+		return f, err
+	}
+	err = json.Unmarshal(line, &f)
+	return f, err
+}
+
+// startInPython starts a system whose caller is Python too.
+func (s *systems) startInPython(ctx context.Context, name string) (system, error) {
+	p, err := s.process(ctx, s.python, folder+"executors.py", name, s.dir)
+	return func(_ context.Context, w workload, d time.Duration) (figures, error) {
+		return p.measure(fmt.Sprint(w.Size, w.Callers, w.Array, d.Seconds()))
 	}, err
 }
 

@@ -9,8 +9,6 @@ import (
 	"net/http/httptest"
 	"sync"
 	"time"
-
-	"github.com/snakepit-go/snakepit/host/embed"
 )
 
 // What telemetry may cost.
@@ -22,23 +20,23 @@ const (
 // scrapeInterval is a third of the usual one.
 const scrapeInterval = 5 * time.Second
 
-// startObserved starts a host with all telemetry on: it's scraped, and pushes metrics and the
-// default share of traces to a server that discards them.
-func (s *systems) startObserved(ctx context.Context) (*embed.Host, error) {
+// telemetryKnobs turn all telemetry on: a host can be scraped, and pushes metrics and the default
+// share of traces to a server that discards them.
+func (s *systems) telemetryKnobs() []string {
 	sink := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	s.closers = append(s.closers, func() error { sink.Close(); return nil })
-	sp, err := startHost(ctx, s.options, "http_listen=0", "otlp_endpoint="+sink.URL, "otlp_interval="+scrapeInterval.String())
-	if err != nil {
-		return nil, err
-	}
-	var scraping sync.WaitGroup
-	ctx, stop := context.WithCancel(ctx)
-	scraping.Go(func() { scrape(ctx, sp.URL()+"/metrics") })
-	s.closers = append(s.closers, func() error { stop(); scraping.Wait(); return nil })
-	return sp, nil
+	return []string{"http_listen=0", "otlp_endpoint=" + sink.URL, "otlp_interval=" + scrapeInterval.String()}
 }
 
-func scrape(ctx context.Context, url string) {
+// scrape reads the metrics of the host at this URL until the systems are closed.
+func (s *systems) scrape(ctx context.Context, url string) {
+	var scraping sync.WaitGroup
+	ctx, stop := context.WithCancel(ctx)
+	scraping.Go(func() { getRepeatedly(ctx, url+"/metrics") })
+	s.closers = append(s.closers, func() error { stop(); scraping.Wait(); return nil })
+}
+
+func getRepeatedly(ctx context.Context, url string) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	for err == nil {
 		select {
@@ -123,7 +121,7 @@ func (c *telemetryCost) table() (table [][]string, missed error) {
 	}
 	return [][]string{
 		{"TELEMETRY COSTS", "IS", "MUST"},
-		{"µs of a call, 1 caller", fmt.Sprintf("%.1f", c.Latency*1e6), target{}.verdict(c.Latency*1e6, maxLatencyCost*1e6)},
-		{"% of calls/s, 64 callers", fmt.Sprintf("%.1f", c.Throughput*100), target{}.verdict(c.Throughput*100, maxThroughputCost*100)},
+		{"µs of a call, 1 caller", fmt.Sprintf("%.1f", c.Latency*1e6), latency.verdict(c.Latency*1e6, maxLatencyCost*1e6)},
+		{"% of calls/s, 64 callers", fmt.Sprintf("%.1f", c.Throughput*100), cpu.verdict(c.Throughput*100, maxThroughputCost*100)},
 	}, missed
 }

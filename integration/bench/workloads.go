@@ -2,73 +2,84 @@ package main
 
 // The systems.
 const (
-	embedded    = "embedded"
-	unobserved  = "embedded, no telemetry"
-	inPlace     = "embedded, in place"
-	client      = "client"
-	framed      = "framed socket"
-	grpcUnary   = "gRPC unary"
-	grpcBidi    = "gRPC bidi"
-	processPool = "ProcessPoolExecutor"
-	ray         = "Ray"
+	embedded        = "embedded"
+	unobserved      = "embedded, no telemetry"
+	inPlace         = "embedded, in place"
+	client          = "client"
+	tcpClient       = "client over TCP"
+	cluster         = "cluster"
+	overHTTP        = "HTTP"
+	releaseEmbedded = "e02d026 embedded"
+	releaseCluster  = "e02d026 cluster"
+	framed          = "framed socket"
+	grpcUnary       = "gRPC unary"
+	grpcOverTCP     = "gRPC unary over TCP"
+	grpcBidi        = "gRPC bidi"
+	fastAPI         = "FastAPI"
+	processPool     = "ProcessPoolExecutor"
+	ray             = "Ray"
 )
 
 // The workloads that have targets.
 const (
-	small    = "100 B"
-	crowded  = "100 B, 64 callers"
-	megabyte = "1 MiB"
-	array    = "numpy 8 MiB"
+	small        = "100 B"
+	crowded      = "100 B, 64 callers"
+	inSessions   = "100 B, 64 sessions"
+	crowdedAsync = "100 B, async, 64 callers"
+	megabyte     = "1 MiB"
+	array        = "numpy 8 MiB"
+	chunks       = "1,000 chunks of 100 B"
+	json1        = "JSON, 1 connection"
+	json32       = "JSON, 32 connections"
+	stateWrites  = "writes of state, 64 sessions"
+	fewCallers   = "scale: 64 callers"
+	manyCallers  = "scale: 640 callers"
+	fewSessions  = "scale: 1,000 sessions"
+	manySessions = "scale: 10,000 sessions"
 )
 
 // workload is what is sent, and sent back.
 type workload struct {
-	Name    string `json:"name"`
-	Size    int    `json:"size"` // in bytes
-	Callers int    `json:"callers"`
-	Array   bool   `json:"array"` // of float64, instead of bytes
-	chunks  int    // it comes back so many times, as a stream
-	session bool   // each caller has one
-	put     bool   // it's placed once, and only its length comes back
-	inPlace bool   // the tool reads its arguments in place, and the caller its result
-	systems []string
+	Name     string `json:"name"`
+	Size     int    `json:"size"` // in bytes
+	Callers  int    `json:"callers"`
+	Array    bool   `json:"array"` // of float64, instead of bytes
+	chunks   int    // it comes back so many times, as a stream
+	sessions int    // each caller has an equal share of them, and calls them in turn
+	async    bool   // the tool is an async def
+	counts   bool   // nothing is sent: the tool increments a counter in its session's state
+	put      bool   // it's placed once, and only its length comes back
+	inPlace  bool   // the tool reads its arguments in place, and the caller its result
+	slots    int    // of each worker; zero: the default
+	apart    bool   // it has hosts of its own, each in a process of its own, whose memory is measured
+	systems  []string
 }
 
+// workloads are in the order of their turns. The two sides of a ratio are close to each other.
 func workloads() []workload {
 	all := []string{embedded, client, framed, grpcUnary, grpcBidi, processPool, ray}
 	large := []string{embedded, client, framed, grpcUnary, processPool, ray}
+	ours := []string{embedded, client}
 	return []workload{
 		{Name: small, Size: 100, Callers: 1, systems: all},
+		{Name: "100 B, async", Size: 100, Callers: 1, async: true, systems: []string{embedded}},
+		{Name: "100 B, async, 8 slots, 64 callers", Size: 100, Callers: 64, async: true, slots: 8, systems: []string{embedded}},
+		{Name: "100 B, 8 slots, 64 callers", Size: 100, Callers: 64, slots: 8, systems: []string{embedded}},
+		{Name: crowdedAsync, Size: 100, Callers: 64, async: true, systems: []string{embedded}},
 		{Name: crowded, Size: 100, Callers: 64, systems: all},
-		{Name: "100 B, 64 sessions", Size: 100, Callers: 64, session: true, systems: []string{embedded, client}},
+		{Name: inSessions, Size: 100, Callers: 64, sessions: 64, systems: []string{embedded, client, cluster}},
+		{Name: stateWrites, Callers: 64, sessions: 64, counts: true, systems: []string{cluster, releaseCluster}},
 		{Name: "10 KiB", Size: 10 << 10, Callers: 1, systems: large},
-		{Name: megabyte, Size: 1 << 20, Callers: 1, systems: append([]string{inPlace}, large...)},
+		{Name: megabyte, Size: 1 << 20, Callers: 1, systems: []string{inPlace, embedded, client, grpcUnary, tcpClient, grpcOverTCP, framed, processPool, ray}},
 		{Name: "16 MiB", Size: 16 << 20, Callers: 1, systems: append([]string{inPlace}, large...)},
 		{Name: array, Size: 8 << 20, Callers: 1, Array: true, systems: []string{inPlace, embedded, client, processPool, ray}},
 		{Name: "numpy 8 MiB by Put, one way", Size: 8 << 20, Callers: 1, Array: true, put: true, systems: []string{embedded}},
-		{Name: "1,000 chunks of 100 B", Size: 100, Callers: 1, chunks: 1000, systems: []string{embedded, client, grpcBidi}},
+		{Name: chunks, Size: 100, Callers: 1, chunks: 1000, systems: []string{embedded, releaseEmbedded, client, grpcBidi}},
+		{Name: json1, Size: 100, Callers: 1, systems: []string{overHTTP, fastAPI}},
+		{Name: json32, Size: 100, Callers: 32, systems: []string{overHTTP, fastAPI}},
+		{Name: fewCallers, Size: 100, Callers: 64, apart: true, systems: ours},
+		{Name: manyCallers, Size: 100, Callers: 640, apart: true, systems: ours},
+		{Name: fewSessions, Size: 100, Callers: 64, sessions: 1000, apart: true, systems: ours},
+		{Name: manySessions, Size: 100, Callers: 64, sessions: 10000, apart: true, systems: ours},
 	}
-}
-
-// target is a ratio of two systems' figures.
-type target struct {
-	workload, system, beside string
-	rate                     bool    // of calls a second, at least; else of the median time, at most
-	goal, must               float64 // must zero: there is none
-}
-
-func targets() []target {
-	return []target{
-		{small, embedded, grpcUnary, false, 0.2, 0.25},
-		{crowded, embedded, grpcBidi, true, 10, 5},
-		{megabyte, embedded, grpcUnary, false, 0.08, 0.25},
-		{megabyte, inPlace, grpcUnary, false, 0.08, 0.25},
-		{array, embedded, processPool, false, 0.05, 0.15},
-		{array, inPlace, processPool, false, 0.05, 0.15},
-		{small, client, embedded, false, 1.5, 0},
-	}
-}
-
-func (t target) meets(ratio, limit float64) bool {
-	return t.rate && ratio >= limit || !t.rate && ratio <= limit
 }

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+)
+
+// turn asks a child for one measurement.
+type turn struct {
+	Workload string
+	Length   time.Duration
+}
+
+// startChild runs a system in another process of the benchmark, which may be a release's build.
+func (s *systems) startChild(ctx context.Context, bench, name string, flags ...string) (system, error) {
+	args := []string{"--child", name, "--python", s.python}
+	for _, knob := range s.set {
+		args = append(args, "--set", knob)
+	}
+	p, err := s.process(ctx, bench, append(args, flags...)...)
+	if err != nil {
+		return nil, err
+	}
+	return func(_ context.Context, w workload, d time.Duration) (figures, error) {
+		request, _ := json.Marshal(turn{w.Name, d}) // a text and a number always encode
+		return p.measure(string(request))
+	}, nil
+}
+
+// runAsChild answers each turn on standard input with its figures, until the input ends.
+func runAsChild(ctx context.Context, o options) error {
+	all, err := newSystems(o)
+	if err != nil {
+		return err
+	}
+	defer all.close()
+	if _, err := fmt.Fprintln(os.Stdout, "ready"); err != nil {
+		return err
+	}
+	for turns := json.NewDecoder(os.Stdin); ; {
+		var t turn
+		if err := turns.Decode(&t); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		f, err := all.take(ctx, t)
+		if err != nil {
+			return err
+		}
+		if err := json.NewEncoder(os.Stdout).Encode(f); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *systems) take(ctx context.Context, t turn) (figures, error) {
+	all := workloads()
+	i := slices.IndexFunc(all, func(w workload) bool { return w.Name == t.Workload })
+	if i < 0 {
+		return figures{}, fmt.Errorf("there is no workload %q", t.Workload)
+	}
+	run, err := s.started(ctx, s.child, all[i])
+	if err != nil {
+		return figures{}, err
+	}
+	return run(ctx, all[i], t.Length)
+}

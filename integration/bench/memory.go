@@ -1,0 +1,61 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+)
+
+// withMemory adds to a system's figures what these processes hold at the end of a turn.
+func withMemory(run system, host int, workers []int) system {
+	return func(ctx context.Context, w workload, d time.Duration) (figures, error) {
+		f, err := run(ctx, w, d)
+		if err != nil {
+			return f, err
+		}
+		f.HostMemory, err = memoryOf(host, "Anonymous")
+		for _, pid := range workers {
+			memory, unread := memoryOf(pid, "Anonymous")
+			f.WorkerMemory += memory
+			err = errors.Join(err, unread)
+		}
+		return f, err
+	}
+}
+
+// memoryOf returns a field of a process's smaps_rollup, in bytes. Pss counts a page that n processes
+// share as 1/n. Anonymous leaves out the pages of files, such as the program's own.
+func memoryOf(pid int, field string) (uint64, error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(text), "\n"+field+":")
+	var kib uint64
+	_, err = fmt.Sscan(rest, &kib)
+	return kib << 10, err
+}
+
+// memoryTable has a line for each pair of rows whose memory was measured.
+func (r *report) memoryTable() [][]string {
+	table := [][]string{{"MEMORY", "HOST", "WORKERS", "FOR EACH MORE CALLER OR SESSION"}}
+	for _, t := range targets() {
+		many, few := r.find(t.ours), r.find(t.beside)
+		if many == nil || few == nil || !many.apart {
+			continue
+		}
+		more := float64(many.Callers + many.sessions - few.Callers - few.sessions)
+		growth := float64(many.HostMemory+many.WorkerMemory) - float64(few.HostMemory+few.WorkerMemory)
+		table = append(table, []string{
+			t.name, fromTo(few.HostMemory, many.HostMemory), fromTo(few.WorkerMemory, many.WorkerMemory), fmt.Sprintf("%.1f KiB", growth/more/(1<<10)),
+		})
+	}
+	return table
+}
+
+func fromTo(few, many uint64) string {
+	return fmt.Sprintf("%.1f to %.1f MiB", float64(few)/(1<<20), float64(many)/(1<<20))
+}

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	hostclient "github.com/snakepit-go/snakepit/host/client"
+)
+
+const nodes = 3
+
+// servedHost is a running `snakepit serve`.
+type servedHost struct {
+	Address string `json:"cluster_address"`
+	URL     string `json:"url"`
+
+	program, data, socket string
+	pid                   int
+}
+
+// serve starts a host with all telemetry on. name is its name as a node, and that of its profile.
+func (s *systems) serve(ctx context.Context, name string, w workload, flags ...string) (*servedHost, error) {
+	name = fmt.Sprint(name, "-", len(s.closers))
+	h := &servedHost{program: s.program, data: filepath.Join(s.dir, name), socket: filepath.Join(s.dir, name+".sock")}
+	args := []string{"serve", "-o", "json", "--adapter", adapter, "--data-dir", h.data, "--set", "socket=" + h.socket, "--set", "node=" + name}
+	for _, knob := range s.knobs(w, s.telemetryKnobs()...) {
+		args = append(args, "--set", knob)
+	}
+	command := slices.Concat([]string{s.program}, args, flags)
+	if s.hostProfiles != "" {
+		command = slices.Concat([]string{s.self, profiledHost, filepath.Join(s.hostProfiles, name+".prof")}, args, flags)
+	}
+	p, err := s.process(ctx, command[0], command[1:]...)
+	if err != nil {
+		return nil, err
+	}
+	h.pid = p.pid
+	if err := json.Unmarshal([]byte(p.ready), h); err != nil {
+		return nil, err
+	}
+	s.scrape(ctx, h.URL)
+	return h, nil
+}
+
+// ask runs a command of the program on this host, and returns what it has printed.
+func (h *servedHost) ask(ctx context.Context, args ...string) (string, error) {
+	var complaints strings.Builder
+	cmd := exec.CommandContext(ctx, h.program, append(args, "--data-dir", h.data, "--set", "socket="+h.socket)...) //nolint:gosec // the user's own
+	cmd.Stderr = &complaints
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w: %s", cmd, err, &complaints)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+func (s *systems) dial(ctx context.Context, addresses ...string) (*hostclient.Client, error) {
+	sp, err := hostclient.Dial(ctx, strings.Join(addresses, ","))
+	if err == nil {
+		s.closers = append(s.closers, sp.Close)
+	}
+	return sp, err
+}
+
+func (s *systems) startClient(ctx context.Context, w workload) (system, error) {
+	h, err := s.serve(ctx, "client", w)
+	if err != nil {
+		return nil, err
+	}
+	sp, err := s.dial(ctx, h.socket)
+	if err != nil {
+		return nil, err
+	}
+	if !w.apart {
+		return callsOf(sp), nil
+	}
+	all, err := sp.Workers(ctx, "")
+	var pids []int
+	for _, worker := range all {
+		pids = append(pids, int(worker.GetPid()))
+	}
+	return withMemory(callsOf(sp), h.pid, pids), err
+}
+
+// startTCPClient calls a cluster of one node at its port.
+func (s *systems) startTCPClient(ctx context.Context, w workload) (system, error) {
+	h, err := s.serve(ctx, "tcp", w, "--cluster-listen", anyPort)
+	if err != nil {
+		return nil, err
+	}
+	sp, err := s.dial(ctx, h.Address)
+	return callsOf(sp), err
+}
+
+// startCluster forms a cluster as docs/cluster.md does, and calls it with a client of all nodes.
+func (s *systems) startCluster(ctx context.Context, w workload) (system, error) {
+	founder, err := s.serve(ctx, "founder", w, "--cluster-listen", anyPort)
+	if err != nil {
+		return nil, err
+	}
+	token, err := founder.ask(ctx, "cluster", "token", "--uses", strconv.Itoa(nodes-1))
+	if err != nil {
+		return nil, err
+	}
+	addresses := []string{founder.Address}
+	for len(addresses) < nodes {
+		h, err := s.serve(ctx, "joiner", w, "--cluster-listen", anyPort, "--join", founder.Address, "--join-token", token)
+		if err != nil {
+			return nil, err
+		}
+		addresses = append(addresses, h.Address)
+	}
+	if err := founder.awaitVoters(ctx); err != nil {
+		return nil, err
+	}
+	sp, err := s.dial(ctx, addresses...)
+	return callsOf(sp), err
+}
+
+// awaitVoters returns when all nodes vote. Until then, a write needs no second node.
+func (h *servedHost) awaitVoters(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	type member struct{ Voter bool }
+	for tick := time.Tick(100 * time.Millisecond); ; <-tick {
+		text, err := h.ask(ctx, "cluster", "status", "-o", "json")
+		if err != nil {
+			return fmt.Errorf("wait for %d voters: %w", nodes, err)
+		}
+		var status struct{ Nodes []member }
+		if err := json.Unmarshal([]byte(text), &status); err != nil {
+			return err
+		}
+		if len(status.Nodes) == nodes && !slices.Contains(status.Nodes, member{Voter: false}) {
+			return nil
+		}
+	}
+}

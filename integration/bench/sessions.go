@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/snakepit-go/snakepit"
+)
+
+// sessionVisits calls the sessions of a workload. Session i belongs to caller i modulo the number of
+// callers, and each caller goes through its sessions in turn, from one measurement to the next.
+type sessionVisits struct {
+	sp     snakepit.Caller
+	w      workload
+	value  any
+	ids    []string
+	counts []int // for each session, what its counter was last
+	next   []int // for each caller, the session of its next call
+}
+
+func newSessionVisits(sp snakepit.Caller, w workload) *sessionVisits {
+	v := &sessionVisits{sp: sp, w: w, value: w.value(), counts: make([]int, w.sessions)}
+	prefix := "echo-"
+	if w.counts {
+		prefix = "count-"
+	}
+	for i := range w.sessions {
+		v.ids = append(v.ids, fmt.Sprint(prefix, i))
+	}
+	for caller := range w.Callers {
+		v.next = append(v.next, caller)
+	}
+	return v
+}
+
+// openAll calls each session once, so that no measurement includes an opening.
+func (v *sessionVisits) openAll(ctx context.Context) error {
+	var callers errgroup.Group
+	callers.SetLimit(v.w.Callers)
+	for session := range v.ids {
+		callers.Go(func() error {
+			_, err := v.call(ctx, session)
+			return err
+		})
+	}
+	return callers.Wait()
+}
+
+func (v *sessionVisits) callNext(ctx context.Context, caller int) (int, error) {
+	session := v.next[caller]
+	v.next[caller] += v.w.Callers
+	if v.next[caller] >= len(v.ids) {
+		v.next[caller] = caller
+	}
+	return v.call(ctx, session)
+}
+
+// call returns how many bytes have come back. It fails if a counter has lost or repeated a write.
+func (v *sessionVisits) call(ctx context.Context, session int) (int, error) {
+	in := snakepit.Session(v.ids[session])
+	if !v.w.counts {
+		got, err := snakepit.Call[[]byte](ctx, v.sp, "echo", arguments{v.value}, in)
+		return len(got), err
+	}
+	v.counts[session]++
+	got, err := snakepit.Call[int](ctx, v.sp, "count", nil, in)
+	if err == nil && got != v.counts[session] {
+		err = fmt.Errorf("session %s has counted %d of %d calls", v.ids[session], got, v.counts[session])
+	}
+	return 0, err
+}
