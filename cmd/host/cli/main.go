@@ -6,10 +6,12 @@ import (
 	"os/signal"
 	"sync"
 	"syscall"
+
+	"github.com/snakepit-go/snakepit/cmd/host/internal/headroom"
 )
 
-// Main runs the program: it takes over the process's arguments, streams and signals. It returns the
-// exit code.
+// Main runs the program: it takes over the process's arguments, streams, signals and garbage
+// collector. It returns the exit code.
 func Main() int {
 	if isInit() {
 		return runAsInit()
@@ -41,6 +43,7 @@ func start() int {
 	ended := make(chan struct{})
 	wg.Go(func() { relay(stop, ended, cancel, force) })
 	wg.Go(func() { hup.run(ended) })
+	wg.Go(func() { headroom.Run(ctx) })
 	usr2 := make(chan os.Signal, 1)
 	notifyUpgrade(usr2)
 	wg.Go(func() { relayUpgrades(usr2, ended, upgrades) })
