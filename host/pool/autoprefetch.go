@@ -31,14 +31,13 @@ const (
 //
 // A caller can't tell such a call from one that waits in the queue. It counts against
 // QueueSize, and its worker gives it back when it's slow or dead (driver.Revoker). A worker
-// runs its calls in order, so there is prefetching only while all waiting calls have the same
-// caller and the same priority.
+// runs its calls in order, so there is prefetching only while order of arrival is fair. That is so
+// while all waiting calls have the same priority, and either the same caller or each a session of its own.
 type autoPrefetch struct {
 	streak int           // counts short calls; a long call halves it
 	pause  int           // short calls that have to come before the next one is prefetched
 	mean   time.Duration // the mean time for which a call holds its slot
-	flow   fairqueue.Flow
-	class  fairqueue.Class
+	last   contender     // of the last call that found no free slot
 
 	irrevocable int // waiting calls that can't be prefetched, and mustn't be overtaken
 	held        int // calls that wait in workers
@@ -51,10 +50,23 @@ func (a *autoPrefetch) depth() int {
 	return min(a.streak/callsPerPlace, int(prefetchWork/max(a.mean, 1)))
 }
 
+// contender is a group of calls among which order of arrival is fair.
+type contender struct {
+	flow  fairqueue.Flow
+	class fairqueue.Class
+	// takesTurns stands for all sessions that are flows of their own and run one call at a time. They
+	// weigh the same, and none can have two calls waiting.
+	takesTurns bool
+}
+
 // noteContender looks at a call that has found no free slot.
-func (a *autoPrefetch) noteContender(t *Ticket) {
-	if t.flow != a.flow || t.class != a.class {
-		a.flow, a.class = t.flow, t.class
+func (a *autoPrefetch) noteContender(t *Ticket, at Placement) {
+	c := contender{flow: t.flow, class: t.class}
+	if t.session != "" && !at.Concurrent && t.flow == fairqueue.FlowOf("", string(t.session)) {
+		c = contender{class: t.class, takesTurns: true}
+	}
+	if c != a.last {
+		a.last = c
 		a.pause = sharedCalls
 	}
 }
@@ -108,7 +120,7 @@ func (p *Pool) queued() int { return p.waiting + p.auto.held }
 // Barrier.ErrorTypes that has no effect, because no call may follow a call that taints its worker.
 func (t *Ticket) AllowRevoking() {
 	c := t.pool.Config()
-	t.revocable = c.AutoPrefetch && c.Prefetch == 0 && len(c.Barrier.ErrorTypes) == 0 && t.line == nil && t.session == "" && !t.isJob
+	t.mayRevoke = c.AutoPrefetch && c.Prefetch == 0 && len(c.Barrier.ErrorTypes) == 0 && t.line == nil && !t.isJob
 }
 
 // WasRevoked gives a call the place in the queue that it had before it was prefetched.

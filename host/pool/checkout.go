@@ -18,6 +18,11 @@ type Placement struct {
 	Strict  driver.Affinity
 	Session driver.SessionID
 	Next    *Member // for a session without a home: the worker that has replaced its last home; nil: none
+	// Settled says that the session is recorded and its home has had its first call, so that a
+	// call neither writes to the registry nor runs a hook before it starts.
+	Settled bool
+	// Concurrent says that several calls of the session may wait for a slot at once.
+	Concurrent bool
 }
 
 // choosesHome reports whether the worker becomes the session's home.
@@ -109,6 +114,7 @@ func (p *Pool) takeOrQueue(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	if at.Strict == driver.AffinityHome && at.homeGone() {
 		at.Strict = ""
 	}
+	t.revocable = t.mayRevoke && (t.session == "" || at.Settled && !at.homeGone())
 	return p.place(at, t)
 }
 
@@ -167,18 +173,30 @@ func (p *Pool) pick(at Placement, t *Ticket) *Member {
 			return m
 		}
 	}
-	p.auto.noteContender(t)
+	p.auto.noteContender(t, at)
 	needsSlot := t.class == fairqueue.Nested || at.Strict == driver.AffinityStrictFailFast
 	if !p.mayPrefetch(t) || needsSlot || p.queue.Len() > 0 {
 		return nil
 	}
-	if at.Home != nil && p.canPrefetch(at.Home) {
-		return at.Home
-	}
+	return p.pickBehind(at)
+}
+
+// homeLead is how many more calls than another worker a home may have, and still be preferred.
+const homeLead = 16
+
+// pickBehind chooses a worker that takes a call beyond its slots; nil: there is none.
+func (p *Pool) pickBehind(at Placement) *Member {
+	var other *Member
 	if at.Strict == "" {
-		return p.prefetchWorker()
+		other = p.prefetchWorker()
 	}
-	return nil
+	if at.Home == nil || !p.takesArrival(at.Home) {
+		return other
+	}
+	if other != nil && p.Config().Prefetch == 0 && at.Home.busy > other.busy+homeLead {
+		return other
+	}
+	return at.Home
 }
 
 // enqueue queues a call. A strict call goes into the queue of its session's home.

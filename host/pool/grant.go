@@ -208,7 +208,7 @@ func (p *Pool) freeWorker(spread bool) *Member {
 // none.
 func (p *Pool) prefetchWorker() *Member {
 	for l := p.full.Head; l != nil; l = p.full.Head {
-		if p.canPrefetch(l.Value) {
+		if p.takesArrival(l.Value) {
 			return l.Value
 		}
 		p.full.Remove(l) // it has no room any more
@@ -225,6 +225,10 @@ func (p *Pool) prefetchWorker() *Member {
 func (p *Pool) canPrefetch(m *Member) bool {
 	return m.state == WorkerReady && !m.frozen && m.busy < m.slots+p.prefetchDepth(m) && !m.pins.Nested()
 }
+
+// takesArrival is canPrefetch for a call that has just arrived. Such a call mustn't overtake those
+// that wait for this worker alone.
+func (p *Pool) takesArrival(m *Member) bool { return m.pins.Len() == 0 && p.canPrefetch(m) }
 
 // list puts a worker into the list for its room. A worker without calls goes to the front,
 // since it's the latest used; the others go to the end, so that calls spread.

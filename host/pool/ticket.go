@@ -36,6 +36,7 @@ type Ticket struct {
 	isJob  bool // only its deadline ends its wait
 	timer  *time.Timer
 
+	mayRevoke bool // the call is placed again if a worker gives it back
 	revocable bool // autoPrefetch may give it to a busy worker
 	revoked   bool // such a worker has given it back
 }

@@ -110,7 +110,8 @@ func (t *Turn) Placement() pool.Placement {
 		return pool.Placement{}
 	}
 	s := t.entry.State()
-	x := pool.Placement{Home: s.home, Session: t.entry.id, Next: s.next}
+	x := pool.Placement{Home: s.home, Session: t.entry.id, Next: s.next, Concurrent: s.Record.Concurrent}
+	x.Settled = s.Open() && !s.homeUnused && s.dueHook == ""
 	switch {
 	case s.phase != phaseOpen:
 	case t.affinity == driver.AffinityHome:
