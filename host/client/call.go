@@ -20,12 +20,12 @@ import (
 
 // Call implements snakepit.Caller.
 func (c *Client) Call(ctx context.Context, tool string, in, out any, opts ...snakepit.CallOption) error {
-	args, err := snakepit.EncodeArgs(in)
+	first, more, err := snakepit.EncodeArgsInParts(in)
 	if err != nil {
 		return err
 	}
 	o := snakepit.Apply(opts)
-	result, err := c.call(ctx, tool, Payload{Data: args}, o)
+	result, err := c.call(ctx, tool, arguments{Payload{Data: first}, more}, o)
 	if err != nil {
 		return err
 	}
@@ -40,12 +40,19 @@ type Payload struct {
 	ContentType string // "application/msgpack" (also if empty) or "application/json"
 }
 
-// CallRaw is Call for encoded arguments. The result is encoded in the same way.
-func (c *Client) CallRaw(ctx context.Context, tool string, args Payload, opts ...snakepit.CallOption) ([]byte, error) {
-	return c.call(ctx, tool, args, snakepit.Apply(opts))
+// arguments are a payload whose large buffers are still the caller's.
+type arguments struct {
+	Payload
+
+	more [][]byte // the parts that follow Data
 }
 
-func (c *Client) call(ctx context.Context, tool string, args Payload, o snakepit.CallOptions) ([]byte, error) {
+// CallRaw is Call for encoded arguments. The result is encoded in the same way.
+func (c *Client) CallRaw(ctx context.Context, tool string, args Payload, opts ...snakepit.CallOption) ([]byte, error) {
+	return c.call(ctx, tool, arguments{Payload: args}, snakepit.Apply(opts))
+}
+
+func (c *Client) call(ctx context.Context, tool string, args arguments, o snakepit.CallOptions) ([]byte, error) {
 	o.Input = input.Within(ctx, o.Input)
 	request, cancel := bound(ctx, o)
 	defer cancel()
@@ -65,10 +72,16 @@ func (c *Client) call(ctx context.Context, tool string, args Payload, o snakepit
 }
 
 func (c *Client) callOnce(ctx context.Context, r *callRequest) ([]byte, error) {
-	if r.Input == nil && r.OnProgress == nil {
-		return c.unary(ctx, &snakepitv1.HostCallRequest{Invocation: r.invocation(ctx), Payload: r.payload()})
+	if r.Input != nil || r.OnProgress != nil {
+		return c.callByStream(ctx, r)
 	}
-	return c.callByStream(ctx, r)
+	first, more := r.payload()
+	var opts []grpc.CallOption
+	if len(more) > 0 {
+		opts = append(opts, morePayload{parts: more})
+	}
+	reply, err := c.api.Call(ctx, &snakepitv1.HostCallRequest{Invocation: r.invocation(ctx), Payload: first}, opts...)
+	return reply.GetPayload(), err
 }
 
 // callByStream is a call with input or progress, which a unary request can't carry.
@@ -117,7 +130,7 @@ func (c *Client) StreamRaw(ctx context.Context, tool string, args Payload, opts 
 			yield(nil, err)
 			return
 		}
-		r, err := c.newRequest(tool, args, o)
+		r, err := c.newRequest(tool, arguments{Payload: args}, o)
 		for err == nil {
 			if err = c.streamOnce(request, r, yield); err == nil {
 				return
@@ -219,7 +232,7 @@ func (c *Client) openOnce(ctx context.Context, r *callRequest, chunks bool) (*st
 	raw, err := c.api.Stream(ctx)
 	if err == nil {
 		err = raw.Send(&snakepitv1.HostStreamRequest{Kind: &snakepitv1.HostStreamRequest_Open{Open: &snakepitv1.HostStreamOpen{
-			Invocation: r.invocation(ctx), Payload: r.payload(), Input: r.Input != nil, Gather: !chunks,
+			Invocation: r.invocation(ctx), Payload: join(r.payload()), Input: r.Input != nil, Gather: !chunks,
 		}}})
 	}
 	if err != nil && !errors.Is(err, io.EOF) { // EOF: the host refused it, and Recv returns the reason

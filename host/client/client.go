@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -40,10 +41,9 @@ type Client struct {
 	ctx     func() context.Context // the context of goroutines and of the stream that offers tools; stop ends it
 	stop    context.CancelCauseFunc
 
-	ids     callIDs
-	sharing sharing
-	offers  *offers
-	done    chan struct{} // closed by finish
+	ids    callIDs
+	offers *offers
+	done   chan struct{} // closed by finish
 
 	mu       sync.Mutex // guards the fields below
 	offering bool       // the goroutine of offers was started
@@ -84,6 +84,7 @@ func Dial(ctx context.Context, target string, opts ...Option) (*Client, error) {
 	o := optionsOf(opts)
 	live, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	c := &Client{log: o.logError, ctx: func() context.Context { return live }, stop: stop, done: make(chan struct{})}
+	o.goMux = c.goUnlessClosed
 	if err := c.connect(splitAddresses(target), o.dial); err != nil { //nolint:contextcheck // connections outlive ctx
 		stop(err)
 		return nil, errdefs.Wrap(errdefs.HostUnreachable, err, "dial %s", target)
@@ -140,12 +141,20 @@ const socketWait = 75 * time.Second
 // fails sooner, since another node can answer.
 func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 	alive := keepalive.ClientParameters{Time: 30 * time.Second, Timeout: 20 * time.Second}
+	path, isSocket := socketPath(address)
+	var calls muxed
+	if o.token == "" {
+		calls.dialer = &mux.Dialer{Go: o.goMux}
+		if isSocket {
+			calls.dialer.Socket = path
+		}
+	}
 	opts := []grpc.DialOption{
 		grpc.WithTransportCredentials(o.creds),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
 		grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(4 * window),
 		grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList),
-		grpc.WithUnaryInterceptor(unaryErrors), grpc.WithStreamInterceptor(streamErrors),
+		grpc.WithUnaryInterceptor(calls.unary), grpc.WithStreamInterceptor(calls.stream),
 	}
 	if o.token != "" {
 		opts = append(opts, grpc.WithPerRPCCredentials(o.token))
@@ -156,7 +165,7 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 			Backoff:           backoff.Config{BaseDelay: minDownTime, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxDownTime},
 			MinConnectTimeout: time.Second,
 		}))
-	} else if _, isSocket := socketPath(address); isSocket {
+	} else if isSocket {
 		opts = append(opts, grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: socketWait}))
 	}
 	return grpc.NewClient(address, append(opts, grpc.WithKeepaliveParams(alive))...)

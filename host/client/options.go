@@ -15,7 +15,8 @@ type Option func(*options)
 type options struct {
 	creds credentials.TransportCredentials
 	token bearer
-	log   *slog.Logger // nil: slog.Default
+	log   *slog.Logger      // nil: slog.Default
+	goMux func(func()) bool // as mux.Dialer.Go
 }
 
 // WithTLS encrypts connections and authenticates both sides. ClientTLS of cluster/link

@@ -54,7 +54,7 @@ type callRequest struct {
 
 	client    *Client
 	tool      string
-	args      Payload
+	args      arguments
 	id        string
 	resumable bool
 	chunks    uint64 // how many chunks the caller has got
@@ -66,7 +66,7 @@ type callRequest struct {
 	losses    int
 }
 
-func (c *Client) newRequest(tool string, args Payload, o snakepit.CallOptions) (*callRequest, error) {
+func (c *Client) newRequest(tool string, args arguments, o snakepit.CallOptions) (*callRequest, error) {
 	r := &callRequest{CallOptions: o, client: c, tool: tool, args: args, id: o.CallID}
 	if r.id != "" && !c.ids.known {
 		return nil, errdefs.New(errdefs.Unimplemented, "the host is of a version that knows no ids of calls")
@@ -103,11 +103,11 @@ func (r *callRequest) invocation(ctx context.Context) *snakepitv1.Invocation {
 }
 
 // payload has the arguments also when it asks for a named call, since another call may have that id.
-func (r *callRequest) payload() []byte {
+func (r *callRequest) payload() (first []byte, more [][]byte) {
 	if r.lost != nil && r.CallID == "" {
-		return []byte("0") // a value in both encodings, which nothing reads
+		return []byte("0"), nil // a value in both encodings, which nothing reads
 	}
-	return r.args.Data
+	return r.args.Data, r.args.more
 }
 
 // resume decides what follows a request that has failed with err. It returns nil when it's time for the

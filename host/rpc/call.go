@@ -19,34 +19,45 @@ import (
 
 // Call implements snakepitv1.HostServer.
 func (a *api) Call(ctx context.Context, req *snakepitv1.HostCallRequest) (*snakepitv1.HostCallResponse, error) {
-	codec, err := codecFor(req.GetInvocation().GetContentType())
+	call, m, err := a.call(ctx, req, unaryDoor{setHeader: func(md metadata.MD) error { return grpc.SetHeader(ctx, md) }})
 	if err != nil {
 		return nil, err
+	}
+	return &snakepitv1.HostCallResponse{Payload: m.Payload, CallId: call.ID(), Worker: string(call.Worker())}, nil
+}
+
+// unaryDoor is what a unary call needs of the way that it came.
+type unaryDoor struct {
+	setHeader func(metadata.MD) error
+	inPlace   bool // the door calls the result's Release, which it may also get along with an error
+}
+
+// call runs a unary call, and returns its result in the client's encoding.
+func (a *api) call(ctx context.Context, req *snakepitv1.HostCallRequest, door unaryDoor) (_ *host.Call, m host.Message, _ error) {
+	codec, err := codecFor(req.GetInvocation().GetContentType())
+	if err != nil {
+		return nil, m, err
 	}
 	r, err := a.requestOf(ctx, req.GetInvocation(), req.GetPayload(), codec)
 	if err != nil {
-		return nil, err
+		return nil, m, err
 	}
-	r.Awaited = true
+	r.Awaited, r.InPlace = true, door.inPlace
 	ctx, release := watchClient(ctx, r)
 	defer release()
 	ctx, cancel := bounded(ctx, req.GetInvocation())
 	defer cancel()
 	call, err := a.engine.Open(a.nesting.within(ctx, req.GetInvocation().GetParent()), r)
-	a.setOwnerHeader(r, func(md metadata.MD) error { return grpc.SetHeader(ctx, md) })
+	a.setOwnerHeader(r.Session, door.setHeader)
 	if err != nil {
-		return nil, err
+		return nil, m, err
 	}
 	defer call.Close()
-	m, err := callread.Result(ctx, call, nil) // a unary call has no place for progress reports
-	if err != nil {
-		return nil, err
+	m, err = callread.Result(ctx, call, nil) // a unary call has no place for progress reports
+	if err == nil {
+		m.Payload, err = codec.out(m.Payload)
 	}
-	payload, err := codec.out(m.Payload)
-	if err != nil {
-		return nil, err
-	}
-	return &snakepitv1.HostCallResponse{Payload: payload, CallId: call.ID(), Worker: string(call.Worker())}, nil
+	return call, m, err
 }
 
 // bounded gives the context of a call. A client that names the call's timeout keeps its
@@ -67,11 +78,11 @@ const maxTimeout = 100 * 365 * 24 * 3600 * 1_000_000
 const ownerHeader = "snakepit-owner"
 
 // setOwnerHeader adds ownerHeader to an answer if another node owns the session.
-func (a *api) setOwnerHeader(r host.Request, set func(metadata.MD) error) {
-	if a.cfg.Owner == nil || r.Session == "" {
+func (a *api) setOwnerHeader(id host.SessionID, set func(metadata.MD) error) {
+	if a.cfg.Owner == nil || id == "" {
 		return
 	}
-	if address := a.cfg.Owner(r.Session); address != "" {
+	if address := a.cfg.Owner(id); address != "" {
 		_ = set(metadata.Pairs(ownerHeader, address)) // only a hint, which the next answer repeats
 	}
 }
@@ -109,7 +120,7 @@ func (a *api) Stream(ss hostStream) error {
 	ctx, cancel := bounded(ctx, open.GetInvocation())
 	defer cancel()
 	call, err := a.engine.Open(a.nesting.within(ctx, open.GetInvocation().GetParent()), r)
-	a.setOwnerHeader(r, ss.SetHeader)
+	a.setOwnerHeader(r.Session, ss.SetHeader)
 	if err != nil {
 		return err
 	}

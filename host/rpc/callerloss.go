@@ -24,12 +24,12 @@ func watchClient(ctx context.Context, r driver.Request) (_ context.Context, rele
 	if !readsByID(r) {
 		return ctx, func() {}
 	}
-	if p, ok := peer.FromContext(ctx); ok {
-		if from, ok := p.Addr.(clientAddr); ok {
-			return from.loss.Watch(ctx)
-		}
+	conn := callerloss.ConnOf(ctx) // that of a mux, or of the HTTP listener
+	if p, ok := peer.FromContext(ctx); ok && conn == nil {
+		from, _ := p.Addr.(clientAddr)
+		conn = from.loss
 	}
-	return callerloss.ConnOf(ctx).Watch(ctx)
+	return conn.Watch(ctx)
 }
 
 // watchForwarder returns the context of a forwarded call whose sender announces a cancel. Any other end

@@ -135,7 +135,7 @@ type pendingConn struct {
 	once sync.Once
 
 	begun    bool        // it has been read; only the reading goroutine uses it
-	isDirect atomic.Bool // it belongs to a stream of Batch, and not to gRPC any more
+	isDirect atomic.Bool // it belongs to a stream of Mux or Batch, and not to gRPC any more
 }
 
 // clientAddr is a client's address with a name for the connection: all clients of a

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -20,11 +21,15 @@ import (
 // connection breaks after a call was sent, the error is host_unreachable with
 // MayHaveRun. When it breaks earlier, the call hasn't run.
 func NewPeers(dial func(ctx context.Context, node string) (grpc.ClientConnInterface, error)) host.Peers {
-	return &peers{dial}
+	return &peers{dial: dial, muxes: map[string]peerMux{}}
 }
 
 type peers struct {
-	dial func(ctx context.Context, node string) (grpc.ClientConnInterface, error)
+	dial    func(ctx context.Context, node string) (grpc.ClientConnInterface, error)
+	running sync.WaitGroup
+
+	mu    sync.Mutex         // guards muxes
+	muxes map[string]peerMux // by node
 }
 
 // Open implements [host.Peers].
@@ -37,7 +42,11 @@ func (p *peers) Open(ctx context.Context, node string, f host.Forwarded) (host.R
 	if readsByID(f.Request) && !f.Input {
 		r.announceCancel(ctx)
 	}
-	place, err := r.open(conn, f)
+	if r.stream, err = p.openPeerStream(r.streamCtx, node, conn); err != nil { //nolint:contextcheck // the run's own is within ctx
+		defer r.end(errEnded)
+		return nil, host.Place{}, peerError(r.ctx, node, err, hasNotRun) //nolint:contextcheck // likewise
+	}
+	place, err := r.open(f)
 	if err != nil {
 		r.end(errEnded)
 		return nil, host.Place{}, err

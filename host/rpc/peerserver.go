@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/internal/callread"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -38,6 +39,7 @@ func NewPeerServer(log hclog.Logger) *PeerServer {
 // Register adds the service to a node's gRPC server.
 func (s *PeerServer) Register(r grpc.ServiceRegistrar) {
 	snakepitv1.RegisterPeerServer(r, s)
+	snakepitv1.RegisterMuxServer(r, muxServer{Server: &mux.Server{Run: s.runMuxed, Go: s.readers.Go}})
 	snakepitv1.RegisterResultsServer(r, resultsServer{peers: s})
 }
 

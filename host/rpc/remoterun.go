@@ -47,15 +47,11 @@ func newRemoteRun(ctx context.Context, node string) *remoteRun {
 }
 
 // open sends the call and waits until it has started, or was refused.
-func (r *remoteRun) open(conn grpc.ClientConnInterface, f driver.Forwarded) (driver.Place, error) {
-	var err error
-	if r.stream, err = snakepitv1.NewPeerClient(conn).Open(r.streamCtx); err != nil {
-		return driver.Place{}, peerError(r.ctx, r.node, err, hasNotRun)
-	}
+func (r *remoteRun) open(f driver.Forwarded) (driver.Place, error) {
 	sent := false // the last part was sent; without it the node can't run the call
 	next := &snakepitv1.PeerOpenRequest{Call: peerCallOf(f)}
 	next.Call.AnnouncesCancel = r.announces
-	err = split(f.Payload, func(part []byte, more bool) error {
+	err := split(f.Payload, func(part []byte, more bool) error {
 		next.Payload, next.More = part, more
 		sent = !more
 		err := r.stream.Send(next)

@@ -20,6 +20,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/events"
+	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -184,6 +185,7 @@ func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 func (a *api) register(g grpc.ServiceRegistrar) {
 	snakepitv1.RegisterHostServer(g, a)
 	snakepitv1.RegisterBatchServer(g, sharedStreams{api: a})
+	snakepitv1.RegisterMuxServer(g, muxServer{Server: &mux.Server{Run: a.runMuxed, Go: a.readers.Go, Socket: a.offerSocket, Stopping: a.draining}})
 	snakepitv1.RegisterClusterServer(g, &clusterServer{engine: a.engine, cluster: a.cfg.Cluster})
 	snakepitv1.RegisterDebugServer(g, debugServer{engine: a.engine})
 	if a.cfg.Access != nil {
@@ -288,6 +290,9 @@ func (a *api) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, ne
 }
 
 func (a *api) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) (err error) {
+	if info.FullMethod == snakepitv1.Mux_Open_FullMethodName {
+		return next(srv, ss) // each of its calls is a request of its own, and comes by here
+	}
 	if info.FullMethod != snakepitv1.Host_Serve_FullMethodName {
 		a.calls.begin()
 		defer a.calls.end()

@@ -16,8 +16,8 @@ import (
 // maxSharedCalls is how many calls of one stream may be unanswered.
 const maxSharedCalls = 1024
 
-// sharedStreams implements snakepit.v1.Batch, which lets small calls share a stream. It has nothing
-// to do with the batches of a tool.
+// sharedStreams implements snakepit.v1.Batch, by which the small calls of release e02d026's clients share
+// a stream. It has nothing to do with the batches of a tool.
 type sharedStreams struct {
 	snakepitv1.UnimplementedBatchServer
 

@@ -71,8 +71,8 @@ func mayImport() map[string][]string {
 		"host/input":           {""},
 		"host/inprocess":       {"", "host", "host/input", "internal/callread", "internal/callrequest", "proto/errdefs", "proto/names", "proto/values"},
 		"host/snakepittest":    {"", "host", "host/driver", "host/inprocess", "plugin/invocation", "plugin/lane", "plugin/worker", "proto/errdefs", "proto/snakepit/v1"},
-		"host/client":          {"", "host/direct", "host/discover", "host/events", "host/input", "host/internal/outcome", "host/toolfunc", "host/tracing", "internal/callrequest", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
-		"host/rpc":             {"cluster/link", "host", "host/access", "host/config", "host/direct", "host/driver", "host/events", "host/internal/callerloss", "host/members", "host/stacks", "host/tracing", "internal/callread", "internal/callrequest", "internal/identity", "internal/sessionpage", "internal/unixpeer", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"host/client":          {"", "host/discover", "host/events", "host/input", "host/internal/mux", "host/internal/outcome", "host/toolfunc", "host/tracing", "internal/callrequest", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"host/rpc":             {"cluster/link", "host", "host/access", "host/config", "host/direct", "host/driver", "host/events", "host/internal/callerloss", "host/internal/mux", "host/members", "host/stacks", "host/tracing", "internal/callread", "internal/callrequest", "internal/identity", "internal/sessionpage", "internal/unixpeer", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 		"plugin":               {"adapters/python/venv", "host/boltfile", "host/crashes", "host/driver", "host/stacks", "internal/importlist", "internal/workerdir", "plugin/hardware", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"internal/workerdir":   {},
 		"plugin/hardware":      {},
@@ -136,6 +136,7 @@ func mayImport() map[string][]string {
 		"host/internal/subject":       {"host/internal/quota", "internal/identity"},
 		"host/internal/carry":         {"host/driver", "host/internal/callerloss", "host/internal/outcome", "internal/callread", "proto/errdefs", "proto/snakepit/v1"},
 		"host/internal/porthandover":  {"host/internal/carry", "host/internal/socket", "host/internal/upgrade"},
+		"host/internal/mux":           {"host/direct", "host/internal/callerloss", "plugin/arena", "proto/errdefs", "proto/rawio", "proto/snakepit/v1"},
 		"host/internal/outcome":       {"proto/errdefs"},
 		"host/internal/toolcatalog":   {"host/driver", "host/nearest", "host/pool", "internal/toolhints", "proto/errdefs", "proto/names"},
 

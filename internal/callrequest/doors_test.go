@@ -57,7 +57,7 @@ const (
 	byWire     = byGo + "OtherNodes CallID Named Resumable Skip ResumedTool ResumedNamed RequiresInput "
 )
 
-// The shared stream and the direct connection carry the message of "gRPC, unary" to the same method. The
+// The mux, the shared stream and the direct connection carry the message of "gRPC, unary" to the same method. The
 // command's own host takes FromOptions. Package rpc tests the way from one node to another.
 var doors = []door{
 	{"in the process", callBy(inProcess), byGo + "CallID Named Awaited InPlace"},

@@ -30,9 +30,22 @@ func New(size int) (*Arena, *os.File, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("an arena of %d bytes: %w", size, err)
 	}
-	a := &Arena{memory: memory, loans: allocator{size: size}}
+	return newArena(memory), file, nil
+}
+
+// Map maps the file of an arena of size bytes that another process has made. The caller closes the file.
+func Map(file *os.File, size int) (*Arena, error) {
+	memory, err := mapSealed(file, wholePages(size))
+	if err != nil {
+		return nil, fmt.Errorf("an arena of %d bytes: %w", size, err)
+	}
+	return newArena(memory), nil
+}
+
+func newArena(memory []byte) *Arena {
+	a := &Arena{memory: memory, loans: allocator{size: len(memory)}}
 	a.users.Store(1)
-	return a, file, nil
+	return a
 }
 
 // Lend copies the parts of a message into the arena, where it stays until Free. It reports

@@ -30,11 +30,24 @@ func mapNew(size int) (*os.File, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	memory, err := unix.Mmap(int(file.Fd()), 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	memory, err := mapSealed(file, size)
 	if err != nil {
-		return nil, nil, errors.Join(os.NewSyscallError("mmap", err), file.Close())
+		return nil, nil, errors.Join(err, file.Close())
 	}
 	return file, memory, nil
+}
+
+// mapSealed refuses a file that has another size, or could get one.
+func mapSealed(file *os.File, size int) ([]byte, error) {
+	seals, err := unix.FcntlInt(file.Fd(), unix.F_GET_SEALS, 0)
+	if err != nil {
+		return nil, os.NewSyscallError("fcntl", err)
+	}
+	if info, err := file.Stat(); err != nil || info.Size() != int64(size) || seals&fixedSize != fixedSize {
+		return nil, errors.Join(errors.New("the file isn't sealed at that size"), err)
+	}
+	memory, err := unix.Mmap(int(file.Fd()), 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	return memory, os.NewSyscallError("mmap", err)
 }
 
 func populate(pages []byte) error {

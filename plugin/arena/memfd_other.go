@@ -14,3 +14,5 @@ func unmap([]byte)                         {}
 
 // NewBuffer fails here with errors.ErrUnsupported.
 func NewBuffer([]byte) (*os.File, error) { return nil, errors.ErrUnsupported }
+
+func mapSealed(*os.File, int) ([]byte, error) { return nil, errors.ErrUnsupported }

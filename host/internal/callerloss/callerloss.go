@@ -69,7 +69,7 @@ func (c *Conn) Watch(ctx context.Context) (watched context.Context, release func
 func (c *Conn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if err != nil {
-		c.markBroken()
+		c.MarkBroken()
 	}
 	return n, err
 }
@@ -78,14 +78,14 @@ func (c *Conn) Read(p []byte) (int, error) {
 func (c *Conn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	if err != nil {
-		c.markBroken()
+		c.MarkBroken()
 	}
 	return n, err
 }
 
 // Close implements net.Conn.
 func (c *Conn) Close() error {
-	c.markBroken()
+	c.MarkBroken()
 	return c.Conn.Close()
 }
 
@@ -100,7 +100,8 @@ func (c *Conn) CloseWrite() error {
 // NetConn returns the wrapped connection, like the method of the same name in crypto/tls.
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
-func (c *Conn) markBroken() {
+// MarkBroken notes the loss of the callers of all open requests. A Conn that only gets this needs no net.Conn.
+func (c *Conn) MarkBroken() {
 	c.broken.Store(true)
 	for key := range c.open.Range {
 		if r, _ := key.(*request); r.err() == nil {

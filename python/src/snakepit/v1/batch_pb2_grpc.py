@@ -26,7 +26,7 @@ if _version_not_supported:
 
 
 class BatchStub:
-    """Batch is served beside Host, for clients that make many small calls.
+    """Batch is served beside Host, for the small calls of earlier Go clients. Mux replaces it.
     """
 
     def __init__(self, channel):
@@ -43,7 +43,7 @@ class BatchStub:
 
 
 class BatchServicer:
-    """Batch is served beside Host, for clients that make many small calls.
+    """Batch is served beside Host, for the small calls of earlier Go clients. Mux replaces it.
     """
 
     def Calls(self, request_iterator, context):
@@ -78,7 +78,7 @@ def add_BatchServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class Batch:
-    """Batch is served beside Host, for clients that make many small calls.
+    """Batch is served beside Host, for the small calls of earlier Go clients. Mux replaces it.
     """
 
     @staticmethod

@@ -1,0 +1,183 @@
+package mux
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/status"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+const (
+	// answerWait is how long a host may take to accept a mux.
+	answerWait = 10 * time.Second
+	// askAgainAfter is how long a host that has no mux isn't asked for one. It may be upgraded.
+	askAgainAfter = 10 * time.Second
+	// maxSocketFailures is after how many failures in a row a dialer does without a socket of its own. A
+	// proxy that only speaks HTTP/2 refuses each.
+	maxSocketFailures = 3
+)
+
+// Conn is a gRPC connection, such as a *grpc.ClientConn.
+type Conn interface {
+	grpc.ClientConnInterface
+	WaitForStateChange(ctx context.Context, from connectivity.State) bool
+}
+
+// Dialer keeps a mux open on one gRPC connection. The mux begins with the first call. It ends with the
+// connection, and after its last call once the host has asked the connection to leave.
+//
+// Where no mux can be opened, the caller makes a gRPC request instead. That reaches a host without the
+// service, and gives the usual error for a host that is away.
+type Dialer struct {
+	// Socket is the path of the Unix socket that the connection leads to; empty: it has none.
+	Socket string
+	// Go runs the goroutine of a mux, or reports false because the connection's owner has closed it.
+	Go func(func()) bool
+
+	current atomic.Pointer[conn] // nil: there is none
+
+	mu             sync.Mutex    // guards the fields below
+	opening        chan struct{} // closed when a mux is open or has failed; nil: none is being opened
+	pausedUntil    time.Time
+	socketFailures int
+}
+
+// open opens a stream, and reports false if there is no mux for it.
+func (d *Dialer) open(ctx context.Context, cc Conn, s *stream, m Method, timeout time.Duration) bool {
+	c := d.current.Load()
+	if c != nil && c.open(s, m, timeout) {
+		return true
+	}
+	select {
+	case <-d.replace(cc, c): //nolint:contextcheck // other calls wait for it too
+	case <-ctx.Done():
+		return false
+	}
+	c = d.current.Load()
+	return c != nil && c.open(s, m, timeout)
+}
+
+// replace begins to open a mux in the place of old, unless that is done or under way. The channel is
+// closed when the outcome is known.
+func (d *Dialer) replace(cc Conn, old *conn) <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.opening != nil {
+		return d.opening
+	}
+	known := make(chan struct{})
+	isDue := d.current.Load() == old && !time.Now().Before(d.pausedUntil)
+	wantsSocket := d.Socket != "" && d.socketFailures < maxSocketFailures
+	if isDue && d.Go(func() { d.run(cc, wantsSocket) }) {
+		d.opening = known
+	} else {
+		close(known)
+	}
+	return known
+}
+
+// opened publishes the outcome of replace; c is nil after a failure.
+func (d *Dialer) opened(c *conn, note func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	note()
+	d.current.Store(c)
+	close(d.opening)
+	d.opening = nil
+}
+
+// run owns one mux, from its opening to its end.
+func (d *Dialer) run(cc Conn, wantsSocket bool) {
+	var parts sync.WaitGroup
+	defer parts.Wait()
+	ctx, cancel := context.WithCancel(errdefs.AskForWhole(context.Background()))
+	defer cancel()
+	stream, ticket, err := greet(ctx, cancel, cc, wantsSocket)
+	if err != nil {
+		d.opened(nil, func() {
+			if status.Code(err) != codes.Unavailable {
+				d.pausedUntil = time.Now().Add(askAgainAfter)
+			}
+		})
+		return
+	}
+	c := newConn(clientCarrier(stream))
+	read := c.read
+	if len(ticket) > 0 {
+		onSocket, socket, err := dialSocket(ctx, d.Socket, ticket)
+		if err != nil {
+			d.opened(nil, func() { d.socketFailures++ })
+			return
+		}
+		defer func() { _ = socket.Close() }() // the mux has ended
+		c = onSocket
+		read = func() error { return readWithin(stream, c, socket.CloseRead, &parts) }
+	}
+	defer c.arenas.close()
+	parts.Go(c.write)
+	parts.Go(c.tidy)
+	parts.Go(func() {
+		cc.WaitForStateChange(ctx, connectivity.Ready) // as after the host's GOAWAY
+		c.retire()
+	})
+	d.opened(c, func() {
+		if len(ticket) > 0 {
+			d.socketFailures = 0
+		}
+	})
+	c.fail(read())
+	d.current.CompareAndSwap(c, nil)
+}
+
+// greet opens the gRPC stream of a mux, and returns the host's ticket. cancel ends ctx.
+func greet(ctx context.Context, cancel func(), cc Conn, wantsSocket bool) (snakepitv1.Mux_OpenClient, []byte, error) {
+	stream, err := snakepitv1.NewMuxClient(cc).Open(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer time.AfterFunc(answerWait, cancel).Stop()
+	_ = stream.Send(&snakepitv1.MuxOpenRequest{Socket: wantsSocket}) // Recv says what went wrong
+	first, err := stream.Recv()
+	return stream, first.GetTicket(), err
+}
+
+func clientCarrier(stream snakepitv1.Mux_OpenClient) carrier {
+	return &grpcCarrier{
+		recv: func() ([]byte, error) {
+			m, err := stream.Recv()
+			return m.GetFrames(), err
+		},
+		send:      func(frames []byte) error { return stream.Send(&snakepitv1.MuxOpenRequest{Frames: frames}) },
+		closeSend: stream.CloseSend,
+	}
+}
+
+// readWithin reads a mux on a socket until that ends, or its gRPC stream. Frames that have arrived by
+// then are still read.
+func readWithin(stream snakepitv1.Mux_OpenClient, c *conn, closeRead func() error, parts *sync.WaitGroup) error {
+	ended := make(chan error, 1)
+	parts.Go(func() {
+		_, err := stream.Recv()
+		ended <- err
+		_ = closeRead() // it fails only for a socket that has ended
+	})
+	err := c.read()
+	select {
+	case why := <-ended:
+		if why != nil && !errors.Is(why, io.EOF) {
+			return why
+		}
+	default:
+	}
+	return err
+}

@@ -1,0 +1,22 @@
+// Package mux carries many calls over one connection: from a client to a host, and from one node to
+// another. proto/MUX.md has the frames.
+//
+// A mux is only a transport. Its streams carry the messages of gRPC methods, behave like gRPC's
+// streams, and reach the same handlers, so a call means the same on both. It's quicker because calls
+// that are ready together share a write, and because on a Unix socket it bypasses HTTP/2 and passes
+// large payloads through shared memory.
+//
+// A [Dialer] opens streams, and [Serve] runs them. A mux lives within a gRPC stream, which gives it
+// its identity, its rights and its end.
+//
+// # Concurrency
+//
+// A [Dialer] is safe for concurrent use. On a stream one goroutine at a time sends, and one receives.
+// A mux has a reading goroutine, a writing one and one that frees idle memory. One mutex guards its
+// memory. The reader waits only for the carrier, so two sides can't wait for each other.
+//
+// # Errors
+//
+// Errors are gRPC statuses. A mux that breaks ends its streams with Unavailable, or with Canceled if
+// this side has closed its gRPC connection.
+package mux

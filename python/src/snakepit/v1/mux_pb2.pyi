@@ -1,0 +1,21 @@
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Optional as _Optional
+
+DESCRIPTOR: _descriptor.FileDescriptor
+
+class MuxOpenRequest(_message.Message):
+    __slots__ = ("frames", "socket")
+    FRAMES_FIELD_NUMBER: _ClassVar[int]
+    SOCKET_FIELD_NUMBER: _ClassVar[int]
+    frames: bytes
+    socket: bool
+    def __init__(self, frames: _Optional[bytes] = ..., socket: _Optional[bool] = ...) -> None: ...
+
+class MuxOpenResponse(_message.Message):
+    __slots__ = ("frames", "ticket")
+    FRAMES_FIELD_NUMBER: _ClassVar[int]
+    TICKET_FIELD_NUMBER: _ClassVar[int]
+    frames: bytes
+    ticket: bytes
+    def __init__(self, frames: _Optional[bytes] = ..., ticket: _Optional[bytes] = ...) -> None: ...
