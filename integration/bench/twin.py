@@ -31,7 +31,9 @@ async def echo_text(arguments: Arguments) -> str:
 
 def main() -> None:
     # Named, so that it fails instead of falling back to the slower loop and parser.
-    config = uvicorn.Config(app, loop="uvloop", http="httptools", log_level="warning", access_log=False)
+    config = uvicorn.Config(
+        app, loop="uvloop", http="httptools", log_level="warning", access_log=False
+    )
     with socket.create_server(("127.0.0.1", 0)) as listener:
         print(f"127.0.0.1:{listener.getsockname()[1]}", flush=True)
         uvicorn.Server(config).run([listener])

@@ -23,7 +23,9 @@ func tune(t *testing.T, idleAfter time.Duration) {
 	t.Helper()
 	before := debug.SetGCPercent(defaultPercent)
 	var running sync.WaitGroup
-	running.Go(func() { (&tuner{busyWithin: time.Hour, idleAfter: idleAfter, percent: defaultPercent}).run(t.Context()) })
+	running.Go(func() {
+		(&tuner{busyWithin: time.Hour, idleAfter: idleAfter, percent: defaultPercent}).run(t.Context())
+	})
 	t.Cleanup(func() {
 		running.Wait()
 		if left := debug.SetGCPercent(before); left != defaultPercent {
