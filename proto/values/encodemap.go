@@ -162,6 +162,9 @@ func (e *encoder) entries(m Map, sorted bool) error {
 		return err
 	}
 	defer e.leave()
+	if !sorted && !slices.ContainsFunc(m, hasOtherKeyThanText) {
+		return e.textEntries(m)
+	}
 	keys := make([]encodedKey, len(m))
 	native, hid := true, false
 	for i, entry := range m {
@@ -189,6 +192,25 @@ func (e *encoder) entries(m Map, sorted bool) error {
 		return err
 	}
 	return e.keyed(keys, nil)
+}
+
+func hasOtherKeyThanText(entry Entry) bool {
+	key, isString := entry.Key.(string)
+	return !isString || !utf8.ValidString(key)
+}
+
+// textEntries writes a map whose keys needn't be looked at first, such as an object of JSON.
+func (e *encoder) textEntries(m Map) error {
+	if err := e.out.EncodeMapLen(len(m)); err != nil {
+		return err
+	}
+	for _, entry := range m {
+		key, _ := entry.Key.(string)
+		if err := e.entry(key, entry.Value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (e *encoder) pairs(keys []encodedKey) error {

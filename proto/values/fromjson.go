@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -30,22 +31,20 @@ func parseJSON(text []byte) (any, error) { return jsonParser{}.parse(text) }
 func parsePlainJSON(text []byte) (any, error) { return jsonParser{plain: true}.parse(text) }
 
 func (p jsonParser) parse(text []byte) (any, error) {
-	in := json.NewDecoder(bytes.NewReader(text))
-	in.UseNumber()
-	p.in = in
+	p.in = tokensOf(text)
 	v, err := p.value(0)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := in.Token(); !errors.Is(err, io.EOF) {
-		return nil, faultf("something follows after the JSON value, at byte %d", in.InputOffset())
+	if _, err := p.in.Token(); !errors.Is(err, io.EOF) {
+		return nil, faultf("something follows after the JSON value, at byte %d", p.in.InputOffset())
 	}
 	return v, nil
 }
 
 // A jsonParser reads JSON token by token, so that objects keep their order.
 type jsonParser struct {
-	in    *json.Decoder
+	in    jsonTokens
 	plain bool // names of types mean nothing
 }
 
@@ -124,6 +123,9 @@ func tagged(m Map) (any, error) {
 		return m, nil
 	}
 	tag, _ := m[0].Key.(string)
+	if !strings.HasPrefix(tag, "$") {
+		return m, nil
+	}
 	read, known := tags()[tag]
 	if !known {
 		return m, nil

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // ToJSON gives data, exactly one value, as JSON. proto/VALUES.md says what each
@@ -50,6 +52,8 @@ func appendJSON(b []byte, v any) ([]byte, error) {
 		return append(b, "null"...), nil
 	case bool:
 		return strconv.AppendBool(b, v), nil
+	case int64:
+		return strconv.AppendInt(b, v, 10), nil
 	case float32:
 		return appendFloat(b, float64(v), 32), nil
 	case float64:
@@ -137,6 +141,10 @@ func appendFloat(b []byte, f float64, bits int) []byte {
 }
 
 func appendString(b []byte, s string) []byte {
+	if !strings.ContainsFunc(s, mayNeedEscape) {
+		b = append(slices.Grow(b, len(s)+2), '"')
+		return append(append(b, s...), '"')
+	}
 	var out bytes.Buffer
 	enc := json.NewEncoder(&out)
 	enc.SetEscapeHTML(false)              // it's read by people, not put into pages
@@ -144,6 +152,11 @@ func appendString(b []byte, s string) []byte {
 		return append(b, `""`...)
 	}
 	return append(b, bytes.TrimSuffix(out.Bytes(), []byte("\n"))...)
+}
+
+// mayNeedEscape follows encoding/json. utf8.RuneError also stands for a byte that isn't UTF-8.
+func mayNeedEscape(c rune) bool {
+	return c < ' ' || c == '"' || c == '\\' || c == utf8.RuneError || c == '\u2028' || c == '\u2029'
 }
 
 func appendList(b []byte, items []any) ([]byte, error) {
