@@ -530,3 +530,10 @@ def test_generator_may_yield_the_lists_that_its_hint_names():
 
     with Harness(pages, declared=True, check_results=True) as tools:
         assert list(tools.stream("pages")) == [[ANN]]
+
+
+def test_plain_scalar_still_meets_its_serializer_and_the_check():
+    assert sent(Annotated[str, PlainSerializer(lambda _: "***")], "secret") == "***"
+    assert sent(str, "text") == "text"
+    with pytest.raises(errors.InvalidResultError):
+        result(int, "text", declared=True, check_results=True)

@@ -33,6 +33,9 @@ class Knobs:
 
 DEFAULT_KNOBS: Final = Knobs()
 
+# Only a hint with fields, containers or a serializer may change these. A float may become None.
+_FORMLESS: Final = frozenset({str, bytes, int, bool, type(None)})
+
 
 def knobs_of(*, aliases: bool, check: bool) -> Knobs:
     """Gives DEFAULT_KNOBS itself where it can, since the fast path compares by identity."""
@@ -111,6 +114,8 @@ class Result:
         Raises:
             InvalidResultError: the value doesn't fit.
         """
+        if declared and not knobs.check and self._stays(value, aliases=knobs.aliases):
+            return codec.encode_parts(value, strict=strict)
         dump_model = None
         if declared:
             self._refuse_response(value)
@@ -139,6 +144,19 @@ class Result:
             if sent and sent_figures is None:
                 figures.close(sent)
 
+    def _stays(self, value: object, *, aliases: bool) -> bool:
+        """Reports quickly that the hint gives a value no other form."""
+        if type(value) not in _FORMLESS:
+            return False
+        plan = self._plan(aliases=aliases)
+        return not plan.declaring and not plan.forms.with_lists
+
+    def _plan(self, *, aliases: bool) -> Plan:
+        plan = self._plans.get(aliases)
+        if plan is None:
+            plan = self._plans[aliases] = Plan(self.node, aliases=aliases)
+        return plan
+
     def _refuse_response(self, value: object) -> None:
         """Keeps a refusal that was written for FastAPI from reaching its caller as a success."""
         if isinstance(value, getattr(imported("starlette.responses"), "Response", ())):
@@ -162,9 +180,7 @@ class Result:
             doubts.refuses_doubt.reset(before)
 
     def _shaped(self, value: Any, *, aliases: bool, strict: bool) -> Any:
-        plan = self._plans.get(aliases)
-        if plan is None:
-            plan = self._plans[aliases] = Plan(self.node, aliases=aliases)
+        plan = self._plan(aliases=aliases)
         if not plan.declaring:
             return plan.forms.as_hinted(self.node, value)
         before = dumping.current.set(self._code)
