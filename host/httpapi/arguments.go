@@ -22,7 +22,7 @@ func (a API) findTool(ctx context.Context, req *request) (*upload.Tool, error) {
 	defer cancel()
 	defer req.spendSince(time.Now())
 	p, own := access.Of(ctx), req.Request
-	if err := p.Admit(&own, a.Engine.Tools); err != nil {
+	if err := p.AdmitFrom(ctx, &own, a.Engine.Tools); err != nil {
 		return nil, err
 	}
 	described, err := a.Engine.FindTool(ctx, own)

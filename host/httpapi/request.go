@@ -64,7 +64,7 @@ func requestOf(r *http.Request) (_ *request, err error) {
 	req.Request = driver.Request{
 		Tool: cmp.Or(r.PathValue("tool"), driver.Result), Pool: cmp.Or(r.PathValue("pool"), h.Get(headerPool)),
 		Session: driver.SessionID(req.option(h, headerSession, "snakepit_session")),
-		CallID:  cmp.Or(r.PathValue("id"), strings.Trim(h.Get(headerKey), `"`)), Metadata: metadataOf(h), Declared: true,
+		CallID:  cmp.Or(r.PathValue("id"), strings.Trim(h.Get(headerKey), `"`)), Metadata: metadataOf(h, req.wanted), Declared: true,
 		Stream: req.wanted == typeEvents || req.wanted == typeLines,
 	}
 	req.Named = req.CallID != ""
@@ -87,8 +87,8 @@ func requestOf(r *http.Request) (_ *request, err error) {
 
 // metadataOf returns the trace, and the wish for images as files. A worker gives those to an MCP client, so
 // the wish is that client's entry without a way to a client.
-func metadataOf(h http.Header) map[string]string {
-	if h.Get(headerPictures) != "true" && !strings.HasPrefix(accepted(h.Get("Accept")), "image/") {
+func metadataOf(h http.Header, wanted string) map[string]string {
+	if h.Get(headerPictures) != "true" && !strings.HasPrefix(wanted, "image/") {
 		return traceOf(h)
 	}
 	metadata := map[string]string{"snakepit-mcp": ""}
@@ -130,6 +130,9 @@ func preferencesOf(h http.Header) (p preferences) {
 
 // accepted returns the media type with the highest quality in an Accept header. Of equals, the first wins.
 func accepted(header string) (best string) {
+	if header == "" || header == "*/*" || header == typeJSON { // what most clients send
+		return header
+	}
 	most := 0.0
 	for part := range strings.SplitSeq(header, ",") {
 		mediaType, params, _ := mime.ParseMediaType(part) // a malformed part counts as any type

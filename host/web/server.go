@@ -84,7 +84,7 @@ func Listen(ctx context.Context, cfg Config, log hclog.Logger) (_ *Server, err e
 		e.Hint = "name an address of this machine, and a port that nothing else uses"
 		return nil, e
 	}
-	l = callerloss.Listener{Listener: l}
+	l = callerloss.Listener{Listener: rawListener{l}}
 	if cfg.hasTLS() {
 		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return cfg.tls(own) }})
 	}

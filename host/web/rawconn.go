@@ -1,0 +1,81 @@
+package web
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"runtime"
+	"sync"
+	"syscall"
+
+	"github.com/snakepit-go/snakepit/proto/rawio"
+)
+
+// rawListener accepts a [rawConn] for each TCP connection on Linux.
+type rawListener struct{ net.Listener }
+
+func (l rawListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if tcp, isTCP := c.(*net.TCPConn); isTCP && runtime.GOOS == "linux" {
+		raw, _ := tcp.SyscallConn() // it fails only for a zero TCPConn
+		return &rawConn{TCPConn: tcp, raw: raw}, nil
+	}
+	return c, err
+}
+
+// rawConn reads and writes by package rawio. With ordinary system calls, each request to an idle
+// host would wake the runtime's monitor thread.
+type rawConn struct {
+	*net.TCPConn
+
+	raw     syscall.RawConn
+	writing sync.Mutex // keeps the two parts of a Write together
+}
+
+func (c *rawConn) Read(into []byte) (int, error) {
+	var got struct {
+		n   int
+		err error
+	}
+	err := c.raw.Read(func(fd uintptr) bool {
+		got.n, got.err = rawio.ReadNow(int(fd), into)
+		return !errors.Is(got.err, syscall.EAGAIN)
+	})
+	switch {
+	case err != nil:
+		return 0, err
+	case got.err != nil:
+		return 0, c.failure("read", got.err)
+	case got.n == 0 && len(into) > 0:
+		return 0, io.EOF
+	}
+	return got.n, nil
+}
+
+// Write leaves what doesn't fit into the socket's buffer to an ordinary write, which waits for room.
+func (c *rawConn) Write(data []byte) (int, error) {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	var sent struct {
+		n   int
+		err error
+	}
+	err := c.raw.Write(func(fd uintptr) bool {
+		sent.n, sent.err = rawio.WriteNow(int(fd), data)
+		return true
+	})
+	switch {
+	case err != nil || sent.n == len(data):
+		return sent.n, err
+	case sent.err != nil && !errors.Is(sent.err, syscall.EAGAIN):
+		return 0, c.failure("write", sent.err)
+	}
+	more, err := c.TCPConn.Write(data[sent.n:])
+	return sent.n + more, err
+}
+
+// failure has the form of package net's errors, by which net/http knows that a client has left.
+func (c *rawConn) failure(op string, err error) error {
+	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, err)}
+}
