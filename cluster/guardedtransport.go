@@ -82,6 +82,20 @@ func (g *guardedTransport) pass(rpc raft.RPC) {
 	}
 }
 
+// occupy keeps an idle Raft busy until release is called. It passes on a message of term 0, which a Raft
+// that has ever led refuses without any effect, and release takes that refusal. Raft's own way to collect
+// entries, BatchApplyCh, would leave their callers without an answer while the disk hangs or is full.
+func (g *guardedTransport) occupy() (release func()) {
+	refusal := make(chan raft.RPCResponse)
+	stale := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	select {
+	case g.passed <- raft.RPC{Command: stale, RespChan: refusal}:
+		return func() { <-refusal }
+	default: // Raft is busy already
+		return func() {}
+	}
+}
+
 // Consumer implements [raft.Transport].
 func (g *guardedTransport) Consumer() <-chan raft.RPC { return g.passed }
 

@@ -28,6 +28,7 @@ type Node struct {
 	id         string
 	machine    *fsm.Machine
 	proposer   *proposer
+	groups     entryGroups
 	claims     *claimRegistry
 	raft       *raft.Raft
 	trans      transport
@@ -83,15 +84,17 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	overridden := n.machine.WatchOverrides()
 	n.proposer = newProposer(n.apply, n.ended)
 	n.proposer.hold = n.timing.scale(holdWait)
+	n.groups.pause = n.pauseRaft
 	if n.disk, err = n.openDisk(); err != nil {
 		n.cfg.Transport.close()
 		return nil, openError(cfg.Dir, err)
 	}
 	n.id = n.disk.identity.ID
-	n.disk.watchdog = newDiskWatchdog(&sizedLog{n.disk.logs, n.disk.size}, log, pace.scale(diskWait))
+	n.disk.watchdog = newDiskWatchdog(&sizedLog{&cachedLog{logStore: n.disk.logs}, n.disk.size}, log, pace.scale(diskWait))
 	n.disk.watchdog.health = &n.disk.health
 	if cfg.Transport != nil {
 		n.membership = newMembership(n)
+		n.proposer.groupWait = maxGroupWait
 		n.tokenAges = newTokenAges(n.tokenAgesPath(), n.membership.clock, log)
 	}
 	if err := n.startRaft(); err != nil {

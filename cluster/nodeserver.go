@@ -15,9 +15,14 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// maxMessage is the size of the largest message between nodes, in bytes. The outcomes of an
-// entry may be larger than the entry.
-const maxMessage = 8 << 20
+const (
+	// maxMessage is the size of the largest message between nodes, in bytes. The outcomes of an
+	// entry may be larger than the entry.
+	maxMessage = 8 << 20
+	// window is the size of gRPC's buffer between a stream and its reader, in bytes. Without a fixed
+	// size gRPC estimates one, by a ping and its answer for nearly each request and each response.
+	window = 1 << 20
+)
 
 // nodeServer answers other nodes.
 type nodeServer struct {
@@ -29,6 +34,7 @@ type nodeServer struct {
 func newServer(m *membership) *grpc.Server {
 	s := grpc.NewServer(
 		grpc.WaitForHandlers(true),
+		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(4*window),
 		grpc.MaxRecvMsgSize(maxMessage),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 10 * time.Second, Timeout: 2 * time.Second}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),

@@ -88,6 +88,7 @@ func (p *peers) connLocked(to peer) (*connection, error) {
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage)),
 		grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList),
 		grpc.WithDisableServiceConfig(),
+		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(4*window),
 		grpc.WithChainUnaryInterceptor(p.sendClusterID),
 	)
 	if err != nil {

@@ -32,14 +32,18 @@ type proposer struct {
 	origin string
 	ended  func() error  // why nothing is proposed any more
 	hold   time.Duration // how long a write may wait for a leader
+	// groupWait bounds awaitCompany. It's zero on a sole node, whose rounds are too short to wait for.
+	groupWait time.Duration
 
 	waiting chan *proposal
 	stopped chan struct{} // closed when run has returned
 	applied atomic.Uint64 // entries
 
 	// Only run uses what follows.
-	held []*proposal // left over, in order of arrival
-	next uint64      // the number of the next command
+	held     []*proposal   // left over, in order of arrival
+	next     uint64        // the number of the next command
+	expected int           // how many commands were under way at the end of the last round
+	round    time.Duration // how long that round took
 }
 
 // proposal is one command on its way.
@@ -154,6 +158,7 @@ func (p *proposer) collect(ending <-chan struct{}) []*proposal {
 			return nil
 		}
 	}
+	p.awaitCompany()
 	for len(p.held) < 2*fsm.MaxCommands {
 		select {
 		case more := <-p.waiting:
@@ -164,6 +169,26 @@ func (p *proposer) collect(ending <-chan struct{}) []*proposal {
 		break
 	}
 	return p.nextBatch()
+}
+
+// awaitCompany waits until as many commands are held as were under way at the end of the last round.
+// Callers that write again at once then share an entry, instead of taking turns with two rounds for each
+// write. It waits no longer than a round, which is what a command loses behind an entry under way.
+func (p *proposer) awaitCompany() {
+	wait := min(p.round, p.groupWait)
+	if len(p.held) >= p.expected || wait == 0 {
+		return
+	}
+	over := time.NewTimer(wait)
+	defer over.Stop()
+	for len(p.held) < p.expected {
+		select {
+		case more := <-p.waiting:
+			p.held = append(p.held, more)
+		case <-over.C:
+			return
+		}
+	}
 }
 
 // nextBatch takes what fits into one entry from the commands held. Of several commands
@@ -206,6 +231,7 @@ func (p *proposer) commit(batch []*proposal, ending <-chan struct{}) {
 	} else {
 		outcomes, err = p.applyWithRetry(data, ending)
 	}
+	p.expected = min(len(batch)+len(p.held)+len(p.waiting), fsm.MaxCommands)
 	for i, m := range batch {
 		a := answer{err: err}
 		if err == nil {
@@ -219,12 +245,14 @@ func (p *proposer) commit(batch []*proposal, ending <-chan struct{}) {
 // may be in the log: proposing them again is safe, since each command is run once. It gives up when
 // there was no leader for as long as p.hold.
 func (p *proposer) applyWithRetry(data []byte, ending <-chan struct{}) ([]fsm.Outcome, error) {
-	end := time.Now().Add(p.hold)
+	began := time.Now()
+	end := began.Add(p.hold)
 	mayHaveRun := false
 	for {
 		outcomes, index, err := p.apply(data)
 		if err == nil {
 			p.applied.Add(1)
+			p.round = time.Since(began)
 			for i := range outcomes {
 				outcomes[i].Index = index
 			}

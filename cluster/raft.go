@@ -163,8 +163,13 @@ func (n *Node) apply(data []byte) ([]fsm.Outcome, uint64, error) {
 
 // applyHere has this node's Raft apply an entry. It fails unless this node leads.
 func (n *Node) applyHere(data []byte) ([]fsm.Outcome, uint64, error) {
-	future := n.raft.Apply(data, enqueueWait)
-	if err := future.Error(); err != nil {
+	var future raft.ApplyFuture
+	var err error
+	n.groups.share(func() {
+		future = n.raft.Apply(data, enqueueWait)
+		err = future.Error()
+	})
+	if err != nil {
 		return nil, 0, err
 	}
 	switch response := future.Response().(type) {
@@ -174,6 +179,14 @@ func (n *Node) applyHere(data []byte) ([]fsm.Outcome, uint64, error) {
 		return nil, 0, response
 	}
 	return nil, 0, fmt.Errorf("raft answered with a %T", future.Response())
+}
+
+// pauseRaft implements entryGroups.pause.
+func (n *Node) pauseRaft() (resume func()) {
+	if g, ok := n.trans.(*guardedTransport); ok && n.raft.State() == raft.Leader {
+		return g.occupy()
+	}
+	return func() {}
 }
 
 // lastSnapshot keeps the registry in a second file, for a start that finds the log damaged. The
