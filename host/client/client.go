@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
+	"github.com/snakepit-go/snakepit/internal/putbuffer"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -41,9 +42,10 @@ type Client struct {
 	ctx     func() context.Context // the context of goroutines and of the stream that offers tools; stop ends it
 	stop    context.CancelCauseFunc
 
-	ids    callIDs
-	offers *offers
-	done   chan struct{} // closed by finish
+	ids     callIDs
+	offers  *offers
+	done    chan struct{} // closed by finish
+	buffers putbuffer.Set
 
 	mu       sync.Mutex // guards the fields below
 	offering bool       // the goroutine of offers was started
@@ -175,6 +177,7 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 // returns after their running calls have ended. Calls of the client that are under way,
 // and later ones, fail with [ErrClosed]. Close may be called again, and at any time.
 func (c *Client) Close() error {
+	defer c.buffers.Close()
 	c.finish(errClosed("Close was called"))
 	if !c.end() {
 		c.serving.Wait()

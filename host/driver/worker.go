@@ -217,6 +217,8 @@ type Description struct {
 	BatchSlots int
 	// NotForked says why the worker was executed although its pool asks for forking, and what to do.
 	NotForked string
+	// BufferScope says from where the worker can fetch a buffer of Put (proto/VALUES.md); empty: from nowhere.
+	BufferScope string
 	// AwaitsOnOneSlot says that the worker has `async def` tools, and yet runs one call at a time.
 	AwaitsOnOneSlot bool
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/buildwatch"
 	"github.com/snakepit-go/snakepit/internal/clustersecret"
+	"github.com/snakepit-go/snakepit/internal/putbuffer"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -66,7 +67,7 @@ type Host struct {
 	auditing  sync.Mutex // held while the audit log is written
 
 	caller    *inprocess.Caller
-	buffers   sharedBuffers
+	buffers   putbuffer.Set
 	complete  chan struct{}                     // closed when every pool has its workers
 	inherited *upgrade.Inheritance              // nil: the host doesn't take over from another process
 	upgrading atomic.Bool                       // Upgrade is starting a successor, or has started one

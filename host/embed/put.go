@@ -1,15 +1,6 @@
 package embed
 
-import (
-	"errors"
-	"fmt"
-	"os"
-	"sync"
-
-	"github.com/snakepit-go/snakepit/plugin/arena"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/values"
-)
+import "github.com/snakepit-go/snakepit/internal/putbuffer"
 
 // Put copies a buffer into shared memory once, for the arguments of many calls. buffer is
 // []byte, a values.Array or a values.Arrow. Python tools that get the returned value read it in
@@ -19,61 +10,26 @@ import (
 // once no tool keeps the buffer either.
 //
 // On other systems than Linux, and in a cluster, whose calls may run on other machines, the
-// value refers to buffer, and each call carries a copy. So don't change buffer before release.
+// value refers to buffer, and each call carries a copy. The same holds under the knob isolation
+// while a pool has no worker, or workers of an earlier SDK. So don't change buffer before release.
 func (h *Host) Put(buffer any) (value any, release func(), err error) {
-	if data, ok := buffer.([]byte); ok {
-		buffer = values.Array{Kind: values.MemoryView, DType: "|u1", Shape: []int{len(data)}, Data: data}
-	}
-	reference, file, err := values.Share(buffer, h.place)
-	var bad *values.Error
-	switch {
-	case errors.Is(err, errors.ErrUnsupported):
-		return buffer, func() {}, nil
-	case errors.As(err, &bad):
-		return nil, nil, errdefs.New(errdefs.InvalidArguments, "%s", bad.Message)
-	case err != nil:
-		return nil, nil, fmt.Errorf("put a buffer into shared memory: %w", err)
-	}
-	h.buffers.add(file)
-	return reference, func() { h.buffers.release(file) }, nil
+	return h.buffers.Put(buffer, h.bufferRoute())
 }
 
-func (h *Host) place(data []byte) (*os.File, error) {
-	if h.node != nil || len(data) == 0 { // nothing empty can be mapped
-		return nil, errors.ErrUnsupported
+func (h *Host) bufferRoute() putbuffer.Route {
+	if h.node != nil {
+		return putbuffer.Copy
 	}
-	return arena.NewBuffer(data)
-}
-
-// sharedBuffers are the files of Put that aren't released yet. The zero value is empty.
-type sharedBuffers struct {
-	mu    sync.Mutex // guards files
-	files map[*os.File]struct{}
-}
-
-func (b *sharedBuffers) add(file *os.File) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.files == nil {
-		b.files = map[*os.File]struct{}{}
+	if h.set.host.Isolation != "pidns" {
+		return putbuffer.Proc
 	}
-	b.files[file] = struct{}{}
-}
-
-// release closes a file. It may be called again for the same file.
-func (b *sharedBuffers) release(file *os.File) {
-	b.mu.Lock()
-	delete(b.files, file)
-	b.mu.Unlock()
-	_ = file.Close() // It may be closed already.
-}
-
-func (b *sharedBuffers) releaseAll() {
-	b.mu.Lock()
-	files := b.files
-	b.files = nil
-	b.mu.Unlock()
-	for file := range files {
-		_ = file.Close() // Its release may have closed it meanwhile.
+	var pools []string
+	for _, p := range h.Status().Pools {
+		pools = append(pools, p.Name)
 	}
+	var workers []putbuffer.Worker
+	for _, w := range h.Workers("") {
+		workers = append(workers, putbuffer.Worker{Pool: w.Pool, Runtime: w.Runtime, BufferScope: w.BufferScope})
+	}
+	return putbuffer.RouteTo(pools, workers)
 }

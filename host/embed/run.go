@@ -44,7 +44,7 @@ func (h *Host) runWithHTTP(forced, serving context.Context) {
 // the launcher, the files.
 func (h *Host) run(forced context.Context, endHTTP func()) {
 	defer h.probes.Close()
-	defer h.buffers.releaseAll()
+	defer h.buffers.Close()
 	var parts sync.WaitGroup
 	launching, endLaunching := context.WithCancel(forced)
 	observing, endObserving := context.WithCancel(forced)

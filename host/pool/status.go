@@ -62,7 +62,7 @@ type WorkerStatus struct {
 	Devices                  []string      // that no other worker has
 	Runtime, SDK, Executable string        // as in driver.Description
 	StartedAt                time.Time
-	NotForked                string // as in driver.Description
+	NotForked, BufferScope   string // as in driver.Description
 }
 
 // Status is the present state of the pool.
@@ -149,7 +149,7 @@ func (m *Member) status(worker driver.Worker) WorkerStatus {
 	if worker != nil {
 		d := worker.Description()
 		s.Runtime, s.SDK, s.Executable = d.Runtime, d.SDK, d.Executable
-		s.NotForked = d.NotForked
+		s.NotForked, s.BufferScope = d.NotForked, d.BufferScope
 	}
 	if d, ok := worker.(driver.DeviceHolder); ok {
 		s.Devices = d.Devices()

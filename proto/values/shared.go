@@ -3,8 +3,8 @@ package values
 import "os"
 
 // Share puts the bytes of an [Array] or an [Arrow] into a file of this process, and returns a value
-// that refers to them. The function place makes that file. Programs use Put of their embedded host,
-// which calls Share.
+// that refers to them. The function place makes that file. Programs use Put of their host or
+// client, which calls Share.
 func Share(buffer any, place func(data []byte) (*os.File, error)) (Ext, *os.File, error) {
 	data, layout, err := layoutOf(buffer)
 	if err != nil {

@@ -2439,7 +2439,9 @@ type WorkerStatus struct {
 	// The program that it was started with.
 	Executable string `protobuf:"bytes,18,opt,name=executable,proto3" json:"executable,omitempty"`
 	// Why it was executed although its pool has start: fork, and what to do; empty otherwise.
-	NotForked     string `protobuf:"bytes,19,opt,name=not_forked,json=notForked,proto3" json:"not_forked,omitempty"`
+	NotForked string `protobuf:"bytes,19,opt,name=not_forked,json=notForked,proto3" json:"not_forked,omitempty"`
+	// As in DescribeResponse.
+	BufferScope   string `protobuf:"bytes,20,opt,name=buffer_scope,json=bufferScope,proto3" json:"buffer_scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2603,6 +2605,13 @@ func (x *WorkerStatus) GetExecutable() string {
 func (x *WorkerStatus) GetNotForked() string {
 	if x != nil {
 		return x.NotForked
+	}
+	return ""
+}
+
+func (x *WorkerStatus) GetBufferScope() string {
+	if x != nil {
+		return x.BufferScope
 	}
 	return ""
 }
@@ -4391,7 +4400,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x12ListWorkersRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"J\n" +
 	"\x13ListWorkersResponse\x123\n" +
-	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\x87\x04\n" +
+	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\xaa\x04\n" +
 	"\fWorkerStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -4417,7 +4426,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"executable\x18\x12 \x01(\tR\n" +
 	"executable\x12\x1d\n" +
 	"\n" +
-	"not_forked\x18\x13 \x01(\tR\tnotForked\"m\n" +
+	"not_forked\x18\x13 \x01(\tR\tnotForked\x12!\n" +
+	"\fbuffer_scope\x18\x14 \x01(\tR\vbufferScope\"m\n" +
 	"\x13ListSessionsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06search\x18\x02 \x01(\tR\x06search\x12\x14\n" +

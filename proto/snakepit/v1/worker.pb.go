@@ -97,6 +97,9 @@ type DescribeResponse struct {
 	DeclaresResults bool `protobuf:"varint,10,opt,name=declares_results,json=declaresResults,proto3" json:"declares_results,omitempty"`
 	// It has tools that await, and that could share one thread if it had more slots.
 	HasAsyncTools bool `protobuf:"varint,15,opt,name=has_async_tools,json=hasAsyncTools,proto3" json:"has_async_tools,omitempty"`
+	// It can fetch the buffers of Put from processes with this boot and network namespace
+	// (proto/VALUES.md); empty if it can't.
+	BufferScope   string `protobuf:"bytes,16,opt,name=buffer_scope,json=bufferScope,proto3" json:"buffer_scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -206,6 +209,13 @@ func (x *DescribeResponse) GetHasAsyncTools() bool {
 		return x.HasAsyncTools
 	}
 	return false
+}
+
+func (x *DescribeResponse) GetBufferScope() string {
+	if x != nil {
+		return x.BufferScope
+	}
+	return ""
 }
 
 // Tool is one function that can be called by name.
@@ -1202,7 +1212,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"\x18snakepit/v1/worker.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16snakepit/v1/lane.proto\"8\n" +
 	"\x0fDescribeRequest\x12%\n" +
-	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\xf9\x02\n" +
+	"\x0eresult_aliases\x18\x01 \x01(\bR\rresultAliases\"\x9c\x03\n" +
 	"\x10DescribeResponse\x12\x18\n" +
 	"\aadapter\x18\x01 \x01(\tR\aadapter\x12'\n" +
 	"\x05tools\x18\x02 \x03(\v2\x11.snakepit.v1.ToolR\x05tools\x12\x1f\n" +
@@ -1217,7 +1227,8 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"batchSlots\x12)\n" +
 	"\x10declares_results\x18\n" +
 	" \x01(\bR\x0fdeclaresResults\x12&\n" +
-	"\x0fhas_async_tools\x18\x0f \x01(\bR\rhasAsyncTools\"\xac\x02\n" +
+	"\x0fhas_async_tools\x18\x0f \x01(\bR\rhasAsyncTools\x12!\n" +
+	"\fbuffer_scope\x18\x10 \x01(\tR\vbufferScope\"\xac\x02\n" +
 	"\x04Tool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12!\n" +

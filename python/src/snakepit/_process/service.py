@@ -22,6 +22,7 @@ from snakepit._lane.limits import LaneError, limits_of, report_lane_error
 from snakepit._process.rpc import RpcLink, abort, forward, request_of
 from snakepit._tools.results.result import knobs_of
 from snakepit._tools.wiretypes import types_of
+from snakepit._values import shared
 from snakepit._version import __version__
 from snakepit.v1 import lane_pb2, worker_pb2
 
@@ -241,6 +242,7 @@ def describe(
         slots=toolbox.capacity,
         batch_slots=toolbox.capacity - toolbox.slots,
         capabilities=[*lanes, *toolbox.capabilities],
+        buffer_scope=shared.scope(),
         pid=os.getpid(),
         declares_results=True,
         has_async_tools=any(t.signature.is_async and not t.batch for t in toolbox.tools.values()),
