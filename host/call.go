@@ -25,15 +25,15 @@ type Call struct {
 	id                 string
 	req                driver.Request
 	target             target
-	deadline           time.Time
-	hasDefaultDeadline bool   // the deadline is call_timeout's or stream_timeout's
-	isForwarded        bool   // another node has forwarded the call, so it isn't forwarded again
-	isCarriedLeg       bool   // its caller's connection stays with this process in an upgrade
-	spilled            bool   // it was offered to another node because too many calls wait here
-	isClaimed          bool   // its id is claimed before it runs, so this node may send it again
-	digest             uint64 // is driver.Forwarded.Digest, or that of a named call's own run
-	runNumber          uint64 // is driver.Place.Run, for that run
-	cancel             context.CancelFunc
+	ctx                callContext        // of a detached call or a hook, only its deadline counts
+	hasDefaultDeadline bool               // the deadline is call_timeout's or stream_timeout's
+	isForwarded        bool               // another node has forwarded the call, so it isn't forwarded again
+	isCarriedLeg       bool               // its caller's connection stays with this process in an upgrade
+	spilled            bool               // it was offered to another node because too many calls wait here
+	isClaimed          bool               // its id is claimed before it runs, so this node may send it again
+	digest             uint64             // is driver.Forwarded.Digest, or that of a named call's own run
+	runNumber          uint64             // is driver.Place.Run, for that run
+	endDetached        context.CancelFunc // ends the context of a detached call; nil for any other
 	attempt            atomic.Pointer[attempt]
 	arrived            time.Duration             // when the call arrived; arrived and began are on the host's clock
 	began              time.Duration             // the first start on a worker; zero: none yet
@@ -68,7 +68,7 @@ type attempt struct {
 	released  sync.Once
 	span      *tracing.Span // of a run on a worker; nil: none
 
-	startWatch  func()                   // starts the goroutine of watch
+	whole       context.Context          //nolint:containedctx // the call's, for a watch that starts late
 	unwatchedAt *atomic.Pointer[attempt] // its place in Host.unwatched; nil: add was never called for it
 }
 
@@ -214,6 +214,13 @@ func (c *Call) end(err error) {
 	c.cancel()
 }
 
+func (c *Call) cancel() {
+	c.ctx.end()
+	if c.endDetached != nil {
+		c.endDetached()
+	}
+}
+
 // count counts the call at its pool, once, by the outcome that its caller sees. So the
 // received calls of a pool are always the sum of its successful, failed and open ones,
 // whatever retries there were.
@@ -314,6 +321,8 @@ func (c *Call) leave(cause *errdefs.Error) {
 func errNoInput() error {
 	return errdefs.New(errdefs.InvalidArguments, "the call takes no chunks")
 }
+
+func (a *attempt) startWatch() { a.call.host.work.Go(func() { a.watch(a.whole) }) }
 
 // watch holds what the attempt occupies until its run is done, and makes sure that this
 // happens soon after ctx ends, or the tool's own timeout.

@@ -136,7 +136,7 @@ func (a *attempt) mayTakeOver(err error) bool {
 		return callids.HasMoved(err)
 	}
 	e := errdefs.Of(err)
-	return e.Reason == errdefs.Deadline && e.NotBegun && !e.MayHaveRun && time.Now().Before(a.call.deadline)
+	return e.Reason == errdefs.Deadline && e.NotBegun && !e.MayHaveRun && time.Now().Before(a.call.ctx.deadline)
 }
 
 // readByID joins the call with c's id, or runs it first.
@@ -152,7 +152,7 @@ func (h *Host) readByID(o opening, c *Call) (callids.Reading, error) {
 		c.poolOfRun.Store(run.target.pool)
 		return run.opened(err)
 	}
-	return h.callIDs.Open(o.wait, callids.Caller{Request: c.req, Deadline: c.deadline, Whole: o.whole, FromPeer: c.isForwarded, Digest: c.digest, Start: start})
+	return h.callIDs.Open(o.wait, callids.Caller{Request: c.req, Deadline: c.ctx.deadline, Whole: o.whole, FromPeer: c.isForwarded, Digest: c.digest, Start: start})
 }
 
 // awaitOwnSession waits until this node has the recorded session of a request, with the calls of its
@@ -184,7 +184,7 @@ func (h *Host) awaitStop(run callids.Run) {
 // newDetached makes a call that goes on without its caller, and stays on this node.
 func (h *Host) newDetached(d callids.Detached) *Call {
 	return &Call{
-		host: h, id: d.Request.CallID, req: d.Request, arrived: h.clock(), deadline: d.Deadline, cancel: d.Cancel, isForwarded: true,
+		host: h, id: d.Request.CallID, req: d.Request, arrived: h.clock(), ctx: callContext{deadline: d.Deadline}, endDetached: d.Cancel, isForwarded: true,
 		digest: d.Digest, runNumber: d.Number,
 	}
 }

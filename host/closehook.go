@@ -143,7 +143,7 @@ func (h *Host) hookSlot(ctx context.Context, r hookRun) (*Call, *pool.Grant, err
 // hookCall is a call of the host's own, under whose id hooks run. It isn't counted.
 func (h *Host) hookCall(ctx context.Context, p *pool.Pool, r driver.Request) *Call {
 	deadline, _ := ctx.Deadline()
-	return &Call{host: h, id: h.newCallID(), req: r, target: target{tool: &driver.Tool{Name: r.Tool}, pool: p}, deadline: deadline, cancel: func() {}}
+	return &Call{host: h, id: h.newCallID(), req: r, target: target{tool: &driver.Tool{Name: r.Tool}, pool: p}, ctx: callContext{deadline: deadline}}
 }
 
 // watchHook watches a hook in the background, because its process may hang in the kernel and

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"context"
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -33,19 +32,6 @@ func (d deadlines) of(stream bool) deadline {
 		return d.stream
 	}
 	return d.call
-}
-
-// bounded returns ctx with a deadline and a cancel function. The deadline is that of ctx if
-// it has one.
-func (d deadlines) bounded(ctx context.Context, now time.Time, stream bool) (context.Context, time.Time, context.CancelFunc) {
-	if at, ok := ctx.Deadline(); ok {
-		ctx, cancel := context.WithCancel(ctx)
-		return ctx, at, cancel
-	}
-	own := d.of(stream)
-	at := now.Add(min(own.after, longestDeadline)) // a time beyond the range of time.Time would lie before now
-	ctx, cancel := context.WithDeadlineCause(ctx, at, own.cause)
-	return ctx, at, cancel
 }
 
 // longestDeadline is the upper limit of call_timeout and stream_timeout.

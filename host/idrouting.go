@@ -44,7 +44,7 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 		return "", err
 	}
 	if r.host.callIDs.Claims(o.wait, c.req) {
-		if err := r.host.callIDs.AwaitMajority(o.wait, c.req, c.deadline); err != nil {
+		if err := r.host.callIDs.AwaitMajority(o.wait, c.req, c.ctx.deadline); err != nil {
 			return "", err
 		}
 	}

@@ -50,10 +50,9 @@ func (h *Host) start(ctx context.Context, c *Call) (*Call, error) {
 // newCall makes a call and the context that bounds it.
 func (h *Host) newCall(ctx context.Context, req driver.Request) (context.Context, *Call) {
 	c := &Call{host: h, req: req, arrived: h.clock()}
-	_, hasDeadline := ctx.Deadline()
-	c.hasDefaultDeadline = !hasDeadline
-	ctx, c.deadline, c.cancel = h.bounded(ctx, h.epoch.Add(c.arrived), c.isLong()) // the host's clock was read for arrived already
-	return ctx, c
+	c.ctx.bound(ctx, h.epoch.Add(c.arrived), h.of(c.isLong())) // the host's clock was read for arrived already
+	c.hasDefaultDeadline = c.ctx.cause != nil
+	return &c.ctx, c
 }
 
 // isLong reports whether the call's default deadline is stream_timeout.
@@ -179,8 +178,7 @@ func (h *Host) begin(o opening, c *Call) error {
 		c.attempt.Store(a)
 	}
 	a.resumable = resumable
-	whole := o.whole
-	a.startWatch = func() { h.work.Go(func() { a.watch(whole) }) }
+	a.whole = o.whole
 	if err != nil || a.grant == nil || !c.isAwaited() || !h.unwatched.add(a) {
 		a.startWatch()
 	}
@@ -309,7 +307,7 @@ func (c *Call) invocation(g *pool.Grant, turn *session.Turn, atHome bool) driver
 		r = r.Joined()
 	}
 	inv := driver.Invocation{
-		ID: c.id, Tool: r.Tool, Payload: r.Payload, Session: r.Session, Deadline: c.deadline, Stream: r.Stream, Input: r.Input,
+		ID: c.id, Tool: r.Tool, Payload: r.Payload, Session: r.Session, Deadline: c.ctx.deadline, Stream: r.Stream, Input: r.Input,
 		Metadata: r.Metadata, Tables: r.Tables, Declared: r.Declared, MorePayload: r.MorePayload, Revocable: g.Revocable(), InPlace: r.InPlace,
 		Identity: r.Identity,
 	}

@@ -53,9 +53,10 @@ func (h *Host) FindTool(ctx context.Context, r driver.Request) (driver.Tool, err
 	if err := r.Validate(); err != nil {
 		return driver.Tool{}, err
 	}
-	ctx, _, cancel := h.bounded(ctx, time.Now(), r.Stream)
-	defer cancel()
-	t, missing := h.resolve(ctx, r)
+	bounded := new(callContext)
+	bounded.bound(ctx, time.Now(), h.of(r.Stream))
+	defer bounded.end()
+	t, missing := h.resolve(bounded, r) //nolint:contextcheck // it's within ctx
 	if missing == nil {
 		return *t.tool, nil
 	}

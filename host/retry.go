@@ -41,7 +41,7 @@ func (c *Call) pause(ctx context.Context, worker driver.WorkerID, err error, atO
 		d = p.Config().Retry.Delay(c.tries.pauses)
 		c.tries.pauses++
 	}
-	if !time.Now().Add(d).Before(c.deadline) {
+	if !time.Now().Add(d).Before(c.ctx.deadline) {
 		return false
 	}
 	p.NoteRetry(worker, errdefs.ReasonOf(err), fmt.Sprintf("call %s of tool %s, attempt %d after %s", c.id, c.req.Tool, c.tries.offers+1, d))

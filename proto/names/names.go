@@ -64,6 +64,9 @@ func CheckID(kind, id string) *errdefs.Error {
 
 // CheckMetadata says what is wrong with a call's metadata; nil when nothing is.
 func CheckMetadata(m map[string]string) *errdefs.Error {
+	if len(m) == 0 { // a loop over no entries costs more than the rest
+		return nil
+	}
 	size := 0
 	for k, v := range m {
 		size += len(k) + len(v)

@@ -45,7 +45,7 @@ func (e *encoder) structure(v reflect.Value) error {
 	}
 	defer e.leave()
 	form := formOf(v.Type())
-	m, err := entriesOf(v, form, make(Map, 0, 8))
+	m, err := entriesOf(v, form, make(Map, 0, len(form.fields)))
 	if err != nil {
 		return err
 	}
