@@ -12,6 +12,10 @@ const (
 	prefetchWork = 10 * time.Millisecond
 	// shortCall is the mean time of calls above which none is prefetched.
 	shortCall = 500 * time.Microsecond
+	// delayedCall replaces shortCall while one of the last recentCalls was short. On a machine whose cores
+	// are all busy, most of a short call's time is spent waiting for a core, which prefetching saves.
+	delayedCall = 2 * time.Millisecond
+	recentCalls = 32
 	// longCall is the time of a single call that ends all prefetching. Shorter delays are usual
 	// on a machine whose cores are all busy.
 	longCall = 20 * time.Millisecond
@@ -37,6 +41,7 @@ type autoPrefetch struct {
 	streak int           // counts short calls; a long call halves it
 	pause  int           // short calls that have to come before the next one is prefetched
 	mean   time.Duration // the mean time for which a call holds its slot
+	slow   int           // calls in a row that weren't short
 	last   contender     // of the last call that found no free slot
 
 	irrevocable int // waiting calls that can't be prefetched, and mustn't be overtaken
@@ -44,7 +49,11 @@ type autoPrefetch struct {
 }
 
 func (a *autoPrefetch) depth() int {
-	if a.pause > 0 || a.irrevocable > 0 || a.mean > shortCall {
+	limit := delayedCall
+	if a.slow >= recentCalls {
+		limit = shortCall
+	}
+	if a.pause > 0 || a.irrevocable > 0 || a.mean > limit {
 		return 0
 	}
 	return min(a.streak/callsPerPlace, int(prefetchWork/max(a.mean, 1)))
@@ -82,6 +91,10 @@ func (a *autoPrefetch) noteRun(took time.Duration) {
 	if took >= longCall {
 		a.backOff()
 		return
+	}
+	a.slow = min(a.slow+1, recentCalls)
+	if took <= shortCall {
+		a.slow = 0
 	}
 	a.pause = max(a.pause-1, 0)
 	a.streak = min(a.streak+1, maxPrefetch*callsPerPlace)
