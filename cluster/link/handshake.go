@@ -1,6 +1,7 @@
 package link
 
 import (
+	"bytes"
 	"container/list"
 	"context"
 	"crypto/tls"
@@ -109,6 +110,9 @@ func (l *Link) negotiate(ctx context.Context, raw net.Conn) (net.Conn, protocol,
 // preface is what every HTTP/2 client sends first.
 const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
+// muxPreface begins the second connection of a client, in the place of preface (proto/MUX.md).
+const muxPreface = "PITMUX/1"
+
 // tlsHello is the first byte of a TLS connection. A link without certificates answers
 // it with tlsHandshakeFailure, the alert handshake_failure of RFC 8446, section 6. So
 // the client reports a TLS error.
@@ -136,7 +140,7 @@ func detectPlain(raw net.Conn) (net.Conn, protocol, error) {
 	if _, err := io.ReadFull(raw, buffered[1:]); err != nil {
 		return nil, 0, err
 	}
-	if string(buffered) != preface {
+	if string(buffered) != preface && !bytes.HasPrefix(buffered, []byte(muxPreface)) {
 		return nil, 0, errdefs.New(errdefs.Protocol, "it doesn't speak HTTP/2")
 	}
 	return &replayConn{Conn: raw, buffered: buffered}, p, nil

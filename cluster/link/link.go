@@ -20,7 +20,7 @@ const (
 	joinConnLifetime      = 30 * time.Second      // for the whole exchange with a newcomer
 	maxPending            = 256                   // connections that haven't finished their handshake
 	acceptBacklog         = 64                    // connections of one protocol that wait to be accepted
-	maxClientConns        = 8192                  // open connections of clients
+	maxClientConns        = 8192 + 1024           // open connections of clients, and second ones for their calls
 	maxNodeConns          = 1024                  // open connections of nodes, for Raft and for calls each
 	maxJoinConns          = 32                    // open connections of newcomers
 	maxJoinConnsPerSource = 8                     // open connections of newcomers from one source, see sourceOf

@@ -146,7 +146,7 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 	path, isSocket := socketPath(address)
 	var calls muxed
 	if o.token == "" {
-		calls.dialer = &mux.Dialer{Go: o.goMux}
+		calls.dialer = &mux.Dialer{Credentials: o.creds, Go: o.goMux}
 		if isSocket {
 			calls.dialer.Socket = path
 		}

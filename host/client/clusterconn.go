@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -104,14 +105,25 @@ func (c *clusterConn) inOrder() []*nodeConn {
 	return all
 }
 
-// forSession is inOrder with the session's owner first.
-func (c *clusterConn) forSession(session string) []*nodeConn {
-	all := c.inOrder()
-	if owner := c.owners.of(session); c.preferred == nil && owner != nil && owner.answers(time.Now()) {
-		all = slices.DeleteFunc(all, func(n *nodeConn) bool { return n == owner })
-		all = append([]*nodeConn{owner}, all...)
+// candidates is inOrder with the best node for a call first. Most calls get no further.
+func (c *clusterConn) candidates(ctx context.Context, session string) iter.Seq[*nodeConn] {
+	return func(yield func(*nodeConn) bool) {
+		best := c.parentsNode(ctx)
+		if best == nil && c.preferred == nil {
+			best = c.owners.of(session)
+		}
+		if best != nil && !best.answers(time.Now()) {
+			best = nil
+		}
+		if best != nil && !yield(best) {
+			return
+		}
+		for _, n := range c.inOrder() {
+			if n != best && !yield(n) {
+				return
+			}
+		}
 	}
-	return all
 }
 
 // Invoke implements grpc.ClientConnInterface.
@@ -121,10 +133,9 @@ func (c *clusterConn) Invoke(ctx context.Context, method string, args, reply any
 	mayRunTwice := call.GetInvocation().GetIdempotent() || mayRepeat(method)
 	return c.try(ctx, session, mayRunTwice, func(n *nodeConn) error {
 		var header metadata.MD
-		leave := n.beginRequest()
-		conn := n.current()
+		conn := n.beginRequest()
 		err := conn.Invoke(ctx, method, args, reply, append(slices.Clip(opts), grpc.Header(&header))...)
-		leave()
+		n.endRequest()
 		err = n.requestError(ctx, conn, err)
 		c.noteAnswer(n, session, header, err)
 		return err
@@ -144,16 +155,15 @@ func (c *clusterConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, meth
 
 // streamTo opens a stream on one node.
 func (c *clusterConn) streamTo(ctx context.Context, n *nodeConn, session string, desc *grpc.StreamDesc, method string, opts []grpc.CallOption) (grpc.ClientStream, error) {
-	leave := n.beginRequest()
-	conn := n.current()
+	conn := n.beginRequest()
 	s, err := conn.NewStream(withNode(ctx, n), desc, method, opts...)
 	if err != nil {
-		leave()
+		n.endRequest()
 		err = n.requestError(ctx, conn, err)
 		c.noteAnswer(n, session, nil, err)
 		return nil, err
 	}
-	context.AfterFunc(s.Context(), leave) //nolint:contextcheck // the stream's ends when it does
+	context.AfterFunc(s.Context(), n.endRequest) //nolint:contextcheck // the stream's ends when it does
 	return &clusterStream{ClientStream: s, cluster: c, node: n, ctx: ctx, conn: conn, session: session}, nil
 }
 
@@ -163,25 +173,27 @@ const onlyIfNotRun = false
 // try calls ask for one node after the other, until one has accepted the call or none
 // can. again says that the call may be repeated although it may have run.
 func (c *clusterConn) try(ctx context.Context, session string, again bool, ask func(*nodeConn) error) error {
-	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
-	defer cancel()
 	began := time.Now()
 	ran := false
-	for wait := minRetryWait; ; wait = min(2*wait, maxRetryWait) {
-		err := c.round(ctx, session, again, &ran, ask)
-		if err == nil || !retryable(err, again) || c.givesUp(err, began) {
-			return withEarlierRuns(err, ran)
-		}
+	err := c.round(ctx, session, again, &ran, ask)
+	if err == nil { // without the cost of a timer
+		return nil
+	}
+	ctx, cancel := context.WithDeadline(ctx, began.Add(retryTimeout))
+	defer cancel()
+	for wait := minRetryWait; err != nil && retryable(err, again) && !c.givesUp(err, began); wait = min(2*wait, maxRetryWait) {
 		if !pause(ctx, wait) {
 			return withEarlierRuns(errNoNodeTook(ctx, err), ran)
 		}
+		err = c.round(ctx, session, again, &ran, ask)
 	}
+	return withEarlierRuns(err, ran)
 }
 
 // round asks each node at most once. If none accepts the call, the error is the one that
 // says most. ran is set when the call may have run on one of them.
 func (c *clusterConn) round(ctx context.Context, session string, again bool, ran *bool, ask func(*nodeConn) error) (most error) {
-	for _, n := range c.nearParent(ctx, c.forSession(session)) {
+	for n := range c.candidates(ctx, session) {
 		err := ask(n)
 		if err == nil || !retryable(err, again) || ctx.Err() != nil {
 			return err

@@ -14,7 +14,8 @@ func TestDeadlineOfTheCallerIsNoSignOfLife(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, n := &clusterConn{}, newNodeConn("a", nil, nil)
-		defer n.beginRequest()()
+		n.beginRequest()
+		defer n.endRequest()
 		for range 3 {
 			time.Sleep(answerTimeout / 2)
 			c.noteAnswer(n, "", nil, errdefs.New(errdefs.Deadline, "the call's deadline has passed"))
@@ -32,9 +33,9 @@ func TestSilentNodeWithOnlyShortCallsIsProbed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, n := &clusterConn{}, newNodeConn("a", nil, nil)
 		call := func(outcome error) {
-			leave := n.beginRequest()
+			n.beginRequest()
 			time.Sleep(answerTimeout / 4)
-			leave()
+			n.endRequest()
 			c.noteAnswer(n, "", nil, outcome)
 			time.Sleep(answerTimeout / 4)
 		}

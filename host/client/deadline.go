@@ -25,7 +25,7 @@ func bound(ctx context.Context, o snakepit.CallOptions) (context.Context, contex
 		}
 	}
 	if !ok {
-		return context.WithCancel(ctx)
+		return ctx, func() {}
 	}
 	request, cancel := context.WithDeadline(context.WithoutCancel(ctx), at.Add(answerAllowance))
 	stop := context.AfterFunc(ctx, func() {

@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"slices"
-	"time"
 )
 
 type parentKey struct{}
@@ -30,16 +28,19 @@ func withNode(ctx context.Context, n *nodeConn) context.Context {
 	return context.WithValue(ctx, nodeKey{}, n.address)
 }
 
-// nearParent puts the node first that has called the function which now makes a call. That
+// parentsNode is the node that has called the function which now makes a call; nil: none. That
 // node alone knows by the parent what the call is nested in, and hands it on if needed.
-func (c *clusterConn) nearParent(ctx context.Context, nodes []*nodeConn) []*nodeConn {
+func (c *clusterConn) parentsNode(ctx context.Context) *nodeConn {
 	if parentOf(ctx) == "" {
-		return nodes
+		return nil
 	}
 	address, _ := ctx.Value(nodeKey{}).(string)
-	i := slices.IndexFunc(nodes, func(n *nodeConn) bool { return n.address == address })
-	if i < 0 || !nodes[i].answers(time.Now()) {
-		return nodes
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, n := range c.nodes {
+		if n.address == address {
+			return n
+		}
 	}
-	return slices.Concat(nodes[i:i+1], nodes[:i], nodes[i+1:])
+	return nil
 }

@@ -48,23 +48,21 @@ func (n *nodeConn) current() *grpc.ClientConn {
 	return n.conn
 }
 
-// beginRequest counts a running request until leave is called. leave may be called
-// again.
-func (n *nodeConn) beginRequest() (leave func()) {
+// beginRequest counts a running request until endRequest, and returns the connection for it.
+func (n *nodeConn) beginRequest() *grpc.ClientConn {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.open == 0 && !n.ignored {
 		n.heardAt = time.Now()
 	}
 	n.open++
-	var once sync.Once
-	return func() {
-		once.Do(func() {
-			n.mu.Lock()
-			n.open--
-			n.mu.Unlock()
-		})
-	}
+	return n.conn
+}
+
+func (n *nodeConn) endRequest() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.open--
 }
 
 // markUp notes that the node has answered.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"net"
 	"sync"
 	"time"
@@ -19,6 +20,8 @@ const (
 	// maxOperatorClients is how many of the places are kept for clients that run no calls, so that
 	// an operator can reach a host that is full.
 	maxOperatorClients = 16
+	// maxSecondOnPort bounds the second connections at a node's port, which has that many places for them.
+	maxSecondOnPort = 1024
 	// fullLogInterval is the shortest time between two warnings that the host is full.
 	fullLogInterval = time.Minute
 )
@@ -116,15 +119,18 @@ func (l *clientLimit) isFull(most int) bool {
 	return len(l.clients)-l.leaving > most-min(maxOperatorClients, most/4)
 }
 
-// isHalfEmpty reports whether a client may have a second connection.
-func (l *clientLimit) isHalfEmpty() bool {
-	if l.most == nil {
-		return true
+// hasSecondPlace reports whether a client may have a second connection.
+func (l *clientLimit) hasSecondPlace(c *clientConn) bool {
+	below := math.MaxInt
+	if l.most != nil {
+		below = l.most() / 2
 	}
-	most := l.most()
+	if !c.isUnix() {
+		below = min(below, maxSecondOnPort)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.clients) < most/2
+	return len(l.clients) < below
 }
 
 // keep counts a connection as at work until it's closed. It returns false if the client has already

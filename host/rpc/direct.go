@@ -12,6 +12,9 @@ import (
 // offerDirect returns the ticket for the stream's direct connection, or nil if the client isn't on a
 // Unix socket or descriptors are scarce. The connection is served until ctx ends, with the stream's rights.
 func (s *sharedStream) offerDirect(ctx context.Context) []byte {
+	if c := clientOf(ctx); c == nil || !c.isUnix() {
+		return nil
+	}
 	ctx, s.endDirect = context.WithCancel(ctx)
 	ticket, await := s.api.offerSocket(ctx)
 	if ticket != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/direct"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/host/internal/mux"
 )
 
 // drainingListener can stop accepting without losing a client. When a gRPC server
@@ -165,16 +166,23 @@ func (c *pendingConn) NetConn() net.Conn { return c.Conn }
 // RemoteAddr implements net.Conn.
 func (c *pendingConn) RemoteAddr() net.Addr { return c.from }
 
+// prefaceSize is the length of what a client of HTTP/2 sends first.
+const prefaceSize = 24
+
 // Read implements net.Conn. If the connection begins with a ticket, Read hands it to the ticket's
 // stream and tells gRPC that the connection has ended.
 func (c *pendingConn) Read(p []byte) (int, error) {
 	c.once.Do(func() { c.l.markServed(c) })
-	n, err := c.Conn.Read(p)
 	if c.begun {
-		return n, err
+		return c.Conn.Read(p)
 	}
 	c.begun = true
-	if ticket := direct.TicketOf(p[:n]); ticket != nil {
+	n, err := io.ReadFull(c.Conn, p[:min(len(p), prefaceSize)])
+	ticket := mux.TicketOf(p[:n])
+	if ticket == nil && c.from.client.isUnix() {
+		ticket = direct.TicketOf(p[:n])
+	}
+	if ticket != nil {
 		c.isDirect.Store(c.l.tickets.redeem(ticket, c.from.client))
 		return 0, io.EOF
 	}

@@ -44,15 +44,15 @@ func (t *tickets) redeem(ticket []byte, c *clientConn) bool {
 }
 
 // offerSocket returns a ticket for a second connection of a stream's client, which has the stream's rights. It
-// returns none if the client isn't on a Unix socket, or descriptors are scarce. await must then be called. It
+// returns none if places for clients are scarce. await must then be called. It
 // blocks until the connection is there, and returns nil if ctx ends before. The connection is closed when ctx ends.
-func (a *api) offerSocket(ctx context.Context) (ticket []byte, await func() *net.UnixConn) {
-	if c := clientOf(ctx); c == nil || c.unixSocket() == nil || !a.clients.isHalfEmpty() {
+func (a *api) offerSocket(ctx context.Context) (ticket []byte, await func() net.Conn) {
+	if c := clientOf(ctx); c == nil || !a.clients.hasSecondPlace(c) {
 		return nil, nil
 	}
 	ticket, arrived := a.tickets.issue()
 	context.AfterFunc(ctx, func() { a.tickets.redeem(ticket, nil) })
-	return ticket, func() *net.UnixConn {
+	return ticket, func() net.Conn {
 		c := <-arrived
 		if c == nil {
 			return nil
@@ -61,12 +61,11 @@ func (a *api) offerSocket(ctx context.Context) (ticket []byte, await func() *net
 		if !c.limit.keep(c) || c.SetDeadline(time.Time{}) != nil {
 			return nil
 		}
-		return c.unixSocket()
+		return c.Conn
 	}
 }
 
-// unixSocket is nil for a connection of another kind.
-func (c *clientConn) unixSocket() *net.UnixConn {
-	socket, _ := c.Conn.(*net.UnixConn)
-	return socket
+func (c *clientConn) isUnix() bool {
+	_, ok := c.Conn.(*net.UnixConn)
+	return ok
 }

@@ -137,7 +137,7 @@ func mayImport() map[string][]string {
 		"host/internal/subject":       {"host/internal/quota", "internal/identity"},
 		"host/internal/carry":         {"host/driver", "host/internal/callerloss", "host/internal/outcome", "internal/callread", "proto/errdefs", "proto/snakepit/v1"},
 		"host/internal/porthandover":  {"host/internal/carry", "host/internal/socket", "host/internal/upgrade"},
-		"host/internal/mux":           {"host/direct", "host/internal/callerloss", "plugin/arena", "proto/errdefs", "proto/rawio", "proto/snakepit/v1"},
+		"host/internal/mux":           {"host/internal/callerloss", "plugin/arena", "proto/errdefs", "proto/rawio", "proto/snakepit/v1"},
 		"host/internal/outcome":       {"proto/errdefs"},
 		"host/internal/toolcatalog":   {"host/driver", "host/nearest", "host/pool", "internal/toolhints", "proto/errdefs", "proto/names"},
 

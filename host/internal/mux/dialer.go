@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -23,7 +25,7 @@ const (
 	// askAgainAfter is how long a host that has no mux isn't asked for one. It may be upgraded.
 	askAgainAfter = 10 * time.Second
 	// maxSocketFailures is after how many failures in a row a dialer does without a socket of its own. A
-	// proxy that only speaks HTTP/2 refuses each.
+	// proxy that only speaks HTTP/2 refuses each, and a load balancer leads to other hosts.
 	maxSocketFailures = 3
 )
 
@@ -41,6 +43,8 @@ type Conn interface {
 type Dialer struct {
 	// Socket is the path of the Unix socket that the connection leads to; empty: it has none.
 	Socket string
+	// Credentials are those of a connection over TCP. Without them and Socket, the mux gets no socket of its own.
+	Credentials credentials.TransportCredentials
 	// Go runs the goroutine of a mux, or reports false because the connection's owner has closed it.
 	Go func(func()) bool
 
@@ -58,8 +62,12 @@ func (d *Dialer) open(ctx context.Context, cc Conn, s *stream, m Method, timeout
 	if c != nil && c.open(s, m, timeout) {
 		return true
 	}
+	known := d.replace(cc, c) //nolint:contextcheck // other calls wait for it too
+	if d.Socket == "" && d.Credentials != nil {
+		return false // a socket over a network takes several round trips, and gRPC serves meanwhile
+	}
 	select {
-	case <-d.replace(cc, c): //nolint:contextcheck // other calls wait for it too
+	case <-known:
 	case <-ctx.Done():
 		return false
 	}
@@ -77,7 +85,7 @@ func (d *Dialer) replace(cc Conn, old *conn) <-chan struct{} {
 	}
 	known := make(chan struct{})
 	isDue := d.current.Load() == old && !time.Now().Before(d.pausedUntil)
-	wantsSocket := d.Socket != "" && d.socketFailures < maxSocketFailures
+	wantsSocket := (d.Socket != "" || d.Credentials != nil) && d.socketFailures < maxSocketFailures
 	if isDue && d.Go(func() { d.run(cc, wantsSocket) }) {
 		d.opening = known
 	} else {
@@ -114,14 +122,14 @@ func (d *Dialer) run(cc Conn, wantsSocket bool) {
 	c := newConn(clientCarrier(stream))
 	read := c.read
 	if len(ticket) > 0 {
-		onSocket, socket, err := dialSocket(ctx, d.Socket, ticket)
+		onSocket, socket, err := d.dialSocket(stream.Context(), ticket) //nolint:contextcheck // it's within ctx
 		if err != nil {
 			d.opened(nil, func() { d.socketFailures++ })
 			return
 		}
 		defer func() { _ = socket.Close() }() // the mux has ended
 		c = onSocket
-		read = func() error { return readWithin(stream, c, socket.CloseRead, &parts) }
+		read = func() error { return readWithin(stream, c, socket, &parts) }
 	}
 	defer c.arenas.close()
 	parts.Go(c.write)
@@ -130,11 +138,7 @@ func (d *Dialer) run(cc Conn, wantsSocket bool) {
 		cc.WaitForStateChange(ctx, connectivity.Ready) // as after the host's GOAWAY
 		c.retire()
 	})
-	d.opened(c, func() {
-		if len(ticket) > 0 {
-			d.socketFailures = 0
-		}
-	})
+	d.opened(c, func() { d.socketFailures = 0 })
 	c.fail(read())
 	d.current.CompareAndSwap(c, nil)
 }
@@ -162,14 +166,17 @@ func clientCarrier(stream snakepitv1.Mux_OpenClient) carrier {
 	}
 }
 
-// readWithin reads a mux on a socket until that ends, or its gRPC stream. Frames that have arrived by
-// then are still read.
-func readWithin(stream snakepitv1.Mux_OpenClient, c *conn, closeRead func() error, parts *sync.WaitGroup) error {
+// readWithin reads a mux on a socket until that ends, or its gRPC stream.
+func readWithin(stream snakepitv1.Mux_OpenClient, c *conn, socket net.Conn, parts *sync.WaitGroup) error {
 	ended := make(chan error, 1)
 	parts.Go(func() {
 		_, err := stream.Recv()
 		ended <- err
-		_ = closeRead() // it fails only for a socket that has ended
+		wait := linger
+		if status.Code(err) == codes.Canceled { // this side has closed the connection
+			wait = 0
+		}
+		_ = socket.SetReadDeadline(time.Now().Add(wait)) // a closed socket fails anyway
 	})
 	err := c.read()
 	select {

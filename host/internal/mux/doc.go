@@ -3,8 +3,8 @@
 //
 // A mux is only a transport. Its streams carry the messages of gRPC methods, behave like gRPC's
 // streams, and reach the same handlers, so a call means the same on both. It's quicker because calls
-// that are ready together share a write, and because on a Unix socket it bypasses HTTP/2 and passes
-// large payloads through shared memory.
+// that are ready together share a write, and because a client's mux has a socket of its own, without
+// HTTP/2. On a Unix socket large payloads go through shared memory.
 //
 // A [Dialer] opens streams, and [Serve] runs them. A mux lives within a gRPC stream, which gives it
 // its identity, its rights and its end.

@@ -72,11 +72,11 @@ func newRig(t *testing.T, carrier string, run func(*ServerStream) error) *rig {
 	if carrier != "gRPC" {
 		sockets := listen(t)
 		r.Socket = sockets.Addr().String()
-		server.Socket = func(ctx context.Context) ([]byte, func() *net.UnixConn) {
-			return make([]byte, 16), func() *net.UnixConn {
+		server.Socket = func(ctx context.Context) ([]byte, func() net.Conn) {
+			return make([]byte, ticketSize), func() net.Conn {
 				socket, _ := sockets.AcceptUnix()
 				context.AfterFunc(ctx, func() { _ = socket.Close() })
-				_, _ = io.ReadFull(socket, preface(make([]byte, 16)))
+				_, _ = io.ReadFull(socket, make([]byte, len(magic)+ticketSize))
 				return socket
 			}
 		}

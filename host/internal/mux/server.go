@@ -42,7 +42,7 @@ type Server struct {
 	// Socket offers the client of ctx a connection of its own, or returns no ticket. Its await blocks until
 	// the connection has shown the ticket, and returns nil if ctx ends before. The connection is closed
 	// when ctx ends. Socket may be nil.
-	Socket func(ctx context.Context) (ticket []byte, await func() *net.UnixConn)
+	Socket func(ctx context.Context) (ticket []byte, await func() net.Conn)
 	// Stopping is closed when the server stops. A mux without streams then ends soon, even if its client
 	// is frozen. It may be nil.
 	Stopping <-chan struct{}
@@ -59,7 +59,7 @@ func (cfg *Server) Serve(stream snakepitv1.Mux_OpenServer) error {
 		return err
 	}
 	var ticket []byte
-	var await func() *net.UnixConn
+	var await func() net.Conn
 	if first.GetSocket() && cfg.Socket != nil {
 		ticket, await = cfg.Socket(ctx)
 	}
@@ -78,8 +78,7 @@ func (cfg *Server) Serve(stream snakepitv1.Mux_OpenServer) error {
 		return status.Errorf(codes.Unavailable, "the client's connection: %v", err)
 	}
 	defer c.arenas.close()
-	// A cancel that the client has sent before it left is still read.
-	defer context.AfterFunc(stream.Context(), func() { _ = socket.CloseRead() })()
+	defer context.AfterFunc(stream.Context(), func() { _ = socket.SetReadDeadline(time.Now().Add(linger)) })() // a closed socket fails anyway
 	return cfg.serve(ctx, c)
 }
 

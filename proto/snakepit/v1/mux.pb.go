@@ -26,7 +26,7 @@ type MuxOpenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The next bytes of the frames. A frame may be cut anywhere.
 	Frames []byte `protobuf:"bytes,1,opt,name=frames,proto3" json:"frames,omitempty"`
-	// In the first message: the client can connect to the host's Unix socket.
+	// In the first message: the client can connect to the host a second time.
 	Socket        bool `protobuf:"varint,2,opt,name=socket,proto3" json:"socket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -81,7 +81,7 @@ type MuxOpenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The next bytes of the frames.
 	Frames []byte `protobuf:"bytes,1,opt,name=frames,proto3" json:"frames,omitempty"`
-	// In the first message: 16 bytes for a connection to the Unix socket, which then carries the
+	// In the first message: 16 bytes for that connection, which then carries the
 	// frames. Empty: this stream carries them.
 	Ticket        []byte `protobuf:"bytes,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	unknownFields protoimpl.UnknownFields

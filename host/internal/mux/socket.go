@@ -1,0 +1,131 @@
+package mux
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
+
+	"github.com/snakepit-go/snakepit/proto/rawio"
+)
+
+const (
+	// magic and a ticket are what each side of a socket writes first. They are as long as HTTP/2's
+	// preface and begin with the same letter, by which a node's port knows the connections of clients.
+	magic      = "PITMUX/1"
+	ticketSize = 16
+	// maxSkipped bounds the HTTP/2 frames that a host writes before it has read the ticket.
+	maxSkipped = 1 << 10
+	// localWait bounds the wait for a host's answer to a ticket on a Unix socket. During an upgrade the
+	// connection may wait for the next host, which doesn't know the ticket.
+	localWait = time.Second
+	// linger is how long a socket is still read after its gRPC stream has ended, for frames that are on their way.
+	linger = 100 * time.Millisecond
+)
+
+// TicketOf returns the ticket in the first bytes of a connection, or nil if it isn't a mux's.
+func TicketOf(first []byte) []byte {
+	if ticket, ok := bytes.CutPrefix(first, []byte(magic)); ok && len(ticket) == ticketSize {
+		return ticket
+	}
+	return nil
+}
+
+// socketCarrier carries frames over a connection of their own.
+type socketCarrier struct {
+	io.Reader
+	io.Writer
+}
+
+func (s socketCarrier) CloseWrite() error {
+	if half, ok := s.Writer.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return nil // a host closes the whole connection next
+}
+
+func newSocketConn(socket net.Conn, a *arenas) *conn {
+	c := newConn(socketCarrier{socket, socket})
+	c.arenas = a
+	if r, w, isUnix := rawio.Open(socket); isUnix {
+		c.carrier, c.socket = socketCarrier{r, socket}, w
+	}
+	return c
+}
+
+// dialSocket connects again to the host of a gRPC stream, whose context is ctx, and shows the ticket. The
+// caller closes raw, which is the connection below TLS.
+func (d *Dialer) dialSocket(ctx context.Context, ticket []byte) (_ *conn, raw net.Conn, err error) {
+	host, _ := peer.FromContext(ctx) // a stream that has got a message has a peer
+	network, address, wait := "unix", d.Socket, localWait
+	if d.Socket == "" {
+		network, address, wait = "tcp", host.Addr.String(), answerWait
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	if raw, err = (&net.Dialer{Control: limitSilence}).DialContext(ctx, network, address); err != nil {
+		return nil, nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // showTicket then fails
+	socket := raw
+	if secured, ok := host.AuthInfo.(credentials.TLSInfo); ok {
+		socket, _, err = d.Credentials.ClientHandshake(ctx, cmp.Or(secured.State.ServerName, address), raw)
+	}
+	var a *arenas
+	if err == nil {
+		a, err = showTicket(socket, ticket)
+	}
+	if !stop() || err != nil {
+		a.close()
+		return nil, nil, errors.Join(err, ctx.Err(), raw.Close())
+	}
+	c := newSocketConn(socket, a)
+	if a != nil {
+		c.out = appendFrame(c.out, kindShare, 0, 0)
+	}
+	return c, raw, nil
+}
+
+// showTicket returns the arenas that come with the host's answer. There are none behind a proxy.
+func showTicket(socket net.Conn, ticket []byte) (*arenas, error) {
+	want := append([]byte(magic), ticket...)
+	if _, err := socket.Write(want); err != nil {
+		return nil, err
+	}
+	seen := make([]byte, 0, maxSkipped)
+	var a *arenas
+	for !bytes.HasSuffix(seen, want) { // the host writes nothing more before it gets a call
+		n, files, err := readWithFiles(socket, seen[len(seen):cap(seen)])
+		if a == nil {
+			a = mapArenas(files)
+		}
+		closeFiles(files)
+		if n == 0 || err != nil {
+			return a, errors.Join(io.ErrUnexpectedEOF, err)
+		}
+		seen = seen[:len(seen)+n]
+	}
+	return a, nil
+}
+
+// acceptSocket answers a connection that has shown its ticket.
+func acceptSocket(socket net.Conn, ticket []byte, mayShare bool) (*conn, error) {
+	var a *arenas
+	var files []*os.File
+	if _, isUnix := socket.(*net.UnixConn); isUnix && mayShare {
+		a, files, _ = newArenas() // without them large messages take the socket
+		defer closeFiles(files)
+	}
+	if err := writeWithFiles(socket, append([]byte(magic), ticket...), files); err != nil {
+		a.close()
+		return nil, err
+	}
+	return newSocketConn(socket, a), nil
+}
