@@ -123,3 +123,20 @@ func TestNothingIsPrefetchedWhereItCouldNotBeTakenBack(t *testing.T) {
 		}
 	}
 }
+
+func TestPrefetchedCallIsKnownWhenItCallsAHostTool(t *testing.T) {
+	t.Parallel()
+	p := newAutoPool(1000, revoking{}).run(1200, brief)
+	ahead, _, _ := p.ask(driver.Request{})
+	defer ahead.Release()
+	ticket := NewTicket(p.Pool, "behind", driver.Request{}, nil)
+	ticket.AllowRevoking()
+	behind, _, err := p.takeOrQueue(Placement{}, ticket)
+	if behind == nil || !behind.prefetched {
+		t.Fatalf("the call isn't prefetched: %v", err)
+	}
+	defer behind.Release()
+	if !p.Descent("w", "behind").Holds(behind) {
+		t.Error("its calls of host tools have no lineage, and so no session's state")
+	}
+}

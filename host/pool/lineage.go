@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/fairqueue"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -97,7 +98,8 @@ func (p *Pool) Descent(worker driver.WorkerID, call string) *Lineage {
 	return &Lineage{session: g.ticket.session, grant: g, parent: g.ticket.line}
 }
 
-// runs finds a running call by its worker and id; nil: there is none.
+// runs finds a running call by its worker and id; nil: there is none. A worker begins a prefetched
+// call before the host has released the call ahead of it, so prefetched calls count.
 func (p *Pool) runs(worker driver.WorkerID, call string) *Grant {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -105,9 +107,11 @@ func (p *Pool) runs(worker driver.WorkerID, call string) *Grant {
 	if m == nil {
 		return nil
 	}
-	for l := m.running.Head; l != nil; l = l.Next() {
-		if l.Value.ticket.call == call {
-			return l.Value
+	for _, grants := range [...]*fairqueue.Fifo[*Grant]{&m.running, &m.prefetched} {
+		for l := grants.Head; l != nil; l = l.Next() {
+			if l.Value.ticket.call == call {
+				return l.Value
+			}
 		}
 	}
 	return nil
