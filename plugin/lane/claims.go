@@ -3,7 +3,9 @@ package lane
 import (
 	"encoding/binary"
 	"errors"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,11 +23,14 @@ const (
 // claims is a pipe with the numbers of revocable calls. The worker reads a number before it begins that
 // call, and the host reads the numbers to revoke their calls. The kernel gives each number to only one
 // of the two readers, even when the worker hangs or is dead.
+//
+// On a lane with a spool, two of its cells take the pipe's place, which spares both sides a system call.
 type claims struct {
 	added chan struct{} // capacity 1: a revocable call was opened
 
 	mu        sync.Mutex // guards what follows; held across reads and writes, which don't block
 	pipe      pipe
+	spool     *spool // nil: the pipe is used
 	closed    bool
 	unwritten []byte
 }
@@ -41,7 +46,9 @@ func newClaims() (*claims, []*os.File, error) {
 func (c *claims) add(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.unwritten = binary.BigEndian.AppendUint64(c.unwritten, id)
+	if c.spool == nil {
+		c.unwritten = binary.BigEndian.AppendUint64(c.unwritten, id)
+	}
 }
 
 // flush must come before the calls' frames are written. The worker ends a call whose number
@@ -58,12 +65,16 @@ func (c *claims) flush() {
 	}
 }
 
-// takeAll returns the numbers that the worker hasn't claimed.
-func (c *claims) takeAll() (ids []uint64) {
+// takeAll returns the numbers that the worker hasn't claimed, in their order. With a spool they are
+// among open, which has the numbers of the open calls in their order.
+func (c *claims) takeAll(open []uint64) (ids []uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return nil
+	}
+	if c.spool != nil {
+		return c.spool.revoke(open)
 	}
 	all := append(c.unwritten, c.pipe.read(make([]byte, pipeBytes))...)
 	c.unwritten = c.unwritten[:0]
@@ -131,7 +142,7 @@ func (l *Lane) Recall() {
 	defer l.revoking.Unlock()
 	var ids []uint64
 	if l.claims != nil {
-		ids = l.claims.takeAll()
+		ids = l.claims.takeAll(l.openNumbers())
 	} else if l.marks != nil {
 		ids = l.takeUnmarked()
 	}
@@ -145,6 +156,12 @@ func (l *Lane) Recall() {
 		l.mu.Unlock()
 		e.fire()
 	}
+}
+
+func (l *Lane) openNumbers() []uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Sorted(maps.Keys(l.calls))
 }
 
 // whyRevoked is the error of a call that will never begin. The lane's mutex is held.

@@ -8,16 +8,19 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// Compact frames are a second encoding of the local carrier, for calls without chunks and their
-// results. Python reads a whole batch of them in the time that it needs for one protobuf frame.
+// Compact frames are a second encoding of the local carrier, for plain calls, results and
+// chunks. Python reads a whole batch of them in the time that it needs for one protobuf frame.
 const (
 	featureCompact = "compact"
 	// featureDeclared says that a worker reads the fields declared, digest and run of a compact call.
 	featureDeclared = "declared"
 	// featureIdentity says that it reads the field identity too.
 	featureIdentity = "identity"
-	compactMark     = 1 << 31 // is added to the length
-	loanMark        = 1 << 63 // is added to the number of a call whose result is a loan
+	// featureChunks says that the host reads compact chunks.
+	featureChunks = "chunks"
+	chunkMark     = 1 << 62 // is added to the number of a call that gives a chunk
+	compactMark   = 1 << 31 // is added to the length
+	loanMark      = 1 << 63 // is added to the number of a call whose result is a loan
 	// compactBytes bounds a frame with several calls, so that it stays within frameSlack.
 	compactBytes = 32 << 10
 )
@@ -168,10 +171,10 @@ func boolCode(b bool) byte {
 	return msgFalse
 }
 
-// decodeResult reads a worker's compact frame, which has a call's number and its result. The returned
-// frame is valid only until the next frame is read. That is enough, since only a lane reads a carrier
-// with compact frames.
-func (c *local) decodeResult(raw []byte) (*snakepitv1.Frame, error) {
+// decodeCompact reads a worker's compact frame, which has a call's number and its result or a chunk. The
+// returned frame is valid only until the next frame is read. That is enough, since only a lane reads a
+// carrier with compact frames.
+func (c *local) decodeCompact(raw []byte) (*snakepitv1.Frame, error) {
 	const numberBytes = 8
 	if len(raw) <= numberBytes {
 		return nil, broken("a compact frame without a result")
@@ -179,17 +182,19 @@ func (c *local) decodeResult(raw []byte) (*snakepitv1.Frame, error) {
 	s := c.result
 	id := binary.BigEndian.Uint64(raw)
 	rest := raw[numberBytes:]
-	s.frame.CallId = id &^ loanMark
+	s.frame.CallId = id % chunkMark
 	s.frame.Kind = &s.end
-	s.last.Payload = nil
-	s.last.Loan = nil
-	switch {
-	case id < loanMark:
+	s.last.Payload, s.last.Loan, s.chunk.Payload = nil, nil, nil
+	switch mark := id - s.frame.GetCallId(); {
+	case mark == 0:
 		s.last.Payload = bytes.Clone(rest)
-	case len(rest) == 2*numberBytes:
+	case mark == chunkMark:
+		s.frame.Kind = &s.data
+		s.chunk.Payload = bytes.Clone(rest)
+	case mark == loanMark && len(rest) == 2*numberBytes:
 		s.last.Loan = &snakepitv1.Loan{Offset: binary.BigEndian.Uint64(rest), Length: binary.BigEndian.Uint64(rest[numberBytes:])}
 	default:
-		return nil, broken("a compact loan of %d bytes", len(rest))
+		return nil, broken("a compact frame with the marks %#x and %d bytes", mark, len(rest))
 	}
 	return &s.frame, nil
 }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -60,6 +61,8 @@ func wrongLoans() map[string][]byte {
 		"of no call":            compactResult(loanMark+5, 0, 1),
 		"twice":                 bytes.Repeat(compactResult(loanMark+1, 0, 1), 2),
 		"without a length":      compactResult(loanMark+1, 0),
+		"that is a chunk too":   compactResult(loanMark+chunkMark+1, 0, 1),
+		"an empty chunk":        compactResult(chunkMark + 1),
 		"a number, and no more": compactResult(1),
 	}
 }
@@ -76,6 +79,7 @@ func TestWrongLoanEndsTheLane(t *testing.T) {
 func FuzzCompactAndLoans(f *testing.F) {
 	seeds(f)
 	f.Add(append(compactResult(1, 42), compactResult(loanMark+3, 4096, 8192)...))
+	f.Add(slices.Concat(compactResult(chunkMark+1, 42), compactResult(chunkMark+5, 42), compactResult(1, 42)))
 	for _, data := range wrongLoans() {
 		f.Add(data)
 	}
@@ -91,6 +95,19 @@ func TestCompactFrameHasConsecutiveCallsAndNeverChanges(t *testing.T) {
 	const want = "80000052" + "93" + "cf0000000000000001" + "cf0000000000000082" + "dd00000002" + call + call
 	if got, rest := appendCalls(nil, frames); hex.EncodeToString(got) != want || len(rest) != 1 {
 		t.Errorf("%x and %d frames more, want %s and 1", got, len(rest), want)
+	}
+}
+
+// python/tests/test_spool.py has the same frame.
+func TestCompactChunkNeverChanges(t *testing.T) {
+	golden, _ := hex.DecodeString("80000009" + "4000000000000001" + "07")
+	carrier := Local(&stored{in: bytes.NewReader(golden)}, 0)
+	if c, ok := carrier.(compacter); ok {
+		c.useCompact()
+	}
+	f, err := carrier.Read()
+	if err != nil || f.GetCallId() != 1 || f.GetMore() || !bytes.Equal(f.GetData().GetPayload(), []byte{7}) {
+		t.Errorf("%v, %v", f, err)
 	}
 }
 

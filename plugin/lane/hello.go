@@ -43,7 +43,7 @@ func greet(carrier Carrier, cfg Config, dialled bool, shared *sharing) (*Lane, e
 	hello.Agent = cut(cfg.Agent, maxName)
 	compact, hasCompact := carrier.(compacter)
 	if dialled && hasCompact {
-		hello.Features = append(hello.Features, featureCompact, featureDeclared, featureIdentity)
+		hello.Features = append(hello.Features, featureCompact, featureDeclared, featureIdentity, featureChunks)
 	}
 	if dialled {
 		hello.Token = cfg.Token
@@ -65,6 +65,11 @@ func greet(carrier Carrier, cfg Config, dialled bool, shared *sharing) (*Lane, e
 	}
 	if dialled && hasCompact && slices.Contains(theirs.GetFeatures(), featureCompact) {
 		compact.useCompact()
+	}
+	if dialled && slices.Contains(theirs.GetFeatures(), featureSpool) {
+		if err := shared.giveSpool(carrier, cfg); err != nil {
+			return nil, err
+		}
 	}
 	shared.keep(theirs.GetFeatures())
 	return agree(carrier, cfg, dialled, theirs)

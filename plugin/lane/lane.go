@@ -178,7 +178,7 @@ func (l *Lane) Err() error {
 // failWrite is fail for the error of a write. A worker that has died may have left results in
 // the socket, so the reader gets time to take them and to find the end itself.
 func (l *Lane) failWrite(cause error) {
-	if cause != nil && l.claims != nil {
+	if cause != nil && (l.claims != nil || l.spool != nil) {
 		l.pause(lastReads)
 	}
 	l.fail(cause)

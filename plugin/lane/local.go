@@ -36,7 +36,7 @@ func Local(conn net.Conn, maxFrame int) Carrier {
 	}
 	c.in.Reset(r)
 	socket, _ := conn.(*net.UnixConn)
-	return &instantLocal{local: c, socket: socket, now: w}
+	return &instantLocal{local: c, socket: socket, reader: r, now: w}
 }
 
 type local struct {
@@ -76,7 +76,7 @@ func (c *local) Read() (*snakepitv1.Frame, error) {
 	case err != nil:
 		return nil, err
 	case compact:
-		return c.decodeResult(raw)
+		return c.decodeCompact(raw)
 	}
 	return decode(raw)
 }
@@ -142,6 +142,7 @@ func (c *local) Close() error { return c.conn.Close() }
 type instantLocal struct {
 	*local
 	socket *net.UnixConn
+	reader *rawio.Reader
 	now    *rawio.Writer
 	rest   []byte // of out, not yet handed over
 }

@@ -2,6 +2,7 @@ package lane
 
 import (
 	"os"
+	"runtime"
 	"slices"
 
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -14,10 +15,15 @@ const (
 	featureMarks  = "marks" // named beside claims, whose descriptor is then the file of marks
 )
 
+// featureSpool has a descriptor too. That follows the hellos, since a released worker counts those of the hello.
+const featureSpool = "spool"
+
 // A filePasser is a carrier that can give descriptors to the other side.
 type filePasser interface {
 	// WriteWithFiles is Write for one frame. The files stay the caller's.
 	WriteWithFiles(frame *snakepitv1.Frame, files []*os.File) error
+	// readThrough makes the spool the source of all that comes after the hello.
+	readThrough(s *spool)
 }
 
 // sharing is what a host has in common with its worker beside the carrier.
@@ -25,6 +31,7 @@ type sharing struct {
 	loans  *loans  // nil: every message takes the carrier
 	claims *claims // nil: no call is revoked for waiting long
 	marks  *marks  // nil on a lane with claims
+	spool  *spool  // nil: the worker sends each frame at once
 }
 
 // offer writes the host's hello, with the features that cfg asks for and the system has.
@@ -38,8 +45,8 @@ func (s *sharing) offer(carrier Carrier, cfg Config, hello *snakepitv1.Hello) er
 		if err == nil {
 			hello.Features = append(hello.Features, feature)
 			files = append(files, more...)
-		} else if cfg.Logger != nil {
-			cfg.Logger.Warn("the lane is slower without a feature", "feature", feature, "error", err)
+		} else {
+			warnWithout(cfg, feature, err)
 		}
 	}
 	if cfg.ArenaSize > 0 {
@@ -60,11 +67,46 @@ func (s *sharing) offer(carrier Carrier, cfg Config, hello *snakepitv1.Hello) er
 		s.claims = claims
 		add(featureClaims, more, err)
 	}
+	if hasOrderedStores {
+		hello.Features = append(hello.Features, featureSpool)
+	}
 	err := passer.WriteWithFiles(&snakepitv1.Frame{Kind: &snakepitv1.Frame_Hello{Hello: hello}}, files)
 	for _, f := range files {
 		_ = f.Close() // nothing was written to it
 	}
 	return err
+}
+
+// hasOrderedStores says that other cores see a core's stores in their order. A spool needs that, since
+// Python has no fences.
+const hasOrderedStores = runtime.GOARCH == "amd64"
+
+// giveSpool writes the frame for which a worker waits that has named the feature. Without memory for a
+// spool the frame has no descriptor.
+func (s *sharing) giveSpool(carrier Carrier, cfg Config) error {
+	passer, ok := carrier.(filePasser)
+	if !ok || !hasOrderedStores {
+		return nil
+	}
+	frame := &snakepitv1.Frame{Optional: true}
+	spool, file, err := newSpool()
+	if err != nil {
+		warnWithout(cfg, featureSpool, err)
+		return carrier.Write([]*snakepitv1.Frame{frame})
+	}
+	defer func() { _ = file.Close() }() // nothing was written to it
+	s.spool = spool
+	if s.claims != nil {
+		s.claims.spool = spool
+	}
+	passer.readThrough(spool)
+	return passer.WriteWithFiles(frame, []*os.File{file})
+}
+
+func warnWithout(cfg Config, feature string, err error) {
+	if cfg.Logger != nil {
+		cfg.Logger.Warn("the lane is slower without a feature", "feature", feature, "error", err)
+	}
 }
 
 // keep closes all but the named features.
@@ -80,6 +122,10 @@ func (s *sharing) keep(features []string) {
 	if s.marks != nil && !slices.Contains(features, featureMarks) {
 		s.marks.close()
 		s.marks = nil
+	}
+	if s.spool != nil && !slices.Contains(features, featureSpool) { // after the claims, which use it
+		s.spool.close()
+		s.spool = nil
 	}
 }
 

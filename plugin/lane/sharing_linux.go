@@ -1,7 +1,9 @@
 package lane
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"os"
 	"strconv"
 
@@ -30,20 +32,53 @@ func (c *instantLocal) WriteWithFiles(frame *snakepitv1.Frame, files []*os.File)
 	return err
 }
 
+// readThrough implements filePasser.
+func (c *instantLocal) readThrough(s *spool) {
+	early, _ := c.in.Peek(c.in.Buffered())
+	s.socket, s.setDeadline = c.reader, c.conn.SetReadDeadline
+	s.received, s.given = uint64(len(early)), uint64(len(early))
+	c.in.Reset(io.MultiReader(bytes.NewReader(bytes.Clone(early)), s))
+}
+
+// newSpool also returns a descriptor for the worker.
+func newSpool() (*spool, *os.File, error) {
+	file, err := newFixedFile("snakepit-spool", spoolBytes)
+	if err != nil {
+		return nil, nil, err
+	}
+	memory, err := unix.Mmap(int(file.Fd()), 0, spoolBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	if err != nil {
+		return nil, nil, errors.Join(os.NewSyscallError("mmap", err), file.Close())
+	}
+	return &spool{memory: memory}, file, nil
+}
+
+// close comes after the last Read.
+func (s *spool) close() { _ = unix.Munmap(s.memory) } // it's a whole mapping
+
+// newFixedFile makes a file of zeros in memory, whose size nobody can change.
+func newFixedFile(name string, size int) (*os.File, error) {
+	fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC|unix.MFD_ALLOW_SEALING)
+	if err != nil {
+		return nil, os.NewSyscallError("memfd_create", err)
+	}
+	file := os.NewFile(uintptr(fd), name)
+	if _, err := file.Write(make([]byte, size)); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	if err := addSeals(file, unix.F_SEAL_SHRINK|unix.F_SEAL_GROW); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
+
 // newMarks also returns a descriptor for the worker.
 func newMarks() (*marks, []*os.File, error) {
-	fd, err := unix.MemfdCreate("snakepit-marks", unix.MFD_CLOEXEC|unix.MFD_ALLOW_SEALING)
+	ours, err := newFixedFile("snakepit-marks", markCells*claimBytes)
 	if err != nil {
-		return nil, nil, os.NewSyscallError("memfd_create", err)
+		return nil, nil, err
 	}
-	ours := os.NewFile(uintptr(fd), "marks")
-	if _, err := ours.Write(make([]byte, markCells*claimBytes)); err != nil {
-		return nil, nil, errors.Join(err, ours.Close())
-	}
-	if err := addSeals(ours, unix.F_SEAL_SHRINK|unix.F_SEAL_GROW); err != nil {
-		return nil, nil, errors.Join(err, ours.Close())
-	}
-	theirs, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+	theirs, err := unix.FcntlInt(ours.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
 		return nil, nil, errors.Join(os.NewSyscallError("fcntl", err), ours.Close())
 	}

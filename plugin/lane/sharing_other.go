@@ -17,3 +17,6 @@ func (pipe) close()                    {}
 
 func newMarks() (*marks, []*os.File, error) { return nil, nil, errors.ErrUnsupported }
 func (*marks) seal() error                  { return errors.ErrUnsupported }
+
+func newSpool() (*spool, *os.File, error) { return nil, nil, errors.ErrUnsupported }
+func (*spool) close()                     {}

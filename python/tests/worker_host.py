@@ -18,7 +18,7 @@ from snakepit import _values
 from snakepit.v1 import lane_pb2, worker_pb2
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
     from pathlib import Path
 
 COOKIE = {"SNAKEPIT_PLUGIN": "0d1c8c52-5a0f-4c39-9a83-6e5e0b7d1f54"}
@@ -98,7 +98,9 @@ class WorkerProcess:
 class LaneHost:
     """The host's side of a lane on a Unix socket, one frame at a time."""
 
-    def __init__(self, address: str, token: bytes, **limits: int) -> None:
+    def __init__(
+        self, address: str, token: bytes, features: Iterable[str] = ("compact",), **limits: int
+    ) -> None:
         self.socket = socket.socket(socket.AF_UNIX)
         self.socket.settimeout(PATIENCE)
         self.socket.connect(address)
@@ -107,7 +109,9 @@ class LaneHost:
         self._owed = 0
         self.reports: list[lane_pb2.Progress] = []
         try:
-            self.send(lane_pb2.Frame(hello=hello(token, **limits)))
+            ours = hello(token, **limits)
+            ours.features[:] = features
+            self.send(lane_pb2.Frame(hello=ours))
             self.hello = self.receive().hello
             self.compact = "compact" in self.hello.features
         except (EOFError, OSError):
@@ -129,8 +133,8 @@ class LaneHost:
 
     def receive(self) -> lane_pb2.Frame:
         """Reads a frame, and gives the lane's credit back."""
-        size = int.from_bytes(self._take(4))
-        data = self._take(size % COMPACT)
+        size = int.from_bytes(self.take(4))
+        data = self.take(size % COMPACT)
         self.was_compact = size >= COMPACT
         if self.was_compact:
             frame = lane_pb2.Frame(
@@ -146,7 +150,7 @@ class LaneHost:
                 self._owed = 0
         return frame
 
-    def _take(self, size: int) -> bytes:
+    def take(self, size: int) -> bytes:
         while len(self._read) < size:
             part = self.socket.recv(1 << 20)
             if not part:

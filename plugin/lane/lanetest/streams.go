@@ -1,6 +1,7 @@
 package lanetest
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 func streams() []test {
 	return []test{
 		{name: "ChunksArriveInOrder", run: func(r *rig) { r.counts(r.open(lane.Request{Tool: "count", Stream: true}, "n", 5000), 5000) }},
+		{name: "ChunksOfEverySizeKeepTheirCalls", run: sideBySide},
 		{name: "StreamOfNothingEnds", run: func(r *rig) { r.counts(r.open(lane.Request{Tool: "count", Stream: true}, "n", 0), 0) }},
 		{name: "ChunksAreAListForACallerThatTakesNone", run: func(r *rig) {
 			var out []int
@@ -169,5 +171,27 @@ func unread(r *rig) {
 	}
 	if m := r.recv(c); !m.Last {
 		r.Error("a chunk too many")
+	}
+}
+
+// sideBySide has chunks that a worker gathers, sends by themselves and cuts, and more than a window of each.
+func sideBySide(r *rig) {
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	for _, size := range []int{100, 20 << 10, 40 << 10, 300 << 10} {
+		n := 2 << 20 / size
+		c := r.open(lane.Request{Tool: "blobs", Stream: true}, "n", n, "size", size)
+		want := encode(r, blob(size))
+		readers.Go(func() {
+			for i := range n {
+				if m, err := c.Recv(r.Context()); err != nil || !bytes.Equal(m.Payload, want) {
+					r.Errorf("chunk %d of %d bytes has %d: %v", i, size, len(m.Payload), err)
+					return
+				}
+			}
+			if m, err := c.Recv(r.Context()); err != nil || !m.Last {
+				r.Errorf("no end after the chunks of %d bytes: %v", size, err)
+			}
+		})
 	}
 }

@@ -170,12 +170,11 @@ class _Worker:
         self._closed.set()
 
     def _open(self, toolbox: Toolbox) -> None:
-        if toolbox.slots == 1:
-            dispatcher = Dispatcher(toolbox, self._runner, loop=self._loop)
-            self._runner.open_fast_path(dispatcher)
-        else:
-            pool = ThreadRunner(toolbox.slots)
-            dispatcher = pool.dispatcher = Dispatcher(toolbox, pool, loop=self._loop)
+        pool = ThreadRunner(toolbox.slots) if toolbox.slots > 1 else None
+        dispatcher = Dispatcher(toolbox, pool or self._runner, loop=self._loop)
+        if pool is not None:
+            pool.dispatcher = dispatcher
+        self._runner.open_fast_path(dispatcher, self._loop, pool)
         dispatcher.on_change = self._runner.wake_standby
         self._runner.dispatcher = self._dispatcher = dispatcher
         loop = self._running.loop

@@ -219,6 +219,10 @@ class Call:
         """The host tools that the run of a cached tool has called."""
         self.sent_figures: list[Any] = []
         """They stay open until the call's end, since a stream may go on drawing into them."""
+        # Whether results depend on more than their value and the codec.
+        self._is_shaped = (
+            request.declared or knobs is not DEFAULT_KNOBS or request.pictures is not None
+        )
         self._pid = os.getpid()
         self._host_calls: set[HostCall] = set()
         self._watchers: list[Callable[[], None]] = []
@@ -332,22 +336,32 @@ class Call:
             if self.reason is not None:
                 token.request(self.reason)
 
+    def interrupt_task(self, task: asyncio.Task[Any], thread: int) -> None:
+        """Lets stop cancel the task of an ``async def`` tool, if the tool allows it."""
+        self.task, self.thread = task, thread
+        if self.tool.cancel == "interrupt":
+            self.interrupt = lambda _reason: call_in_loop(task.get_loop(), task.cancel)
+
     def deliver(self, chunk: object, gathered: list[bytes] | None) -> None:
         """Sends one chunk, and waits while the caller has no room for it."""
         self._refuse_in_child()
         with self.mask_interrupt():
             data = self._encode_chunk(chunk, gathered)
-            if data is not None:
+            if data is None:
+                return
+            if self.reason is not None or not self.link.writable():
                 self._wait(self.link.writable)
-                self.link.send(data)
+            self.link.send(data)
 
     async def deliver_async(self, chunk: object, gathered: list[bytes] | None) -> None:
         """Does what deliver does, on an event loop."""
         self._refuse_in_child()
         data = self._encode_chunk(chunk, gathered)
-        if data is not None:
+        if data is None:
+            return
+        if self.reason is not None or not self.link.writable():
             await self._wait_async(self.link.writable)
-            self.link.send(data)
+        self.link.send(data)
 
     def encode(self, value: object) -> _values.Parts:
         """Encodes a result in the form that the caller and the knobs ask for."""
@@ -366,7 +380,10 @@ class Call:
         )
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
-        data = _values.joined(self._encode(chunk, self.tool.signature.result.of_chunks))
+        if self._is_shaped:
+            data = _values.joined(self._encode(chunk, self.tool.signature.result.of_chunks))
+        else:
+            data = self.request.codec.encode(chunk, strict=self.strict)
         if gathered is None:
             self._check_size(data)
             return data

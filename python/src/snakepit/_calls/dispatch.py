@@ -6,7 +6,7 @@ import threading
 import time
 from collections import deque
 from contextlib import AbstractContextManager, nullcontext
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from snakepit import errors
 from snakepit._api.tool import NAME
@@ -15,6 +15,7 @@ from snakepit._calls.batch import Batch
 from snakepit._calls.call import Call, Link, stopped
 from snakepit._calls.execution import run_tool
 from snakepit._calls.keptcalls import KeptCalls
+from snakepit._calls.quicktools import QuickTools
 from snakepit._calls.runners import LoopRunner
 from snakepit._sessions.fences import Fences
 from snakepit._telemetry import tracing
@@ -23,7 +24,7 @@ from snakepit._tools.results.result import DEFAULT_KNOBS
 from snakepit._tools.toolloop import ToolLoop
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable
 
     from snakepit._calls.interrupt import Token
     from snakepit._calls.request import Request
@@ -38,6 +39,11 @@ _RESEND: Final = 0.005
 
 # How long the adapter's close waits for the clean-up of the calls that it ends, in seconds.
 _CLEAN_UP_TIMEOUT: Final = 0.5
+
+
+class _OfSession(Protocol):
+    session: str
+    epoch: int
 
 
 class Dispatcher:
@@ -69,15 +75,18 @@ class Dispatcher:
         """The pool's other knobs for results."""
         self.on_change: Callable[[], None] = lambda: None
         """Called after each change that can make expire due earlier than its last result said."""
+        self.on_free_slot: Callable[[], None] = lambda: None
+        """Called when a call has ended, and none has waited for its slot."""
         self.fast_path: AbstractContextManager[None] = nullcontext()
         """Entering it moves the fast path's calls into _running and _waiting."""
         self.new_variables = variables.snapshot()
         """Makes the context variables of a call."""
         self.kept = KeptCalls()
+        self.quick = QuickTools(toolbox.tools)
         self._inspection = inspection.Inspection()
         self._runner = runner
         self._loop = loop or ToolLoop()
-        self._loop_runner = LoopRunner(self, self._loop, self.new_variables)
+        self.loop_runner = LoopRunner(self, self._loop, self.new_variables)
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._running: set[Call] = set()
@@ -85,7 +94,8 @@ class Dispatcher:
         self._batches: dict[Call, Batch] = {}  # each by the call whose slot it uses
         self._gathered: set[Call] = set()  # running calls that take no more into a batch
         self._fences = Fences()
-        self._draining = False
+        self.highest_epoch = self._fences.highest  # one look-up, which needs no lock
+        self.draining = False
         self._stopping = False
         self._idle: list[Callable[[], None]] = []
 
@@ -142,12 +152,14 @@ class Dispatcher:
         self.on_change()
         return call
 
-    def is_idle(self) -> bool:
-        """Tells whether it has no call, and would take one."""
-        return not (self._running or self._draining)
+    def free_slots(self) -> int:
+        """Counts the slots that further calls would get at once."""
+        if self.draining or self._waiting:
+            return 0
+        return max(self.toolbox.slots - len(self._running), 0)
 
     def adopt(self, call: Call) -> None:
-        """Takes over the call that the fast path runs."""
+        """Takes over a call that the fast path runs."""
         if call.request.keep:
             self.kept.add(call, begun=True)
         with self._lock:
@@ -170,7 +182,7 @@ class Dispatcher:
     def stop_all(self, reason: str) -> None:
         """Asks every call to stop, and takes no new ones."""
         with self.fast_path, self._lock:
-            self._draining = self._stopping = True
+            self.draining = self._stopping = True
             calls = [*self._waiting, *self._begun()]
         for call in calls:
             self.stop(call, reason)
@@ -188,7 +200,7 @@ class Dispatcher:
     def drain(self, when_idle: Callable[[], None]) -> None:
         """Takes no new calls, and calls when_idle after the last one has ended; from any thread."""
         with self.fast_path, self._lock:
-            self._draining = True
+            self.draining = True
             busy = bool(self._running or self._waiting)
             if busy:
                 self._idle.append(when_idle)
@@ -199,7 +211,7 @@ class Dispatcher:
         """Takes calls again after a drain whose host is gone; never after stop_all."""
         with self._lock:
             if not self._stopping:
-                self._draining = False
+                self.draining = False
                 self._idle.clear()
 
     def close(self) -> None:
@@ -249,6 +261,13 @@ class Dispatcher:
         with self._lock:
             return self._fences.record(session, epoch)
 
+    def record_epochs(self, calls: Iterable[_OfSession]) -> None:
+        """Records the epochs of those calls that have one."""
+        with self._lock:
+            for call in calls:
+                if call.epoch:
+                    self._fences.record(call.session, call.epoch)
+
     def refusal(self, call: Call) -> errors.Error | None:
         """Gives an error when a call that is about to begin is revoked, or has an old epoch.
 
@@ -275,7 +294,7 @@ class Dispatcher:
 
     def _admit(self, call: Call) -> errors.Error | None:
         with self.fast_path, self._lock:
-            if self._draining:
+            if self.draining:
                 return errors.make("draining", "the worker takes no new calls")
             if len(self._running) >= self.toolbox.slots or self._batch_has_room(call):
                 if len(self._waiting) >= MAX_WAITING:
@@ -317,7 +336,7 @@ class Dispatcher:
         return None
 
     def _start(self, call: Call) -> None:
-        runner = self._loop_runner if call.tool.signature.is_async else self._runner
+        runner = self.loop_runner if call.tool.signature.is_async else self._runner
         runner.start(call)
 
     def _end_unstarted(self, call: Call) -> None:
@@ -340,14 +359,15 @@ class Dispatcher:
             if following is not None:
                 self._running.add(following)
             self._gathered.discard(call)
-            self._running.discard(call)  # last: is_idle reads without the lock
+            self._running.discard(call)  # last: free_slots reads without the lock
         if following is not None:
             self._start(following)
         else:
+            self.on_free_slot()
             self._report_idle()
 
     def _report_idle(self) -> None:
-        if not self._draining:
+        if not self.draining:
             return
         with self._lock:
             if self._running or self._waiting:
@@ -389,6 +409,7 @@ class Dispatcher:
             return
         call.interrupt_by(token)
         value, failure = interrupt.run(token, lambda: run_tool(call, positional, named))
+        self.quick.note(call.tool.name, time.monotonic() - call.started)
         self.finish(call, value, failure)
 
     def _run_batch(self, first: Call, batch: Batch) -> None:

@@ -113,8 +113,11 @@ async def _run_async(call: Call, positional: list[Any], named: dict[str, Any]) -
     value: Any = call.tool.function(*positional, **named)
     if hasattr(value, "__await__"):
         value = await value
-    if not _streams(call, value):
-        return value
+    return await async_result_of(call, value) if _streams(call, value) else value
+
+
+async def async_result_of(call: Call, value: Any) -> Encoded:
+    """Delivers the chunks of an ``async def`` tool, and gives its result."""
     gathered: list[bytes] | None = None if call.request.stream else []
     if hasattr(value, "__aiter__"):
         await _deliver_chunks_async(call, value, gathered)

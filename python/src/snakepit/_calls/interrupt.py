@@ -20,6 +20,8 @@ import threading
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final, Self
 
+from typing_extensions import override
+
 from snakepit.errors import Cancelled
 
 if TYPE_CHECKING:
@@ -191,6 +193,22 @@ def run(token: Token, body: Callable[[], Any]) -> tuple[Any, BaseException | Non
 # In the main thread: a signal.
 
 
+class _SignalToken(Token):
+    """Needs no lock to be armed: the signal's handler runs in the tool's thread, and decides."""
+
+    __slots__ = ()
+
+    @override
+    def arm(self) -> None:
+        self.armed = True
+        if self.reason is not None:
+            self.raise_here()
+
+    @override
+    def disarm(self) -> None:
+        self.armed = False
+
+
 class SignalInterrupt:
     """Interrupts the main thread."""
 
@@ -204,7 +222,7 @@ class SignalInterrupt:
 
     def token(self) -> Token:
         """Makes the token of the tool that the main thread is about to run."""
-        self.current = Token(self._send)
+        self.current = _SignalToken(self._send)
         return self.current
 
     def _send(self) -> bool:

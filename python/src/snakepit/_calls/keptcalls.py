@@ -26,6 +26,7 @@ _MAX_SENT: Final = 1 << 20  # bytes of one result that is kept although it was s
 _MAX_NAMED: Final = 32 << 20
 _MAX_LEFT: Final = 272 << 20  # the largest result, and more
 _TTL: Final = 60.0  # seconds with a host for which a call without a name is kept
+_NAMED: Final = lane_pb2.KEEP_NAMED
 _YEAR: Final = 365 * 24 * 3600.0
 
 
@@ -64,16 +65,16 @@ class _Records:
             self._drop()
 
     def move_to(self, other: _Records) -> None:
-        while self.by_id:
-            other.add(self._take())
-
-    def _take(self) -> Record:
-        _, record = self.by_id.popitem(last=False)
-        self._room += record.size
-        return record
+        for record in self.by_id.values():
+            other.add(record)
+            self._room += record.size
+        self.by_id.clear()
 
     def _drop(self) -> None:
-        self.dropped = max(self.dropped, self._take().ended)
+        _, record = self.by_id.popitem(False)  # the first; a keyword is slower on the fast path
+        self._room += record.size
+        if record.ended > self.dropped:  # noqa: PLR1730  and so is max
+            self.dropped = record.ended
 
 
 class KeptCalls:
@@ -99,11 +100,12 @@ class KeptCalls:
 
     def add_result(self, asked: Asked, result: _values.Parts) -> None:
         """Keeps a result that the fast path has sent."""
-        size = len(result) if isinstance(result, bytes) else sum(map(len, result))
+        if isinstance(result, tuple) and sum(map(len, result)) <= _MAX_SENT:
+            result = _values.joined(result)
         record = Record(asked.id, asked.tool, asked.session, asked.keep, None, monotonic())
         record.digest, record.run = asked.digest, asked.run
-        if size <= _MAX_SENT:
-            record.result, record.size = _values.joined(result), size
+        if type(result) is bytes and len(result) <= _MAX_SENT:
+            record.result, record.size = result, len(result)
         with self._lock:
             self._add_sent(record)
 
@@ -122,7 +124,7 @@ class KeptCalls:
             self._add_sent(record)
 
     def _place(self, record: Record, other: _Records) -> _Records:
-        named = record.keep == lane_pb2.KEEP_NAMED and record.size <= _MAX_NAMED
+        named = record.keep == _NAMED and record.size <= _MAX_NAMED
         return self._named if named else other
 
     def _add_sent(self, record: Record) -> None:

@@ -14,7 +14,6 @@ from snakepit._calls import interrupt, threadloop
 from snakepit._calls.call import Encoded
 from snakepit._calls.execution import end_child, run_async_tool
 from snakepit._telemetry import tracing
-from snakepit._tools.toolloop import call_in_loop
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -63,7 +62,7 @@ class ThreadRunner:
         """
         interrupt.prepare_threads()
         self._slots = slots
-        self._jobs: SimpleQueue[Call | None] = SimpleQueue()
+        self._jobs: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._threads = 0
@@ -72,7 +71,15 @@ class ThreadRunner:
         """Set before the first call."""
 
     def start(self, call: Call) -> None:
-        """Gives the call to a free thread, or to a new one."""
+        """Runs the call on one of its threads."""
+        self.submit(functools.partial(self._run, call))
+
+    def _run(self, call: Call) -> None:
+        assert self.dispatcher is not None  # noqa: S101  set before the first call
+        self.dispatcher.run(call, interrupt.thread_token())
+
+    def submit(self, job: Callable[[], None]) -> None:
+        """Gives a job to a free thread, or to a new one."""
         with self._lock:
             if self._spare:
                 self._spare -= 1
@@ -80,7 +87,7 @@ class ThreadRunner:
                 self._threads += 1
                 name = f"tool-{self._threads}"
                 threading.Thread(target=self._work, name=name, daemon=True).start()
-        self._jobs.put(call)
+        self._jobs.put(job)
 
     def close(self) -> None:
         """Ends its threads."""
@@ -91,12 +98,11 @@ class ThreadRunner:
     @threadloop.on_demand()
     def _work(self) -> None:
         while True:
-            call = self._jobs.get()
-            if call is None:
+            job = self._jobs.get()
+            if job is None:
                 return
-            assert self.dispatcher is not None  # noqa: S101  set before the first call
-            self.dispatcher.run(call, interrupt.thread_token())
-            del call
+            job()
+            del job
             with self._lock:
                 self._spare += 1
 
@@ -139,13 +145,11 @@ class LoopRunner:
     async def _run(self, call: Call) -> None:
         # The interrupt is set here, not in _spawn: a task that is cancelled before its first step
         # never runs, so nothing would end the call.
-        task = asyncio.current_task()
-        call.task, call.thread = task, threading.get_ident()
         if call.link.closed:
             call.stop("cancelled")
-        if call.tool.cancel == "interrupt" and task is not None:
-            loop = asyncio.get_running_loop()
-            call.interrupt = lambda _reason: call_in_loop(loop, task.cancel)
+        task = asyncio.current_task()
+        if task is not None:
+            call.interrupt_task(task, threading.get_ident())
         if call.reason is not None:
             self._dispatcher.finish(call, None, errors.Cancelled(call.reason))
             return
@@ -168,6 +172,10 @@ class LoopRunner:
             failure = e
         if call.in_child():
             end_child(failure)
+        self.finish(call, value, failure)
+
+    def finish(self, call: Call, value: Any, failure: BaseException | None) -> None:
+        """Ends a call in its task, without blocking the loop."""
         if call.ends_slowly():
             self._finish_in_thread(call, value, failure)
         else:

@@ -18,6 +18,7 @@ from msgspec import MsgspecError
 
 from snakepit._lane import compact
 from snakepit._lane.limits import LaneError
+from snakepit._lane.spool import Spool
 from snakepit.v1 import lane_pb2
 
 if TYPE_CHECKING:
@@ -68,6 +69,15 @@ class LocalCarrier:
         self._flusher: threading.Thread | None = None
         self._blocked = threading.Semaphore(0)
         self._closed = False
+        self.send: Callable[[bytes], bool] = self._write_socket
+        """Does what write does, for frames that are encoded already."""
+        self.send_soon: Callable[[bytes], bool] = self._write_socket
+        """Does what send does, for a frame that others are likely to follow at once."""
+
+    def use_spool(self, memory: memoryview) -> None:
+        """Gathers frames in the host's file; it must precede the first write."""
+        spool = Spool(memory, self._write_socket)
+        self.send, self.send_soon = spool.send, spool.send_soon
 
     def fileno(self) -> int:
         """The descriptor to wait for; -1 once it's closed."""
@@ -127,8 +137,7 @@ class LocalCarrier:
         data = _serialize(frames[0]) if len(frames) == 1 else b"".join(map(_serialize, frames))
         return self.send(data)
 
-    def send(self, data: bytes) -> bool:
-        """Does what write does, for frames that are encoded already."""
+    def _write_socket(self, data: bytes) -> bool:
         try:
             sent = self._sock.send(data)
         except BlockingIOError:
@@ -175,6 +184,7 @@ class LocalCarrier:
         """Closes the descriptor in a forked child; the connection stays open in the parent."""
         if self.lane is not None:
             self.lane.stop_sharing()
+        self.send = self.send_soon = self._write_socket  # the spool is unmapped
         fd = self._sock.detach()
         if fd >= 0:
             with contextlib.suppress(OSError):

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import struct
-from typing import Annotated, Final, cast
+from typing import Annotated, ClassVar, Final
 
 import msgspec
 
 from snakepit._calls.request import MAX_ID, MAX_METADATA
-from snakepit.v1 import lane_pb2
 
 FEATURE: Final = "compact"
 DECLARED: Final = "declared"
 """The feature of a worker that reads the fields declared, digest and run of a compact call."""
 IDENTITY: Final = "identity"
 """The feature of a worker that reads the field identity too."""
+CHUNKS: Final = "chunks"
+"""The feature of a host that reads compact chunks."""
 MARK: Final = 1 << 31
 """The bit that is set in the length prefix of a compact frame."""
 
@@ -41,29 +42,13 @@ class CompactCall(msgspec.Struct, array_like=True, gc=False):
     digest: _Count = 0
     run: _Count = 0
     identity: str = ""
+    stream: ClassVar[bool] = False
+    input: ClassVar[bool] = False
+    resume: ClassVar[bool] = False
 
     def deadline(self, arrived: float) -> float | None:
         """Gives the deadline on the clock by which the call has arrived."""
         return arrived + self.timeout_us / 1e6 if self.timeout_us else None
-
-    def opening(self) -> lane_pb2.Call:
-        """Gives the frame's Call, without its arguments."""
-        return lane_pb2.Call(
-            tool=self.tool,
-            timeout_us=self.timeout_us,
-            id=self.id,
-            tables=self.tables,
-            revocable=self.revocable,
-            session=self.session,
-            epoch=self.epoch,
-            away=self.away,
-            metadata=self.metadata,
-            keep=cast("lane_pb2.Keep", self.keep),
-            declared=self.declared,
-            digest=self.digest,
-            run=self.run,
-            identity=self.identity,
-        )
 
 
 decode_calls: Final = msgspec.msgpack.Decoder(
@@ -74,6 +59,8 @@ decode_calls: Final = msgspec.msgpack.Decoder(
 result_head: Final = struct.Struct(">IQ").pack
 """Packs a result's header. Its arguments are RESULT plus the result's size, and the call number."""
 RESULT: Final = MARK + 8
+CHUNK: Final = 1 << 62
+"""Is added to the call number, which makes the result a chunk."""
 
 
 def lent_result(number: int, offset: int, length: int) -> bytes:

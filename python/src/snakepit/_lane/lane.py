@@ -152,13 +152,13 @@ class Lane:
 
     # Connection: what the streams ask for.
 
-    def enqueue(self, stream: Stream, message: Message) -> None:
-        """Queues a message of a stream."""
+    def send_chunk(self, inbound: Inbound, payload: bytes) -> None:
+        """Queues a chunk of a peer's call."""
         with self.lock:
-            if self.closed or stream.closed:
+            if self.closed or inbound.closed:
                 return
-            stream.outbox.append(message)
-            self._writer.schedule(stream)
+            inbound.outbox.append(Message(payload))
+            self._writer.schedule(inbound)
         self._pump()
 
     def control(self, frame: Frame) -> None:

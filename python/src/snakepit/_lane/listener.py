@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import mmap
 import os
 import secrets
 import socket
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from google.protobuf.message import DecodeError
 
-from snakepit._lane import compact
+from snakepit._lane import compact, spool
 from snakepit._lane.attachment import STALE
 from snakepit._lane.carrier import LocalCarrier, LocalReader
 from snakepit._lane.limits import LaneError, limits_of, report_lane_error
@@ -30,6 +31,14 @@ if TYPE_CHECKING:
 # How long a host may take to send its hello, in seconds.
 _HELLO_TIMEOUT: Final = 5.0
 _MAX_HELLO: Final = 64 << 10
+# The feature compact, and those that build on it.
+_FEATURES: Final = (
+    compact.FEATURE,
+    compact.DECLARED,
+    compact.IDENTITY,
+    compact.CHUNKS,
+    spool.FEATURE,
+)
 
 
 class LaneListener:
@@ -103,13 +112,7 @@ class LaneListener:
         if uid not in (None, 0, os.getuid()):
             msg = f"user {uid} isn't ours"
             raise LaneError(msg)
-        prefix = await _first_byte(loop, sock, fds)
-        prefix += await _receive(loop, sock, 3)
-        size = int.from_bytes(prefix)
-        if size > _MAX_HELLO:
-            msg = f"a hello of {size} bytes"
-            raise LaneError(msg)
-        frame = lane_pb2.Frame.FromString(await _receive(loop, sock, size))
+        frame = await _receive_frame(loop, sock, fds)
         if not frame.HasField("hello"):
             raise LaneError("a first frame that is no hello")
         if not self._host.admits(frame.hello):
@@ -119,14 +122,17 @@ class LaneListener:
         _close_all(fds)  # before a tool can run, whose children would inherit them
         hello = ours.hello()
         hello.features.extend(sharing.features())
-        if self._runner.fast_path is not None and compact.FEATURE in frame.hello.features:
-            hello.features.append(compact.FEATURE)
-            further = (compact.DECLARED, compact.IDENTITY)
-            hello.features.extend(name for name in further if name in frame.hello.features)
+        if compact.FEATURE in frame.hello.features:
+            hello.features.extend(name for name in _FEATURES if name in frame.hello.features)
         answer = lane_pb2.Frame(hello=hello).SerializeToString()
         await loop.sock_sendall(sock, len(answer).to_bytes(4) + answer)
         carrier = LocalCarrier(sock, ours.max_frame)
+        memory = await _receive_spool(loop, sock, fds) if spool.FEATURE in hello.features else None
+        if memory is not None:
+            carrier.use_spool(memory)
+            sharing = sharing.with_spool(memory)
         carrier.on_broken = report_lane_error
+        assert self._runner.fast_path is not None  # noqa: S101  opened before the socket
         carrier.lane = LocalLane(
             carrier,
             self._dispatcher,
@@ -134,6 +140,7 @@ class LaneListener:
             theirs,
             sharing=sharing,
             fast_path=self._runner.fast_path,
+            compact_chunks=compact.CHUNKS in hello.features,
         )
         if not self._host.replace_lane(carrier.lane, frame.hello):
             raise LaneError(STALE)  # another host has attached during the handshake
@@ -151,6 +158,33 @@ class LaneListener:
             self._carrier.release_in_child()
         if self._listener is not None:
             self._listener.close()
+
+
+async def _receive_spool(
+    loop: asyncio.AbstractEventLoop, sock: socket.socket, fds: list[int]
+) -> memoryview | None:
+    """Receives the frame that follows the hellos, and maps its file; None if it has none."""
+    await _receive_frame(loop, sock, fds)
+    if not fds:
+        return None
+    if os.fstat(fds[0]).st_size != spool.SIZE:
+        raise LaneError("a spool of another size")
+    memory = memoryview(mmap.mmap(fds[0], spool.SIZE))
+    _close_all(fds)
+    return memory
+
+
+async def _receive_frame(
+    loop: asyncio.AbstractEventLoop, sock: socket.socket, fds: list[int]
+) -> lane_pb2.Frame:
+    """Receives a frame of the handshake, and adds the descriptors that come with it to fds."""
+    prefix = await _first_byte(loop, sock, fds)
+    prefix += await _receive(loop, sock, 3)
+    size = int.from_bytes(prefix)
+    if size > _MAX_HELLO:
+        msg = f"a hello of {size} bytes"
+        raise LaneError(msg)
+    return lane_pb2.Frame.FromString(await _receive(loop, sock, size))
 
 
 async def _first_byte(

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
 from time import monotonic
 from typing import TYPE_CHECKING, Final, Protocol
 
 from typing_extensions import override
 
 from snakepit._calls.call import FRAME_COST
-from snakepit._lane.compact import RESULT, lent_result, result_head
+from snakepit._lane.compact import CHUNK, RESULT, lent_result, result_head
 from snakepit._lane.lane import Lane
 from snakepit._lane.limits import LaneError, report_lane_error
 from snakepit._lane.sharing import NOTHING
@@ -18,7 +17,7 @@ from snakepit._lane.writer import Carrier
 from snakepit.v1 import lane_pb2
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from snakepit._lane.compact import CompactCall
     from snakepit._lane.fastpath import FastPath
@@ -34,9 +33,10 @@ _ABOUT_CALLS: Final = frozenset({"call", "cancel", "data", "half_close"})
 
 
 class _Socket(Carrier, Protocol):
-    def send(self, data: bytes) -> bool:
-        """Does what write does, for encoded frames."""
-        ...
+    send: Callable[[bytes], bool]
+    """Does what write does, for encoded frames."""
+    send_soon: Callable[[bytes], bool]
+    """Does what send does, for a frame that others are likely to follow at once."""
 
 
 class LocalLane(Lane):
@@ -50,29 +50,31 @@ class LocalLane(Lane):
         theirs: Limits,
         *,
         sharing: Sharing,
-        fast_path: FastPath | None,
+        fast_path: FastPath,
+        compact_chunks: bool,
     ) -> None:
         """Opens the lane as Lane does, with the features that the hellos have agreed on."""
         super().__init__(carrier, server, ours, theirs)
-        self._send = carrier.send
+        self._socket = carrier
         self._sharing = sharing
         self._fast_path = fast_path
         # A smaller result is neither lent, nor cut, nor refused.
         self._small = min(theirs.max_frame, theirs.max_payload)
+        self._max_compact_chunk = self._small if compact_chunks else 0
         if sharing.arenas is not None:
             self._small = min(self._small, sharing.arenas.threshold)
             self._handlers["loan_return"] = self._on_loan_return
 
     @override
     def receive(self, frame: Frame) -> None:
-        if self._fast_path is not None and frame.WhichOneof("kind") in _ABOUT_CALLS:
+        if frame.WhichOneof("kind") in _ABOUT_CALLS:
             self._fast_path.promote_all()
         super().receive(frame)
 
     def receive_calls(self, first: int, cost: int, calls: list[CompactCall]) -> None:
         """Does what receive does, for a compact frame."""
         fast_path, ours = self._fast_path, self.ours
-        if first <= self._last_in or not first & 1 or not calls or fast_path is None:
+        if first <= self._last_in or not first & 1 or not calls:
             raise LaneError("a compact frame out of place")
         self._last_in = first + 2 * len(calls) - 2
         self._charge_cost(cost)
@@ -83,7 +85,7 @@ class LocalLane(Lane):
 
     @override
     def close(self) -> None:
-        with self._fast_path or nullcontext():
+        with self._fast_path:
             super().close()
 
     def stop_sharing(self) -> None:
@@ -107,6 +109,18 @@ class LocalLane(Lane):
         return lane_pb2.Loan(offset=offset, length=length)
 
     @override
+    def send_chunk(self, inbound: Inbound, payload: bytes) -> None:
+        size, is_sent = len(payload), False
+        if 0 < size <= self._max_compact_chunk:
+            frame = result_head(RESULT + size, CHUNK + inbound.number) + payload
+            send = self._socket.send_soon
+            is_sent = self._writer.write_now(send, frame, FRAME_COST + size, inbound)
+        if not is_sent:
+            super().send_chunk(inbound, payload)
+        elif self._writer.dirty:
+            self._pump()
+
+    @override
     def finish(self, inbound: Inbound, payload: bytes, end: lane_pb2.End) -> None:
         loan = self.lend(inbound, [payload])
         if loan is not None:
@@ -123,27 +137,25 @@ class LocalLane(Lane):
         """
         return asked.payload if asked.loan is None else self._borrow(*asked.loan)
 
-    def end_plain(self, number: int, result: Parts) -> bool:
+    def end_plain(self, number: int, result: Parts, is_last: bool) -> bool:
         """Sends the result of a call that has no Inbound; False if the call must be promoted."""
-        if isinstance(result, bytes) and (size := len(result)) < self._small:
-            frame, cost = result_head(RESULT + size, number) + result, FRAME_COST + size
-            loan = None
+        if type(result) is bytes and (size := len(result)) < self._small:
+            send = self._socket.send if is_last else self._socket.send_soon
+            frame = result_head(RESULT + size, number) + result
+            is_sent = self._writer.write_now(send, frame, FRAME_COST + size, None)
         else:
-            loan = self._lend([result] if isinstance(result, bytes) else result)
-            if loan is None:
-                return False
-            frame, cost = lent_result(number, *loan), 0
-        try:
-            sent = self._writer.write_now(self._send, frame, cost)
-        except OSError:
-            self.close()
-            return False
-        if loan and not sent:
-            self.control(lane_pb2.Frame(call_id=number, end=_end_with(*loan)))
-            sent = True
+            is_sent = self._end_by_loan(number, result)
         if self._writer.dirty:
             self._pump()
-        return sent and not self.closed  # close has promoted it
+        return is_sent and not self.closed  # close has promoted it
+
+    def _end_by_loan(self, number: int, result: Parts) -> bool:
+        loan = self._lend([result] if isinstance(result, bytes) else result)
+        if loan is None:
+            return False
+        if not self._writer.write_now(self._socket.send, lent_result(number, *loan), 0, None):
+            self.control(lane_pb2.Frame(call_id=number, end=_end_with(*loan)))
+        return True
 
     def adopt(self, number: int, asked: CompactCall, arrived: float) -> Inbound:
         """Gives an Inbound to a call that runs already."""
@@ -165,7 +177,7 @@ class LocalLane(Lane):
             self.close()
 
     def _inbound_of(self, number: int, asked: CompactCall, arrived: float) -> Inbound:
-        inbound = Inbound(self, number, asked.opening())
+        inbound = Inbound(self, number, asked)
         inbound.request.deadline = asked.deadline(arrived)
         return inbound
 

@@ -3,10 +3,15 @@
 Handing a call from a reading thread to a running thread costs about as much as the rest of a small
 call. So the main thread does both. A second thread, the standby reader, reads while a tool runs
 long: cancels and pings are seen then. A thread must hold ``read_lock`` to read.
+
+For tools that run elsewhere, the main thread passes the fast path's turn to their thread, which
+then does both in its place.
 """
 
 from __future__ import annotations
 
+import functools
+import os
 import threading
 import time
 from collections import deque
@@ -14,14 +19,19 @@ from typing import TYPE_CHECKING, Final
 
 from snakepit._calls.interrupt import SignalInterrupt
 from snakepit._lane.fastpath import FastPath
-from snakepit._lane.poller import Poller, Waker
+from snakepit._lane.loopturn import LoopTurn
+from snakepit._lane.plaintool import Place
+from snakepit._lane.poller import Poller, Waker, is_readable
+from snakepit._lane.threadturn import run_waiting, take_pool_turn
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._calls.call import Call
     from snakepit._calls.dispatch import Dispatcher
+    from snakepit._calls.runners import ThreadRunner
     from snakepit._lane.poller import Reader
+    from snakepit._tools.toolloop import ToolLoop
 
 # How often the standby reader checks whether a tool runs long, in milliseconds. It takes over after
 # one to two ticks.
@@ -38,8 +48,9 @@ class MainRunner:
         self.dispatcher: Dispatcher | None = None
         """Set before the first call."""
         self.fast_path: FastPath | None = None
+        self._loop_turn: LoopTurn | None = None
         self._thread = threading.get_ident()
-        self._interrupt = SignalInterrupt()
+        self.interrupt = SignalInterrupt()
         self._calls: deque[Call] = deque()
         self._stopped = False
         self.read_lock = threading.Lock()
@@ -73,6 +84,10 @@ class MainRunner:
         self.waker.wake()
         self._standby.wake()
 
+    def has_passed_turn(self) -> bool:
+        """Tells whether another thread has the fast path's turn."""
+        return self.fast_path is not None and self.fast_path.thread != self._thread
+
     def is_main_thread(self) -> bool:
         """Tells whether this is the main thread."""
         return threading.get_ident() == self._thread
@@ -93,6 +108,8 @@ class MainRunner:
         """Releases the wakers' pipes in a forked child."""
         self.waker.release_in_child()
         self._standby.release_in_child()
+        if self._loop_turn is not None:
+            self._loop_turn.release_in_child()
 
     def stop(self) -> None:
         """Makes run return after the current call."""
@@ -101,29 +118,43 @@ class MainRunner:
 
     # For the main thread.
 
-    def open_fast_path(self, dispatcher: Dispatcher) -> None:
-        """Lets plain calls bypass a dispatcher with one slot."""
-        self.fast_path = dispatcher.fast_path = FastPath(dispatcher, self, self._interrupt)
+    def open_fast_path(
+        self, dispatcher: Dispatcher, loop: ToolLoop, pool: ThreadRunner | None
+    ) -> None:
+        """Lets plain calls bypass the dispatcher. A worker with one slot has no pool."""
+        path = self.fast_path = dispatcher.fast_path = FastPath(dispatcher, self)
+        dispatcher.on_free_slot = path.note_free_slot
+        self._loop_turn = LoopTurn(path, self, loop)
+        path.invite[Place.LOOP] = self._loop_turn.invite
+        if pool is not None:
+            take_turn = functools.partial(take_pool_turn, path, self)
+            path.invite[Place.POOL] = functools.partial(pool.submit, take_turn)
 
     def run(self) -> None:
         """Runs calls until stop."""
         self._standby.start()
-        fast_path = self.fast_path
+        fast_path, token = self.fast_path, self.interrupt.token()
+        assert fast_path is not None  # noqa: S101  opened first
         while not self._stopped:
             if self._calls:
                 self._run_next()
-            elif fast_path is not None and fast_path.waiting:
+            elif fast_path.thread != self._thread:
+                self._standby.wake()
+                self._poller.wait(None, None)
+            elif fast_path.is_ready():
                 self._set_busy()
-                fast_path.run()
+                self.interrupt.current = token
+                if not run_waiting(fast_path, token):
+                    token = self.interrupt.token()
                 self.busy = False
-            else:
+            elif not self._calls:  # is_ready may have promoted some
                 self._wait_once()
 
     def _run_next(self) -> None:
         call = self._calls.popleft()
         assert self.dispatcher is not None  # noqa: S101  set before the first call
         self._set_busy()
-        self.dispatcher.run(call, self._interrupt.token())
+        self.dispatcher.run(call, self.interrupt.token())
         self.busy = False
 
     def _set_busy(self) -> None:
@@ -151,6 +182,41 @@ class MainRunner:
         finally:
             self.read_lock.release()
 
+    # For another thread that has the fast path's turn.
+
+    def copy_descriptor(self) -> tuple[Reader | None, int]:
+        """Gives the lane's reader and a copy of its descriptor; None and -1 if it can't now."""
+        if not self.read_lock.acquire(blocking=False):  # its holder may close the descriptor
+            return None, -1
+        reader = self.reader
+        try:
+            return reader, -1 if reader is None else os.dup(reader.fileno())
+        except OSError:
+            return None, -1
+        finally:
+            self._release_read_lock()
+
+    def read_in_turn(self, timeout: float | None) -> bool:
+        """Reads once, after waiting for at most so many milliseconds; False if it hasn't read.
+
+        Without a timeout the caller knows that there is something to read.
+        """
+        if not self.read_lock.acquire(blocking=False):
+            return False
+        try:
+            reader = self.reader
+            if reader is None or (timeout is not None and not is_readable(reader, timeout)):
+                return False
+            self._step(reader)
+            return True
+        finally:
+            self._release_read_lock()
+
+    def _release_read_lock(self) -> None:
+        self.read_lock.release()
+        if not self.has_passed_turn():  # the main thread may wait for the lock
+            self.waker.wake()
+
     # For the thread that holds read_lock.
 
     def read(self, poller: Poller, timeout: float | None) -> None:
@@ -158,7 +224,11 @@ class MainRunner:
         while self._detached:
             self._detached.popleft().close()
         reader = self.reader
-        if poller.wait(reader, timeout) and reader is not None and not reader.step():
+        if poller.wait(reader, timeout) and reader is not None:
+            self._step(reader)
+
+    def _step(self, reader: Reader) -> None:
+        if not reader.step():
             with self._reader_lock:
                 if self.reader is reader:
                     self.reader = None
@@ -208,14 +278,17 @@ class _StandbyReader:
 
     def _expire(self) -> float | None:
         """Stops overdue calls; gives the milliseconds to the next deadline."""
-        dispatcher = self._runner.dispatcher
-        left = dispatcher.expire(time.monotonic()) if dispatcher is not None else None
-        return None if left is None else left * 1000 + 1
+        dispatcher, fast_path = self._runner.dispatcher, self._runner.fast_path
+        if dispatcher is None or fast_path is None:
+            return None
+        now = time.monotonic()
+        dues = (fast_path.promote_overdue(now), dispatcher.expire(now))
+        return min((left * 1000 + 1 for left in dues if left is not None), default=None)
 
     def _busy_reading(self) -> bool:
-        """Tells whether the main thread is busy while there's a lane to be read."""
+        """Tells whether the main thread doesn't read although there's a lane."""
         runner = self._runner
-        return runner.busy and runner.reader is not None
+        return (runner.busy or runner.has_passed_turn()) and runner.reader is not None
 
     def _sleep(self, started: int) -> None:
         self._sleeping = True

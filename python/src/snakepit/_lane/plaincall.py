@@ -11,13 +11,17 @@ from snakepit._calls.call import in_loop
 from snakepit._lane.streams import Connection, Inbound
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    import asyncio
+    from collections.abc import Awaitable, Mapping, Sequence
     from pathlib import Path
 
     from snakepit._api.children import Children
     from snakepit._calls.call import Call
+    from snakepit._calls.dispatch import Dispatcher
+    from snakepit._calls.interrupt import Token
     from snakepit._calls.threads import Threads
     from snakepit._lane.compact import CompactCall
+    from snakepit._lane.plaintool import PlainTool
     from snakepit._values import Parts
 
 
@@ -30,8 +34,11 @@ class PlainLane(Connection, Protocol):
         """Gives a call's encoded arguments."""
         ...
 
-    def end_plain(self, number: int, result: Parts) -> bool:
-        """Sends a result at once; False: the call must be promoted for that."""
+    def end_plain(self, number: int, result: Parts, is_last: bool) -> bool:
+        """Sends a result; False: the call must be promoted for that.
+
+        is_last says that no other call waits, with whose result this one could travel.
+        """
         ...
 
     def adopt(self, number: int, asked: CompactCall, arrived: float) -> Inbound:
@@ -43,15 +50,30 @@ class PlainLane(Connection, Protocol):
         ...
 
 
+class PlainPath(Protocol):
+    """What a call asks of the fast path."""
+
+    dispatcher: Dispatcher
+    in_child: bool
+
+    def promote(self, plain: PlainCall) -> Call:
+        """Gives the call its Call."""
+        ...
+
+
 class PlainCall(msgspec.Struct, eq=False):
     """A call that has begun. Its Context and its Call are made when something needs them."""
 
-    promote: Callable[[PlainCall], Call]
+    path: PlainPath
     lane: PlainLane
     number: int
     asked: CompactCall
+    tool: PlainTool
+    token: Token
     arrived: float
     started: float
+    task: asyncio.Task[Any] | None = None
+    """Runs an ``async def`` tool."""
     call: Call | None = None
     """What it was promoted to."""
     _context: Context | None = None
@@ -75,7 +97,7 @@ class PlainCall(msgspec.Struct, eq=False):
 
     def promoted(self) -> Call:
         """Gives its Call."""
-        return self.call or self.promote(self)
+        return self.call or self.path.promote(self)
 
     # Port.
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 import types
 import typing
 from dataclasses import dataclass
@@ -23,9 +24,20 @@ _SIMPLE: Final = (type(None), bool, int, float, str, bytes, Any)
 _OF_SIMPLE: Final = (list, dict, typing.Union, types.UnionType)
 
 
+class Place(enum.Enum):
+    """Where a tool runs."""
+
+    MAIN = enum.auto()
+    """A ``def`` tool with one slot."""
+    POOL = enum.auto()
+    """A ``def`` tool with several slots."""
+    LOOP = enum.auto()
+    """An ``async def`` tool."""
+
+
 @dataclass(frozen=True, slots=True)
 class PlainTool:
-    """A ``def`` tool that returns, takes its arguments by name, and has no timeout or cache."""
+    """A tool that returns, takes its arguments by name, and has no timeout or cache."""
 
     function: Callable[..., Any]
     arguments: Callable[[bytes | memoryview], dict[str, Any]]
@@ -34,10 +46,14 @@ class PlainTool:
     """The name of the Context parameter; empty without one."""
     in_place: bool
     result: Result
+    place: Place
+    must_be_quick: bool
+    """While the tool blocks, it keeps other calls on the fast path from free slots."""
 
 
-def plain_tools(tools: Mapping[str, Tool]) -> dict[str, PlainTool]:
+def plain_tools(tools: Mapping[str, Tool], slots: int = 1) -> dict[str, PlainTool]:
     """Picks the tools that the fast path can run."""
+    of_def = Place.MAIN if slots == 1 else Place.POOL
     return {
         name: PlainTool(
             tool.function,
@@ -45,6 +61,8 @@ def plain_tools(tools: Mapping[str, Tool]) -> dict[str, PlainTool]:
             tool.signature.context,
             in_place=tool.views is not None,
             result=tool.signature.result,
+            place=Place.LOOP if tool.signature.is_async else of_def,
+            must_be_quick=slots > 1 and not tool.signature.is_async,
         )
         for name, tool in tools.items()
         if _is_plain(tool)
@@ -55,7 +73,7 @@ def _is_plain(tool: Tool) -> bool:
     s = tool.signature
     if tool.batch or tool.timeout or tool.cache is not None:
         return False
-    return not (s.is_async or s.stream or s.input or s.positional)
+    return not (s.stream or s.input or s.positional)
 
 
 def _reader(tool: Tool) -> Callable[[bytes | memoryview], dict[str, Any]]:

@@ -26,6 +26,27 @@ class Reader(Protocol):
         ...
 
 
+class LaneReading(Protocol):
+    """Lets the thread that has the fast path's turn read the lane in the main thread's place."""
+
+    reader: Reader | None
+
+    def copy_descriptor(self) -> tuple[Reader | None, int]:
+        """Gives the lane's reader and a copy of its descriptor; None and -1 if it can't now."""
+        ...
+
+    def read_in_turn(self, timeout: float | None) -> bool:
+        """Reads once, after waiting for at most so many milliseconds; False if it hasn't read."""
+        ...
+
+
+def is_readable(reader: Reader, timeout: float) -> bool:
+    """Waits for at most so many milliseconds until the lane has something to read."""
+    poll = select.poll()
+    poll.register(reader.fileno(), select.POLLIN)
+    return bool(poll.poll(timeout))
+
+
 class Waker:
     """Wakes a thread that polls, through a pipe."""
 

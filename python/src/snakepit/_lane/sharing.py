@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from snakepit._lane.arena import Arenas
 from snakepit._lane.claims import Claims
 from snakepit._lane.marks import Marks
+from snakepit._lane.spool import SpoolClaims
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -26,12 +27,18 @@ class Sharing:
     """The features of a lane that need descriptors. A feature that the lane lacks is None."""
 
     arenas: Arenas | None = None
-    claims: Claims | Marks | None = None
+    claims: Claims | Marks | SpoolClaims | None = None
 
     def features(self) -> list[str]:
         """Names the features that the lane has, for the worker's hello."""
         claims = _MARKS if isinstance(self.claims, Marks) else _CLAIMS
         return [name for name, has in ((_ARENA, self.arenas), (claims, self.claims)) if has]
+
+    def with_spool(self, memory: memoryview) -> Sharing:
+        """Gives the same features, with the spool's cells in the place of the claims' pipe."""
+        if not isinstance(self.claims, Claims):
+            return self
+        return Sharing(self.arenas, SpoolClaims(memory))
 
 
 NOTHING: Final = Sharing()

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from snakepit._calls.call import Call
+    from snakepit._lane.compact import CompactCall
     from snakepit._lane.limits import Limits
 
     Frame = lane_pb2.Frame
@@ -48,8 +49,8 @@ class Connection(Protocol):
         """What the peer takes."""
         ...
 
-    def enqueue(self, stream: Stream, message: Message) -> None:
-        """Sends a message when it's the stream's turn."""
+    def send_chunk(self, inbound: Inbound, payload: bytes) -> None:
+        """Sends a chunk when it's the call's turn."""
         ...
 
     def control(self, frame: Frame) -> None:
@@ -185,7 +186,7 @@ class Stream:
 class Inbound(Stream, Link):
     """A call that the host has opened. It's the Link to the host."""
 
-    def __init__(self, lane: Connection, number: int, opened: lane_pb2.Call) -> None:
+    def __init__(self, lane: Connection, number: int, opened: lane_pb2.Call | CompactCall) -> None:
         super().__init__(lane, number)
         self.parts: list[bytes | memoryview] | None = []  # the arguments; None once complete
         self.size = 0
@@ -223,7 +224,7 @@ class Inbound(Stream, Link):
 
     @override
     def send(self, payload: bytes) -> None:
-        self.lane.enqueue(self, Message(payload))
+        self.lane.send_chunk(self, payload)
 
     @override
     def readable(self) -> bool:
@@ -310,7 +311,7 @@ class Outbound(Stream):
             self.call.notify()
 
 
-def request_of(opened: lane_pb2.Call) -> Request:
+def request_of(opened: lane_pb2.Call | CompactCall) -> Request:
     """Reads the request from a call's first frame, without the payload."""
     timeout = opened.timeout_us
     return Request(
@@ -323,7 +324,7 @@ def request_of(opened: lane_pb2.Call) -> Request:
         deadline=time.monotonic() + timeout / 1e6 if timeout else None,
         stream=opened.stream,
         input=opened.input,
-        metadata=dict(opened.metadata),
+        metadata=dict(opened.metadata) if opened.metadata else {},
         codec=TABLES if opened.tables else MSGPACK,
         declared=opened.declared,
         identity=opened.identity,

@@ -45,6 +45,9 @@ class Source(Protocol):
 
     listed: bool
     """Whether the stream is among the writer's _senders."""
+    closed: bool
+    credit: int
+    """How many bytes the peer still takes on this stream."""
 
     @property
     def call(self) -> Call | None:
@@ -54,11 +57,6 @@ class Source(Protocol):
     @property
     def outbox(self) -> Sized:
         """The messages that wait to be sent."""
-        ...
-
-    @property
-    def credit(self) -> int:
-        """How many bytes the peer still takes on this stream."""
         ...
 
     def can_send(self) -> bool:
@@ -100,6 +98,7 @@ class Writer:
         self._writing = threading.Lock()
         self.dirty = False
         self._full = False
+        self._is_gone = False
         # Guarded by the lock.
         self._credit = window
         self._control: deque[Frame] = deque()
@@ -147,27 +146,43 @@ class Writer:
                 return False
             finally:
                 self._writing.release()
-        return True
+        return not self._is_gone
 
-    def write_now(self, send: Callable[[bytes], bool], data: bytes, cost: int) -> bool:
-        """Writes an encoded frame, unless it would have to wait. The caller pumps if dirty is set.
+    def write_now(
+        self, send: Callable[[bytes], bool], data: bytes, cost: int, stream: Source | None
+    ) -> bool:
+        """Writes an encoded frame; False if it would have to wait, or the carrier is gone.
 
-        Raises:
-            OSError: the carrier is gone.
+        The caller pumps if dirty is set, and finds out then whether the carrier is gone.
+
+        Args:
+            send: the carrier's function that writes it.
+            data: the frame.
+            cost: what it takes of the credit.
+            stream: its call, which pays too; None for a call on the fast path.
         """
         if not self._writing.acquire(False):  # blocking=False; a keyword is slower on the fast path
             return False
         try:
-            # Without the lane's lock: it's the reading thread that calls this, so no credit comes.
             if self._full or self._credit <= 0:
                 return False
-            self._credit -= cost
+            if stream is None:
+                self._credit -= cost  # without the lock: it's the fast path that reads the lane
+            else:
+                with self._lock:
+                    if stream.closed or stream.outbox or stream.credit <= 0:
+                        return False
+                    stream.credit -= cost
+                    self._credit -= cost
             self._full = True
             if send(data):
                 self._full = False
-            return True
+        except OSError:
+            self._is_gone = self.dirty = True
+            return False
         finally:
             self._writing.release()
+        return True
 
     def _write_next(self) -> bool:
         """Writes the frames that wait, up to a batch; False when there are none."""

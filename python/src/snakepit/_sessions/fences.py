@@ -27,11 +27,12 @@ class Fences:
 
     def record(self, session: str, epoch: int) -> int:
         """Records a call's epoch and gives the highest of its session."""
-        highest = max(epoch, self._highest.get(session, 0))
-        self._highest[session] = highest
+        highest = self._highest.get(session)
+        if highest is None or highest < epoch:
+            highest = self._highest[session] = epoch
+            if len(self._highest) > self._most:
+                self._highest.popitem(last=False)
         self._highest.move_to_end(session)
-        if len(self._highest) > self._most:
-            self._highest.popitem(last=False)
         return highest
 
     def highest(self, session: str) -> int:

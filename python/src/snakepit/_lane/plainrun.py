@@ -1,0 +1,105 @@
+"""Runs the adapter's code for a call on the fast path: its arguments, its tool and its result."""
+
+from __future__ import annotations
+
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+from snakepit import _values
+from snakepit._api import context, mcpclient
+from snakepit._calls.call import Encoded
+from snakepit._calls.execution import async_result_of, end_child, result_of
+from snakepit._telemetry import tracing
+from snakepit._tools.results.result import DEFAULT_KNOBS
+from snakepit._values import figures
+from snakepit._values.codec import MSGPACK, TABLES
+
+if TYPE_CHECKING:
+    from snakepit._lane.plaincall import PlainCall
+
+Outcome: TypeAlias = tuple[_values.Parts, BaseException | None]
+"""The encoded result, or the failure."""
+
+_UNFINISHED: Final = frozenset({GeneratorType, CoroutineType})
+_set_running: Final = context.running.set
+
+
+def run_traced(plain: PlainCall) -> Outcome:
+    """Does what run does, for a call with metadata."""
+    with tracing.of_call(plain.asked.metadata or {}):
+        return run(plain)
+
+
+def run(plain: PlainCall) -> Outcome:
+    """Runs a ``def`` tool."""
+    token, named = plain.token, None
+    try:
+        try:
+            named = _arguments(plain)
+            token.arm()
+            value = plain.tool.function(**named)
+            if type(value) in _UNFINISHED:
+                value = result_of(plain.promoted(), value)
+        finally:
+            token.disarm()
+        return _encoded(plain, value), None
+    except BaseException as e:  # noqa: BLE001  SystemExit too: a tool never ends its worker
+        token.disarm()  # the interrupt, which comes once, may have come in the finally
+        return _failed(plain, e, has_run=named is not None)
+
+
+async def run_async(plain: PlainCall) -> Outcome:
+    """Runs an ``async def`` tool."""
+    named = None
+    try:
+        named = _arguments(plain)
+        value = plain.tool.function(**named)
+        if hasattr(value, "__await__"):
+            value = await value
+        if type(value) is AsyncGeneratorType:
+            value = await async_result_of(plain.promoted(), value)
+        return _encoded(plain, value), None
+    except BaseException as e:  # noqa: BLE001  as in run
+        return _failed(plain, e, has_run=named is not None)
+
+
+def _arguments(plain: PlainCall) -> dict[str, Any]:
+    asked, tool = plain.asked, plain.tool
+    _set_running(plain)
+    named = tool.arguments(asked.payload or plain.lane.arguments_of(asked))
+    if tool.context:
+        named[tool.context] = plain.context()
+    if asked.declared and figures.unsent:
+        figures.close_unsent()
+    return named
+
+
+def _encoded(plain: PlainCall, value: Any) -> _values.Parts:
+    asked, dispatcher = plain.asked, plain.path.dispatcher
+    if plain.path.in_child:
+        end_child(None)
+    if type(value) is Encoded:
+        return value.data
+    if asked.declared or dispatcher.knobs is not DEFAULT_KNOBS:
+        parts = plain.tool.result.encode(
+            value,
+            TABLES if asked.tables else MSGPACK,
+            dispatcher.knobs,
+            strict=dispatcher.strict,
+            declared=asked.declared,
+            pictures=mcpclient.pictures_for(asked.metadata or {}),
+        )
+    else:
+        parts = _values.encode_parts(value, dispatcher.strict, asked.tables)
+    # A result is kept after it's sent, when the host may use the arguments' memory again.
+    if asked.keep and plain.tool.in_place:
+        return _values.joined(parts)
+    return parts
+
+
+def _failed(plain: PlainCall, failure: BaseException, *, has_run: bool) -> Outcome:
+    if plain.path.in_child:
+        end_child(failure)
+    if not has_run:
+        plain.promoted().started = 0.0
+    return b"", failure
