@@ -124,6 +124,79 @@ func TestNothingIsPrefetchedWhereItCouldNotBeTakenBack(t *testing.T) {
 	}
 }
 
+func TestShortCallsThatWaitForACoreArePrefetched(t *testing.T) {
+	t.Parallel()
+	p := newAutoPool(1000, revoking{})
+	for range 100 {
+		p.run(19, time.Millisecond).run(1, 200*time.Microsecond)
+	}
+	if got := p.places() - 1; got != 10 {
+		t.Errorf("%d are prefetched, want 10 ms of work", got)
+	}
+}
+
+// askIn asks for a slot as a call of a session does whose home is the pool's worker.
+func (p autoPool) askIn(session string, at Placement) (*Grant, *waiter) {
+	at.Session, at.Home = driver.SessionID(session), p.members[0]
+	t := NewTicket(p.Pool, "c", driver.Request{Session: at.Session}, nil)
+	t.AllowRevoking()
+	g, w, _ := p.takeOrQueue(at, t)
+	return g, w
+}
+
+// busyWithSessions has learned that its calls are short, and are those of sessions. Its slot is taken.
+func busyWithSessions(at Placement) autoPool {
+	p := newAutoPool(1000, revoking{})
+	running, _ := p.askIn("a", at)
+	_, w := p.askIn("b", at)
+	p.giveUp(w)
+	w.ticket.drop()
+	running.Release()
+	p.run(1000, brief).askIn("a", at)
+	return p
+}
+
+func TestSessionsThatTakeTurnsArePrefetchedWhateverTheirAffinity(t *testing.T) {
+	t.Parallel()
+	for _, strict := range []driver.Affinity{"", driver.AffinityHome, driver.AffinityStrictQueue} {
+		at := Placement{Settled: true, Strict: strict}
+		p := busyWithSessions(at)
+		for _, session := range []string{"b", "c"} {
+			if g, _ := p.askIn(session, at); g == nil || !g.Revocable() {
+				t.Errorf("affinity %q: the call of %s waits in the queue", strict, session)
+			}
+		}
+	}
+}
+
+func TestNoSessionIsPrefetchedWhereThatIsUnfairOrHoldsUpItsWorker(t *testing.T) {
+	t.Parallel()
+	for why, at := range map[string]Placement{
+		"it may have many calls":   {Settled: true, Concurrent: true},
+		"it has a hook or a write": {},
+		"it would rather fail":     {Settled: true, Strict: driver.AffinityStrictFailFast},
+	} {
+		if g, _ := busyWithSessions(Placement{Settled: true}).askIn("b", at); g != nil {
+			t.Errorf("a call is prefetched although %s", why)
+		}
+	}
+	if busyWithSessions(Placement{Settled: true}).places() != 0 {
+		t.Error("a caller without sessions, which may have many calls, is prefetched beside them")
+	}
+}
+
+func TestArrivalOvertakesNoCallThatWaitsForItsHome(t *testing.T) {
+	t.Parallel()
+	at := Placement{Settled: true, Strict: driver.AffinityHome}
+	p := busyWithSessions(at)
+	p.auto.pause = 1
+	p.askIn("b", at)
+	p.auto.pause = 0 // as after a call of another worker
+	if g, _ := p.askIn("c", at); g != nil {
+		t.Error("it does")
+	}
+}
+
 func TestPrefetchedCallIsKnownWhenItCallsAHostTool(t *testing.T) {
 	t.Parallel()
 	p := newAutoPool(1000, revoking{}).run(1200, brief)
