@@ -193,7 +193,7 @@ func mayImport() map[string][]string {
 		"examples/search/tools": {""},
 		"examples/web":          {"", "host/embed", "proto/errdefs"},
 		"integration/arch":      {},
-		"integration/bench":     {"", "cmd/host/cli", "cmd/host/loadgen", "cmd/host/output", "host/client", "host/embed", "integration/internal/release", "proto/values"},
+		"integration/bench":     {"", "cmd/host/cli", "cmd/host/loadgen", "cmd/host/output", "host/client", "host/embed", "integration/internal/release", "proto/rawio", "proto/values"},
 		"integration/deploys":   {},
 		"integration/census":    {"plugin/proc"},
 		"integration/gengo":     {},

@@ -160,7 +160,11 @@ func timed(ctx context.Context, w workload, d time.Duration, echo func(ctx conte
 		}
 		return err
 	})
-	return figures{P50: r.Quantile(0.5).Seconds(), P99: r.Quantile(0.99).Seconds(), Rate: r.Rate()}, r.Err
+	return figuresOf(r), r.Err
+}
+
+func figuresOf(r loadgen.Result) figures {
+	return figures{P50: r.Quantile(0.5).Seconds(), P99: r.Quantile(0.99).Seconds(), Rate: r.Rate()}
 }
 
 func (w workload) data() []byte {

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/snakepit-go/snakepit/cmd/host/loadgen"
+	"github.com/snakepit-go/snakepit/proto/rawio"
+)
+
+// answerTimeout is how long the latest request may wait for the expected answer.
+const answerTimeout = 30 * time.Second
+
+// httpLoad drives all connections from one thread, as wrk does. The servers share their cores with it,
+// and a goroutine for each connection would take a sixth of those.
+type httpLoad struct {
+	epoll  int
+	conns  []*httpConn
+	events []unix.EpollEvent
+}
+
+// httpConn has one request at a time.
+type httpConn struct {
+	exchange
+
+	fd   int
+	sent time.Time
+	got  []byte // of the present answer
+}
+
+// repeatExchanges repeats each exchange on a connection of its own, and begins none after d.
+func repeatExchanges(ctx context.Context, all []exchange, d time.Duration) (loadgen.Result, error) {
+	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	if err != nil {
+		return loadgen.Result{}, err
+	}
+	l := &httpLoad{epoll: epoll, events: make([]unix.EpollEvent, len(all))}
+	defer l.close()
+	for _, e := range all {
+		if err := l.connect(e); err != nil {
+			return loadgen.Result{}, fmt.Errorf("connect to %s: %w", e.address, err)
+		}
+	}
+	began := time.Now()
+	times, err := l.run(ctx, began.Add(d))
+	elapsed := time.Since(began)
+	slices.Sort(times)
+	return loadgen.Result{Calls: int64(len(times)), Elapsed: elapsed, Times: times}, err
+}
+
+func (l *httpLoad) connect(e exchange) error {
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	event := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(len(l.conns))} //nolint:gosec // a few dozen
+	l.conns = append(l.conns, &httpConn{exchange: e, fd: fd, got: make([]byte, 0, 4<<10)})
+	if err := unix.Connect(fd, &unix.SockaddrInet4{Addr: e.address.Addr().As4(), Port: int(e.address.Port())}); err != nil {
+		return err
+	}
+	return errors.Join(unix.SetNonblock(fd, true), unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, fd, &event))
+}
+
+func (l *httpLoad) close() {
+	for _, c := range l.conns {
+		_ = unix.Close(c.fd) // the figures stand
+	}
+	_ = unix.Close(l.epoll)
+}
+
+// run returns the time of each request.
+func (l *httpLoad) run(ctx context.Context, end time.Time) (times []time.Duration, _ error) {
+	for _, c := range l.conns {
+		if err := c.send(); err != nil {
+			return nil, err
+		}
+	}
+	for waiting := len(l.conns); waiting > 0; {
+		ready, err := l.wait()
+		if err := cmp.Or(ctx.Err(), err); err != nil {
+			return nil, err
+		}
+		for _, event := range ready {
+			c := l.conns[event.Fd]
+			isWhole, err := c.receive()
+			if err != nil {
+				return nil, err
+			}
+			if !isWhole {
+				continue
+			}
+			now := time.Now()
+			times = append(times, now.Sub(c.sent))
+			if now.After(end) {
+				waiting--
+			} else if err := c.send(); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return times, nil
+}
+
+// wait doesn't tell Go's scheduler that it blocks, which would keep further threads busy. The runtime
+// interrupts it by a signal when it needs the thread, and it then returns no event.
+func (l *httpLoad) wait() ([]unix.EpollEvent, error) {
+	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(l.epoll), uintptr(unsafe.Pointer(&l.events[0])), uintptr(len(l.events)), uintptr(time.Second.Milliseconds()), 0, 0) //nolint:gosec // as unix.EpollWait does it
+	if errno == 0 && n > 0 {
+		return l.events[:n], nil
+	}
+	if errno != 0 && errno != unix.EINTR {
+		return nil, errno
+	}
+	latest := slices.MaxFunc(l.conns, func(a, b *httpConn) int { return a.sent.Compare(b.sent) })
+	if time.Since(latest.sent) > answerTimeout {
+		return nil, fmt.Errorf("after %s, the answer is %q", answerTimeout, latest.got)
+	}
+	return nil, nil
+}
+
+func (c *httpConn) send() error {
+	c.sent, c.got = time.Now(), c.got[:0]
+	n, err := rawio.WriteNow(c.fd, c.request)
+	if err == nil && n < len(c.request) {
+		return io.ErrShortWrite
+	}
+	return err
+}
+
+// receive reports whether the expected answer is there. Any other status than 200 is an error.
+func (c *httpConn) receive() (isWhole bool, _ error) {
+	n, err := rawio.ReadNow(c.fd, c.got[len(c.got):cap(c.got)])
+	if n == 0 {
+		return false, fmt.Errorf("after %q: %w", c.got, cmp.Or(err, io.ErrUnexpectedEOF))
+	}
+	c.got = c.got[:len(c.got)+n]
+	head, body, hasHead := bytes.Cut(c.got, []byte("\r\n\r\n"))
+	if hasHead && !bytes.HasPrefix(head, []byte("HTTP/1.1 200 ")) {
+		return false, fmt.Errorf("the answer is %q", c.got)
+	}
+	return bytes.Equal(bytes.TrimSpace(body), c.answer), nil
+}
