@@ -123,18 +123,33 @@ func profile(path string) (stop func(), err error) {
 }
 
 func measureCalls(ctx context.Context, o options, rows []*row) error {
+	bar := output.NewProgressBar(os.Stderr)
+	defer bar.End()
+	progress := snakepit.Progress{Total: float64(o.rounds * len(rows))}
+	onTurn := func(beginsRound bool) {
+		if beginsRound || output.IsTerminal(os.Stderr) {
+			bar.Show(progress)
+		}
+		progress.Done++
+	}
+	for s := range stages {
+		own := slices.DeleteFunc(slices.Clone(rows), func(r *row) bool { return r.stage != s })
+		if err := measureStage(ctx, o, own, onTurn); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func measureStage(ctx context.Context, o options, rows []*row, onTurn func(beginsRound bool)) error {
 	all, err := newSystems(o)
 	if err != nil {
 		return err
 	}
 	defer all.close()
-	bar := output.NewProgressBar(os.Stderr)
-	defer bar.End()
-	for round := range o.rounds {
+	for range o.rounds {
 		for i, r := range rows {
-			if i == 0 || output.IsTerminal(os.Stderr) {
-				bar.Show(snakepit.Progress{Done: float64(round*len(rows) + i), Total: float64(o.rounds * len(rows))})
-			}
+			onTurn(i == 0)
 			if err := r.measure(ctx, all, o.each); err != nil {
 				return fmt.Errorf("%s, %s: %w", r.Name, r.System, err)
 			}

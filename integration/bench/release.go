@@ -65,7 +65,7 @@ func (s *systems) buildBench(ctx context.Context, tree string) (string, error) {
 }
 
 func build(ctx context.Context, tree, output string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-buildvcs=false", "-o", output}, args...)...) //nolint:gosec // the project's own packages
+	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", output}, args...)...) //nolint:gosec // the project's own packages
 	cmd.Dir = tree
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build with release %s, whose names alone the benchmark may use: %w\n%s", baseline, err, out)

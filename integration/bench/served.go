@@ -101,6 +101,9 @@ func (s *systems) startTCPClient(ctx context.Context, w workload) (system, error
 
 // startCluster forms a cluster as docs/cluster.md does, and calls it with a client of all nodes.
 func (s *systems) startCluster(ctx context.Context, w workload) (system, error) {
+	// The nodes are stopped together. One by one, they would hand their sessions to each other.
+	ctx, stop := context.WithCancel(ctx)
+	defer func() { s.closers = append(s.closers, func() error { stop(); return nil }) }()
 	founder, err := s.serve(ctx, "founder", w, "--cluster-listen", anyPort)
 	if err != nil {
 		return nil, err

@@ -38,6 +38,18 @@ const (
 	manySessions = "scale: 10,000 sessions"
 )
 
+// stage is a group of workloads that take turns. Its systems are ended before the next stage begins,
+// since even idle hosts take some of the CPU. Both sides of a ratio are in one stage.
+type stage int
+
+const (
+	callStage stage = iota
+	stateStage
+	httpStage
+	scaleStage
+	stages
+)
+
 // workload is what is sent, and sent back.
 type workload struct {
 	Name     string `json:"name"`
@@ -52,6 +64,7 @@ type workload struct {
 	inPlace  bool   // the tool reads its arguments in place, and the caller its result
 	slots    int    // of each worker; zero: the default
 	apart    bool   // it has hosts of its own, each in a process of its own, whose memory is measured
+	stage    stage
 	systems  []string
 }
 
@@ -68,18 +81,18 @@ func workloads() []workload {
 		{Name: crowdedAsync, Size: 100, Callers: 64, async: true, systems: []string{embedded}},
 		{Name: crowded, Size: 100, Callers: 64, systems: all},
 		{Name: inSessions, Size: 100, Callers: 64, sessions: 64, systems: []string{embedded, client, cluster}},
-		{Name: stateWrites, Callers: 64, sessions: 64, counts: true, systems: []string{cluster, releaseCluster}},
 		{Name: "10 KiB", Size: 10 << 10, Callers: 1, systems: large},
 		{Name: megabyte, Size: 1 << 20, Callers: 1, systems: []string{inPlace, embedded, client, grpcUnary, tcpClient, grpcOverTCP, framed, processPool, ray}},
 		{Name: "16 MiB", Size: 16 << 20, Callers: 1, systems: append([]string{inPlace}, large...)},
 		{Name: array, Size: 8 << 20, Callers: 1, Array: true, systems: []string{inPlace, embedded, client, processPool, ray}},
 		{Name: "numpy 8 MiB by Put, one way", Size: 8 << 20, Callers: 1, Array: true, put: true, systems: []string{embedded}},
 		{Name: chunks, Size: 100, Callers: 1, chunks: 1000, systems: []string{embedded, releaseEmbedded, client, grpcBidi}},
-		{Name: json1, Size: 100, Callers: 1, systems: []string{overHTTP, fastAPI}},
-		{Name: json32, Size: 100, Callers: 32, systems: []string{overHTTP, fastAPI}},
-		{Name: fewCallers, Size: 100, Callers: 64, apart: true, systems: ours},
-		{Name: manyCallers, Size: 100, Callers: 640, apart: true, systems: ours},
-		{Name: fewSessions, Size: 100, Callers: 64, sessions: 1000, apart: true, systems: ours},
-		{Name: manySessions, Size: 100, Callers: 64, sessions: 10000, apart: true, systems: ours},
+		{Name: stateWrites, Callers: 64, sessions: 64, counts: true, stage: stateStage, systems: []string{cluster, releaseCluster}},
+		{Name: json1, Size: 100, Callers: 1, stage: httpStage, systems: []string{overHTTP, fastAPI}},
+		{Name: json32, Size: 100, Callers: 32, stage: httpStage, systems: []string{overHTTP, fastAPI}},
+		{Name: fewCallers, Size: 100, Callers: 64, apart: true, stage: scaleStage, systems: ours},
+		{Name: manyCallers, Size: 100, Callers: 640, apart: true, stage: scaleStage, systems: ours},
+		{Name: fewSessions, Size: 100, Callers: 64, sessions: 1000, apart: true, stage: scaleStage, systems: ours},
+		{Name: manySessions, Size: 100, Callers: 64, sessions: 10000, apart: true, stage: scaleStage, systems: ours},
 	}
 }
