@@ -46,6 +46,20 @@ _children_lock: Final = threading.Lock()
 _scratch_lock: Final = threading.Lock()
 
 
+class _Forks:
+    """Counts the forks that have led to this process, which spares each chunk a getpid."""
+
+    count = 0
+
+    @classmethod
+    def note(cls) -> None:
+        cls.count += 1
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_Forks.note)
+
+
 @dataclass(slots=True)
 class Encoded:
     """A result that is encoded already."""
@@ -223,7 +237,7 @@ class Call:
         self._is_shaped = (
             request.declared or knobs is not DEFAULT_KNOBS or request.pictures is not None
         )
-        self._pid = os.getpid()
+        self._forks = _Forks.count
         self._host_calls: set[HostCall] = set()
         self._watchers: list[Callable[[], None]] = []
         self._children: Children | None = None
@@ -260,10 +274,10 @@ class Call:
 
     def in_child(self) -> bool:
         """Tells whether this is a forked child. It can't use its parent's connections and locks."""
-        return os.getpid() != self._pid
+        return _Forks.count != self._forks
 
     def _refuse_in_child(self) -> None:
-        if self.in_child():
+        if _Forks.count != self._forks:
             raise RuntimeError(IN_CHILD)
 
     def time_left(self, now: float) -> float | None:
@@ -345,7 +359,7 @@ class Call:
     def deliver(self, chunk: object, gathered: list[bytes] | None) -> None:
         """Sends one chunk, and waits while the caller has no room for it."""
         self._refuse_in_child()
-        with self.mask_interrupt():
+        with self.token or NO_TOOL:
             data = self._encode_chunk(chunk, gathered)
             if data is None:
                 return

@@ -155,7 +155,7 @@ class Token:
             return
         with self._lock:
             self._masked -= 1
-        if raised is None and not self.sent:
+        if self.reason is not None and raised is None and not self.sent:
             self.raise_here()
 
 

@@ -14,6 +14,7 @@ import msgspec
 from snakepit._values.build import ArgumentBuilder, Builder, DumpModel, is_plain
 from snakepit._values.codes import DecodeError, Marker, encoder
 from snakepit._values.convert import LARGE, buffer_parts
+from snakepit._values.exact import SCALARS
 from snakepit._values.inplace import decode_views
 from snakepit._values.quoted import Quoted, find_quoted
 from snakepit._values.read import decoder
@@ -59,7 +60,7 @@ def encode(
         InvalidResultError: Only with ``strict``; the error has the path.
     """
     try:
-        if is_plain(value, 0):
+        if type(value) in SCALARS or is_plain(value, 0):
             return encoder.encode(value)
     except (OverflowError, UnicodeEncodeError, RuntimeError):
         pass  # a big int, a lone surrogate, or a dict that another thread changed
