@@ -211,6 +211,11 @@ class TestSeveralSlots:
     def test_an_async_call_that_waits_leaves_the_other_slots_free(self, host: LaneHost) -> None:
         assert results(host, call("wait"), call("wait"), call("release")) == [None] * 3
 
+    def test_a_def_call_runs_beside_an_async_one_that_waits(self, host: LaneHost) -> None:
+        reach_fast_path(host, "quick")
+        assert results(host, call("wait"), call("quick"), call("release")) == [None, False, None]
+        reach_fast_path(host, "look")
+
     def test_a_deadline_holds_while_other_calls_keep_coming(self, host: LaneHost) -> None:
         late = host.open("wait", timeout_us=100_000)
         while True:

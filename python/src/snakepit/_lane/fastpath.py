@@ -42,6 +42,9 @@ _MIN_TIME: Final = 0.05
 # The standby reader doesn't take over while other calls keep beginning. So a call is also promoted
 # when it has run, or waited for the dispatcher's calls, for so many seconds.
 _MAX_AGE: Final = 0.025
+# With several slots, calls of tools that belong on different threads run side by side. Passing the
+# turn among them costs more than it saves, so after such a mix the fast path rests for so long.
+_REST: Final = 0.05
 
 
 class _Main(MainThread, Protocol):
@@ -80,6 +83,7 @@ class FastPath:
         self._lane: PlainLane
         self._number = 0
         self._arrived = 0.0
+        self._rests_until = 0.0
 
     def _note_fork(self) -> None:
         self.in_child = True
@@ -87,7 +91,8 @@ class FastPath:
     def offer(self, lane: PlainLane, first: int, calls: list[CompactCall]) -> bool:
         """Takes calls with consecutive numbers; False: they need the long way."""
         with self.lock:
-            if lane.closed or threading.get_ident() != self.thread:
+            now = monotonic()
+            if lane.closed or threading.get_ident() != self.thread or now < self._rests_until:
                 return False
             if self.waiting and (lane is not self._lane or first != self._next_number()):
                 return False
@@ -95,9 +100,9 @@ class FastPath:
             if not (has_room or self._may_queue(calls)):
                 return False
             if self.waiting:
-                _add_time(calls, monotonic() - self._arrived)
+                _add_time(calls, now - self._arrived)
             else:
-                self._lane, self._number, self._arrived = lane, first, monotonic()
+                self._lane, self._number, self._arrived = lane, first, now
             self.dispatcher.record_epochs(calls)
             self.waiting += calls
         if not has_room:
@@ -125,7 +130,7 @@ class FastPath:
         )
 
     def is_ready(self) -> bool:
-        """Tells the main thread whether it can begin the waiting calls."""
+        """Tells the main thread whether it can begin the waiting calls; it may promote them."""
         if not self.waiting or not self.dispatcher.free_slots():
             return False
         if self._has_room(0):
@@ -161,11 +166,10 @@ class FastPath:
         asked, number, now = self.waiting[0], self._number, monotonic()
         tool = self._tools.get(asked.tool)
         if tool is None or (tool.must_be_quick and not self.dispatcher.quick.is_quick(asked.tool)):
-            self._promote_all()
-            self.dispatcher.expire(now)
+            self._give_way(now)
             return None
         if tool.place is not self.place:
-            self._pass_turn(tool.place)
+            self._pass_turn(tool.place, now)
             return None
         if (
             0 < asked.timeout_us < (now - self._arrived + _MIN_TIME) * 1e6
@@ -196,9 +200,16 @@ class FastPath:
         del self.running[plain.number]
         return True
 
-    def _pass_turn(self, place: Place) -> None:
+    def _give_way(self, now: float) -> None:
+        """Promotes all calls, for one that can't run in this turn."""
+        if self.slots > 1 and self.place is not Place.MAIN:
+            self._rests_until = now + _REST
+        self._promote_all()
+        self.dispatcher.expire(now)
+
+    def _pass_turn(self, place: Place, now: float) -> None:
         if self.running:
-            self._promote_all()
+            self._give_way(now)
         elif place is Place.MAIN:
             self._return_turn()
         else:
