@@ -32,8 +32,7 @@ func decodeResult(decode func([]byte, any) error, result []byte, out any) error 
 	if out == nil {
 		return nil
 	}
-	var bad *values.Error
-	if err := decode(result, out); errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*values.Error](decode(result, out)); ok {
 		e := errdefs.New(errdefs.InvalidResult, "%s", bad.Error())
 		e.Path, e.Hint = bad.Path, "the call itself succeeded"
 		return e

@@ -344,5 +344,6 @@ func (h *Host) newWorkerID(pool string) driver.WorkerID {
 }
 
 func (h *Host) newCallID() string {
-	return h.instance + "-" + strconv.FormatUint(h.lastCallID.Add(1), 10)
+	var digits [20]byte
+	return h.instance + "-" + string(strconv.AppendUint(digits[:0], h.lastCallID.Add(1), 10))
 }

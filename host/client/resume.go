@@ -75,7 +75,8 @@ func (c *Client) newRequest(tool string, args arguments, o snakepit.CallOptions)
 	if r.resumable {
 		r.sent = time.Now()
 		if r.id == "" && tool != snakepit.ResultTool {
-			r.id = c.ids.prefix + strconv.FormatUint(c.ids.last.Add(1), 10)
+			var digits [20]byte
+			r.id = c.ids.prefix + string(strconv.AppendUint(digits[:0], c.ids.last.Add(1), 10))
 		}
 	}
 	return r, nil

@@ -322,6 +322,9 @@ func (a *api) admit(ctx context.Context, method string) (end func(), err error) 
 }
 
 func (a *api) outcome(ctx context.Context, method string, panicked any, err error) error {
+	if err == nil && panicked == nil {
+		return nil
+	}
 	return errdefs.ToStatusFor(ctx, access.Of(ctx).Redact(outcome(a.cfg.Logger, method, panicked, err)))
 }
 

@@ -3,6 +3,7 @@ package lane
 import (
 	"context"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -17,8 +18,8 @@ type Call struct {
 	sent        bool          // the whole call was handed to the carrier
 	begun       bool          // a part of it was
 	result      []byte
-	err         error // how it ended
-	read        bool  // Recv gave the result
+	err         error       // how it ended
+	read        atomic.Bool // Recv gave the result, so nothing changes any more
 	parent      uint64
 	takesChunks bool             // Request.Stream
 	onEnd       func()           // Request.Over
@@ -63,34 +64,39 @@ func (l *Lane) Open(ctx context.Context, req Request) (*Call, error) {
 	c.out.init(l.peer.CallWindow)
 	c.loan = l.place(c.req)
 	c.out.push(item{kind: kindCall, payload: c.req.Payload})
-	if err := l.admit(c); err != nil {
+	alone, err := l.admit(c)
+	if err != nil {
 		l.freeLoan(c)
 		return nil, err
 	}
 	if c.impatient {
 		signal(l.claims.added)
 	}
-	l.flush()
+	if alone {
+		l.flush()
+	} else {
+		signal(l.wake)
+	}
 	return c, nil
 }
 
-// admit numbers the call and registers it.
-func (l *Lane) admit(c *Call) error {
+// admit numbers the call and registers it, and reports whether no other call is open.
+func (l *Lane) admit(c *Call) (alone bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
 	case l.ended:
 		const hasNotRun = false
-		return l.endOfCall(l.err, hasNotRun, c.at)
+		return false, l.endOfCall(l.err, hasNotRun, c.at)
 	case l.peerDrains:
-		return errdefs.New(errdefs.Draining, "the %s takes no new calls", l.other()).At(c.at)
+		return false, errdefs.New(errdefs.Draining, "the %s takes no new calls", l.other()).At(c.at)
 	case len(l.calls) >= l.peer.MaxCalls:
-		return errdefs.New(errdefs.QueueFull, "%d calls are open, and the %s takes no more", len(l.calls), l.other()).At(c.at)
+		return false, errdefs.New(errdefs.QueueFull, "%d calls are open, and the %s takes no more", len(l.calls), l.other()).At(c.at)
 	}
 	if c.parent != 0 {
 		p := l.served[c.parent]
 		if p == nil || p.cause != nil {
-			return errdefs.New(errdefs.Cancelled, "the call during which this one was made has ended").At(c.at)
+			return false, errdefs.New(errdefs.Cancelled, "the call during which this one was made has ended").At(c.at)
 		}
 		p.children++
 	}
@@ -103,8 +109,9 @@ func (l *Lane) admit(c *Call) error {
 	}
 	c.ready = l.channel()
 	l.calls[c.id] = c
+	l.expect(c.deadline)
 	l.schedule(&c.stream)
-	return nil
+	return !l.hasManyCalls(), nil
 }
 
 // ID is the call's number on the lane, for the other side's Request.Parent.
@@ -168,12 +175,13 @@ func (c *Call) nextLocked() (Message, <-chan struct{}, error) {
 	case c.err != nil:
 		c.release()
 		return Message{}, nil, c.err
-	case c.read:
+	case c.read.Load():
 		return Message{}, nil, io.EOF
 	}
 	c.release()
 	m := Message{Payload: c.result, Last: true, Borrowed: c.borrowed, Release: c.giveBack}
-	c.read, c.result, c.giveBack = true, nil, nil
+	c.result, c.giveBack = nil, nil
+	c.read.Store(true)
 	return m, nil, nil
 }
 
@@ -235,7 +243,7 @@ func (c *Call) Cancel(cause error) {
 
 // cancelCall frees the caller of a call.
 func (l *Lane) cancelCall(c *Call, cause error) effects {
-	if c.cause != nil || c.read {
+	if c.cause != nil || c.read.Load() {
 		return effects{}
 	}
 	c.cause = cause
@@ -276,6 +284,9 @@ func (l *Lane) finish(c *Call) chan struct{} {
 // Done is closed when the other side has ended the call, cancelled or not, and
 // when the lane has ended.
 func (c *Call) Done() <-chan struct{} {
+	if c.read.Load() {
+		return c.lane.closedChan
+	}
 	c.lane.mu.Lock()
 	defer c.lane.mu.Unlock()
 	if c.ended { // Recv can return the end before c.done is closed.
@@ -290,6 +301,9 @@ func (c *Call) Done() <-chan struct{} {
 // End is how the call ended, once Done is closed, whether that was received or not:
 // nil for a result, the cause after Cancel.
 func (c *Call) End() error {
+	if c.read.Load() {
+		return nil
+	}
 	c.lane.mu.Lock()
 	defer c.lane.mu.Unlock()
 	if c.cause != nil {

@@ -59,8 +59,7 @@ type Lane struct {
 
 	revoking sync.Mutex // held from taking numbers until their calls have ended; before mu
 
-	timers sync.Pool     // stopped ones
-	pings  atomic.Uint64 // the last nonce
+	pings atomic.Uint64 // the last nonce
 
 	mu           sync.Mutex // guards what follows: memory only, never across anything that waits
 	ended        bool
@@ -78,6 +77,7 @@ type Lane struct {
 	in     inbox // the lane's own balance, for what comes
 	credit int64 // the lane's own balance, for what goes
 	writer writer
+	alarm  alarm
 }
 
 // Dial opens the lane's host side: it writes hello and waits for the other's. ctx
@@ -232,6 +232,7 @@ func (l *Lane) endAll() []effects {
 	}
 	clear(l.served)
 	l.writer.clear()
+	l.alarm.stop()
 	return all
 }
 

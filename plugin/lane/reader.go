@@ -155,6 +155,7 @@ func (l *Lane) onCall(f *snakepitv1.Frame, payload []byte, now time.Time) (arriv
 	in.ready = make(chan struct{}, 1)
 	in.inputClosed = !in.req.Input
 	l.served[id] = in
+	l.expect(in.deadline)
 	return l.onArguments(in, f, payload, now)
 }
 

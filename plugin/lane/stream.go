@@ -2,6 +2,7 @@ package lane
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -18,6 +19,7 @@ type stream struct {
 	id       uint64
 	served   bool // the other side opened it
 	deadline time.Time
+	overdue  atomic.Bool // the lane's alarm has found the deadline passed
 	at       errdefs.Where
 
 	in    inbox
@@ -42,38 +44,21 @@ type stream struct {
 // isCancelled says that the call was cancelled or is past its deadline.
 func (s *stream) isCancelled() bool { return s.cause != nil }
 
-// wait blocks until ch is signalled. When the call's own deadline passes it
-// reports true.
+// wait blocks until ch is signalled. Once the call's own deadline has passed it
+// reports true, at the latest when it's called again.
 func (s *stream) wait(ctx context.Context, ch <-chan struct{}) (late bool, err error) {
-	var timer <-chan time.Time
-	if !s.deadline.IsZero() {
-		if until, ok := ctx.Deadline(); !ok || until.After(s.deadline) {
-			t := s.lane.timer(time.Until(s.deadline))
-			defer func() { t.Stop(); s.lane.timers.Put(t) }()
-			timer = t.C
-		}
+	if s.overdue.Load() {
+		return true, nil
 	}
 	select {
 	case <-ch:
 		return false, nil
-	case <-timer:
-		return true, nil
 	case <-ctx.Done():
 	}
 	if !s.deadline.IsZero() && !time.Now().Before(s.deadline) {
 		return true, nil
 	}
 	return false, contextError(ctx, s.at)
-}
-
-// timer returns a running timer, a used one if there is one.
-func (l *Lane) timer(d time.Duration) *time.Timer {
-	t, ok := l.timers.Get().(*time.Timer)
-	if !ok {
-		return time.NewTimer(d)
-	}
-	t.Reset(d)
-	return t
 }
 
 // send queues one chunk as soon as fewer than sendAhead bytes wait. closedErr is

@@ -20,10 +20,15 @@ type reader struct {
 }
 
 func newReader(data []byte, depth int) *reader {
-	r := &reader{data: data, in: msgpack.GetDecoder(), depth: depth}
+	r := new(reader)
+	r.open(data, depth)
+	return r
+}
+
+func (r *reader) open(data []byte, depth int) {
+	r.data, r.in, r.depth = data, msgpack.GetDecoder(), depth
 	r.src.Reset(data)
 	r.in.Reset(&r.src)
-	return r
 }
 
 // kind is what comes next.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"strings"
+	"sync"
 )
 
 // Rules say how closely a value must fit its variable. The zero value decodes as [Decode] does.
@@ -19,10 +20,16 @@ type Rules struct {
 
 // Decode is [Decode] by these rules.
 func (r Rules) Decode(data []byte, out any) error {
-	in := newReader(data, 0)
+	in, _ := spareReaders.Get().(*reader)
+	in.open(data, 0)
 	in.owned = r.Owned
-	return decodeInto(in, out, r)
+	err := decodeInto(in, out, r)
+	*in = reader{}
+	spareReaders.Put(in)
+	return err
 }
+
+var spareReaders = sync.Pool{New: func() any { return new(reader) }} //nolint:gochecknoglobals // memory alone
 
 // none sets a variable to nil.
 func (d decoder) none(v reflect.Value) error {
