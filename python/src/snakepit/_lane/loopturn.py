@@ -114,9 +114,9 @@ class LoopTurn:
             plain.task = asyncio.current_task(self._loop)
         if plain.asked.metadata:
             with tracing.of_call(plain.asked.metadata):
-                self._end(plain, *await plainrun.run_async(plain))
+                self._end(plain, *await plainrun.run_async_tool(plain))
         else:
-            self._end(plain, *await plainrun.run_async(plain))
+            self._end(plain, *await plainrun.run_async_tool(plain))
 
     def _end(self, plain: PlainCall, result: Parts, failure: BaseException | None) -> None:
         path = self._path

@@ -1,4 +1,7 @@
-"""Runs the adapter's code for a call on the fast path: its arguments, its tool and its result."""
+"""Runs the adapter's code for a call on the fast path: its arguments, its tool and its result.
+
+Hosts, released ones too, find a tool in a stack by the names run_tool and run_async_tool.
+"""
 
 from __future__ import annotations
 
@@ -25,12 +28,12 @@ _set_running: Final = context.running.set
 
 
 def run_traced(plain: PlainCall) -> Outcome:
-    """Does what run does, for a call with metadata."""
+    """Does what run_tool does, for a call with metadata."""
     with tracing.of_call(plain.asked.metadata or {}):
-        return run(plain)
+        return run_tool(plain)
 
 
-def run(plain: PlainCall) -> Outcome:
+def run_tool(plain: PlainCall) -> Outcome:
     """Runs a ``def`` tool."""
     token, named = plain.token, None
     try:
@@ -48,7 +51,7 @@ def run(plain: PlainCall) -> Outcome:
         return _failed(plain, e, has_run=named is not None)
 
 
-async def run_async(plain: PlainCall) -> Outcome:
+async def run_async_tool(plain: PlainCall) -> Outcome:
     """Runs an ``async def`` tool."""
     named = None
     try:
@@ -59,7 +62,7 @@ async def run_async(plain: PlainCall) -> Outcome:
         if type(value) is AsyncGeneratorType:
             value = await async_result_of(plain.promoted(), value)
         return _encoded(plain, value), None
-    except BaseException as e:  # noqa: BLE001  as in run
+    except BaseException as e:  # noqa: BLE001  as in run_tool
         return _failed(plain, e, has_run=named is not None)
 
 

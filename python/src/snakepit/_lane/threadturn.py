@@ -35,7 +35,7 @@ def run_waiting(path: FastPath, token: Token) -> bool:
             break
         lock.release()
         variables = new_variables()
-        run = plainrun.run_traced if plain.asked.metadata else plainrun.run
+        run = plainrun.run_traced if plain.asked.metadata else plainrun.run_tool
         result, failure = variables.run(run, plain)
         if plain.tool.must_be_quick:
             dispatcher.quick.note(plain.asked.tool, monotonic() - plain.started)
