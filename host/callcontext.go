@@ -62,6 +62,9 @@ func (c *callContext) Deadline() (time.Time, bool) { return c.deadline, true }
 // Done implements context.Context.
 func (c *callContext) Done() <-chan struct{} { return c.makeReal().Done() }
 
+// CallerDone is closed when the caller's own context ends. A pool waits for that while the deadline is far.
+func (c *callContext) CallerDone() <-chan struct{} { return c.parent.Done() }
+
 // Err implements context.Context.
 func (c *callContext) Err() error {
 	if c.real.Load() == nil && !c.ended.Load() && c.parent.Err() == nil && time.Until(c.deadline) > 0 {

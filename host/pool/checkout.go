@@ -41,6 +41,8 @@ type waiter struct {
 	since time.Time               // when it began to wait; set if any worker will do
 	order fairqueue.Link[*waiter] // in Pool.arrivals
 
+	shortWaitOver <-chan struct{}
+
 	granted chan *Grant // gets the grant, or nil when err is set
 	err     error
 	given   *Grant  // what granted will get
@@ -60,6 +62,9 @@ func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, e
 		return g, err
 	}
 	defer p.reuse(w)
+	if g, answered := p.waitShortly(ctx, w); answered {
+		return g, w.err
+	}
 	for {
 		select {
 		case g = <-w.granted:
@@ -217,6 +222,7 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 		return nil, err
 	}
 	q.Push(&w.entry)
+	w.shortWaitOver = p.nextShortWaitEnd()
 	p.noteArrival(w)
 	p.auto.countWaiter(t, 1)
 	return w, nil

@@ -69,6 +69,7 @@ type Pool struct {
 	usage         usage
 	auto          autoPrefetch
 	arrivals      fairqueue.Fifo[*waiter] // calls that wait for any worker, in order of arrival
+	shortWaitOver chan struct{}           // closed within shortWait of its making; nil: no call has waited yet
 }
 
 // Env is what a pool needs of its host.

@@ -35,6 +35,7 @@ type Ticket struct {
 	away   bool // it would wait for its session's home for ever, and takes another worker
 	isJob  bool // only its deadline ends its wait
 	timer  *time.Timer
+	since  time.Time // when it began to wait without the timer; zero: it didn't
 
 	mayRevoke bool // the call is placed again if a worker gives it back
 	revocable bool // autoPrefetch may give it to a busy worker
@@ -115,10 +116,14 @@ func (t *Ticket) Wait() error {
 }
 
 // Expired delivers when the call has waited for QueueTimeout. The time runs from the first
-// call of Expired.
+// wait.
 func (t *Ticket) Expired() <-chan time.Time {
 	if t.timer == nil {
-		t.timer = time.NewTimer(t.Timeout())
+		left := t.Timeout()
+		if !t.since.IsZero() {
+			left -= time.Since(t.since)
+		}
+		t.timer = time.NewTimer(left)
 	}
 	return t.timer.C
 }
