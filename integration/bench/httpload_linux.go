@@ -67,7 +67,8 @@ func (l *httpLoad) connect(e exchange) error {
 	if err := unix.Connect(fd, &unix.SockaddrInet4{Addr: e.address.Addr().As4(), Port: int(e.address.Port())}); err != nil {
 		return err
 	}
-	return errors.Join(unix.SetNonblock(fd, true), unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, fd, &event))
+	const nonblocking = true
+	return errors.Join(unix.SetNonblock(fd, nonblocking), unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, fd, &event))
 }
 
 func (l *httpLoad) close() {
