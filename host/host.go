@@ -35,6 +35,7 @@ type Host struct {
 	tools          *hostTools
 	sessions       *session.Table
 	endedStates    *endedstate.Keeper
+	stateReaders   stateReaders
 	closeHookSlots chan struct{} // bounds the number of close hooks that run at once
 	records        *procrecords.Records
 	routes         *routes             // nil: there's only this node

@@ -277,7 +277,9 @@ func (c *Call) startOn(ctx context.Context, turn *session.Turn, g *pool.Grant) (
 	if a, err := c.runOpenHook(ctx, turn, g); err != nil {
 		return a, err
 	}
-	run, span, err := c.startRun(ctx, g.Worker(), c.invocation(g, turn, atHome))
+	inv := c.invocation(g, turn, atHome)
+	inv.State = c.carriedState(ctx, inv.Epoch)
+	run, span, err := c.startRun(ctx, g.Worker(), inv)
 	if err != nil {
 		return nil, c.notStarted(ctx, g, err)
 	}

@@ -53,6 +53,15 @@ func (h *Host) getState(ctx context.Context, _ []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	state, err := h.readState(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	h.stateReaders.noteRead(a.session)
+	return encodeState(state)
+}
+
+func (h *Host) readState(ctx context.Context, a stateAccess) (map[string]driver.StateValue, error) {
 	if !a.ended {
 		record, err := h.cfg.Registry.Session(ctx, a.session)
 		if err != nil {
@@ -62,10 +71,10 @@ func (h *Host) getState(ctx context.Context, _ []byte) ([]byte, error) {
 			return nil, driver.EpochFenced(a.session, record.Epoch, a.epoch)
 		}
 	}
-	state, err := a.registry.State(ctx, a.session)
-	if err != nil {
-		return nil, err
-	}
+	return a.registry.State(ctx, a.session)
+}
+
+func encodeState(state map[string]driver.StateValue) ([]byte, error) {
 	type value struct {
 		_msgpack struct{} `msgpack:",as_array"` //nolint:unused // read by the encoder
 

@@ -200,6 +200,7 @@ type Invocation struct {
 	Digest, Run uint64    // with KeepNamed: the worker keeps them for the next host
 	Metadata    map[string]string
 	Identity    string // as in Request
+	State       []byte // the answer to StateGet as of now, which a worker may ignore; nil: the tool has to ask
 }
 
 // Description says what a worker offers.

@@ -43,7 +43,7 @@ func serve(file *os.File, a *askers) (stop func(), err error) {
 	}
 	s := &bufferSocket{
 		listener: listener, proof: proofOf(file.Name()), askers: a, stopped: make(chan struct{}),
-		rights: syscall.UnixRights(int(file.Fd())), //nolint:gosec // a descriptor
+		rights: syscall.UnixRights(int(file.Fd())),
 	}
 	s.accepting.Go(s.accept)
 	return s.stop, nil

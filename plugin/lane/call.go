@@ -58,6 +58,9 @@ func (l *Lane) Open(ctx context.Context, req Request) (*Call, error) {
 	if l.dropsIdentity {
 		req.Identity = ""
 	}
+	if !l.takesState {
+		req.State = nil
+	}
 	c := &Call{req: heldRequest(req), parent: req.Parent, takesChunks: req.Stream, onEnd: req.Over, inPlace: req.InPlace, size: req.size(), began: req.Began}
 	c.lane, c.deadline, c.at, c.closed = l, req.Deadline, req.where(), !req.Input
 	c.in = inbox{window: int64(l.own.CallWindow), balance: int64(l.own.CallWindow)}

@@ -16,6 +16,8 @@ const (
 	featureDeclared = "declared"
 	// featureIdentity says that it reads the field identity too.
 	featureIdentity = "identity"
+	// featureState says that it reads the field state too.
+	featureState = "state"
 	// featureChunks says that the host reads compact chunks.
 	featureChunks = "chunks"
 	chunkMark     = 1 << 62 // is added to the number of a call that gives a chunk
@@ -96,7 +98,8 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 	out = appendUint(out, c.GetTimeoutUs())
 	out = appendText(out, c.GetId())
 	out = append(out, boolCode(c.GetTables()), boolCode(c.GetRevocable()))
-	hasLast := c.GetKeep() != 0 || c.GetDeclared() || c.GetIdentity() != ""
+	hasAll := c.GetIdentity() != "" || len(c.GetState()) > 0
+	hasLast := c.GetKeep() != 0 || c.GetDeclared() || hasAll
 	if c.GetSession() == "" && c.GetEpoch() == 0 && !c.GetAway() && len(c.GetMetadata()) == 0 && c.GetLoan() == nil && !hasLast {
 		return out
 	}
@@ -116,7 +119,7 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 	} else {
 		out = append(out, msgNil)
 	}
-	if c.GetIdentity() != "" {
+	if hasAll {
 		return appendAllFields(out, start, c)
 	}
 	if hasLast {
@@ -125,15 +128,22 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 	return out
 }
 
-// appendAllFields adds the fields from keep to identity. The array at start gets a longer head, since the
+// appendAllFields adds the fields from keep to identity, and a state if there is one. The array at start gets a longer head, since the
 // short one can't count that far.
 func appendAllFields(out []byte, start int, c *snakepitv1.Call) []byte {
-	const fields = 16
+	fields := byte(16)
+	if len(c.GetState()) > 0 {
+		fields++
+	}
 	out = slices.Replace(out, start, start+1, msgArray16, 0, fields)
 	out = append(out, byte(c.GetKeep()), boolCode(c.GetDeclared())) //nolint:gosec // 0 to 2
 	out = appendUint(out, c.GetDigest())
 	out = appendUint(out, c.GetRun())
-	return appendText(out, c.GetIdentity())
+	out = appendText(out, c.GetIdentity())
+	if len(c.GetState()) > 0 {
+		out = appendLength(out, msgBin32, len(c.GetState()))
+	}
+	return append(out, c.GetState()...)
 }
 
 // appendLastFields adds keep, and the later fields that are set, to the array at start.

@@ -134,3 +134,31 @@ func TestDeclaredGoesOnlyToAWorkerThatCanReadIt(t *testing.T) {
 		l.fail(errNobody)
 	}
 }
+
+func TestStateGoesOnlyToAWorkerThatCanReadIt(t *testing.T) {
+	for feature, want := range map[string]string{featureIdentity: "", featureState: "\x80"} {
+		theirs := Limits{}.own().hello()
+		theirs.Features = []string{featureCompact, feature}
+		l, err := agree(nil, Config{}, true, theirs)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := openCall(t, l, Request{Tool: "t", State: []byte{0x80}}).req.State; string(got) != want {
+			t.Errorf("with the feature %s the state is %q, want %q", feature, got, want)
+		}
+		l.fail(errNobody)
+	}
+}
+
+func TestStateIsTheLastFieldOfACompactCall(t *testing.T) {
+	const (
+		upToRevocable = "dc0011" + "db0000000174" + "c600000000" + "cf0000000000000000" + "db00000000" + "c2c2"
+		upToLoan      = "db0000000173" + "cf0000000000000003" + "c2" + "df00000000" + "c0"
+		upToIdentity  = "00c2" + "cf0000000000000000" + "cf0000000000000000" + "db00000000"
+		want          = upToRevocable + upToLoan + upToIdentity + "c60000000180"
+	)
+	got := appendCall(nil, &snakepitv1.Call{Tool: "t", Session: "s", Epoch: 3, State: []byte{0x80}})
+	if hex.EncodeToString(got) != want {
+		t.Errorf("%x, want %s", got, want)
+	}
+}

@@ -41,6 +41,7 @@ type Request struct {
 	Began       time.Time       // for OpenCalls
 	Parent      uint64          // the other side's call, by its number, during which this one is made; zero: none
 	Identity    string          // who has made the call (proto/LANE.md)
+	State       []byte          // the session's state (proto/LANE.md), of at most 8 KiB; nil: the callee has to ask
 }
 
 // Message is a chunk, a progress report, or the result of a call.

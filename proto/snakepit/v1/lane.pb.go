@@ -560,7 +560,9 @@ type Call struct {
 	// With KEEP_NAMED: the host's number for this run, which is kept in the same way.
 	Run uint64 `protobuf:"fixed64,19,opt,name=run,proto3" json:"run,omitempty"`
 	// Who has made the call, as the JSON object that LANE.md describes; empty: the host's own program or user.
-	Identity      string `protobuf:"bytes,20,opt,name=identity,proto3" json:"identity,omitempty"`
+	Identity string `protobuf:"bytes,20,opt,name=identity,proto3" json:"identity,omitempty"`
+	// The result of snakepit.state.get as of this frame, of at most 8 KiB; empty: the callee has to ask.
+	State         []byte `protobuf:"bytes,21,opt,name=state,proto3" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -733,6 +735,13 @@ func (x *Call) GetIdentity() string {
 		return x.Identity
 	}
 	return ""
+}
+
+func (x *Call) GetState() []byte {
+	if x != nil {
+		return x.State
+	}
+	return nil
 }
 
 // Loan is the place of a message in its sender's arena.
@@ -1384,7 +1393,7 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x05token\x18\t \x01(\fR\x05token\x12\x14\n" +
 	"\x05agent\x18\n" +
 	" \x01(\tR\x05agent\x12%\n" +
-	"\x0eloan_threshold\x18\v \x01(\x04R\rloanThreshold\"\xe5\x04\n" +
+	"\x0eloan_threshold\x18\v \x01(\x04R\rloanThreshold\"\xfb\x04\n" +
 	"\x04Call\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x18\n" +
@@ -1407,7 +1416,8 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\bdeclared\x18\x11 \x01(\bR\bdeclared\x12\x16\n" +
 	"\x06digest\x18\x12 \x01(\x06R\x06digest\x12\x10\n" +
 	"\x03run\x18\x13 \x01(\x06R\x03run\x12\x1a\n" +
-	"\bidentity\x18\x14 \x01(\tR\bidentity\x1a;\n" +
+	"\bidentity\x18\x14 \x01(\tR\bidentity\x12\x14\n" +
+	"\x05state\x18\x15 \x01(\fR\x05state\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"6\n" +

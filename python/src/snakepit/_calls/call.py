@@ -502,12 +502,16 @@ class Call:
         with self.mask_interrupt():
             if not self._may_ask():
                 self._wait(self._may_ask)
-            asked = self._open(tool, arguments)
-            try:
-                self._wait(lambda: asked.done)
-            finally:
-                self._close(asked)
-            return _values.decode(asked.result())
+            return self.await_answer(self._open(tool, arguments))
+
+    def await_answer(self, asked: HostCall) -> Any:
+        """Waits for a host tool, which the fast path may have called. The interrupt is masked."""
+        self._host_calls.add(asked)
+        try:
+            self._wait(lambda: asked.done)
+        finally:
+            self._close(asked)
+        return _values.decode(asked.result())
 
     def tell(self, tool: str, arguments: Mapping[str, object]) -> bool:
         """Calls a host tool that answers at once, and reports whether that has succeeded.

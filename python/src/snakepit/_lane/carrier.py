@@ -17,6 +17,7 @@ from google.protobuf.message import DecodeError
 from msgspec import MsgspecError
 
 from snakepit._lane import compact
+from snakepit._lane.compact import serialize
 from snakepit._lane.limits import LaneError
 from snakepit._lane.spool import Spool
 from snakepit.v1 import lane_pb2
@@ -134,7 +135,7 @@ class LocalCarrier:
 
     def write(self, frames: list[Frame]) -> bool:
         """Takes frames, without blocking; False: no more until it calls lane.resume()."""
-        data = _serialize(frames[0]) if len(frames) == 1 else b"".join(map(_serialize, frames))
+        data = serialize(frames[0]) if len(frames) == 1 else b"".join(map(serialize, frames))
         return self.send(data)
 
     def _write_socket(self, data: bytes) -> bool:
@@ -189,11 +190,6 @@ class LocalCarrier:
         if fd >= 0:
             with contextlib.suppress(OSError):
                 os.close(fd)
-
-
-def _serialize(frame: Frame) -> bytes:
-    data = frame.SerializeToString()
-    return len(data).to_bytes(_LENGTH_PREFIX) + data
 
 
 class LocalReader:

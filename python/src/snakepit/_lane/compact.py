@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import struct
-from typing import Annotated, ClassVar, Final
+from typing import TYPE_CHECKING, Annotated, ClassVar, Final
 
 import msgspec
 
 from snakepit._calls.request import MAX_ID, MAX_METADATA
+
+if TYPE_CHECKING:
+    from snakepit.v1 import lane_pb2
 
 FEATURE: Final = "compact"
 DECLARED: Final = "declared"
 """The feature of a worker that reads the fields declared, digest and run of a compact call."""
 IDENTITY: Final = "identity"
 """The feature of a worker that reads the field identity too."""
+STATE: Final = "state"
+"""The feature of a worker that reads the field state too."""
 CHUNKS: Final = "chunks"
 """The feature of a host that reads compact chunks."""
 MARK: Final = 1 << 31
@@ -42,6 +47,7 @@ class CompactCall(msgspec.Struct, array_like=True, gc=False):
     digest: _Count = 0
     run: _Count = 0
     identity: str = ""
+    state: bytes = b""
     stream: ClassVar[bool] = False
     input: ClassVar[bool] = False
     resume: ClassVar[bool] = False
@@ -66,3 +72,9 @@ CHUNK: Final = 1 << 62
 def lent_result(number: int, offset: int, length: int) -> bytes:
     """Makes the frame of a result that is in the arena."""
     return struct.pack(">IQQQ", RESULT + 16, number + (1 << 63), offset, length)
+
+
+def serialize(frame: lane_pb2.Frame) -> bytes:
+    """Encodes a frame that isn't compact, behind its length."""
+    data = frame.SerializeToString()
+    return len(data).to_bytes(4) + data

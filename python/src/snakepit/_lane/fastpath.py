@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from snakepit._calls.interrupt import SignalInterrupt, Token
     from snakepit._lane.compact import CompactCall
     from snakepit._lane.plaincall import PlainLane
+    from snakepit._lane.streams import Outbound
     from snakepit._values import Parts
 
 # A running call's deadline is watched once the standby reader has promoted it, some milliseconds
@@ -53,6 +54,8 @@ class _Main(MainThread, Protocol):
     """Counts calls; the standby reader takes over when it stands still."""
 
     def wake_standby(self) -> None: ...
+
+    def wait_until(self, end: float, ready: Callable[[], bool]) -> None: ...
 
 
 class FastPath:
@@ -220,6 +223,23 @@ class FastPath:
         if self.place is not Place.MAIN:
             self.place, self.thread = Place.MAIN, self._main_thread
             self._main.wake()
+
+    # For a tool that calls a host tool. A quick answer, as to a write of state, needs no promotion.
+
+    def has(self, plain: PlainCall) -> bool:
+        """Tells whether the call runs in this process, and isn't promoted."""
+        return self.running.get(plain.number) is plain and not self.in_child
+
+    def may_wait(self, plain: PlainCall) -> bool:
+        """Tells whether this thread may wait for a host tool without a promotion."""
+        is_on_main = plain.tool.place is Place.MAIN and threading.get_ident() == self._main_thread
+        return is_on_main and self.has(plain) and monotonic() - plain.started < _MAX_AGE
+
+    def wait(self, plain: PlainCall, asked: Outbound) -> None:
+        """Reads the lane until there is an answer, or the call needs a promotion."""
+        self._main.wait_until(
+            plain.started + _MAX_AGE, lambda: asked.done or plain.call is not None
+        )
 
     # Promotion, from any thread.
 

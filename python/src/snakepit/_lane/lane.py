@@ -14,6 +14,7 @@ from snakepit._lane.streams import (
     Inbound,
     Message,
     Outbound,
+    Parent,
     ReceiveWindow,
     Stream,
     opening_of,
@@ -212,7 +213,7 @@ class Lane:
         deadline: float | None,
         *,
         call: Call | None = None,
-        parent: Inbound | None = None,
+        parent: Parent | None = None,
     ) -> Outbound:
         """Opens a call to a host tool.
 
@@ -240,11 +241,19 @@ class Lane:
                 raise errors.make("queue_full", f"{self.theirs.max_calls} host calls are open")
             self._last_out += 2
             asked = Outbound(self, self._last_out, call)
-            self._out[asked.number] = asked
-            asked.outbox.append(Message(payload, call=opening))
-            self._writer.schedule(asked)
-        self._pump()
+            self._out[asked.number] = asked  # first: the reader looks here without the lock
+            # Calls must be written in the order of their numbers, so none may overtake an open one.
+            is_sent = len(self._out) == 1 and self._ask_now(asked.number, opening, payload)
+            if not is_sent:
+                asked.outbox.append(Message(payload, call=opening))
+                self._writer.schedule(asked)
+        if not is_sent or self._writer.dirty:
+            self._pump()
         return asked
+
+    def _ask_now(self, number: int, opening: lane_pb2.Call, payload: bytes) -> bool:  # noqa: ARG002  LocalLane can
+        """Writes a call without queueing it; False if it would have to wait. The lock is held."""
+        return False
 
     def abandon(self, asked: Outbound) -> None:
         """Cancels a call to a host tool, and wakes the tool that waits for it."""
@@ -273,12 +282,12 @@ class Lane:
             self.close()
 
     def _sent_all(self, stream: Source) -> None:
-        if isinstance(stream, Inbound) and stream.finishing:
+        if type(stream) is Inbound and stream.finishing:
             self._forget(stream)
 
     def _forget(self, stream: Stream) -> None:
         stream.closed = True
-        streams = self._in if isinstance(stream, Inbound) else self._out
+        streams = self._in if type(stream) is Inbound else self._out
         streams.pop(stream.number, None)
 
     # Reading.

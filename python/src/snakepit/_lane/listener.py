@@ -36,6 +36,7 @@ _FEATURES: Final = (
     compact.FEATURE,
     compact.DECLARED,
     compact.IDENTITY,
+    compact.STATE,
     compact.CHUNKS,
     spool.FEATURE,
 )

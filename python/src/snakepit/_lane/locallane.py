@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 from typing_extensions import override
 
 from snakepit._calls.call import FRAME_COST
-from snakepit._lane.compact import CHUNK, RESULT, lent_result, result_head
+from snakepit._lane.compact import CHUNK, RESULT, lent_result, result_head, serialize
 from snakepit._lane.lane import Lane
 from snakepit._lane.limits import LaneError, report_lane_error
 from snakepit._lane.sharing import NOTHING
@@ -126,6 +126,15 @@ class LocalLane(Lane):
         if loan is not None:
             payload, end = b"", lane_pb2.End(loan=loan)
         super().finish(inbound, payload, end)
+
+    @override
+    def _ask_now(self, number: int, opening: lane_pb2.Call, payload: bytes) -> bool:
+        if len(payload) >= self._small:
+            return False
+        frame = lane_pb2.Frame(call_id=number, call=opening)
+        frame.call.payload = payload
+        cost = FRAME_COST + len(payload)
+        return self._writer.write_now(self._socket.send, serialize(frame), cost, None)
 
     # For the fast path.
 

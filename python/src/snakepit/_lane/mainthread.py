@@ -36,6 +36,9 @@ if TYPE_CHECKING:
 # How often the standby reader checks whether a tool runs long, in milliseconds. It takes over after
 # one to two ticks.
 _TICK: Final = 2
+# The tick while a tool waits for the host. The main thread reads then, and most such tools end soon
+# after the answer, so a quick tick would take a tenth of a writing worker's time for nothing.
+_SLOW_TICK: Final = 10
 # After so many ticks without a call the standby reader sleeps until wake().
 _IDLE_TICKS: Final = 10
 
@@ -63,6 +66,7 @@ class MainRunner:
         self.waker = Waker()
         self._poller = Poller(self.waker)
         self.busy = False  # a tool's own code runs
+        self.awaits_host = False  # the main thread is in wait_until
         self.started = 0  # how often busy became true
         self._standby = _StandbyReader(self)
 
@@ -171,6 +175,19 @@ class MainRunner:
         finally:
             self._set_busy()
 
+    def wait_until(self, end: float, ready: Callable[[], bool]) -> None:
+        """Does what wait does, up to a time. It returns at once while another thread reads."""
+        if not self.read_lock.acquire(blocking=False):
+            return
+        self.busy, self.awaits_host = False, True
+        try:
+            while not ready() and (left := end - time.monotonic()) > 0:
+                self.read(self._poller, left * 1000)
+        finally:
+            self.awaits_host = False
+            self.read_lock.release()
+            self._set_busy()
+
     def _wait_once(self) -> None:
         """Waits for the lane or the waker; may return without either."""
         if not self.read_lock.acquire(blocking=False):
@@ -271,7 +288,7 @@ class _StandbyReader:
                 continue
             seen = started
             if idle < _IDLE_TICKS:
-                self._poller.wait(None, _TICK)
+                self._poller.wait(None, _SLOW_TICK if self._runner.awaits_host else _TICK)
             else:
                 self._sleep(started)
                 idle = 0

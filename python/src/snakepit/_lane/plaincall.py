@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Protocol
+from time import monotonic
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import msgspec
 
+from snakepit import _values
 from snakepit._api.context import Context
 from snakepit._calls.call import in_loop
-from snakepit._lane.streams import Connection, Inbound
+from snakepit._lane.streams import Connection, Inbound, Outbound
+from snakepit._sessions import state
 
 if TYPE_CHECKING:
     import asyncio
@@ -23,6 +26,9 @@ if TYPE_CHECKING:
     from snakepit._lane.compact import CompactCall
     from snakepit._lane.plaintool import PlainTool
     from snakepit._values import Parts
+
+# For so many seconds after its arrival a call's own copy of the session's state is used.
+_MAX_STATE_AGE: Final = 0.05
 
 
 class PlainLane(Connection, Protocol):
@@ -55,6 +61,18 @@ class PlainPath(Protocol):
 
     dispatcher: Dispatcher
     in_child: bool
+
+    def has(self, plain: PlainCall) -> bool:
+        """Tells whether the call runs in this process, and isn't promoted."""
+        ...
+
+    def may_wait(self, plain: PlainCall) -> bool:
+        """Tells whether this thread may wait for a host tool without a promotion."""
+        ...
+
+    def wait(self, plain: PlainCall, asked: Outbound) -> None:
+        """Reads the lane until there is an answer, or the call needs a promotion."""
+        ...
 
     def promote(self, plain: PlainCall) -> Call:
         """Gives the call its Call."""
@@ -95,6 +113,11 @@ class PlainCall(msgspec.Struct, eq=False):
             )
         return self._context
 
+    @property
+    def request(self) -> CompactCall:
+        """Names the call and its session, for the host tools that it calls."""
+        return self.asked
+
     def promoted(self) -> Call:
         """Gives its Call."""
         return self.call or self.path.promote(self)
@@ -133,15 +156,40 @@ class PlainCall(msgspec.Struct, eq=False):
 
     def ask(self, tool: str, arguments: Mapping[str, object]) -> Any:
         """Calls a host tool and waits in this thread."""
-        return self.promoted().ask(tool, arguments)
+        carried = self._take_state(tool)
+        if carried:
+            return _values.decode(carried)
+        if not self.path.may_wait(self):
+            return self.promoted().ask(tool, arguments)
+        with self.token:
+            payload = _values.encode(dict(arguments), strict=True, tables=self.lane.theirs.tables)
+            asked = self.lane.ask(tool, payload, self.asked.deadline(self.arrived), parent=self)
+            self.path.wait(self, asked)
+            if asked.done and self.call is None:
+                return _values.decode(asked.result())
+            call = asked.call = self.promoted()
+            return call.await_answer(asked)
+
+    def _take_state(self, tool: str) -> bytes:
+        """Gives the state that has come with the call, if that still is the host's answer.
+
+        Any call of a host tool may change the state, and a call that is old may be fenced.
+        """
+        carried, self.asked.state = self.asked.state, b""
+        if tool != state.GET or not self.path.has(self):
+            return b""
+        return carried if monotonic() - self.arrived < _MAX_STATE_AGE else b""
 
     def tell(self, tool: str, arguments: Mapping[str, object]) -> bool:
         """Calls a host tool that answers at once, and reports whether that has succeeded."""
         return self.promoted().tell(tool, arguments)
 
-    def ask_async(self, tool: str, arguments: Mapping[str, object]) -> Awaitable[Any]:
+    async def ask_async(self, tool: str, arguments: Mapping[str, object]) -> Any:
         """Calls a host tool, on an event loop."""
-        return self.promoted().ask_async(tool, arguments)
+        carried = self._take_state(tool)
+        if carried:
+            return _values.decode(carried)
+        return await self.promoted().ask_async(tool, arguments)
 
     def next_input(self) -> Any:
         """Waits for the caller's next chunk."""

@@ -31,6 +31,22 @@ _MAX_MESSAGE: Final = 256  # bytes of a progress message
 _PROGRESS_PAUSE: Final = 0.05  # seconds
 
 
+class _Named(Protocol):
+    id: str
+    session: str
+
+
+class Parent(Protocol):
+    """A host's call, during which the worker calls a host tool."""
+
+    number: int
+
+    @property
+    def request(self) -> _Named:
+        """Names the call and its session."""
+        ...
+
+
 class Connection(Protocol):
     """What a stream asks of its lane."""
 
@@ -80,7 +96,7 @@ class Connection(Protocol):
         deadline: float | None,
         *,
         call: Call | None = None,
-        parent: Inbound | None = None,
+        parent: Parent | None = None,
     ) -> Outbound:
         """Opens a call to a host tool."""
         ...
@@ -335,7 +351,7 @@ def request_of(opened: lane_pb2.Call | CompactCall) -> Request:
     )
 
 
-def opening_of(tool: str, deadline: float | None, parent: Inbound | None) -> lane_pb2.Call:
+def opening_of(tool: str, deadline: float | None, parent: Parent | None) -> lane_pb2.Call:
     """Makes the first frame of a call to a host tool, without the payload.
 
     Raises:
@@ -353,9 +369,10 @@ def opening_of(tool: str, deadline: float | None, parent: Inbound | None) -> lan
         opening.timeout_us = max(1, int(left * 1e6))
     if parent is not None:
         opening.parent = parent.number
-        opening.session = parent.request.session
-        opening.id = parent.request.id
+        request = parent.request
+        opening.session, opening.id = request.session, request.id
         if (span := tracing.current()) is not None:
             opening.metadata.update(span.metadata())
-        opening.metadata.update(baggage.outgoing())
+        if carried := baggage.outgoing():
+            opening.metadata.update(carried)
     return opening

@@ -9,15 +9,15 @@ from __future__ import annotations
 import contextlib
 import copy
 from collections.abc import Iterable, Iterator, Mapping, MutableMapping
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
+import msgspec
 from typing_extensions import override
 
 from snakepit import _values, errors
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Coroutine
+    from collections.abc import Awaitable, Callable
 
 T = TypeVar("T")
 
@@ -33,8 +33,7 @@ Change = dict[str, Any]
 """One entry of ``changes``, as the host takes it."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Entry:
+class _Entry(msgspec.Struct, frozen=True):
     data: bytes
     version: int | None  # None: the host has sent only the value
 
@@ -249,11 +248,19 @@ class State(MutableMapping[str, Any]):
         if not changes:
             return 0
         self._refuse_in_loop("await state.aset(…), aupdate, adelete or awrite")
-
-        async def ask(tool: str, arguments: Mapping[str, object]) -> Any:
-            return self._port.ask(tool, arguments)
-
-        return _run_blocking(self._write(ask, changes, expected or {}))
+        mine = self._begin_write()
+        try:
+            version: int = self._port.ask(SET, {"changes": changes})
+        except errors.ConflictError as e:
+            seen = self._invalidate()
+            with contextlib.suppress(errors.Error):  # then the conflict lacks its version
+                self._add_version(e, expected or {}, seen, self._port.ask(GET, {}))
+            raise
+        except BaseException:
+            self._invalidate()  # the host may have kept the write
+            raise
+        self._finish_write(mine, changes, version)
+        return version
 
     async def aset(self, key: str, value: Any, *, expected: int | None = None) -> int:
         """Does what set does, on an event loop."""
@@ -278,20 +285,13 @@ class State(MutableMapping[str, Any]):
         changes = _changes(values or {}, delete, expected or {})
         if not changes:
             return 0
-        return await self._write(self._port.ask_async, changes, expected or {})
-
-    async def _write(
-        self,
-        ask: Callable[[str, Mapping[str, object]], Awaitable[Any]],
-        changes: list[Change],
-        expected: Mapping[str, int],
-    ) -> int:
         mine = self._begin_write()
         try:
-            version: int = await ask(SET, {"changes": changes})
+            version: int = await self._port.ask_async(SET, {"changes": changes})
         except errors.ConflictError as e:
-            self._invalidate()
-            await self._add_version(ask, e, expected)
+            seen = self._invalidate()
+            with contextlib.suppress(errors.Error):  # as in write
+                self._add_version(e, expected or {}, seen, await self._port.ask_async(GET, {}))
             raise
         except BaseException:
             self._invalidate()  # the host may have kept the write
@@ -303,8 +303,10 @@ class State(MutableMapping[str, Any]):
         mine = self._write_mark = object()
         return mine
 
-    def _invalidate(self) -> None:
-        self._write_mark, self._cache = object(), None
+    def _invalidate(self) -> object:
+        mark = self._write_mark = object()
+        self._cache = None
+        return mark
 
     def _finish_write(self, mine: object, changes: list[Change], version: int) -> None:
         alone = self._write_mark is mine
@@ -324,34 +326,20 @@ class State(MutableMapping[str, Any]):
             else:
                 cache.pop(key, None)
 
-    async def _add_version(
+    def _add_version(
         self,
-        ask: Callable[[str, Mapping[str, object]], Awaitable[Any]],
         e: errors.ConflictError,
         expected: Mapping[str, int],
+        seen: object,
+        got: dict[str, list[Any]],
     ) -> None:
-        """Reads the state again, and adds the key and its version to the error."""
-        seen = self._write_mark
-        try:
-            got: dict[str, list[Any]] = await ask(GET, {})
-        except errors.Error:
-            return  # the caller gets the conflict, without the version
+        """Keeps the state that was read after a conflict, and adds the key and its version."""
         self._store(seen, got)
         for key, version in expected.items():
             now: int = got[key][1] if key in got else 0
             if now != version:
                 e.key, e.version = key, now
                 return
-
-
-def _run_blocking(work: Coroutine[Any, Any, int]) -> int:
-    """Runs a coroutine whose awaits all block instead of suspending."""
-    try:
-        work.send(None)
-    except StopIteration as e:
-        version: int = e.value
-        return version
-    raise AssertionError("the coroutine was suspended")
 
 
 def _version(entry: _Entry | None) -> int:

@@ -80,7 +80,7 @@ class Hello(_message.Message):
     def __init__(self, version_min: _Optional[int] = ..., version_max: _Optional[int] = ..., max_frame: _Optional[int] = ..., max_payload: _Optional[int] = ..., call_window: _Optional[int] = ..., lane_window: _Optional[int] = ..., max_calls: _Optional[int] = ..., features: _Optional[_Iterable[str]] = ..., token: _Optional[bytes] = ..., agent: _Optional[str] = ..., loan_threshold: _Optional[int] = ...) -> None: ...
 
 class Call(_message.Message):
-    __slots__ = ("tool", "payload", "session", "timeout_us", "stream", "input", "id", "parent", "metadata", "epoch", "away", "tables", "loan", "revocable", "keep", "resume", "declared", "digest", "run", "identity")
+    __slots__ = ("tool", "payload", "session", "timeout_us", "stream", "input", "id", "parent", "metadata", "epoch", "away", "tables", "loan", "revocable", "keep", "resume", "declared", "digest", "run", "identity", "state")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -108,6 +108,7 @@ class Call(_message.Message):
     DIGEST_FIELD_NUMBER: _ClassVar[int]
     RUN_FIELD_NUMBER: _ClassVar[int]
     IDENTITY_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
     tool: str
     payload: bytes
     session: str
@@ -128,7 +129,8 @@ class Call(_message.Message):
     digest: int
     run: int
     identity: str
-    def __init__(self, tool: _Optional[str] = ..., payload: _Optional[bytes] = ..., session: _Optional[str] = ..., timeout_us: _Optional[int] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., parent: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., epoch: _Optional[int] = ..., away: _Optional[bool] = ..., tables: _Optional[bool] = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revocable: _Optional[bool] = ..., keep: _Optional[_Union[Keep, str]] = ..., resume: _Optional[bool] = ..., declared: _Optional[bool] = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., identity: _Optional[str] = ...) -> None: ...
+    state: bytes
+    def __init__(self, tool: _Optional[str] = ..., payload: _Optional[bytes] = ..., session: _Optional[str] = ..., timeout_us: _Optional[int] = ..., stream: _Optional[bool] = ..., input: _Optional[bool] = ..., id: _Optional[str] = ..., parent: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., epoch: _Optional[int] = ..., away: _Optional[bool] = ..., tables: _Optional[bool] = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revocable: _Optional[bool] = ..., keep: _Optional[_Union[Keep, str]] = ..., resume: _Optional[bool] = ..., declared: _Optional[bool] = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., identity: _Optional[str] = ..., state: _Optional[bytes] = ...) -> None: ...
 
 class Loan(_message.Message):
     __slots__ = ("offset", "length")

@@ -1,0 +1,67 @@
+package host
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+const (
+	// maxCarriedState is the size of the largest state that goes along with a call, in bytes.
+	maxCarriedState = 8 << 10
+	// callsPerRead is how many calls carry their session's state after a tool has asked for it. The host
+	// doesn't learn whether a carried state is read, so the tool has to ask again after these.
+	callsPerRead = 256
+)
+
+// stateReaders guesses which sessions' tools read their state. Sessions may share a counter, since a wrong
+// guess costs only time. The zero value knows no reader.
+type stateReaders struct {
+	callsLeft [4096]atomic.Int32
+}
+
+func (r *stateReaders) of(id driver.SessionID) *atomic.Int32 {
+	return &r.callsLeft[xxhash.Sum64String(string(id))%uint64(len(r.callsLeft))]
+}
+
+// noteRead records that a tool has asked for its session's state.
+func (r *stateReaders) noteRead(id driver.SessionID) { r.of(id).Store(callsPerRead) }
+
+// expectsRead counts a call of a session, and reports whether its tool is likely to read the state.
+func (r *stateReaders) expectsRead(id driver.SessionID) bool {
+	left := r.of(id)
+	return left.Load() > 0 && left.Add(-1) >= 0
+}
+
+// carriedState returns the answer to driver.StateGet for a call that is about to start, or nil if the tool
+// has to ask. The call holds its session's turn until its tool has stopped, so no other call writes
+// meanwhile, unless the session is concurrent. A traced call asks, so that its trace shows the read.
+func (c *Call) carriedState(ctx context.Context, epoch uint64) []byte {
+	h, id := c.host, c.req.Session
+	if epoch == 0 || c.span != nil || !h.stateReaders.expectsRead(id) || h.sessions.Concurrent(id) {
+		return nil
+	}
+	registry, ok := h.cfg.Registry.(driver.StateRegistry)
+	if !ok {
+		return nil
+	}
+	state, err := h.readState(ctx, stateAccess{registry: registry, session: id, epoch: epoch})
+	if err != nil || sizeOfState(state) > maxCarriedState {
+		return nil // the tool gets the error when it asks
+	}
+	encoded, _ := encodeState(state) // nil after an error
+	return encoded
+}
+
+// sizeOfState is an upper bound for the length of what encodeState makes.
+func sizeOfState(state map[string]driver.StateValue) int {
+	const overhead = 20 // of an entry, and of the whole
+	size := overhead
+	for key, v := range state {
+		size += len(key) + len(v.Bytes) + overhead
+	}
+	return size
+}
