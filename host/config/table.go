@@ -211,7 +211,7 @@ func scheduleKnobs() []Knob {
 		},
 		{
 			Name: "auto_prefetch", Kind: Bool, Default: "true", Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "Whether workers get a few calls in advance while calls without a session take far less than a millisecond. The host takes these calls back if the running call turns out to be slow, or if the worker dies.",
+			Text: "Whether workers get a few calls in advance while calls take far less than a millisecond. The host takes these calls back if the running call turns out to be slow, or if the worker dies.",
 			slot: in(func(s *Settings) *bool { return &s.AutoPrefetch }),
 		},
 	}
