@@ -176,9 +176,12 @@ def test_the_loop_runs_while_a_def_tool_does(host: LaneHost) -> None:
     assert results(host, call("look"), call("use_loop"), call("look"))[1] == 7
 
 
-def test_a_tool_that_cancels_all_tasks_ends_no_call_that_has_not_begun(host: LaneHost) -> None:
-    calls = [call("look")] * 20 + [call("cancel_others")] + [call("look")] * 20
-    assert not any(end.HasField("error") for end in ends(host, host.open_together(*calls))[21:])
+@pytest.mark.parametrize("timeout_us", [0, 49_000], ids=["fast path", "long way"])
+def test_a_tool_that_cancels_all_tasks_ends_no_call_that_has_not_begun(
+    host: LaneHost, timeout_us: int
+) -> None:
+    calls = [call("look", timeout_us), *[call("cancel_others"), *[call("look")] * 9] * 4]
+    assert not any(end.HasField("error") for end in ends(host, host.open_together(*calls))[1:])
 
 
 @pytest.mark.parametrize("tool", ["wait", "block_loop"])

@@ -136,7 +136,12 @@ class LoopRunner:
     def _spawn(self, loop: asyncio.AbstractEventLoop, call: Call) -> None:
         task = loop.create_task(self._run_traced(call), context=self._new_variables())
         self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+        task.add_done_callback(functools.partial(self._forget, call))
+
+    def _forget(self, call: Call, task: asyncio.Task[None]) -> None:
+        self._tasks.discard(task)
+        if task.cancelled() and call.task is None:  # by another tool, before its first step
+            self._spawn(task.get_loop(), call)
 
     async def _run_traced(self, call: Call) -> None:
         with tracing.of_call(call.request.metadata):
