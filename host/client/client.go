@@ -39,6 +39,7 @@ type Client struct {
 
 	log     func(message string, fields ...any)
 	serving sync.WaitGroup
+	muxes   sync.WaitGroup
 	ctx     func() context.Context // the context of goroutines and of the stream that offers tools; stop ends it
 	stop    context.CancelCauseFunc
 
@@ -86,7 +87,7 @@ func Dial(ctx context.Context, target string, opts ...Option) (*Client, error) {
 	o := optionsOf(opts)
 	live, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	c := &Client{log: o.logError, ctx: func() context.Context { return live }, stop: stop, done: make(chan struct{})}
-	o.goMux = c.goUnlessClosed
+	o.client = c
 	if err := c.connect(splitAddresses(target), o.dial); err != nil { //nolint:contextcheck // connections outlive ctx
 		stop(err)
 		return nil, errdefs.Wrap(errdefs.HostUnreachable, err, "dial %s", target)
@@ -146,7 +147,7 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 	path, isSocket := socketPath(address)
 	var calls muxed
 	if o.token == "" {
-		calls.dialer = &mux.Dialer{Credentials: o.creds, Go: o.goMux}
+		calls.dialer = &mux.Dialer{Credentials: o.creds, Go: o.client.goMux, Closing: o.client.ctx().Done()}
 		if isSocket {
 			calls.dialer.Socket = path
 		}
@@ -180,9 +181,11 @@ func (c *Client) Close() error {
 	defer c.buffers.Close()
 	c.finish(errClosed("Close was called"))
 	if !c.end() {
+		c.muxes.Wait()
 		c.serving.Wait()
 		return nil
 	}
+	c.muxes.Wait() // they send their last cancels
 	err := c.conn.Close()
 	c.serving.Wait()
 	return err

@@ -87,13 +87,13 @@ func join(first []byte, more [][]byte) []byte {
 	return bytes.Join(append([][]byte{first}, more...), nil)
 }
 
-// goUnlessClosed runs a function in a goroutine that Close waits for. It reports false after Close.
-func (c *Client) goUnlessClosed(f func()) bool {
+// goMux runs a mux in a goroutine that Close waits for. It reports false after Close.
+func (c *Client) goMux(f func()) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ctx().Err() != nil {
 		return false
 	}
-	c.serving.Go(f)
+	c.muxes.Go(f)
 	return true
 }

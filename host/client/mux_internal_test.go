@@ -207,3 +207,23 @@ func TestNamedCallOutlivesItsMuxButNotItsCancel(t *testing.T) {
 		}
 	})
 }
+
+func TestCloseLosesNoCancel(t *testing.T) {
+	onEachCarrier(t, rpc.Config{}, func(c *localClient) {
+		t := c.t
+		for round := range 20 {
+			ctx, cancel := context.WithCancel(t.Context())
+			first, second := c.wait(ctx, snakepit.CallID(fmt.Sprint("a", round))), c.wait(ctx, snakepit.CallID(fmt.Sprint("b", round)))
+			cancel()
+			<-first
+			<-second
+			_ = c.Close()
+			<-c.stopped
+			<-c.stopped
+			var err error
+			if c.Client, err = Dial(t.Context(), c.address); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}

@@ -13,10 +13,10 @@ import (
 type Option func(*options)
 
 type options struct {
-	creds credentials.TransportCredentials
-	token bearer
-	log   *slog.Logger      // nil: slog.Default
-	goMux func(func()) bool // as mux.Dialer.Go
+	creds  credentials.TransportCredentials
+	token  bearer
+	log    *slog.Logger // nil: slog.Default
+	client *Client      // whose Close ends the muxes
 }
 
 // WithTLS encrypts connections and authenticates both sides. ClientTLS of cluster/link

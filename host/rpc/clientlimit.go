@@ -119,8 +119,8 @@ func (l *clientLimit) isFull(most int) bool {
 	return len(l.clients)-l.leaving > most-min(maxOperatorClients, most/4)
 }
 
-// hasSecondPlace reports whether a client may have a second connection.
-func (l *clientLimit) hasSecondPlace(c *clientConn) bool {
+// hasSecondPlace reports whether a client may have a second connection, beside those that are promised.
+func (l *clientLimit) hasSecondPlace(c *clientConn, promised int) bool {
 	below := math.MaxInt
 	if l.most != nil {
 		below = l.most() / 2
@@ -130,7 +130,7 @@ func (l *clientLimit) hasSecondPlace(c *clientConn) bool {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.clients) < below
+	return len(l.clients)+promised < below
 }
 
 // keep counts a connection as at work until it's closed. It returns false if the client has already

@@ -2,8 +2,10 @@ package rpc
 
 import (
 	"context"
+	"maps"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
@@ -81,6 +83,7 @@ func (p *peers) dialerOf(node string, conn mux.Conn) *mux.Dialer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.muxes[node].conn != conn {
+		maps.DeleteFunc(p.muxes, func(_ string, m peerMux) bool { return m.conn.GetState() == connectivity.Shutdown })
 		p.muxes[node] = peerMux{conn, &mux.Dialer{Go: p.goMux}}
 	}
 	return p.muxes[node].dialer

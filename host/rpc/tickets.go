@@ -30,6 +30,12 @@ func (t *tickets) issue() (ticket []byte, arrived chan *clientConn) {
 	return ticket, arrived
 }
 
+func (t *tickets) count() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.waiting)
+}
+
 // redeem hands a connection to the ticket's stream, which closes it. It returns false for an unknown
 // ticket. A nil connection withdraws the ticket.
 func (t *tickets) redeem(ticket []byte, c *clientConn) bool {
@@ -47,7 +53,7 @@ func (t *tickets) redeem(ticket []byte, c *clientConn) bool {
 // returns none if places for clients are scarce. await must then be called. It
 // blocks until the connection is there, and returns nil if ctx ends before. The connection is closed when ctx ends.
 func (a *api) offerSocket(ctx context.Context) (ticket []byte, await func() net.Conn) {
-	if c := clientOf(ctx); c == nil || !a.clients.hasSecondPlace(c) {
+	if c := clientOf(ctx); c == nil || !a.clients.hasSecondPlace(c, a.tickets.count()) {
 		return nil, nil
 	}
 	ticket, arrived := a.tickets.issue()

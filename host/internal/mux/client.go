@@ -82,6 +82,7 @@ func (s *stream) abort(why error) {
 		s.end(why)
 		s.queue = nil
 		c.remove(s)
+		c.hasCancelled = true
 		c.out = appendFrame(c.out, kindCancel, s.id, 0)
 	}
 	c.mu.Unlock()

@@ -48,11 +48,14 @@ type conn struct {
 	streams map[uint64]*stream
 	last    uint64 // the newest stream
 	retired bool   // no stream is opened any more, and the mux ends after its last one
+	closing bool   // it ends after the frames that wait, whatever streams it has
 	err     error  // why the mux has ended
 	out     []byte // frames that wait to be written
 	spare   []byte
 	writing bool          // a goroutine has taken frames from out
 	room    chan struct{} // closed when out is taken; nil: no sender waits
+
+	hasCancelled bool
 }
 
 func newConn(c carrier) *conn {
@@ -158,7 +161,7 @@ func (c *conn) write() {
 	for {
 		c.mu.Lock()
 		frames := c.take()
-		isOver := c.retired && len(c.streams) == 0 && !c.writing
+		isOver := (c.closing || c.retired && len(c.streams) == 0) && !c.writing
 		c.mu.Unlock()
 		if isOver {
 			return

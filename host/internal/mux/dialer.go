@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -20,10 +21,12 @@ import (
 )
 
 const (
-	// answerWait is how long a host may take to accept a mux.
+	// answerWait is how long each side may take for its step in the opening of a mux.
 	answerWait = 10 * time.Second
 	// askAgainAfter is how long a host that has no mux isn't asked for one. It may be upgraded.
 	askAgainAfter = 10 * time.Second
+	// cancelWait is how long a mux that is closed waits for the host to read its cancels.
+	cancelWait = 200 * time.Millisecond
 	// maxSocketFailures is after how many failures in a row a dialer does without a socket of its own. A
 	// proxy that only speaks HTTP/2 refuses each, and a load balancer leads to other hosts.
 	maxSocketFailures = 3
@@ -32,6 +35,7 @@ const (
 // Conn is a gRPC connection, such as a *grpc.ClientConn.
 type Conn interface {
 	grpc.ClientConnInterface
+	GetState() connectivity.State
 	WaitForStateChange(ctx context.Context, from connectivity.State) bool
 }
 
@@ -47,6 +51,9 @@ type Dialer struct {
 	Credentials credentials.TransportCredentials
 	// Go runs the goroutine of a mux, or reports false because the connection's owner has closed it.
 	Go func(func()) bool
+	// Closing is closed before the connection is. Its muxes then end by themselves, without losing a cancel.
+	// It may be nil.
+	Closing <-chan struct{}
 
 	current atomic.Pointer[conn] // nil: there is none
 
@@ -110,6 +117,15 @@ func (d *Dialer) run(cc Conn, wantsSocket bool) {
 	defer parts.Wait()
 	ctx, cancel := context.WithCancel(errdefs.AskForWhole(context.Background()))
 	defer cancel()
+	var open atomic.Pointer[conn]
+	parts.Go(func() {
+		select {
+		case <-d.Closing:
+			open.Load().sendCancels()
+			cancel()
+		case <-ctx.Done():
+		}
+	})
 	stream, ticket, err := greet(ctx, cancel, cc, wantsSocket)
 	if err != nil {
 		d.opened(nil, func() {
@@ -138,19 +154,38 @@ func (d *Dialer) run(cc Conn, wantsSocket bool) {
 		cc.WaitForStateChange(ctx, connectivity.Ready) // as after the host's GOAWAY
 		c.retire()
 	})
+	open.Store(c)
 	d.opened(c, func() { d.socketFailures = 0 })
 	c.fail(read())
 	d.current.CompareAndSwap(c, nil)
 }
 
+// sendCancels returns when the host has read all frames and ended the mux, or after cancelWait. The host
+// would take a caller whose cancel is cut off for lost, and let its call go on. c may be nil.
+func (c *conn) sendCancels() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	c.retired, c.closing = true, true
+	hasCancelled := c.hasCancelled
+	c.mu.Unlock()
+	if hasCancelled {
+		signal(c.wake)
+		c.pause(cancelWait)
+	}
+}
+
 // greet opens the gRPC stream of a mux, and returns the host's ticket. cancel ends ctx.
 func greet(ctx context.Context, cancel func(), cc Conn, wantsSocket bool) (snakepitv1.Mux_OpenClient, []byte, error) {
+	if wantsSocket {
+		ctx = metadata.AppendToOutgoingContext(ctx, socketHeader, "1")
+	}
 	stream, err := snakepitv1.NewMuxClient(cc).Open(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer time.AfterFunc(answerWait, cancel).Stop()
-	_ = stream.Send(&snakepitv1.MuxOpenRequest{Socket: wantsSocket}) // Recv says what went wrong
 	first, err := stream.Recv()
 	return stream, first.GetTicket(), err
 }

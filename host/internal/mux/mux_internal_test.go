@@ -5,9 +5,12 @@ package mux
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"sync"
@@ -16,6 +19,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -63,43 +67,80 @@ func listen(t *testing.T) *net.UnixListener {
 	return l
 }
 
-// newRig has a mux on a socket, with arenas if it shares, or else on its gRPC stream. A nil run has no service.
+// firstOnly gives gRPC its first connection, and keeps the later ones for muxes.
+type firstOnly struct {
+	net.Listener
+	accepted bool
+	later    chan net.Conn
+}
+
+func (l *firstOnly) Accept() (net.Conn, error) {
+	for {
+		c, err := l.Listener.Accept()
+		if err != nil || !l.accepted {
+			l.accepted = true
+			return c, err
+		}
+		l.later <- c
+	}
+}
+
+// newRig has a mux on its gRPC stream, on a Unix socket with or without arenas, or under TLS. A nil run has no service.
 func newRig(t *testing.T, carrier string, run func(*ServerStream) error) *rig {
 	t.Helper()
 	var running sync.WaitGroup
-	r := &rig{t: t, server: grpc.NewServer(grpc.WaitForHandlers(true)), Dialer: &Dialer{Go: func(f func()) bool { running.Go(f); return true }}}
+	r := &rig{t: t, Dialer: &Dialer{Go: func(f func()) bool { running.Go(f); return true }}}
+	l := &firstOnly{Listener: listen(t), later: make(chan net.Conn, 1)}
+	target, ours, theirs, secure := "unix:"+l.Addr().String(), insecure.NewCredentials(), insecure.NewCredentials(), func(c net.Conn) net.Conn { return c }
 	server := &Server{Run: run, Go: running.Go}
-	if carrier != "gRPC" {
-		sockets := listen(t)
-		r.Socket = sockets.Addr().String()
-		server.Socket = func(ctx context.Context) ([]byte, func() net.Conn) {
-			return make([]byte, ticketSize), func() net.Conn {
-				socket, _ := sockets.AcceptUnix()
-				context.AfterFunc(ctx, func() { _ = socket.Close() })
-				_, _ = io.ReadFull(socket, make([]byte, len(magic)+ticketSize))
-				return socket
+	switch carrier {
+	case "TLS":
+		donor := httptest.NewTLSServer(nil)
+		donor.Close()
+		cfg, roots := &tls.Config{Certificates: donor.TLS.Certificates, NextProtos: []string{"h2"}}, x509.NewCertPool()
+		roots.AddCert(donor.Certificate())
+		l.Listener = httptest.NewUnstartedServer(nil).Listener
+		target, ours, theirs = l.Addr().String(), credentials.NewTLS(&tls.Config{RootCAs: roots}), credentials.NewTLS(cfg)
+		r.Credentials, secure = ours, func(c net.Conn) net.Conn { return tls.Server(c, cfg) }
+	case "socket":
+		server.sharing.Store(maxSharing)
+		fallthrough
+	case "arenas":
+		r.Socket = l.Addr().String()
+	}
+	server.Socket = func(ctx context.Context) ([]byte, func() net.Conn) {
+		return make([]byte, ticketSize), func() net.Conn {
+			var socket net.Conn
+			select {
+			case c := <-l.later:
+				socket = secure(c)
+			case <-ctx.Done():
+				return nil
 			}
+			context.AfterFunc(ctx, func() { _ = socket.Close() })
+			_, _ = io.ReadFull(socket, make([]byte, len(magic)+ticketSize))
+			return socket
 		}
 	}
-	if carrier == "socket" {
-		server.sharing.Store(maxSharing)
-	}
+	r.server = grpc.NewServer(grpc.WaitForHandlers(true), grpc.Creds(theirs))
 	if run != nil {
 		snakepitv1.RegisterMuxServer(r.server, service{Server: server, opened: &r.muxes})
 	}
-	l := listen(t)
 	running.Go(func() { _ = r.server.Serve(l) })
 	var err error
-	if r.cc, err = grpc.NewClient("unix:"+l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
+	if r.cc, err = grpc.NewClient(target, grpc.WithTransportCredentials(ours)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = r.cc.Close(); r.server.Stop(); running.Wait() })
+	if carrier == "TLS" {
+		<-r.replace(r.cc, nil) // no call waits for a mux over a network
+	}
 	return r
 }
 
 func onEachCarrier(t *testing.T, run func(*ServerStream) error, test func(*rig)) {
 	t.Helper()
-	for _, carrier := range []string{"gRPC", "socket", "arenas"} {
+	for _, carrier := range []string{"gRPC", "socket", "arenas", "TLS"} {
 		t.Run(carrier, func(t *testing.T) { test(newRig(t, carrier, run)) })
 	}
 }
@@ -309,9 +350,13 @@ func TestServerWithoutTheServiceIsNotAskedForEachCall(t *testing.T) {
 }
 
 func TestSocketThatCannotBeReachedIsGivenUp(t *testing.T) {
-	r := newRig(t, "gRPC", echo)
+	r := newRig(t, "socket", echo)
 	r.Socket = "/none"
-	r.socketFailures = maxSocketFailures
+	for range maxSocketFailures {
+		if _, _, err := r.call(t.Context(), nil); !errors.Is(err, ErrNotSent) {
+			t.Error(err)
+		}
+	}
 	if _, _, err := r.call(t.Context(), nil); err != nil {
 		t.Error(err)
 	}

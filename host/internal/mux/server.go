@@ -54,20 +54,18 @@ type Server struct {
 func (cfg *Server) Serve(stream snakepitv1.Mux_OpenServer) error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(stream.Context()))
 	defer cancel()
-	first, err := stream.Recv()
-	if err != nil {
-		return err
-	}
 	var ticket []byte
 	var await func() net.Conn
-	if first.GetSocket() && cfg.Socket != nil {
+	if len(metadata.ValueFromIncomingContext(ctx, socketHeader)) > 0 && cfg.Socket != nil {
 		ticket, await = cfg.Socket(ctx)
 	}
 	_ = stream.Send(&snakepitv1.MuxOpenResponse{Ticket: ticket}) // after an error the stream has ended, which is noticed below
 	if ticket == nil {
 		return cfg.serve(ctx, newConn(serverCarrier(stream)))
 	}
-	stop := context.AfterFunc(stream.Context(), cancel)
+	opening, opened := context.WithTimeout(stream.Context(), answerWait)
+	defer opened()
+	stop := context.AfterFunc(opening, cancel)
 	socket := await()
 	if !stop() || socket == nil {
 		return status.Error(codes.Unavailable, "the client hasn't connected")

@@ -21,6 +21,8 @@ const (
 	// preface and begin with the same letter, by which a node's port knows the connections of clients.
 	magic      = "PITMUX/1"
 	ticketSize = 16
+	// socketHeader is the gRPC header by which a client asks for a ticket.
+	socketHeader = "snakepit-mux-socket"
 	// maxSkipped bounds the HTTP/2 frames that a host writes before it has read the ticket.
 	maxSkipped = 1 << 10
 	// localWait bounds the wait for a host's answer to a ticket on a Unix socket. During an upgrade the
@@ -42,20 +44,22 @@ func TicketOf(first []byte) []byte {
 type socketCarrier struct {
 	io.Reader
 	io.Writer
+
+	raw net.Conn // below TLS
 }
 
 func (s socketCarrier) CloseWrite() error {
-	if half, ok := s.Writer.(interface{ CloseWrite() error }); ok {
+	if half, ok := s.raw.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
 	return nil // a host closes the whole connection next
 }
 
-func newSocketConn(socket net.Conn, a *arenas) *conn {
-	c := newConn(socketCarrier{socket, socket})
+func newSocketConn(socket, raw net.Conn, a *arenas) *conn {
+	c := newConn(socketCarrier{socket, socket, raw})
 	c.arenas = a
 	if r, w, isUnix := rawio.Open(socket); isUnix {
-		c.carrier, c.socket = socketCarrier{r, socket}, w
+		c.carrier, c.socket = socketCarrier{r, socket, raw}, w
 	}
 	return c
 }
@@ -86,7 +90,7 @@ func (d *Dialer) dialSocket(ctx context.Context, ticket []byte) (_ *conn, raw ne
 		a.close()
 		return nil, nil, errors.Join(err, ctx.Err(), raw.Close())
 	}
-	c := newSocketConn(socket, a)
+	c := newSocketConn(socket, raw, a)
 	if a != nil {
 		c.out = appendFrame(c.out, kindShare, 0, 0)
 	}
@@ -127,5 +131,5 @@ func acceptSocket(socket net.Conn, ticket []byte, mayShare bool) (*conn, error) 
 		a.close()
 		return nil, err
 	}
-	return newSocketConn(socket, a), nil
+	return newSocketConn(socket, socket, a), nil
 }

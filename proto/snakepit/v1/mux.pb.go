@@ -25,9 +25,7 @@ const (
 type MuxOpenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The next bytes of the frames. A frame may be cut anywhere.
-	Frames []byte `protobuf:"bytes,1,opt,name=frames,proto3" json:"frames,omitempty"`
-	// In the first message: the client can connect to the host a second time.
-	Socket        bool `protobuf:"varint,2,opt,name=socket,proto3" json:"socket,omitempty"`
+	Frames        []byte `protobuf:"bytes,1,opt,name=frames,proto3" json:"frames,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -67,13 +65,6 @@ func (x *MuxOpenRequest) GetFrames() []byte {
 		return x.Frames
 	}
 	return nil
-}
-
-func (x *MuxOpenRequest) GetSocket() bool {
-	if x != nil {
-		return x.Socket
-	}
-	return false
 }
 
 // MuxOpenResponse comes from the side that runs calls.
@@ -136,10 +127,9 @@ var File_snakepit_v1_mux_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_mux_proto_rawDesc = "" +
 	"\n" +
-	"\x15snakepit/v1/mux.proto\x12\vsnakepit.v1\"@\n" +
+	"\x15snakepit/v1/mux.proto\x12\vsnakepit.v1\"(\n" +
 	"\x0eMuxOpenRequest\x12\x16\n" +
-	"\x06frames\x18\x01 \x01(\fR\x06frames\x12\x16\n" +
-	"\x06socket\x18\x02 \x01(\bR\x06socket\"A\n" +
+	"\x06frames\x18\x01 \x01(\fR\x06frames\"A\n" +
 	"\x0fMuxOpenResponse\x12\x16\n" +
 	"\x06frames\x18\x01 \x01(\fR\x06frames\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\fR\x06ticket2L\n" +

@@ -29,7 +29,7 @@ const (
 // Mux carries many calls at once, as frames. It's served beside Host, where it carries Call and
 // Stream, and beside Peer, where it carries Open. proto/MUX.md has the frames.
 type MuxClient interface {
-	// Open begins with one message from each side, which has no frames. The stream's end ends
+	// Open begins with a message from the side that runs calls, which has no frames. The stream's end ends
 	// all its calls.
 	Open(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[MuxOpenRequest, MuxOpenResponse], error)
 }
@@ -62,7 +62,7 @@ type Mux_OpenClient = grpc.BidiStreamingClient[MuxOpenRequest, MuxOpenResponse]
 // Mux carries many calls at once, as frames. It's served beside Host, where it carries Call and
 // Stream, and beside Peer, where it carries Open. proto/MUX.md has the frames.
 type MuxServer interface {
-	// Open begins with one message from each side, which has no frames. The stream's end ends
+	// Open begins with a message from the side that runs calls, which has no frames. The stream's end ends
 	// all its calls.
 	Open(grpc.BidiStreamingServer[MuxOpenRequest, MuxOpenResponse]) error
 	mustEmbedUnimplementedMuxServer()

@@ -24,7 +24,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15snakepit/v1/mux.proto\x12\x0bsnakepit.v1\"0\n\x0eMuxOpenRequest\x12\x0e\n\x06\x66rames\x18\x01 \x01(\x0c\x12\x0e\n\x06socket\x18\x02 \x01(\x08\"1\n\x0fMuxOpenResponse\x12\x0e\n\x06\x66rames\x18\x01 \x01(\x0c\x12\x0e\n\x06ticket\x18\x02 \x01(\x0c\x32L\n\x03Mux\x12\x45\n\x04Open\x12\x1b.snakepit.v1.MuxOpenRequest\x1a\x1c.snakepit.v1.MuxOpenResponse(\x01\x30\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15snakepit/v1/mux.proto\x12\x0bsnakepit.v1\" \n\x0eMuxOpenRequest\x12\x0e\n\x06\x66rames\x18\x01 \x01(\x0c\"1\n\x0fMuxOpenResponse\x12\x0e\n\x06\x66rames\x18\x01 \x01(\x0c\x12\x0e\n\x06ticket\x18\x02 \x01(\x0c\x32L\n\x03Mux\x12\x45\n\x04Open\x12\x1b.snakepit.v1.MuxOpenRequest\x1a\x1c.snakepit.v1.MuxOpenResponse(\x01\x30\x01\x42>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -33,9 +33,9 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1'
   _globals['_MUXOPENREQUEST']._serialized_start=38
-  _globals['_MUXOPENREQUEST']._serialized_end=86
-  _globals['_MUXOPENRESPONSE']._serialized_start=88
-  _globals['_MUXOPENRESPONSE']._serialized_end=137
-  _globals['_MUX']._serialized_start=139
-  _globals['_MUX']._serialized_end=215
+  _globals['_MUXOPENREQUEST']._serialized_end=70
+  _globals['_MUXOPENRESPONSE']._serialized_start=72
+  _globals['_MUXOPENRESPONSE']._serialized_end=121
+  _globals['_MUX']._serialized_start=123
+  _globals['_MUX']._serialized_end=199
 # @@protoc_insertion_point(module_scope)

@@ -5,12 +5,10 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class MuxOpenRequest(_message.Message):
-    __slots__ = ("frames", "socket")
+    __slots__ = ("frames",)
     FRAMES_FIELD_NUMBER: _ClassVar[int]
-    SOCKET_FIELD_NUMBER: _ClassVar[int]
     frames: bytes
-    socket: bool
-    def __init__(self, frames: _Optional[bytes] = ..., socket: _Optional[bool] = ...) -> None: ...
+    def __init__(self, frames: _Optional[bytes] = ...) -> None: ...
 
 class MuxOpenResponse(_message.Message):
     __slots__ = ("frames", "ticket")

@@ -49,7 +49,7 @@ class MuxServicer:
     """
 
     def Open(self, request_iterator, context):
-        """Open begins with one message from each side, which has no frames. The stream's end ends
+        """Open begins with a message from the side that runs calls, which has no frames. The stream's end ends
         all its calls.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
