@@ -283,6 +283,7 @@ func (c *Call) startOn(ctx context.Context, turn *session.Turn, g *pool.Grant) (
 	if err != nil {
 		return nil, c.notStarted(ctx, g, err)
 	}
+	g.Started(run)
 	turn.MarkReached(atHome)
 	a := &attempt{call: c, run: run, grant: g, turn: turn, atHome: atHome, span: span}
 	a.countStart()

@@ -37,6 +37,7 @@ func (r heldRun) Recv(context.Context) (driver.Message, error) {
 }
 func (r heldRun) Done() <-chan struct{} { return r.recalled }
 func (heldRun) End() error              { return driver.ErrRevoked }
+func (heldRun) Cancel(error)            {}
 
 func (h *holding) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (_ driver.Worker, err error) {
 	h.Worker, err = h.Launcher.Launch(ctx, spec, serve)
@@ -137,4 +138,34 @@ func TestPrefetchedCallsOfSessionsHaveNotRunWhenTheLeaseEnds(t *testing.T) {
 			n.Errorf("%v have run", h.ran)
 		}
 	})
+}
+
+func TestEndOfASessionCostsTheWorkerOfItsPrefetchedCallNothing(t *testing.T) {
+	for name, end := range map[string]func(*nodes) error{
+		"terminated": func(n *nodes) error { return n.rigs["n1"].TerminateSession(n.Context(), "a") },
+		"gone from the registry": func(n *nodes) error {
+			defer n.rigs["n1"].OwnerChanged(host.OwnerChange{Session: host.Session{ID: "a"}})
+			return n.members["n1"].CloseSession(n.Context(), "a", false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := new(holding)
+			bubbleOf(t, 1, func(_ string, c *host.Config, l *hosttest.Launcher) { h.configure(c, l) }, func(n *nodes) {
+				calls := h.stall(n.rigs["n1"])
+				if err := end(n); err != nil {
+					n.Error(err)
+				}
+				n.rigs["n1"].all(calls[1:])
+				if err := <-calls[0]; errdefs.MayHaveRun(err) || (err == nil) != slices.Contains(h.ran, "a1") {
+					n.Errorf("its call: %v; %v have run", err, h.ran)
+				}
+				if name == "terminated" && slices.Contains(h.ran, "a1") {
+					n.Error("its call has run")
+				}
+				if workers := n.rigs["n1"].launcher.Workers(); len(workers) != 1 || len(n.rigs["n1"].launcher.Live()) != 1 {
+					n.Error("the worker was killed")
+				}
+			})
+		})
+	}
 }

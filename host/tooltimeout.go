@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -50,9 +49,11 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 		case <-ctx.Done():
 			return errdefs.Ended(ctx, "while the tool ran")
 		case <-a.turn.Terminated():
-			return a.turn.WhyTerminated()
+			if !a.grant.TakeBack() {
+				return a.turn.WhyTerminated()
+			}
 		case <-a.leaseOver():
-			if a.turn.LostLease() && !a.recall() {
+			if a.turn.LostLease() && !a.grant.TakeBack() {
 				return driver.NoLease()
 			}
 		case <-a.call.host.stopping:
@@ -61,15 +62,6 @@ func (a *attempt) awaitOr(ctx context.Context, overdue <-chan time.Time) *errdef
 			return errOverdue
 		}
 	}
-}
-
-// recall takes a prefetched call back from its worker, and reports whether the run is done. A call
-// that has only waited there then fails as one that has waited in the queue.
-func (a *attempt) recall() bool {
-	if w, ok := a.grant.Worker().(interface{ Recall() }); ok && a.grant.Revocable() {
-		w.Recall()
-	}
-	return pool.IsDone(a.run.Done())
 }
 
 // leaseOver is nil for a named call, which no other node could run. Its worker stays frozen until the

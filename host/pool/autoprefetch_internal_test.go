@@ -2,6 +2,7 @@ package pool
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -212,4 +213,35 @@ func TestPrefetchedCallIsKnownWhenItCallsAHostTool(t *testing.T) {
 	if !p.Descent("w", "behind").Holds(behind) {
 		t.Error("its calls of host tools have no lineage, and so no session's state")
 	}
+}
+
+func TestCallWhoseHomeHasGoneWhileItWaitedGetsASlotForItsHook(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := busyWithSessions(Placement{Settled: true})
+		busy, home := p.members[0], newMember(p.Pool, 1, "home")
+		p.auto.pause = 1
+		granted := make(chan *Grant, 1)
+		go func() {
+			ticket := NewTicket(p.Pool, "c", driver.Request{Session: "s"}, nil)
+			ticket.AllowRevoking()
+			g, _ := p.Checkout(t.Context(), Placement{Session: "s", Home: home, Settled: true}, ticket)
+			granted <- g
+		}()
+		synctest.Wait()
+		var out replies
+		p.mu.Lock()
+		home.state, p.auto.pause = WorkerDead, 0
+		p.grantWaiting(busy, &out)
+		p.mu.Unlock()
+		out.send()
+		synctest.Wait()
+		if len(granted) > 0 {
+			t.Fatal("it waits in a worker")
+		}
+		busy.running.Head.Value.Release()
+		if g := <-granted; g.prefetched || g.Revocable() {
+			t.Error("it has no slot of its own")
+		}
+	})
 }

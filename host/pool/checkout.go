@@ -61,13 +61,26 @@ func (p *Pool) Checkout(ctx context.Context, at Placement, t *Ticket) (*Grant, e
 		p.TellIfFull(err)
 		return g, err
 	}
+	g, err = p.await(ctx, w)
+	if g == nil || !g.prefetched || !g.revocable || at.Home == nil || p.Alive(at.Home) {
+		return g, err
+	}
+	// The home has gone meanwhile. The call has a hook to run now, which mustn't wait in a worker.
+	p.release(g)
+	t.WasRevoked()
+	return p.Checkout(ctx, at, t)
+}
+
+// await waits for the answer to a waiter.
+func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
+	t := w.ticket
 	defer p.reuse(w)
 	if g, answered := p.waitShortly(ctx, w); answered {
 		return g, w.err
 	}
 	for {
 		select {
-		case g = <-w.granted:
+		case g := <-w.granted:
 			return g, w.err
 		case <-ctx.Done():
 			p.giveUp(w)

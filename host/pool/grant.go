@@ -25,6 +25,7 @@ type Grant struct {
 	cancelledAt atomic.Pointer[time.Time] // nil: its call is still wanted
 	outlives    atomic.Bool               // its call can be left to the next host
 	revocable   bool
+	run         atomic.Value  // the driver.Running of a revocable grant, once it's started
 	revoked     bool          // its worker has given the call back; set before Release
 	took        time.Duration // how long its run had the slot; set before Release
 

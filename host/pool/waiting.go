@@ -24,6 +24,24 @@ func (g *Grant) recallWaiting() {
 	}
 }
 
+// Started tells the grant of its call's run, for TakeBack.
+func (g *Grant) Started(run driver.Running) {
+	if g.revocable {
+		g.run.Store(run)
+	}
+}
+
+// TakeBack revokes a prefetched call that its worker hasn't begun, and reports whether the grant's run is
+// done. Such a call then fares as one that has waited in the queue. TakeBack doesn't block.
+func (g *Grant) TakeBack() bool {
+	run, ok := g.run.Load().(driver.Running)
+	if !ok {
+		return false
+	}
+	g.recallWaiting()
+	return IsDone(run.Done())
+}
+
 // mayShareBatch reports whether the grant's worker may be running a batch that a caller waits for.
 func (g *Grant) mayShareBatch() bool {
 	w, ok := g.worker.(recaller)

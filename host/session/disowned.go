@@ -63,7 +63,7 @@ func (t *Table) Disown(s *Entry, moved bool) {
 	if d == nil {
 		return
 	}
-	for _, g := range d.running {
+	for _, g := range slices.DeleteFunc(d.running, (*pool.Grant).TakeBack) {
 		t.engine.Kill(g.Member(), "session "+strconv.Quote(names.Cut(string(s.id)))+" isn't this node's any more")
 	}
 	t.forgetDisowned(d, moved)
