@@ -44,7 +44,8 @@ func (h *holding) Launch(ctx context.Context, spec driver.Spec, serve driver.Too
 	return h, err
 }
 
-func (*holding) CanRevoke() bool { return true }
+func (*holding) CanRevoke() bool      { return true }
+func (*holding) RunsWantedCall() bool { return false }
 
 func (h *holding) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
 	h.mu.Lock()
