@@ -249,3 +249,30 @@ def test_a_tool_is_quick_while_it_saves_more_than_it_costs() -> None:
     for _ in range(30):
         quick.note("t", 0.001)
     assert not quick.is_quick("t")
+
+
+BESIDE_A_BATCH = """
+import threading
+from snakepit import Adapter, tool
+
+class Tools(Adapter):
+    slots = 4
+    released = threading.Event()
+
+    @tool(batch=8, wait=0.02)
+    def gathered(self, x: list[int]) -> list[bool]:
+        return [self.released.wait(20)] * len(x)
+
+    @tool
+    def release(self) -> None:
+        self.released.set()
+"""
+
+
+def test_plain_call_takes_a_free_slot_while_a_batch_gathers(tmp_path):
+    with WorkerProcess(tmp_path, BESIDE_A_BATCH) as worker, worker.lane() as host:
+        first = host.open("gathered", {"x": 1})
+        host.open("gathered", {"x": 2})
+        host.open("release")
+        answers = ends(host, range(first, first + 6, 2))
+        assert [_values.decode(end.payload) for end in answers] == [True, True, None]

@@ -158,6 +158,10 @@ class Dispatcher:
             return 0
         return max(self.toolbox.slots - len(self._running), 0)
 
+    def is_full(self) -> bool:
+        """Tells whether every slot runs a call. Calls also wait beside free slots, for a batch."""
+        return len(self._running) >= self.toolbox.slots and not self.draining
+
     def adopt(self, call: Call) -> None:
         """Takes over a call that the fast path runs."""
         if call.request.keep:

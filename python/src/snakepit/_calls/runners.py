@@ -149,7 +149,7 @@ class LoopRunner:
 
     async def _run(self, call: Call) -> None:
         # The interrupt is set here, not in _spawn: a task that is cancelled before its first step
-        # never runs, so nothing would end the call.
+        # never runs, and _forget makes another.
         if call.link.closed:
             call.stop("cancelled")
         task = asyncio.current_task()

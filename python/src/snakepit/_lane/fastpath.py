@@ -125,7 +125,7 @@ class FastPath:
 
         In its queue they would keep it busy, and so send all later calls the long way too.
         """
-        if self.place is not Place.MAIN or self.dispatcher.free_slots() or self.dispatcher.draining:
+        if self.place is not Place.MAIN or not self.dispatcher.is_full():
             return False
         return all(
             asked.tool in self._tools and not 0 < asked.timeout_us < _MIN_TIME * 1e6
@@ -148,7 +148,11 @@ class FastPath:
 
     def promote_overdue(self, now: float) -> float | None:
         """Promotes calls that wait for the dispatcher too long; gives the seconds until they do."""
-        if not self.waiting or self._has_room(0):
+        if not self.waiting:
+            return None
+        if self._has_room(0):
+            if self.place is Place.MAIN and not self.running:
+                self._main.wake()  # a cancel or a batch may have made room, which no call's end tells
             return None
         left = self._arrived + _MAX_AGE - now
         return None if left <= 0 and self.promote_all(wait=False) else max(left, 0)

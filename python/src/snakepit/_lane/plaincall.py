@@ -164,7 +164,11 @@ class PlainCall(msgspec.Struct, eq=False):
         with self.token:
             payload = _values.encode(dict(arguments), strict=True, tables=self.lane.theirs.tables)
             asked = self.lane.ask(tool, payload, self.asked.deadline(self.arrived), parent=self)
-            self.path.wait(self, asked)
+            try:
+                self.path.wait(self, asked)
+            except BaseException:  # from a signal handler of the adapter's
+                asked.abandon()
+                raise
             if asked.done and self.call is None:
                 return _values.decode(asked.result())
             call = asked.call = self.promoted()
