@@ -98,10 +98,14 @@ func (h *Host) setState(ctx context.Context, args []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A write that is given up may still be committed, so the session's next call asks for the state as late as it can.
+	carries := h.stateReaders.of(a.session)
+	left := carries.Swap(0)
 	version, err := a.registry.SetState(ctx, a.session, a.epoch, changes...)
 	if err != nil {
 		return nil, err
 	}
+	carries.Store(left)
 	return msgpack.Marshal(version)
 }
 

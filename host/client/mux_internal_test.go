@@ -215,9 +215,9 @@ func TestCloseLosesNoCancel(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			first, second := c.wait(ctx, snakepit.CallID(fmt.Sprint("a", round))), c.wait(ctx, snakepit.CallID(fmt.Sprint("b", round)))
 			cancel()
+			_ = c.Close()
 			<-first
 			<-second
-			_ = c.Close()
 			<-c.stopped
 			<-c.stopped
 			var err error

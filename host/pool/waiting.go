@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // A recaller is a worker that knows which of its calls have begun, even while it answers nothing.
@@ -31,15 +32,19 @@ func (g *Grant) Started(run driver.Running) {
 	}
 }
 
-// TakeBack revokes a prefetched call that its worker hasn't begun, and reports whether the grant's run is
-// done. Such a call then fares as one that has waited in the queue. TakeBack doesn't block.
+// TakeBack revokes a prefetched call that its worker hasn't begun, and reports whether nothing of the grant's call
+// runs any more. A revoked call fares as one that has waited in the queue. TakeBack doesn't block.
 func (g *Grant) TakeBack() bool {
 	run, ok := g.run.Load().(driver.Running)
 	if !ok {
 		return false
 	}
 	g.recallWaiting()
-	return IsDone(run.Done())
+	if !IsDone(run.Done()) {
+		return false
+	}
+	ender, ok := run.(driver.Ender)
+	return !ok || errdefs.ReasonOf(ender.End()) != errdefs.WorkerCrashed // a tool may outlast its lane
 }
 
 // mayShareBatch reports whether the grant's worker may be running a batch that a caller waits for.

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,6 +67,7 @@ type Dialer struct {
 
 // open opens a stream, and reports false if there is no mux for it.
 func (d *Dialer) open(ctx context.Context, cc Conn, s *stream, m Method, timeout time.Duration) bool {
+	s.caller = ctx
 	c := d.current.Load()
 	if c != nil && c.open(s, m, timeout) {
 		return true
@@ -165,6 +168,14 @@ func (d *Dialer) run(cc Conn, wantsSocket bool) {
 func (c *conn) sendCancels() {
 	if c == nil {
 		return
+	}
+	c.mu.Lock()
+	open := slices.Collect(maps.Values(c.streams))
+	c.mu.Unlock()
+	for _, s := range open {
+		if err := s.caller.Err(); err != nil { // its own goroutine may not have noticed yet
+			s.abort(status.FromContextError(err).Err())
+		}
 	}
 	c.mu.Lock()
 	c.retired, c.closing = true, true

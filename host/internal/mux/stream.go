@@ -18,6 +18,7 @@ type stream struct {
 	method Method
 	ready  chan struct{}      // capacity 1: recv has something to look at
 	cancel context.CancelFunc // ends the handler's context; nil on the caller's side
+	caller context.Context    //nolint:containedctx // ends when the caller leaves; nil on the other side
 
 	// Only the mux's reader uses these.
 	served *ServerStream // set until its first message starts its handler
