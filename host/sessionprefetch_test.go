@@ -142,6 +142,7 @@ func TestPrefetchedCallsOfSessionsHaveNotRunWhenTheLeaseEnds(t *testing.T) {
 }
 
 func TestEndOfASessionCostsTheWorkerOfItsPrefetchedCallNothing(t *testing.T) {
+	t.Parallel()
 	for name, end := range map[string]func(*nodes) error{
 		"terminated": func(n *nodes) error { return n.rigs["n1"].TerminateSession(n.Context(), "a") },
 		"gone from the registry": func(n *nodes) error {

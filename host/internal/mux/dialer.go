@@ -141,7 +141,7 @@ func (d *Dialer) run(cc Conn, wantsSocket bool) {
 	c := newConn(clientCarrier(stream))
 	read := c.read
 	if len(ticket) > 0 {
-		onSocket, socket, err := d.dialSocket(stream.Context(), ticket) //nolint:contextcheck // it's within ctx
+		onSocket, socket, err := d.dialSocket(stream.Context(), ticket)
 		if err != nil {
 			d.opened(nil, func() { d.socketFailures++ })
 			return

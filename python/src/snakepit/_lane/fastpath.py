@@ -152,7 +152,7 @@ class FastPath:
             return None
         if self._has_room(0):
             if self.place is Place.MAIN and not self.running:
-                self._main.wake()  # a cancel or a batch may have made room, which no call's end tells
+                self._main.wake()  # a cancel or a batch makes room without the end of a call
             return None
         left = self._arrived + _MAX_AGE - now
         return None if left <= 0 and self.promote_all(wait=False) else max(left, 0)
