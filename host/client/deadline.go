@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -27,7 +28,7 @@ func bound(ctx context.Context, o snakepit.CallOptions) (context.Context, contex
 	if !ok {
 		return ctx, func() {}
 	}
-	request, cancel := context.WithDeadline(context.WithoutCancel(ctx), at.Add(answerAllowance))
+	request, cancel := context.WithDeadline(mux.Detach(ctx), at.Add(answerAllowance))
 	stop := context.AfterFunc(ctx, func() {
 		if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			cancel()

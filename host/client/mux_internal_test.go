@@ -208,12 +208,32 @@ func TestNamedCallOutlivesItsMuxButNotItsCancel(t *testing.T) {
 	})
 }
 
+func TestCloseWhileTheMuxOpens(t *testing.T) {
+	t.Parallel()
+	c := newLocalClient(t, rpc.Config{})
+	for round := range 400 {
+		brief, err := Dial(t.Context(), c.address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var calling sync.WaitGroup
+		calling.Go(func() { _, _ = brief.CallRaw(t.Context(), "echo", Payload{Data: []byte("x")}) })
+		time.Sleep(time.Duration(round) * 3 * time.Microsecond)
+		_ = brief.Close()
+		calling.Wait()
+	}
+	if err := c.call(t.Context(), "after"); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestCloseLosesNoCancel(t *testing.T) {
 	onEachCarrier(t, rpc.Config{}, func(c *localClient) {
 		t := c.t
 		for round := range 20 {
 			ctx, cancel := context.WithCancel(t.Context())
-			first, second := c.wait(ctx, snakepit.CallID(fmt.Sprint("a", round))), c.wait(ctx, snakepit.CallID(fmt.Sprint("b", round)))
+			first := c.wait(ctx, snakepit.CallID(fmt.Sprint("a", round)))
+			second := c.wait(ctx, snakepit.CallID(fmt.Sprint("b", round)), snakepit.Timeout(time.Hour))
 			cancel()
 			_ = c.Close()
 			<-first

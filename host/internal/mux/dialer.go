@@ -163,6 +163,22 @@ func (d *Dialer) run(cc Conn, wantsSocket bool) {
 	d.current.CompareAndSwap(c, nil)
 }
 
+type originKey struct{}
+
+// Detach is context.WithoutCancel for a caller that passes the cancel of ctx on by itself, a moment later.
+// A mux that closes within that moment still sends the cancel.
+func Detach(ctx context.Context) context.Context {
+	return context.WithValue(context.WithoutCancel(ctx), originKey{}, ctx)
+}
+
+// endOf is ctx.Err, but knows of a cancel that is still on its way to a detached context.
+func endOf(ctx context.Context) error {
+	if origin, ok := ctx.Value(originKey{}).(context.Context); ok && errors.Is(origin.Err(), context.Canceled) {
+		return context.Canceled
+	}
+	return ctx.Err()
+}
+
 // sendCancels returns when the host has read all frames and ended the mux, or after cancelWait. The host
 // would take a caller whose cancel is cut off for lost, and let its call go on. c may be nil.
 func (c *conn) sendCancels() {
@@ -173,7 +189,7 @@ func (c *conn) sendCancels() {
 	open := slices.Collect(maps.Values(c.streams))
 	c.mu.Unlock()
 	for _, s := range open {
-		if err := s.caller.Err(); err != nil { // its own goroutine may not have noticed yet
+		if err := endOf(s.caller); err != nil { // its own goroutine may not have noticed yet
 			s.abort(status.FromContextError(err).Err())
 		}
 	}

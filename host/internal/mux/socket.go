@@ -65,8 +65,8 @@ func newSocketConn(socket, raw net.Conn, a *arenas) *conn {
 }
 
 // dialSocket connects again to the host of a gRPC stream, whose context is ctx, and shows the ticket. The
-// caller closes raw, which is the connection below TLS.
-func (d *Dialer) dialSocket(ctx context.Context, ticket []byte) (_ *conn, raw net.Conn, err error) {
+// caller closes the second result, which is the connection below TLS.
+func (d *Dialer) dialSocket(ctx context.Context, ticket []byte) (*conn, net.Conn, error) {
 	host, _ := peer.FromContext(ctx) // a stream that has got a message has a peer
 	network, address, wait := "unix", d.Socket, localWait
 	if d.Socket == "" {
@@ -74,7 +74,8 @@ func (d *Dialer) dialSocket(ctx context.Context, ticket []byte) (_ *conn, raw ne
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if raw, err = (&net.Dialer{Control: limitSilence}).DialContext(ctx, network, address); err != nil {
+	raw, err := (&net.Dialer{Control: limitSilence}).DialContext(ctx, network, address)
+	if err != nil {
 		return nil, nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // showTicket then fails
