@@ -2,15 +2,28 @@ package host
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/session"
 )
 
-// adoptPause lets an adopted job reach its queue before the next job does.
-const adoptPause = time.Millisecond
+const (
+	// adoptPause lets an adopted job without a session reach its pool's queue before the next job does.
+	adoptPause = time.Millisecond
+	// placeWait is how long adopted jobs wait for the one before them to reach its session's queue.
+	placeWait = 2 * time.Second
+)
+
+// adoptedJob is a job of the last host.
+type adoptedJob struct {
+	request driver.Request
+	run     func()          // blocks until the job has ended
+	placed  <-chan struct{} // closed when later calls of its session can't overtake it
+}
 
 // PassedJobs gives package embed the jobs that LeaveCallsNow has taken out of the queues, once Run has returned.
 func (h *Host) PassedJobs() []byte {
@@ -28,27 +41,50 @@ func (h *Host) Succeed(passedJobs []byte) (start func(context.Context)) {
 	for _, key := range passed.Delivered {
 		h.KeptResults().MarkDelivered(key)
 	}
-	jobs := passed.Jobs
-	var runs []func()
-	for _, job := range jobs {
-		runs = append(runs, h.callIDs.AdoptJob(job, h.startAdoptedJob))
+	var adopted []adoptedJob
+	for _, job := range passed.Jobs {
+		adopted = append(adopted, h.adoptJob(job))
 	}
-	return func(ctx context.Context) {
-		if h.gate.enter(alsoWhileDraining) != nil {
-			return
-		}
-		defer h.gate.leave()
-		for i, run := range runs {
-			_ = h.awaitOwnSession(ctx, jobs[i].Request) // A job whose session has moved follows it.
-			h.work.Go(run)
-			h.sleep(ctx, adoptPause)
-		}
-	}
+	return func(ctx context.Context) { h.queueInOrder(ctx, adopted) }
 }
 
-func (h *Host) startAdoptedJob(ctx context.Context, d callids.Detached) (callids.Run, error) {
-	run := h.newDetached(d)
-	return run.opened(h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, run))
+func (h *Host) adoptJob(job callids.QueuedJob) adoptedJob {
+	placed := make(chan struct{})
+	notePlaced := sync.OnceFunc(func() { close(placed) })
+	run := h.callIDs.AdoptJob(job, func(ctx context.Context, d callids.Detached) (callids.Run, error) {
+		defer notePlaced()
+		ctx = jobs.WithPlaced(ctx, notePlaced)
+		c := h.newDetached(d)
+		return c.opened(h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, c))
+	})
+	return adoptedJob{request: job.Request, placed: placed, run: func() {
+		defer notePlaced()
+		run()
+	}}
+}
+
+// queueInOrder starts the jobs. The HTTP port waits meanwhile, so after one job has been stuck for
+// placeWait, the others follow each other after adoptPause.
+func (h *Host) queueInOrder(ctx context.Context, adopted []adoptedJob) {
+	if h.gate.enter(alsoWhileDraining) != nil {
+		return
+	}
+	defer h.gate.leave()
+	wasStuck := false
+	for _, job := range adopted {
+		_ = h.awaitOwnSession(ctx, job.request) // A job whose session has moved follows it.
+		h.work.Go(job.run)
+		if job.request.Session == "" || wasStuck {
+			h.sleep(ctx, adoptPause)
+			continue
+		}
+		select {
+		case <-job.placed:
+		case <-ctx.Done():
+		case <-time.After(placeWait):
+			wasStuck = true
+		}
+	}
 }
 
 // sendJob gives a waiting job to the node that owns its session now. A session that has ended is opened here.
