@@ -134,7 +134,7 @@ class FastPath:
 
     def is_ready(self) -> bool:
         """Tells the main thread whether it can begin the waiting calls; it may promote them."""
-        if not self.waiting or not self.dispatcher.free_slots():
+        if not self.waiting or self.dispatcher.is_full():
             return False
         if self._has_room(0):
             return True
