@@ -38,10 +38,11 @@ func (r *stateReaders) expectsRead(id driver.SessionID) bool {
 
 // carriedState returns the answer to driver.StateGet for a call that is about to start, or nil if the tool
 // has to ask. The call holds its session's turn until its tool has stopped, so no other call writes
-// meanwhile, unless the session is concurrent. A traced call asks, so that its trace shows the read.
+// meanwhile, unless the session is concurrent or an earlier call has left a write under way.
+// A traced call asks, so that its trace shows the read.
 func (c *Call) carriedState(ctx context.Context, epoch uint64) []byte {
 	h, id := c.host, c.req.Session
-	if epoch == 0 || c.span != nil || !h.stateReaders.expectsRead(id) || h.sessions.Concurrent(id) {
+	if epoch == 0 || c.span != nil || !h.stateReaders.expectsRead(id) || h.sessions.Concurrent(id) || len(h.stateWrites.of(id)) > 0 {
 		return nil
 	}
 	registry, ok := h.cfg.Registry.(driver.StateRegistry)

@@ -36,6 +36,7 @@ type Host struct {
 	sessions       *session.Table
 	endedStates    *endedstate.Keeper
 	stateReaders   stateReaders
+	stateWrites    stateWrites
 	closeHookSlots chan struct{} // bounds the number of close hooks that run at once
 	records        *procrecords.Records
 	routes         *routes             // nil: there's only this node

@@ -53,6 +53,9 @@ func (h *Host) getState(ctx context.Context, _ []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := h.awaitEarlierWrites(ctx, a.session); err != nil {
+		return nil, err
+	}
 	state, err := h.readState(ctx, a)
 	if err != nil {
 		return nil, err
@@ -98,14 +101,12 @@ func (h *Host) setState(ctx context.Context, args []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A write that is given up may still be committed, so the session's next call asks for the state as late as it can.
-	carries := h.stateReaders.of(a.session)
-	left := carries.Swap(0)
-	version, err := a.registry.SetState(ctx, a.session, a.epoch, changes...)
+	version, err := h.stateWrites.run(ctx, a.session, func(ctx context.Context) (uint64, error) {
+		return a.registry.SetState(ctx, a.session, a.epoch, changes...)
+	})
 	if err != nil {
 		return nil, err
 	}
-	carries.Store(left)
 	return msgpack.Marshal(version)
 }
 
