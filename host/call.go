@@ -323,8 +323,6 @@ func errNoInput() error {
 }
 
 // startWatch starts the goroutine of watch.
-//
-//nolint:contextcheck // the attempt has the context
 func (a *attempt) startWatch() { a.call.host.work.Go(func() { a.watch(a.whole) }) }
 
 // watch holds what the attempt occupies until its run is done, and makes sure that this
