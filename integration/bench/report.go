@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -162,9 +163,9 @@ func (r *report) save(path string) error {
 	return os.WriteFile(path, text, 0o600)
 }
 
-// ratios is the table of the targets that were measured. missed names the musts that aren't met.
+// ratios is the table of the targets that were measured. missed names the limits that aren't met.
 func (r *report) ratios() (table [][]string, missed error) {
-	table = [][]string{{"RATIO", "IS", "MUST", "GOAL", "OF"}}
+	table = [][]string{{"RATIO", "IS", "FALLBACK", "MUST", "GOAL", "OF"}}
 	for _, t := range targets() {
 		ours, theirs := r.find(t.ours), r.find(t.beside)
 		if ours == nil || theirs == nil {
@@ -172,9 +173,12 @@ func (r *report) ratios() (table [][]string, missed error) {
 		}
 		q := t.quantity
 		ratio := pairedMedian(ours.rounds, theirs.rounds, func(a, b figures) float64 { return q.of(a) / q.of(b) })
-		table = append(table, []string{t.name, fmt.Sprintf("%.3f", ratio), q.verdict(ratio, t.must), q.verdict(ratio, t.goal), t.String()})
-		if t.must > 0 && !q.meets(ratio, t.must) {
-			missed = errors.Join(missed, fmt.Errorf("%s is %.3f, and the limit is %g", t, ratio, t.must))
+		fallback := fallbacks()[t.name]
+		table = append(table, []string{
+			t.name, fmt.Sprintf("%.3f", ratio), q.verdict(ratio, fallback), q.verdict(ratio, t.must), q.verdict(ratio, t.goal), t.String(),
+		})
+		if limit := cmp.Or(fallback, t.must); limit > 0 && !q.meets(ratio, limit) {
+			missed = errors.Join(missed, fmt.Errorf("%s is %.3f, and the limit is %g", t, ratio, limit))
 		}
 	}
 	return table, missed
