@@ -43,7 +43,7 @@ func mayImport() map[string][]string {
 		"host/pool":            {"host/breaker", "host/driver", "host/fairqueue", "host/procrecords", "host/stats", "host/throttle", "host/tracing", "proto/errdefs", "proto/names"},
 		"host/session":         {"host/driver", "host/fairqueue", "host/internal/endedstate", "host/internal/jobs", "host/internal/outcome", "host/pool", "internal/identity", "proto/errdefs", "proto/names"},
 		"host/balance":         {"host/driver", "proto/errdefs", "proto/names"},
-		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/carry", "host/internal/endedstate", "host/internal/keptresults", "host/internal/outcome", "host/internal/poolset", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "internal/claims", "internal/sessionpage", "internal/toolhints", "proto/errdefs", "proto/names"},
+		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/carry", "host/internal/endedstate", "host/internal/jobs", "host/internal/keptresults", "host/internal/outcome", "host/internal/poolset", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "internal/claims", "internal/sessionpage", "internal/toolhints", "proto/errdefs", "proto/names"},
 		"host/backups":         {},
 		"host/boltfile":        {},
 		"host/config":          {"host/config/exs", "host/internal/arrival", "host/logcategory", "host/nearest", "host/userfile", "internal/credentials", "proto/errdefs", "proto/names"},
