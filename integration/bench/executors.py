@@ -34,7 +34,8 @@ def ray_actors(folder: str) -> Submit:
     os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
     import ray  # noqa: PLC0415  it may not be installed
 
-    ray.init("local", include_dashboard=False, log_to_driver=False, _temp_dir=folder)
+    own = f"{folder}/ray"  # Ray lets all users write it, and a host refuses a socket there
+    ray.init("local", include_dashboard=False, log_to_driver=False, _temp_dir=own)
     actors = [ray.remote(Echo).remote() for _ in range(WORKERS)]
     ray.get([actor.echo.remote(None) for actor in actors])
 
