@@ -16,6 +16,9 @@ const maxCloseHooks = 32
 // moveHookWait is the limit for close hooks that no call waits for.
 const moveHookWait = 30 * time.Second
 
+// leaseRetry is the pause before a hook that couldn't start for want of a lease is tried again.
+const leaseRetry = 250 * time.Millisecond
+
 // notifyMoved runs the close hook of a session that has moved, in the background. No call
 // waits for it, so a busy home has moveHookWait.
 func (h *Host) notifyMoved(n *session.CloseNotice) {
@@ -81,11 +84,26 @@ func (h *Host) runCloseHook(ctx context.Context, n *session.CloseNotice, timeout
 	}
 	hook, err := n.Hook()
 	if err == nil {
-		r := hookRun{Hook: hook, pool: n.Pool, home: n.Home}
-		err = afterLease(ctx, func() error { _, err := h.runHook(ctx, r); return err })
+		err = h.runHookWithLease(ctx, hookRun{Hook: hook, pool: n.Pool, home: n.Home})
 	}
 	h.logNotTold(n, err)
 }
+
+// runHookWithLease is runHook that waits while a missing lease keeps the hook from its worker. A
+// fenced that comes from the worker is final, because the session has a newer epoch.
+func (h *Host) runHookWithLease(ctx context.Context, r hookRun) error {
+	a, err := h.beginHook(ctx, r)
+	for errdefs.ReasonOf(err) == errdefs.Fenced && h.keepsWorkers() && h.sleep(ctx, leaseRetry) {
+		a, err = h.beginHook(ctx, r)
+	}
+	if err == nil {
+		_, err = h.awaitHook(ctx, a, r)
+	}
+	return err
+}
+
+// keepsWorkers is false once a stop has begun that ends the workers.
+func (h *Host) keepsWorkers() bool { return h.gate.stage.Load() == gateOpen || h.leaving.Load() }
 
 // logNotTold logs that a close hook has failed. No caller gets that error, so the line has the
 // level that is shown by default. logNotTold does nothing if err is nil.
@@ -108,6 +126,15 @@ type hookRun struct {
 
 // runHook runs a hook on a session's home, in a slot of its own, and returns its result.
 func (h *Host) runHook(ctx context.Context, r hookRun) ([]byte, error) {
+	a, err := h.beginHook(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return h.awaitHook(ctx, a, r)
+}
+
+// beginHook waits for a slot of the session's home, and starts the hook in it.
+func (h *Host) beginHook(ctx context.Context, r hookRun) (*attempt, error) {
 	c, g, err := h.hookSlot(ctx, r)
 	if err != nil {
 		return nil, err
@@ -115,8 +142,12 @@ func (h *Host) runHook(ctx context.Context, r hookRun) ([]byte, error) {
 	a, err := h.startHook(ctx, c, g, r)
 	if err != nil {
 		g.Release()
-		return nil, err
 	}
+	return a, err
+}
+
+// awaitHook returns the result of a hook that beginHook has started.
+func (h *Host) awaitHook(ctx context.Context, a *attempt, r hookRun) ([]byte, error) {
 	ended := h.watchHook(ctx, a)
 	result, err := lastOf(ctx, a.run)
 	a.grant.NoteCrash(err)
@@ -200,16 +231,4 @@ func (h *Host) handHook(ctx context.Context, c *Call, g *pool.Grant, r hookRun) 
 		return nil, c.notStarted(ctx, g, err)
 	}
 	return run, nil
-}
-
-// leaseRetry is the pause before a hook that failed for want of a lease is tried again.
-const leaseRetry = 250 * time.Millisecond
-
-// afterLease calls f again as long as f fails for want of a lease, until ctx ends.
-func afterLease(ctx context.Context, f func() error) error {
-	err := f()
-	for errdefs.ReasonOf(err) == errdefs.Fenced && pool.Sleep(ctx, leaseRetry) {
-		err = f()
-	}
-	return err
 }

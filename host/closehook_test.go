@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -147,6 +148,77 @@ func TestResourcesOfABusyHomeEndBeforeTheirSessionGoesOn(t *testing.T) {
 		r.must(host.Request{Tool: "echo", Session: "s"})
 		if err := errors.Join(<-busy, <-reloaded); err != nil || !bytes.Contains(read, []byte("goodbye")) {
 			r.Errorf("%v, and the hook has read %q", err, read)
+		}
+	})
+}
+
+func TestCloseHookThatItsWorkerFencesIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"close", "expiry"} {
+		t.Run(name, func(t *testing.T) {
+			var runs atomic.Int32
+			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+				writesAtTheEnd(t, nil, new([]byte))(c, l)
+				l.Hooks["session_close"] = func(context.Context, *hosttest.Call) ([]byte, error) {
+					runs.Add(1)
+					return nil, driver.EpochFenced("s", 2, 1)
+				}
+			}, func(r *rig) {
+				r.must(host.Request{Tool: "echo", Session: "s"})
+				if err := sessionEnds()[name](r); err != nil {
+					r.Fatal(err)
+				}
+				began := time.Now()
+				if err := r.stop(); err != nil || time.Since(began) > 0 || runs.Load() != 1 {
+					r.Errorf("the stop gives %v after %v, and the hook has run %d times", err, time.Since(began), runs.Load())
+				}
+			})
+		})
+	}
+}
+
+// closesWithoutALease is a host whose workers refuse the close hook while hasLease is false.
+func closesWithoutALease(t *testing.T, hasLease *atomic.Bool, read *[]byte) func(*host.Config, *hosttest.Launcher) {
+	t.Helper()
+	return func(c *host.Config, l *hosttest.Launcher) {
+		writesAtTheEnd(t, []byte("goodbye"), read)(c, l)
+		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
+			if inv.Tool == driver.HookClose && !hasLease.Load() {
+				return driver.NoLease()
+			}
+			return nil
+		}
+	}
+}
+
+func TestCloseHookWaitsForALease(t *testing.T) {
+	var hasLease atomic.Bool
+	var read []byte
+	inBubble(t, closesWithoutALease(t, &hasLease, &read), func(r *rig) {
+		r.must(host.Request{Tool: "echo", Session: "s"})
+		if err := r.CloseSession(r.Context(), "s"); err != nil {
+			r.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		hasLease.Store(true)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if !bytes.Contains(read, []byte("goodbye")) {
+			r.Errorf("the hook has read %q", read)
+		}
+	})
+}
+
+func TestStopEndsACloseHooksWaitForALease(t *testing.T) {
+	inBubble(t, closesWithoutALease(t, new(atomic.Bool), new([]byte)), func(r *rig) {
+		r.must(host.Request{Tool: "echo", Session: "s"})
+		if err := r.CloseSession(r.Context(), "s"); err != nil {
+			r.Fatal(err)
+		}
+		synctest.Wait()
+		began := time.Now()
+		if err := r.stop(); err != nil || time.Since(began) > time.Second {
+			r.Errorf("%v after %v", err, time.Since(began))
 		}
 	})
 }

@@ -262,7 +262,7 @@ class Resources:
             where = getattr(e, "__notes__", ["a resource has failed"])[-1]
             if isinstance(e, errors.Error):
                 e.message = f"{where}: {e.message}"
-                if isinstance(e, errors.FencedError):  # the host repeats the hook, and that passes
+                if isinstance(e, errors.FencedError):  # an earlier host repeats the hook instead
                     logging.getLogger("snakepit").exception("session %r: %s", session, e.message)
                 raise
             text = f"{where}: {errors.qualified_name(type(e))}: {e}"
