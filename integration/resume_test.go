@@ -5,6 +5,7 @@ package integration_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -237,6 +238,37 @@ func TestResumedCallHasProgressStateAndItsSessionsOrder(t *testing.T) {
 	r.openGate(t)
 	if _, err := result(); err != nil || !strings.Contains(r.must(t, "sessions", "show", "s"), "name") {
 		t.Errorf("%v: %s", err, r.must(t, "sessions", "show", "s"))
+	}
+}
+
+func TestCallThatWaitsForAHostToolAtACrashFailsWithHostUnreachable(t *testing.T) {
+	t.Parallel()
+	r := newRestartable(t, "lasting.py", "pool_size=2")
+	var asked atomic.Int64
+	hold := snakepit.HostTool{Name: "hold", Func: func(ctx context.Context, _ []byte) ([]byte, error) {
+		asked.Add(1)
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}}
+	if err := r.Offer(t.Context(), hold); err != nil {
+		t.Fatal(err)
+	}
+	calls := map[string][]snakepit.CallOption{"plain": nil, "named": {snakepit.CallID("named")}}
+	var callers sync.WaitGroup
+	for name, opts := range calls {
+		callers.Go(func() {
+			err := r.Call(t.Context(), "asks", map[string]any{"runs": r.runs, "name": name}, nil, append(opts, snakepit.Timeout(2*time.Minute))...)
+			if errdefs.ReasonOf(err) != errdefs.HostUnreachable || !errdefs.MayHaveRun(err) {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
+	eventually(t, "both tools wait for the host tool", func() bool { return asked.Load() == 2 })
+	r.crash(t)
+	callers.Wait()
+	want := map[string]int{"plain-UnavailableError": 1, "plain-CallCancelledError": 1, "named-UnavailableError": 1, "named-CallCancelledError": 1}
+	if got := r.counts(); !maps.Equal(got, want) {
+		t.Errorf("the tools could catch %v", got)
 	}
 }
 

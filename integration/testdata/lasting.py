@@ -56,3 +56,15 @@ def pids(runs: str, name: str) -> Iterator[int]:
     while not Path(runs + ".open").exists():
         time.sleep(0.01)
     yield os.getpid()
+
+
+@tool
+def asks(ctx: Context, runs: str, name: str) -> None:
+    """Waits for a host tool, and notes each class by which it can catch that tool's error."""
+    try:
+        ctx.host.hold()
+    except errors.Error as e:
+        for kind in (errors.UnavailableError, errors.CallCancelledError):
+            if isinstance(e, kind):
+                begin(runs, f"{name}-{kind.__name__}")
+        raise

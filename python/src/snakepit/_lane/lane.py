@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Protocol
 from snakepit import errors
 from snakepit._calls import wire
 from snakepit._calls.call import FRAME_COST, Call, Link, stopped
+from snakepit._lane.hostlost import HostLostError
 from snakepit._lane.limits import LaneError, Limits
 from snakepit._lane.streams import (
     Inbound,
@@ -144,7 +145,7 @@ class Lane:
         for asked, begun in outbound:
             if not asked.done:
                 text = "the connection to the host has ended"
-                asked.complete(b"", errors.CallCancelledError(text, may_have_run=begun))
+                asked.complete(b"", HostLostError(text, may_have_run=begun))
         self.on_close(self)
 
     def _release(self, call: Call | None) -> None:
