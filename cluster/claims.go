@@ -8,8 +8,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/internal/claimtable"
 	"github.com/snakepit-go/snakepit/cluster/internal/claimwriter"
-	"github.com/snakepit-go/snakepit/cluster/internal/ruleset"
 	"github.com/snakepit-go/snakepit/internal/claims"
+	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/cluster/internal/ruleset"
 	"github.com/snakepit-go/snakepit/internal/claims"
 	"github.com/snakepit-go/snakepit/internal/records"
+	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/ruleset"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -3,7 +3,7 @@ package fsm
 import (
 	"time"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/ruleset"
+	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
