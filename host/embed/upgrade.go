@@ -21,8 +21,9 @@ const successorGrace = 30 * time.Second
 // this host ends only when its own HTTP connections have.
 //
 // Errors: invalid_config for a host without a data directory, an API or a Successor;
-// conflict while another upgrade runs; start_failed when the new process gives up.
-// After an error this host goes on as before.
+// conflict while another upgrade runs; start_failed when the new process gives up;
+// version_mismatch when its program is too old for the registry. After an error this host goes
+// on as before.
 func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	if err := h.refuseEnded(); err != nil {
 		return 0, err
@@ -67,6 +68,10 @@ func (h *Host) startSuccessor(ctx context.Context) (*upgrade.Successor, error) {
 		return nil, errdefs.New(errdefs.Draining, "this host was told to stop: no process takes over")
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := next.CheckRules(h.registry.Overview().Level); err != nil {
+		next.End()
 		return nil, err
 	}
 	return next, h.preparePort(ctx, next)

@@ -153,7 +153,7 @@ func mayImport() map[string][]string {
 		"internal/otelenv":              {"host/config"},
 		"host/internal/workerlogs":      {},
 		"host/internal/socket":          {"host/discover", "host/internal/filelock", "proto/errdefs"},
-		"host/internal/upgrade":         {"host/internal/socket", "internal/buildwatch", "proto/errdefs"},
+		"host/internal/upgrade":         {"host/internal/socket", "internal/buildwatch", "internal/ruleset", "proto/errdefs"},
 		"cluster/internal/claimtable":   {"internal/claims", "proto/snakepit/v1"},
 		"cluster/internal/claimwriter":  {"cluster/internal/claimtable", "internal/claims", "proto/errdefs", "proto/snakepit/v1"},
 		"host/internal/callerloss":      {"proto/errdefs"},

@@ -8,6 +8,9 @@
 // Other versions of the program speak this protocol too, so the lines and the
 // order of the files must not change.
 //
+// "rules N" comes in one write with "prepared". The old process compares it with its registry in
+// [Successor.CheckRules], because the new process opens the registry only after "go".
+//
 // While the new process builds an environment, it sends "building POOL" every second, and then
 // "built", through a [Predecessor]. Each line gives it another 30 s. Older versions give up at such a
 // line, so the new process sends these lines only if the old process has said in host.json that it

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/socket"
+	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -103,7 +104,7 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 	if in.WantsPort {
 		prepared = preparedForPortLine
 	}
-	if _, err := in.control.Write([]byte(prepared)); err != nil {
+	if _, err := fmt.Fprintf(in.control, "%s"+rulesFormat, prepared, ruleset.Latest); err != nil {
 		return fmt.Errorf("the old process is gone: %w", err)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = in.control.SetReadDeadline(time.Unix(1, 0)) })

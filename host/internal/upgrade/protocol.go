@@ -10,6 +10,11 @@ const (
 	// preparedForPortLine replaces preparedLine in a successor that takes the HTTP port. goLine then comes
 	// with the files of a Parcel, and the next line is its state.
 	preparedForPortLine = "prepared for the port\n"
+	// rulesFormat is the line that follows either of those two in the same write. It has the newest version
+	// of the registry's rules that the successor knows. An older predecessor ignores the line.
+	rulesFormat = "rules %d\n"
+	// unstatedRules is the newest version that a program without that line knows.
+	unstatedRules = 4
 	// buildingPrefix and a pool's name are the line that a successor sends every buildingEvery while
 	// it builds that pool's environment. builtLine follows when the build has ended.
 	buildingPrefix = "building "

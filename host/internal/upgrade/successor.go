@@ -26,6 +26,7 @@ type Successor struct {
 	control   net.Conn
 	building  bool // The process builds an environment. Only Start uses this.
 	takesPort bool
+	rules     uint32 // the newest version of the registry's rules that the process knows
 
 	mu    sync.Mutex // guards phase and stop
 	phase phase
@@ -86,6 +87,16 @@ func (s *Successor) PID() int { return s.pid }
 // TakesPort reports whether the successor has asked for the HTTP port.
 func (s *Successor) TakesPort() bool { return s.takesPort }
 
+// CheckRules fails with version_mismatch if the successor can't open a registry with this version of the rules.
+func (s *Successor) CheckRules(level uint32) error {
+	if level <= s.rules {
+		return nil
+	}
+	e := errdefs.New(errdefs.VersionMismatch, "the new program is too old to open the registry, whose rules have version %d: this host goes on", level)
+	e.Hint = "put the running host's program back, so that a restart finds it; to go back, restore a backup that the earlier version has made"
+	return e
+}
+
 // awaitPrepared waits for preparedLine, and tells the observer of ctx of the builds before that.
 func (s *Successor) awaitPrepared(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { _ = s.control.SetReadDeadline(time.Unix(1, 0)) })
@@ -106,8 +117,18 @@ func (s *Successor) awaitPrepared(ctx context.Context) error {
 		if err != nil {
 			return unfit(err)
 		}
+		s.rules = statedRules(lines)
 		return nil
 	}
+}
+
+// statedRules reads the line of rulesFormat. It doesn't wait, since an older program sends none.
+func statedRules(lines *bufio.Reader) (rules uint32) {
+	arrived, _ := lines.Peek(lines.Buffered()) // they are in the buffer
+	if _, err := fmt.Sscanf(string(arrived), rulesFormat, &rules); err != nil {
+		return unstatedRules
+	}
+	return rules
 }
 
 // awaitBuilt waits for builtLine.

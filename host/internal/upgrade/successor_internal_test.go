@@ -73,6 +73,29 @@ func TestUpgradeWaitsAsLongAsTheSuccessorBuilds(t *testing.T) {
 	}
 }
 
+func TestASuccessorMustKnowTheRulesOfTheRegistry(t *testing.T) {
+	t.Parallel()
+	for lines, knows := range map[string]uint32{
+		preparedLine:                      unstatedRules,
+		preparedLine + "rules 7\n":        7,
+		preparedForPortLine + "rules 7\n": 7,
+		preparedLine + "rules 7\nlater\n": 7,
+		preparedLine + "rules seven\n":    unstatedRules,
+	} {
+		ours, theirs := net.Pipe()
+		var successor sync.WaitGroup
+		successor.Go(func() { _, _ = io.WriteString(theirs, lines) })
+		s := &Successor{control: ours}
+		if err := errors.Join(s.awaitPrepared(t.Context()), s.CheckRules(knows), ours.Close()); err != nil {
+			t.Errorf("%q: %v", lines, err)
+		}
+		if err := s.CheckRules(knows + 1); errdefs.ReasonOf(err) != errdefs.VersionMismatch {
+			t.Errorf("%q, under newer rules: %v", lines, err)
+		}
+		successor.Wait()
+	}
+}
+
 func TestASilentSuccessorIsGivenUpBeforeDuringAndAfterABuild(t *testing.T) {
 	t.Parallel()
 	for lines, want := range map[string]string{
