@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -49,16 +48,15 @@ func (h *Host) Succeed(passedJobs []byte) (start func(context.Context)) {
 }
 
 func (h *Host) adoptJob(job callids.QueuedJob) adoptedJob {
-	placed := make(chan struct{})
-	notePlaced := sync.OnceFunc(func() { close(placed) })
+	placed := jobs.NewPlaced()
 	run := h.callIDs.AdoptJob(job, func(ctx context.Context, d callids.Detached) (callids.Run, error) {
-		defer notePlaced()
-		ctx = jobs.WithPlaced(ctx, notePlaced)
+		defer placed.Note()
+		ctx = jobs.WithPlaced(ctx, placed)
 		c := h.newDetached(d)
 		return c.opened(h.openRun(opening{wait: ctx, whole: ctx, admission: alsoWhileDraining}, c))
 	})
-	return adoptedJob{request: job.Request, placed: placed, run: func() {
-		defer notePlaced()
+	return adoptedJob{request: job.Request, placed: placed.Done, run: func() {
+		defer placed.Note()
 		run()
 	}}
 }

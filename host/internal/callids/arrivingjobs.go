@@ -103,8 +103,8 @@ func (l *lookup) takeAnnouncement() Reading {
 func (l *lookup) expectMovedJob(ticket uint64) {
 	l.Request.Job = driver.JobStart
 	l.isMove, l.movedTicket = true, ticket
-	l.placed = make(chan struct{})
-	l.Whole = jobs.WithPlaced(l.Whole, sync.OnceFunc(func() { close(l.placed) }))
+	l.placed = jobs.NewPlaced()
+	l.Whole = jobs.WithPlaced(l.Whole, l.placed)
 }
 
 // queueMovedJob takes a job from another node. No limit refuses the job, since it was accepted there. The
@@ -121,7 +121,7 @@ func (l *lookup) queueMovedJob(a admission) Reading {
 		l.runJob(run)
 	})
 	select {
-	case <-l.placed:
+	case <-l.placed.Done:
 	case <-run.ctx.Done():
 	case <-time.After(lookupWait):
 	}

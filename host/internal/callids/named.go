@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/claims"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -42,7 +43,7 @@ type lookup struct {
 	// These are set only for a job that follows its session to this node.
 	isMove      bool
 	movedTicket uint64
-	placed      chan struct{} // closed when the job is in its session's queue
+	placed      jobs.Placed
 }
 
 // Open joins the call that has the caller's id, on whichever node that is. A named call with a new id is
