@@ -61,11 +61,19 @@ func newLocalClient(t *testing.T, cfg rpc.Config) *localClient {
 	c.stopAPI = func() { endAPI(); serving.Wait() }
 	t.Cleanup(func() { c.stopAPI(); running.Wait() })
 	c.address = l.Addr().String()
-	if c.Client, err = Dial(t.Context(), c.address); err != nil {
-		t.Fatal(err)
-	}
+	c.dial(t)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
+}
+
+// dial gives c a new client.
+func (c *localClient) dial(t *testing.T) {
+	t.Helper()
+	dialed, err := Dial(t.Context(), c.address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Client = dialed
 }
 
 func (c *localClient) echo(ctx context.Context, call *hosttest.Call) ([]byte, error) {
@@ -197,10 +205,7 @@ func TestNamedCallOutlivesItsMuxButNotItsCancel(t *testing.T) {
 		lost := c.wait(t.Context(), snakepit.CallID("lost"))
 		_ = c.Close()
 		<-lost
-		var err error
-		if c.Client, err = Dial(t.Context(), c.address); err != nil {
-			t.Fatal(err)
-		}
+		c.dial(t)
 		close(c.gate)
 		if err := c.call(t.Context(), "wait", snakepit.CallID("lost")); err != nil || len(c.began) > 0 {
 			t.Errorf("%v; it has run again: %t", err, len(c.began) > 0)
@@ -240,10 +245,7 @@ func TestCloseLosesNoCancel(t *testing.T) {
 			<-second
 			<-c.stopped
 			<-c.stopped
-			var err error
-			if c.Client, err = Dial(t.Context(), c.address); err != nil {
-				t.Fatal(err)
-			}
+			c.dial(t)
 		}
 	})
 }
