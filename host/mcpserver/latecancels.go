@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // After an upgrade, the old process still holds the requests that were running, while their cancels come to
@@ -69,7 +71,7 @@ func (n *node) watchForCancel(ctx context.Context, s *session, key string, cance
 		case <-n.handedOver:
 		case <-ctx.Done():
 		}
-		for sleep(ctx, cancelPoll) {
+		for sleep.For(ctx, cancelPoll) {
 			asking, done := context.WithTimeout(ctx, peerTimeout)
 			if slices.Contains(n.send(asking, n.relay, message{Session: s.id, Watches: true}).Cancels, digest(key)) {
 				cancel()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // A repeat with an idempotency key has a job of its own, but the tool sends its questions to the job of the
@@ -29,7 +30,7 @@ func (n *node) mirrorQuestions(ctx context.Context, c *client, own *mcpjobs.Job,
 	var mirrors sync.WaitGroup
 	defer mirrors.Wait()
 	var mirrored sync.Map // the relays of the mirrored jobs, by their ids
-	for pause := mirrorPoll; sleep(ctx, pause); pause = min(4*pause, maxSearchPause) {
+	for pause := mirrorPoll; sleep.For(ctx, pause); pause = min(4*pause, maxSearchPause) {
 		for id, relay := range n.otherJobs(ctx, own) {
 			if _, isMirrored := mirrored.LoadOrStore(id, relay); isMirrored {
 				continue
@@ -66,7 +67,7 @@ func (n *node) mirror(ctx context.Context, other *visitor, own *mcpjobs.Job) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	withdrawals := map[int]context.CancelFunc{} // by the numbers of the other job's open questions
-	for isRunning := true; isRunning; isRunning = sleep(ctx, mirrorPoll) {
+	for isRunning := true; isRunning; isRunning = sleep.For(ctx, mirrorPoll) {
 		silence := time.Duration(math.MaxInt64) // A client without a copy doesn't attend the question.
 		if len(withdrawals) > 0 {
 			silence = own.Silence()
@@ -98,16 +99,6 @@ func (n *node) askCopy(ctx context.Context, other *visitor, own *mcpjobs.Job, q 
 	answer := n.jobs.Ask(ctx, own, q)
 	if answer.Failure == "" || strings.HasPrefix(answer.Failure, refusedByClient) {
 		other.visit(ctx, mcpjobs.Visit{Answers: map[int]mcpjobs.Answer{q.Number: answer}})
-	}
-}
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcpjobs"
 	"github.com/snakepit-go/snakepit/host/internal/mcpschema"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 const (
@@ -99,7 +100,7 @@ func newServer(n *node, rights *access.Principal) *server {
 
 // every calls do each followInterval until ctx ends.
 func every(ctx context.Context, do func()) {
-	for sleep(ctx, followInterval) {
+	for sleep.For(ctx, followInterval) {
 		do()
 	}
 }

@@ -3,19 +3,12 @@ package pool
 import (
 	"context"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // Sleep waits for d, and reports whether ctx lasted as long.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+func Sleep(ctx context.Context, d time.Duration) bool { return sleep.For(ctx, d) }
 
 // IsDone reports whether a channel is closed.
 func IsDone(done <-chan struct{}) bool {

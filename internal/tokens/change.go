@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -199,6 +200,6 @@ func (s *Set) checkImport(name string, files []access.Token) error {
 func (s *Set) spread(ctx context.Context) {
 	s.readTables()
 	if s.cfg.IsNode {
-		pause(ctx, spreadTime)
+		sleep.For(ctx, spreadTime)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -35,7 +36,7 @@ func (s *Set) reconcileChanges(ctx context.Context) {
 			}
 		}
 		done = s.reconcile(ctx)
-		pause(ctx, settleTime)
+		sleep.For(ctx, settleTime)
 	}
 }
 
@@ -81,7 +82,7 @@ func (s *Set) revokeRemoved(ctx context.Context) {
 	if len(first) == 0 {
 		return
 	}
-	pause(ctx, settleTime)
+	sleep.For(ctx, settleTime)
 	if _, err := os.Stat(s.cfg.Dir.statePath()); errors.Is(err, fs.ErrNotExist) {
 		// Someone has wiped this node's whole data directory, and doesn't mean the cluster's tokens.
 		s.update(func(next *state) { clear(next.Tied) })

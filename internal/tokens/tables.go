@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/records"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -58,7 +59,7 @@ func (t tables) share(ctx context.Context, e entry, s *state) error {
 		if errdefs.ReasonOf(err) != errdefs.Conflict {
 			return err
 		}
-		pause(ctx, spreadTime) // Another node has written first, and this node has yet to see what.
+		sleep.For(ctx, spreadTime) // Another node has written first, and this node has yet to see what.
 	}
 }
 
@@ -112,11 +113,4 @@ func (t tables) put(ctx context.Context, table string, r records.Record) error {
 		return errdefs.New(errdefs.NoQuorum, "no majority of the nodes has answered")
 	}
 	return err
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -81,7 +82,7 @@ func (d *laneListener) run(ctx context.Context) {
 		}
 		if err != nil { // out of descriptors, maybe
 			d.log(err)
-			pause(ctx, time.Second)
+			sleep.For(ctx, time.Second)
 			continue
 		}
 		lanes.Go(func() {
@@ -103,13 +104,4 @@ func (d *laneListener) accept(ctx context.Context, conn *net.UnixConn) error {
 		return fmt.Errorf("the lane's socket: %w", err)
 	}
 	return d.service.serveLane(ctx, lane.Local(conn, 0))
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strconv"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // parentPause is how often a worker without a shim looks for its parent.
@@ -19,12 +21,12 @@ func watchParent(ctx context.Context, parent int) {
 		return
 	}
 	for os.Getppid() == parent {
-		pause(ctx, parentPause)
+		sleep.For(ctx, parentPause)
 		if ctx.Err() != nil {
 			return
 		}
 	}
-	pause(ctx, grace(os.Getenv("SNAKEPIT_WORKER_GRACE")))
+	sleep.For(ctx, grace(os.Getenv("SNAKEPIT_WORKER_GRACE")))
 	if ctx.Err() == nil {
 		fmt.Fprintln(os.Stderr, "worker: its host is gone")
 		os.Exit(1)

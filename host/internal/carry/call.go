@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -142,7 +143,7 @@ func (c *Call) goOn(ctx context.Context, err error) error {
 		if !c.mayGoOn(errdefs.Of(err)) {
 			return c.failure(err)
 		}
-		if !pause(ctx, c.losses.retryWait()) {
+		if !sleep.For(ctx, c.losses.retryWait()) {
 			return c.failure(errdefs.Ended(ctx, "while its host was away"))
 		}
 		err = c.openLeg()

@@ -154,13 +154,3 @@ func members(set *sync.Map) (all []*Call) {
 	}
 	return all
 }
-
-// pause waits for a time, and reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

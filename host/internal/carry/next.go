@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -21,7 +22,7 @@ func Dial(ctx context.Context, socket string) (net.Conn, error) {
 	for {
 		conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
 		isQueueFull := errors.Is(err, syscall.EAGAIN)
-		if !isQueueFull || !pause(ctx, pollEvery) {
+		if !isQueueFull || !sleep.For(ctx, pollEvery) {
 			return conn, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -31,7 +32,7 @@ func (c *Carrier) Serve(ctx context.Context, l net.Listener, open Opener) {
 		conn, err := l.Accept()
 		if err == nil {
 			legs.Go(func() { serveLeg(ctx, newWire(conn), open) })
-		} else if errors.Is(err, net.ErrClosed) || !pause(ctx, shortCall) {
+		} else if errors.Is(err, net.ErrClosed) || !sleep.For(ctx, shortCall) {
 			return
 		}
 	}
@@ -87,7 +88,7 @@ func (v *visit) answer(ctx context.Context, leg Leg) error {
 	send := func(f frame) error {
 		err := v.write(f)
 		if err != nil {
-			pause(ctx, lastWords)
+			sleep.For(ctx, lastWords)
 		}
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 const (
@@ -33,7 +34,7 @@ func (c *Carrier) Settle(ctx context.Context, d Departure) bool {
 	defer c.replaceHold(nil)
 	s := settling{Carrier: c, Departure: d, began: time.Now(), heldTools: map[string]bool{}}
 	for !s.step(ctx) {
-		if !pause(ctx, pollEvery) {
+		if !sleep.For(ctx, pollEvery) {
 			return false
 		}
 	}
@@ -47,7 +48,7 @@ func (c *Carrier) Finish(ctx context.Context, wait time.Duration) {
 	c.finishing.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	for pause(ctx, pollEvery) {
+	for sleep.For(ctx, pollEvery) {
 		if c.Running() == 0 {
 			return
 		}
@@ -112,7 +113,7 @@ func (s *settling) try(ctx context.Context) bool {
 	s.holdBack(nil)
 	began := time.Now()
 	lastYoung := began
-	for time.Since(lastYoung) < shortCall && time.Since(began) < longestTry && pause(ctx, pollEvery) {
+	for time.Since(lastYoung) < shortCall && time.Since(began) < longestTry && sleep.For(ctx, pollEvery) {
 		calls := members(&s.calls)
 		if slices.ContainsFunc(calls, (*Call).isYoung) {
 			lastYoung = time.Now()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -97,7 +98,7 @@ func (n *Node) wait(ctx context.Context) (Entry, error) {
 		if err == nil {
 			return Entry{Listen: listen, Join: join}, nil
 		}
-		if !pause(ctx, retryEvery) {
+		if !sleep.For(ctx, retryEvery) {
 			return Entry{}, errdefs.Ended(ctx, "while this node waited for its cluster: "+err.Error())
 		}
 		if err.Error() != reason {
@@ -221,14 +222,4 @@ func (n *Node) regainAuthority(ctx context.Context, k key, s survey) error {
 	}
 	n.log.tell("no member has certificates, so this node makes a new authority: clients need new certificates")
 	return n.makeAuthority()
-}
-
-// pause waits for d. It returns false if ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

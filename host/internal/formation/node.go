@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -98,7 +99,7 @@ func (n *Node) awaitAddress(ctx context.Context) error {
 	n.awaitListedAddress(ctx)
 	for !n.locate(ctx, n.cfg.Listen, func() resolved { return resolve(ctx, n.cfg.Join, briefLookup) }) {
 		n.log.tell("this node waits for its machine to get an address other than loopback; cluster_advertise can name one")
-		if !pause(ctx, retryEvery) {
+		if !sleep.For(ctx, retryEvery) {
 			return errdefs.Ended(ctx, "while this node waited for an address")
 		}
 	}
@@ -113,7 +114,7 @@ func (n *Node) awaitListedAddress(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, interfaceWait)
 	defer cancel()
-	for lacksListedAddress(n.cfg.Join, certifiedAddresses(n.cfg.TLSDir), interfaceAddresses()) && pause(ctx, retryEvery) {
+	for lacksListedAddress(n.cfg.Join, certifiedAddresses(n.cfg.TLSDir), interfaceAddresses()) && sleep.For(ctx, retryEvery) {
 		n.log.tell("this node waits for its machine to get the address that it has in join")
 	}
 }

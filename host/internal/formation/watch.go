@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // watchEvery is the pause between two surveys of a member.
@@ -30,7 +31,7 @@ func (n *Node) Watch(ctx context.Context, address string) {
 		n.mu.Lock()
 		n.warnings = found
 		n.mu.Unlock()
-		if !pause(ctx, watchEvery) {
+		if !sleep.For(ctx, watchEvery) {
 			return
 		}
 	}
