@@ -2,7 +2,6 @@ package direct
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -11,21 +10,19 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/snakepit-go/snakepit/host/internal/preface"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/rawio"
 )
 
 const (
-	// TicketSize is the length of a ticket in bytes. With magic it's as long as HTTP/2's preface, in
-	// whose place it stands.
-	TicketSize = 16
-	magic      = "SNAKEPIT"
+	// TicketSize is the length of a ticket in bytes.
+	TicketSize = preface.TicketSize
+	magic      = preface.Magic("SNAKEPIT")
 	// CallNumber is the number by which a stream cancels the call on its direct connection.
 	CallNumber = 0
 	// MaxCall is the size of the largest encoded call, in bytes.
-	MaxCall = 128 << 10
-	// maxSkipped bounds the HTTP/2 frames that a host writes before it has read the preface.
-	maxSkipped  = 1 << 10
+	MaxCall     = 128 << 10
 	lengthBytes = 4
 	// bufferSize is what a connection keeps for each direction. Larger messages get memory of their own.
 	bufferSize = 32 << 10
@@ -47,8 +44,8 @@ func Dial(ctx context.Context, path string, ticket []byte) (*Conn, error) {
 	}
 	c, err := open(socket, ticket)
 	if err == nil {
-		stop := context.AfterFunc(ctx, func() { _ = socket.Close() }) // awaitPreface then fails
-		err = c.awaitPreface(ticket)
+		stop := context.AfterFunc(ctx, func() { _ = socket.Close() }) // Await then fails
+		err = magic.Await(c.in, ticket)
 		if !stop() {
 			err = context.Cause(ctx)
 		}
@@ -61,12 +58,7 @@ func Dial(ctx context.Context, path string, ticket []byte) (*Conn, error) {
 }
 
 // TicketOf returns the ticket in the first bytes of a connection, or nil if the connection isn't direct.
-func TicketOf(preface []byte) []byte {
-	if ticket, ok := bytes.CutPrefix(preface, []byte(magic)); ok && len(ticket) == TicketSize {
-		return ticket
-	}
-	return nil
-}
+func TicketOf(first []byte) []byte { return magic.TicketOf(first) }
 
 // Accept answers a connection whose ticket the host has given out. The socket stays open after an error.
 func Accept(socket net.Conn, ticket []byte) (*Conn, error) { return open(socket, ticket) }
@@ -77,22 +69,7 @@ func open(socket net.Conn, ticket []byte) (*Conn, error) {
 		return nil, errors.ErrUnsupported
 	}
 	c := &Conn{conn: socket, in: bufio.NewReaderSize(r, bufferSize), now: w}
-	return c, c.write(append([]byte(magic), ticket...))
-}
-
-func (c *Conn) awaitPreface(ticket []byte) error {
-	var seen []byte
-	for want := append([]byte(magic), ticket...); !bytes.HasSuffix(seen, want); {
-		if len(seen) > maxSkipped {
-			return errdefs.New(errdefs.Protocol, "the host doesn't answer the ticket")
-		}
-		b, err := c.in.ReadByte()
-		if err != nil {
-			return err
-		}
-		seen = append(seen, b)
-	}
-	return nil
+	return c, c.write(magic.With(ticket))
 }
 
 // Send blocks until a message is handed to the socket. After an error the peer doesn't have all of it.

@@ -7,6 +7,8 @@ import (
 	"net"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/snakepit-go/snakepit/internal/fdpass"
 )
 
 // lostFD stands for a descriptor that the kernel couldn't pass on, since too many files are
@@ -29,29 +31,12 @@ func (r *rightsReader) Read(p []byte) (int, error) {
 	if n == 0 {
 		return 0, io.EOF
 	}
-	err = r.keep(rights[:m])
+	fds, err := fdpass.Descriptors(rights[:m])
+	r.fds = append(r.fds, fds...)
 	if flags&unix.MSG_CTRUNC != 0 {
 		r.fds = append(r.fds, lostFD) // one message is read at a time
 	}
 	return n, err
-}
-
-func (r *rightsReader) keep(rights []byte) error {
-	if len(rights) == 0 {
-		return nil
-	}
-	messages, err := unix.ParseSocketControlMessage(rights)
-	if err != nil {
-		return err
-	}
-	for _, m := range messages {
-		fds, err := unix.ParseUnixRights(&m)
-		if err != nil {
-			return err
-		}
-		r.fds = append(r.fds, fds...)
-	}
-	return nil
 }
 
 // take returns the next descriptor. The caller closes it.

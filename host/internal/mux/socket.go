@@ -1,7 +1,6 @@
 package mux
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,18 +12,16 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
 
+	"github.com/snakepit-go/snakepit/host/internal/preface"
+	"github.com/snakepit-go/snakepit/internal/fdpass"
 	"github.com/snakepit-go/snakepit/proto/rawio"
 )
 
 const (
-	// magic and a ticket are what each side of a socket writes first. They are as long as HTTP/2's
-	// preface and begin with the same letter, by which a node's port knows the connections of clients.
-	magic      = "PITMUX/1"
-	ticketSize = 16
+	// magic begins with the same letter as HTTP/2's preface, by which a node's port knows the connections of clients.
+	magic = preface.Magic("PITMUX/1")
 	// socketHeader is the gRPC header by which a client asks for a ticket.
 	socketHeader = "snakepit-mux-socket"
-	// maxSkipped bounds the HTTP/2 frames that a host writes before it has read the ticket.
-	maxSkipped = 1 << 10
 	// localWait bounds the wait for a host's answer to a ticket on a Unix socket. During an upgrade the
 	// connection may wait for the next host, which doesn't know the ticket.
 	localWait = time.Second
@@ -33,12 +30,7 @@ const (
 )
 
 // TicketOf returns the ticket in the first bytes of a connection, or nil if it isn't a mux's.
-func TicketOf(first []byte) []byte {
-	if ticket, ok := bytes.CutPrefix(first, []byte(magic)); ok && len(ticket) == ticketSize {
-		return ticket
-	}
-	return nil
-}
+func TicketOf(first []byte) []byte { return magic.TicketOf(first) }
 
 // socketCarrier carries frames over a connection of their own.
 type socketCarrier struct {
@@ -100,24 +92,13 @@ func (d *Dialer) dialSocket(ctx context.Context, ticket []byte) (*conn, net.Conn
 
 // showTicket returns the arenas that come with the host's answer. There are none behind a proxy.
 func showTicket(socket net.Conn, ticket []byte) (*arenas, error) {
-	want := append([]byte(magic), ticket...)
-	if _, err := socket.Write(want); err != nil {
+	if _, err := socket.Write(magic.With(ticket)); err != nil {
 		return nil, err
 	}
-	seen := make([]byte, 0, maxSkipped)
-	var a *arenas
-	for !bytes.HasSuffix(seen, want) { // the host writes nothing more before it gets a call
-		n, files, err := readWithFiles(socket, seen[len(seen):cap(seen)])
-		if a == nil {
-			a = mapArenas(files)
-		}
-		closeFiles(files)
-		if n == 0 || err != nil {
-			return a, errors.Join(io.ErrUnexpectedEOF, err)
-		}
-		seen = seen[:len(seen)+n]
-	}
-	return a, nil
+	answer := &fdpass.Reader{Conn: socket, Most: 2}
+	err := magic.Await(answer, ticket)
+	defer closeFiles(answer.Files)
+	return mapArenas(answer.Files), err
 }
 
 // acceptSocket answers a connection that has shown its ticket.
@@ -128,7 +109,11 @@ func acceptSocket(socket net.Conn, ticket []byte, mayShare bool) (*conn, error) 
 		a, files, _ = newArenas() // without them large messages take the socket
 		defer closeFiles(files)
 	}
-	if err := writeWithFiles(socket, append([]byte(magic), ticket...), files); err != nil {
+	err := fdpass.Write(socket, magic.With(ticket), files)
+	if err != nil && len(files) > 0 { // the system may refuse only the files
+		_, err = socket.Write(magic.With(ticket))
+	}
+	if err != nil {
 		a.close()
 		return nil, err
 	}

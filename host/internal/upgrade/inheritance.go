@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/socket"
+	"github.com/snakepit-go/snakepit/internal/fdpass"
 	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -110,7 +111,7 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { _ = in.control.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
 	// An error is the old process's death: what it left is ours all the same.
-	received := &fileReader{conn: in.control}
+	received := &fdpass.Reader{Conn: in.control, Most: maxParcelFiles}
 	from := bufio.NewReader(received)
 	line, _ := from.ReadString('\n')
 	if ctx.Err() != nil && line != goLine {
@@ -124,7 +125,7 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 	_ = in.control.SetReadDeadline(time.Now().Add(resultsWait))
 	if in.WantsPort {
 		in.Port = readParcel(from)
-		in.Port.Files = received.files
+		in.Port.Files = received.Files
 	}
 	in.results, _ = io.ReadAll(from) // their reader notices a list that is cut off
 	return in.control.Close()

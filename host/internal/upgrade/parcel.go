@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"encoding/binary"
 	"io"
-	"net"
 	"os"
 )
 
@@ -21,6 +20,9 @@ func (p Parcel) Close() {
 		_ = f.Close() // Nothing was written.
 	}
 }
+
+// maxParcelFiles leaves room for the files of later versions.
+const maxParcelFiles = 16
 
 // maxJobs bounds what a damaged length makes a successor allocate.
 const maxJobs = 1 << 32
@@ -46,16 +48,4 @@ func readParcel(from *bufio.Reader) (p Parcel) {
 	n, _ := io.ReadFull(from, p.Jobs)
 	p.Jobs = p.Jobs[:n]
 	return p
-}
-
-// fileReader reads a connection, and collects the files that come with its bytes.
-type fileReader struct {
-	conn  net.Conn
-	files []*os.File
-}
-
-func (r *fileReader) Read(p []byte) (int, error) {
-	n, files, err := readWithFiles(r.conn, p)
-	r.files = append(r.files, files...)
-	return n, err
 }

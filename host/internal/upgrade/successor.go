@@ -16,6 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/socket"
 	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/internal/fdpass"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -201,7 +202,7 @@ func (s *Successor) Dropped() bool {
 // Release tells the successor that everything belongs to it.
 // It then sends the port, which it closes, and what results writes.
 func (s *Successor) Release(port Parcel, results func(io.Writer) error) error {
-	err := writeWithFiles(s.control, goLine, port.Files)
+	err := fdpass.Write(s.control, []byte(goLine), port.Files)
 	port.Close()
 	if err != nil {
 		err = fmt.Errorf("the process that was to take over, %d, has ended: the workers wait for another host: %w", s.pid, err)
