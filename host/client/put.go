@@ -15,8 +15,8 @@ const putWait = 5 * time.Second
 // place, as a read-only memoryview, numpy array or pyarrow table. Tools in Go can't read it.
 // The memory belongs to this process, so the value outlasts a restart or an upgrade of the host.
 //
-// Call release after the last call: later ones fail with invalid_arguments. [Client.Close]
-// releases all buffers. The memory is free once no tool keeps the buffer either.
+// Call release after the last call: later ones fail with invalid_arguments, unless they carry a
+// copy. [Client.Close] releases all buffers. The memory is free once no tool keeps the buffer either.
 //
 // Shared memory needs Linux, the Unix socket of a host that is no node of a cluster, and workers
 // in this process's network namespace. Put asks the host about its workers, for at most 5 s.

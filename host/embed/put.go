@@ -6,8 +6,8 @@ import "github.com/snakepit-go/snakepit/internal/putbuffer"
 // []byte, a values.Array or a values.Arrow. Python tools that get the returned value read it in
 // place, as a read-only memoryview, numpy array or pyarrow table. Tools in Go can't read it.
 //
-// Call release after the last call: later ones fail with invalid_arguments. The memory is free
-// once no tool keeps the buffer either.
+// Call release after the last call: later ones fail with invalid_arguments, unless they carry a
+// copy. The memory is free once no tool keeps the buffer either.
 //
 // On other systems than Linux, and in a cluster, whose calls may run on other machines, the
 // value refers to buffer, and each call carries a copy. The same holds under the knob isolation
