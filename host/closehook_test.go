@@ -159,7 +159,7 @@ func TestCloseHookThatItsWorkerFencesIsNotRepeated(t *testing.T) {
 			var runs atomic.Int32
 			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 				writesAtTheEnd(t, nil, new([]byte))(c, l)
-				l.Hooks["session_close"] = func(context.Context, *hosttest.Call) ([]byte, error) {
+				l.Hooks["session_close"] = func(context.Context, *hosttest.Call) ([]byte, error) { //nolint:unparam // the form of a hook
 					runs.Add(1)
 					return nil, driver.EpochFenced("s", 2, 1)
 				}
