@@ -57,6 +57,21 @@ def test_gathered_frames_go_before_any_other(host: Host) -> None:
     assert host.writes == [b"a", b"b" + large, b"cd"]
 
 
+@pytest.mark.parametrize(("pause", "writes"), [(0.0001, []), (0.001, [b"a"])])
+def test_first_result_of_several_calls_waits_only_if_it_is_quick(host: Host, pause, writes) -> None:
+    host.cells[WATCHED] = 1
+    host.spool.expect_burst()
+    host.now += pause
+    host.spool.send_soon(b"a")
+    assert host.writes == writes
+
+
+def test_first_result_of_several_calls_wakes_a_host_that_does_not_watch(host: Host) -> None:
+    host.spool.expect_burst()
+    host.spool.send_soon(b"a")
+    assert (host.writes, host.cells[WATCHED]) == ([b"a"], 1)
+
+
 def test_frames_with_pauses_between_them_are_sent_at_once(host: Host) -> None:
     for frame in (b"a", b"b", b"c"):
         host.now += 0.001

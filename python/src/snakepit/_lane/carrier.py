@@ -74,11 +74,14 @@ class LocalCarrier:
         """Does what write does, for frames that are encoded already."""
         self.send_soon: Callable[[bytes], bool] = self._write_socket
         """Does what send does, for a frame that others are likely to follow at once."""
+        self.expect_burst: Callable[[], None] = lambda: None
+        """Says that several calls have arrived, whose results may travel together."""
 
     def use_spool(self, memory: memoryview) -> None:
         """Gathers frames in the host's file; it must precede the first write."""
         spool = Spool(memory, self._write_socket)
         self.send, self.send_soon = spool.send, spool.send_soon
+        self.expect_burst = spool.expect_burst
 
     def fileno(self) -> int:
         """The descriptor to wait for; -1 once it's closed."""

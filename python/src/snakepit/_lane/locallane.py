@@ -37,6 +37,8 @@ class _Socket(Carrier, Protocol):
     """Does what write does, for encoded frames."""
     send_soon: Callable[[bytes], bool]
     """Does what send does, for a frame that others are likely to follow at once."""
+    expect_burst: Callable[[], None]
+    """Says that several calls have arrived, whose results may travel together."""
 
 
 class LocalLane(Lane):
@@ -78,6 +80,8 @@ class LocalLane(Lane):
             raise LaneError("a compact frame out of place")
         self._last_in = first + 2 * len(calls) - 2
         self._charge_cost(cost)
+        if len(calls) > 1:
+            self._socket.expect_burst()
         fits = cost <= ours.max_payload and len(fast_path.waiting) + len(calls) <= ours.max_calls
         if not (fits and fast_path.offer(self, first, calls)):
             with fast_path:

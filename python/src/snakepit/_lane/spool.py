@@ -72,6 +72,10 @@ class Spool:
         cells[_WATCHED] = 1
         return self._begin_burst(b"")  # the write wakes the host, which then reads the cell
 
+    def expect_burst(self) -> None:
+        """Gathers the frames that follow at once, although none was written just now."""
+        self._burst_end = monotonic() + _BURST
+
     def _begin_burst(self, frame: bytes) -> bool:
         has_room = self.send(frame)
         self._burst_end = monotonic() + _BURST
