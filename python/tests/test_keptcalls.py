@@ -39,3 +39,11 @@ def test_nothing_is_known_of_the_time_under_a_host_that_resumes_no_calls():
     assert kept.attach(worker_pb2.WorkerSettings()) is None
     listed = kept.attach(RESUMING)
     assert (len(listed.calls), listed.horizon.seconds) == (0, 0)
+
+
+def test_id_that_has_run_twice_is_listed_once():
+    kept = KeptCalls()
+    kept.attach(RESUMING)
+    add(kept, "a")
+    add(kept, "a")
+    assert [c.id for c in kept.attach(RESUMING).calls] == ["a"]

@@ -7,7 +7,7 @@ knows whether that happened. So the worker keeps its latest results without an a
 from __future__ import annotations
 
 import threading
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from datetime import timedelta
 from time import monotonic
 from typing import TYPE_CHECKING, Final, Protocol, cast
@@ -64,16 +64,42 @@ class _Records:
         while self.by_id and next(iter(self.by_id.values())).ended < before:
             self._drop()
 
+    def _drop(self) -> None:
+        _, record = self.by_id.popitem(last=False)
+        self._room += record.size
+        self.dropped = max(self.dropped, record.ended)
+
+
+class _SentRecords:
+    """Is like _Records, without the index. Only the next host asks for these, and nearly all go."""
+
+    def __init__(self, count: int, size: int) -> None:
+        self.dropped = -_YEAR
+        self._records: deque[Record] = deque()
+        self._count = count
+        self._room = size
+
+    def add(self, record: Record) -> None:
+        records = self._records
+        records.append(record)
+        self._room -= record.size
+        while len(records) > self._count or self._room < 0:
+            self._drop()
+
+    def expire(self, before: float) -> None:
+        while self._records and self._records[0].ended < before:
+            self._drop()
+
     def move_to(self, other: _Records) -> None:
-        for record in self.by_id.values():
+        for record in self._records:
             other.add(record)
             self._room += record.size
-        self.by_id.clear()
+        self._records.clear()
 
     def _drop(self) -> None:
-        _, record = self.by_id.popitem(False)  # the first; a keyword is slower on the fast path
+        record = self._records.popleft()
         self._room += record.size
-        if record.ended > self.dropped:  # noqa: PLR1730  and so is max
+        if record.ended > self.dropped:  # noqa: PLR1730  max is slower on the fast path
             self.dropped = record.ended
 
 
@@ -84,7 +110,7 @@ class KeptCalls:
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._running: set[KeptLink] = set()
-        self._sent = _Records(MAX_RECORDS, MAX_REPLAY + _MAX_SENT)
+        self._sent = _SentRecords(MAX_RECORDS, MAX_REPLAY + _MAX_SENT)
         # The calls of earlier hosts are kept apart, so that new calls don't push them out.
         self._left = _Records(3 * MAX_RECORDS, _MAX_LEFT)
         self._named = _Records(MAX_RECORDS, _MAX_NAMED)
@@ -100,12 +126,11 @@ class KeptCalls:
 
     def add_result(self, asked: Asked, result: _values.Parts) -> None:
         """Keeps a result that the fast path has sent."""
-        if isinstance(result, tuple) and sum(map(len, result)) <= _MAX_SENT:
-            result = _values.joined(result)
-        record = Record(asked.id, asked.tool, asked.session, asked.keep, None, monotonic())
-        record.digest, record.run = asked.digest, asked.run
-        if type(result) is bytes and len(result) <= _MAX_SENT:
-            record.result, record.size = result, len(result)
+        kept = result if type(result) is bytes and len(result) <= _MAX_SENT else _keepable(result)
+        size = 0 if kept is None else len(kept)
+        record = Record(asked.id, asked.tool, asked.session, asked.keep, kept, monotonic(), size)
+        if asked.digest or asked.run:
+            record.digest, record.run = asked.digest, asked.run
         with self._lock:
             self._add_sent(record)
 
@@ -116,19 +141,19 @@ class KeptCalls:
             if not begun or (record.error is not None and record.error.not_begun):
                 return
             if not link.has_host():
-                self._place(record, self._left).add(record)
+                is_named = record.keep == _NAMED and record.size <= _MAX_NAMED
+                (self._named if is_named else self._left).add(record)
                 return
             size = len(record.result or b"")
             if size > _MAX_SENT:
                 record = replace(record, result=None, size=record.size - size)
             self._add_sent(record)
 
-    def _place(self, record: Record, other: _Records) -> _Records:
-        named = record.keep == _NAMED and record.size <= _MAX_NAMED
-        return self._named if named else other
-
     def _add_sent(self, record: Record) -> None:
-        self._place(record, self._sent).add(record)
+        if record.keep == _NAMED and record.size <= _MAX_NAMED:
+            self._named.add(record)
+        else:
+            self._sent.add(record)
         now = record.ended
         if now > self._next_expiry:
             self._next_expiry = now + _TTL
@@ -184,6 +209,12 @@ class KeptCalls:
         else:
             return running.resume(record, link)
         return None
+
+
+def _keepable(result: _values.Parts) -> bytes | None:
+    """Gives a sent result whole; None if it's too large to be kept."""
+    parts = (result,) if isinstance(result, bytes) else result
+    return _values.joined(result) if sum(map(len, parts)) <= _MAX_SENT else None
 
 
 def _listed(record: Record, left: float) -> worker_pb2.KeptCall:
