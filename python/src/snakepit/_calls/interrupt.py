@@ -194,7 +194,7 @@ def run(token: Token, body: Callable[[], Any]) -> tuple[Any, BaseException | Non
 
 
 class _SignalToken(Token):
-    """Needs no lock to be armed: the signal's handler runs in the tool's thread, and decides."""
+    """Is armed and masked without a lock: the signal's handler runs in the tool's thread."""
 
     __slots__ = ()
 
@@ -207,6 +207,27 @@ class _SignalToken(Token):
     @override
     def disarm(self) -> None:
         self.armed = False
+
+    @override
+    def __enter__(self) -> Self:
+        if threading.get_ident() != self.thread:
+            return super().__enter__()
+        self._masked += 1
+        return self
+
+    @override
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        raised: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        if threading.get_ident() != self.thread:
+            super().__exit__(kind, raised, traceback)
+            return
+        self._masked -= 1
+        if self.reason is not None and raised is None:  # read last: request sets it first
+            self.raise_here()
 
 
 class SignalInterrupt:
