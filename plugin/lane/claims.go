@@ -165,7 +165,7 @@ func (l *Lane) openNumbers() []uint64 {
 }
 
 // whyRevoked is the error of a call that will never begin. The lane's mutex is held.
-func (l *Lane) whyRevoked(c *Call) error {
+func (l *Lane) whyRevoked(c *outbound) error {
 	if l.ended && !c.impatient {
 		const hasNotRun = false
 		return l.endOfCall(l.err, hasNotRun, c.at)

@@ -128,7 +128,7 @@ func TestDeclaredGoesOnlyToAWorkerThatCanReadIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		call := openCall(t, l, Request{Tool: "t", Declared: true})
-		if got := call.req.Declared; got != c.want {
+		if got := call.record.req.Declared; got != c.want {
 			t.Errorf("with the features %q, declared is %v, want %v", c.features, got, c.want)
 		}
 		l.fail(errNobody)
@@ -143,7 +143,7 @@ func TestStateGoesOnlyToAWorkerThatCanReadIt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := openCall(t, l, Request{Tool: "t", State: []byte{0x80}}).req.State; string(got) != want {
+		if got := openCall(t, l, Request{Tool: "t", State: []byte{0x80}}).record.req.State; string(got) != want {
 			t.Errorf("with the feature %s the state is %q, want %q", feature, got, want)
 		}
 		l.fail(errNobody)

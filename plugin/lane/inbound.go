@@ -193,7 +193,7 @@ func (l *Lane) childrenOf(in *Inbound) []*Call {
 	var out []*Call
 	for _, c := range l.calls {
 		if c.parent == in.id {
-			out = append(out, c)
+			out = append(out, c.call)
 		}
 	}
 	return out

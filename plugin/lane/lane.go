@@ -65,9 +65,9 @@ type Lane struct {
 	mu           sync.Mutex // guards what follows: memory only, never across anything that waits
 	ended        bool
 	err          error
-	calls        map[uint64]*Call    // opened by this side; until their end
-	served       map[uint64]*Inbound // opened by the other side; until their end is written
-	lost         []OpenCall          // those of calls that the lane has ended with
+	calls        map[uint64]*outbound // opened by this side; until their end
+	served       map[uint64]*Inbound  // opened by the other side; until their end is written
+	lost         []OpenCall           // those of calls that the lane has ended with
 	nextID       uint64
 	lastSeen     uint64 // the other side's last number
 	draining     bool
@@ -99,7 +99,7 @@ func newLane(carrier Carrier, cfg Config, dialled bool, peer Limits) *Lane {
 	l := &Lane{
 		carrier: carrier, cfg: cfg, dialled: dialled, own: cfg.Limits.own(), peer: peer,
 		wake: make(chan struct{}, 1), done: make(chan struct{}), closedChan: make(chan struct{}),
-		calls: map[uint64]*Call{}, served: map[uint64]*Inbound{}, pongWaiters: map[uint64]chan time.Duration{},
+		calls: map[uint64]*outbound{}, served: map[uint64]*Inbound{}, pongWaiters: map[uint64]chan time.Duration{},
 		nextID: 2, credit: int64(peer.LaneWindow),
 	}
 	if dialled {

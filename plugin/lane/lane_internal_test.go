@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,7 +84,7 @@ func TestSlowReaderOfManyChunksHoldsAWindow(t *testing.T) {
 		for n := range chunks {
 			if n%10_000 == 0 {
 				synctest.Wait() // the worker has sent whatever it may
-				if held := waiting(&c.stream); held > defaultCallWindow+defaultFrame {
+				if held := waiting(&c.record.stream); held > defaultCallWindow+defaultFrame {
 					t.Fatalf("the host holds %d bytes", held)
 				}
 				w.mu.Lock()
@@ -114,8 +115,8 @@ func TestCallIsDoneAsSoonAsItsEndCanBeReceived(t *testing.T) {
 		_ = c.Done()
 		synctest.Wait()
 		host.mu.Lock()
-		c.err = ErrRevoked
-		late := effects{done: host.finish(c)}
+		c.record.err = ErrRevoked
+		late := effects{done: host.finish(c.record)}
 		host.mu.Unlock()
 		defer late.fire()
 		if _, err := c.Recv(t.Context()); !errors.Is(err, ErrRevoked) {
@@ -207,7 +208,7 @@ func TestControlFramesOvertakeData(t *testing.T) {
 			}
 		}
 	}
-	if other.sent {
+	if other.record.sent {
 		t.Error("64 MiB went out without credit")
 	}
 }
@@ -261,6 +262,63 @@ func TestCallerDoesNotWriteAnEmptyBatch(t *testing.T) {
 	}
 }
 
+func TestCallerWritesItselfOnlyWhileCallsComeOneByOne(t *testing.T) {
+	var carrier countedWrites
+	l := newLane(&carrier, Config{}, true, defaults())
+	round := func(calls int) (ownWrites int) {
+		carrier.n = 0
+		for range calls {
+			openCall(t, l, Request{Tool: "x"})
+		}
+		l.step()
+		for _, c := range l.calls {
+			l.finish(c)
+		}
+		return carrier.n
+	}
+	if got := fmt.Sprint(round(1), round(5), round(5), round(1), round(1)); got != "1 1 0 0 1" {
+		t.Errorf("callers have made these writes: %s", got)
+	}
+}
+
+// The record of a call whose result is taken serves later calls.
+func TestFinishedCallTouchesNoOtherCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host, _ := lanes(t, Limits{MaxCalls: 8}, giveBack)
+		var callers sync.WaitGroup
+		for i := range 8 {
+			callers.Go(func() {
+				var finished []*Call
+				for j := range 50 {
+					id := fmt.Sprint(i, "-", j)
+					c := openCall(t, host, Request{Tool: "x", ID: id, Payload: []byte(id)})
+					callers.Go(func() { <-c.Done(); _ = c.End() })
+					for _, old := range finished {
+						wantFinished(t, old)
+					}
+					if m, err := c.Recv(t.Context()); err != nil || string(m.Payload) != id || c.Describe().Call != id {
+						t.Errorf("call %s got %q, %v, and is %+v", id, m.Payload, err, c.Describe())
+						return
+					}
+					finished = append(finished, c)
+				}
+			})
+		}
+		callers.Wait()
+	})
+}
+
+func wantFinished(t *testing.T, c *Call) {
+	t.Helper()
+	c.Cancel(nil)
+	<-c.Done()
+	_, received := c.Recv(t.Context())
+	sent := c.Send(t.Context(), []byte("late"))
+	if !errors.Is(received, io.EOF) || !errors.Is(sent, io.EOF) || c.CloseSend() != nil || c.End() != nil || c.IsWaiting() {
+		t.Errorf("a finished call gives %v to Recv, %v to Send and %v to End", received, sent, c.End())
+	}
+}
+
 // TestAnyUseLeavesBothSidesAtRest opens, sends, reads, cancels and waits in any
 // order. At the end all calls are done, and the books of both sides are as at the start.
 func TestAnyUseLeavesBothSidesAtRest(t *testing.T) {
@@ -296,11 +354,12 @@ type use struct {
 
 type used struct {
 	*Call
-	want   []byte // of the result
-	got    []byte // of the chunks
-	closed bool
-	result bool
-	failed bool
+	want     []byte // of the result
+	got      []byte // of the chunks
+	isStream bool
+	closed   bool
+	result   bool
+	failed   bool
 }
 
 func newUse(t *testing.T, limits Limits) *use {
@@ -358,7 +417,7 @@ func (u *use) open(rt *rapid.T) {
 	if err != nil {
 		return // too many
 	}
-	u.calls = append(u.calls, &used{Call: c, want: append([]byte(nil), req.Payload...), closed: !req.Input})
+	u.calls = append(u.calls, &used{Call: c, want: append([]byte(nil), req.Payload...), isStream: req.Stream, closed: !req.Input})
 }
 
 func (u *use) pick(rt *rapid.T) *used {
@@ -402,10 +461,10 @@ func (c *used) take(ctx context.Context, rt *rapid.T) {
 	switch {
 	case errors.Is(err, io.EOF):
 	case err != nil:
-		c.failed = c.failed || c.isCancelled()
+		c.failed = c.failed || c.cause() != nil
 	case m.Last:
 		c.result = true
-		if string(m.Payload) != string(c.want) || c.takesChunks && string(c.got) != string(c.want) {
+		if string(m.Payload) != string(c.want) || c.isStream && string(c.got) != string(c.want) {
 			rt.Fatalf("call %d gave %d bytes of chunks and %d of result, where %d are right", c.id, len(c.got), len(m.Payload), len(c.want))
 		}
 	default:

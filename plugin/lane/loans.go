@@ -63,7 +63,7 @@ func (l *Lane) place(req *Request) *snakepitv1.Loan {
 }
 
 // freeLoan takes back the arguments of a call that the worker reads no more.
-func (l *Lane) freeLoan(c *Call) {
+func (l *Lane) freeLoan(c *outbound) {
 	if c.loan != nil {
 		l.loans.arguments.Free(int(c.loan.GetOffset())) //nolint:gosec // it was an int
 		c.loan = nil

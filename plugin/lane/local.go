@@ -155,6 +155,14 @@ func (c *instantLocal) WriteNow(frames []*snakepitv1.Frame) (all bool, err error
 	return len(c.rest) == 0, err
 }
 
+// Write blocks only for what the socket doesn't take at once. A system call that may block is dearer.
+func (c *instantLocal) Write(frames []*snakepitv1.Frame) error {
+	if all, err := c.WriteNow(frames); all || err != nil {
+		return err
+	}
+	return c.Flush()
+}
+
 func (c *instantLocal) Flush() error {
 	_, err := c.conn.Write(c.rest)
 	c.rest = nil

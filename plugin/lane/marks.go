@@ -29,7 +29,7 @@ func (m *marks) read() markTable {
 func (m *marks) close() { _ = m.file.Close() } // a file in memory has nothing to flush
 
 // lacks reports whether a call certainly hadn't begun when the table was read.
-func (t markTable) lacks(c *Call) bool {
+func (t markTable) lacks(c *outbound) bool {
 	if t == nil || !c.revocable {
 		return false
 	}
@@ -73,10 +73,16 @@ func (l *Lane) RunsWantedCall() bool {
 
 // IsWaiting reports whether the call still waits in its worker. It's false on a lane without marks.
 func (c *Call) IsWaiting() bool {
-	if c.lane.marks == nil || !c.revocable {
+	if c.lane.marks == nil || !c.isRevocable() {
 		return false
 	}
 	var cell [claimBytes]byte
 	_, err := c.lane.marks.file.ReadAt(cell[:], cellOffset(c.id))
 	return err == nil && binary.BigEndian.Uint64(cell[:]) < c.id
+}
+
+func (c *Call) isRevocable() bool {
+	c.lane.mu.Lock()
+	defer c.lane.mu.Unlock()
+	return !c.read.Load() && c.record.revocable
 }

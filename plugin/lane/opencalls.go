@@ -25,8 +25,8 @@ func (l *Lane) OpenCalls() []OpenCall {
 
 func (l *Lane) openCalls() (all []OpenCall) {
 	for _, c := range l.calls {
-		if !c.began.IsZero() {
-			all = append(all, c.Describe())
+		if !c.call.began.IsZero() {
+			all = append(all, c.call.Describe())
 		}
 	}
 	slices.SortFunc(all, func(a, b OpenCall) int { return a.Began.Compare(b.Began) })
@@ -34,4 +34,4 @@ func (l *Lane) openCalls() (all []OpenCall) {
 }
 
 // Describe says what the call is. The answer never changes.
-func (c *Call) Describe() OpenCall { return OpenCall{c.at, c.size, c.began} }
+func (c *Call) Describe() OpenCall { return OpenCall{c.where(), c.size, c.began} }

@@ -2,7 +2,6 @@ package lane
 
 import (
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -65,25 +64,6 @@ const (
 	maxTimeout       = 365 * 24 * time.Hour
 	maxTimeoutMicros = uint64(maxTimeout / time.Microsecond)
 )
-
-// spareRequests have been written.
-var spareRequests sync.Pool //nolint:gochecknoglobals // memory alone
-
-// heldRequest is a copy of r for the time until it's written.
-func heldRequest(r Request) *Request {
-	held, _ := spareRequests.Get().(*Request)
-	if held == nil {
-		held = new(Request)
-	}
-	*held = r
-	return held
-}
-
-// recycle gives a held request away.
-func (r *Request) recycle() {
-	*r = Request{}
-	spareRequests.Put(r)
-}
 
 // check says what is wrong with a request, in either direction.
 func (r *Request) check() *errdefs.Error {

@@ -16,6 +16,7 @@ const progressEvery = 50 * time.Millisecond
 type writer struct {
 	active    bool // a goroutine is writing
 	unflushed bool // the carrier holds bytes of the last attempt
+	crowded   bool // several calls had data for the last batch
 
 	drain    bool
 	logLevel string // to be told; empty: none
@@ -87,16 +88,16 @@ func (l *Lane) returnCredit(s *stream) {
 	}
 }
 
-// flush writes what waits. With one call open and a carrier that never blocks it
-// writes at once, which saves a switch of goroutines and 15 % of a small call's
-// time; with more the writer's goroutine does it, which writes them together.
+// flush writes what waits. For a sole call on a carrier that never blocks it writes at once, which
+// saves a switch of goroutines and 15 % of a small call's time. Otherwise the writer's goroutine
+// writes the frames of several calls together.
 func (l *Lane) flush() {
 	if l.nonBlocking == nil {
 		signal(l.wake)
 		return
 	}
 	l.mu.Lock()
-	if !l.pending() || l.writer.unflushed || l.hasManyCalls() {
+	if !l.pending() || l.writer.unflushed || !l.hasSoleCall() {
 		wake := l.pending()
 		l.mu.Unlock()
 		if wake {
@@ -120,7 +121,9 @@ func (l *Lane) flush() {
 	}
 }
 
-func (l *Lane) hasManyCalls() bool { return len(l.calls)+len(l.served) > 1 }
+// hasSoleCall reports whether no other call is open or likely to follow at once. A worker answers a batch
+// in one write, so the next batch's first call finds the lane empty.
+func (l *Lane) hasSoleCall() bool { return len(l.calls)+len(l.served) <= 1 && !l.writer.crowded }
 
 // write is the writer's goroutine. It returns when the lane has ended.
 func (l *Lane) write() error {
@@ -219,6 +222,9 @@ func (l *Lane) compose(now time.Time) []*snakepitv1.Frame {
 		l.composeControl(s, now)
 	}
 	w.control = w.control[:0]
+	if w.data.n > 0 {
+		w.crowded = w.data.n > 1
+	}
 	for w.batch.bytes < batchBytes && l.credit > 0 && w.data.n > 0 {
 		s := w.data.pop()
 		s.inData = false
@@ -331,7 +337,7 @@ func (l *Lane) composeCall(s *stream, part []byte, more, first bool, now time.Ti
 	c.begun, c.sent = true, !more
 	var req *Request
 	if first {
-		req, c.req = c.req, nil
+		req = &c.req
 	}
 	open := l.writer.batch.openCall(s.id, req, req.timeout(now), part, more)
 	open.Loan, open.Revocable = c.loan, c.revocable
@@ -340,7 +346,7 @@ func (l *Lane) composeCall(s *stream, part []byte, more, first bool, now time.Ti
 	if req != nil {
 		open.Keep, open.Resume = req.Keep, req.Resume
 		open.Digest, open.Run = req.Digest, req.Run
-		req.recycle()
+		c.req = Request{} // lets go of the arguments
 	}
 }
 
