@@ -85,6 +85,33 @@ func TestPrefetchFollowsTheTimeOfCalls(t *testing.T) {
 	}
 }
 
+func TestWorkerThatHasAnsweredGetsTheNextCallsUntilItIsLevel(t *testing.T) {
+	t.Parallel()
+	p := autoPool{quietPool(2, 1000)}
+	p.Config().Prefetch = 20
+	for i, id := range []driver.WorkerID{"a", "b"} {
+		m := newMember(p.Pool, i, id)
+		p.sit(m)
+		p.markReady(m, live{})
+	}
+	grants := map[driver.WorkerID][]*Grant{}
+	place := func(calls int) (order string) {
+		for range calls {
+			g, _, _ := p.ask(driver.Request{})
+			grants[g.member.id] = append(grants[g.member.id], g)
+			order += string(g.member.id)
+		}
+		return order
+	}
+	place(16)
+	for _, g := range grants["a"][:5] {
+		g.Release()
+	}
+	if order := place(7); order != "aaaaaba" {
+		t.Errorf("after five answers of worker a, calls go to %s", order)
+	}
+}
+
 func TestNoCallIsPrefetchedPastAnotherCallerOrPriorityOrSession(t *testing.T) {
 	t.Parallel()
 	for _, other := range []driver.Request{{Caller: "b"}, {Priority: driver.PriorityHigh}, {Session: "s"}} {

@@ -232,7 +232,8 @@ func (p *Pool) canPrefetch(m *Member) bool {
 func (p *Pool) takesArrival(m *Member) bool { return m.pins.Len() == 0 && p.canPrefetch(m) }
 
 // list puts a worker into the list for its room. A worker without calls goes to the front,
-// since it's the latest used; the others go to the end, so that calls spread.
+// since it's the latest used; the others go to the end, so that calls spread. A full worker with
+// fewer calls than the first goes to the front too, so that it gets the next calls in one write.
 func (p *Pool) list(m *Member) {
 	p.unlist(m)
 	switch {
@@ -241,7 +242,10 @@ func (p *Pool) list(m *Member) {
 		p.idle.PushFront(&m.free)
 	case m.busy < m.slots:
 		p.partly.Push(&m.free)
-	case p.canPrefetch(m):
+	case !p.canPrefetch(m):
+	case p.full.Head != nil && m.busy < p.full.Head.Value.busy:
+		p.full.PushFront(&m.free)
+	default:
 		p.full.Push(&m.free)
 	}
 }
