@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/internal/rawtcp"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -150,7 +151,7 @@ func (l *Link) Run(ctx context.Context) error {
 
 func (l *Link) accept(ctx context.Context, handshakes *sync.WaitGroup) error {
 	for {
-		conn, err := l.tcpListener.Accept()
+		conn, err := rawtcp.Listener{Listener: l.tcpListener}.Accept()
 		if err != nil {
 			if !errors.Is(err, net.ErrClosed) && pause(ctx, acceptRetryDelay) {
 				continue // such as too many open files
@@ -190,6 +191,7 @@ func (l *Link) dial(ctx context.Context, p protocol, addr, node string) (net.Con
 	if err != nil {
 		return nil, err
 	}
+	raw = rawtcp.Wrap(raw)
 	if !l.track(raw) {
 		_ = raw.Close()
 		return nil, net.ErrClosed

@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/oidc"
 	"github.com/snakepit-go/snakepit/host/internal/quota"
 	"github.com/snakepit-go/snakepit/host/internal/ticket"
+	"github.com/snakepit-go/snakepit/internal/rawtcp"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -84,7 +85,7 @@ func Listen(ctx context.Context, cfg Config, log hclog.Logger) (_ *Server, err e
 		e.Hint = "name an address of this machine, and a port that nothing else uses"
 		return nil, e
 	}
-	l = callerloss.Listener{Listener: rawListener{l}}
+	l = callerloss.Listener{Listener: rawtcp.Listener{Listener: l}}
 	if cfg.hasTLS() {
 		l = tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return cfg.tls(own) }})
 	}

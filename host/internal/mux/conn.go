@@ -167,7 +167,7 @@ func (c *conn) write() {
 			return
 		}
 		if frames != nil {
-			if _, err := c.carrier.Write(frames); err != nil {
+			if err := c.writeAll(frames); err != nil {
 				return
 			}
 			c.giveBack(frames, nil)
@@ -180,6 +180,17 @@ func (c *conn) write() {
 			return
 		}
 	}
+}
+
+// writeAll blocks only for what the socket doesn't take at once. A system call that may block is dearer.
+func (c *conn) writeAll(frames []byte) (err error) {
+	if c.socket != nil {
+		frames, err = c.socket.WriteNow(frames)
+	}
+	if len(frames) > 0 && err == nil {
+		_, err = c.carrier.Write(frames)
+	}
+	return err
 }
 
 // tidy frees what a mux has needed for a burst of calls, until the mux ends.

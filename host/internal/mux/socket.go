@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/preface"
 	"github.com/snakepit-go/snakepit/internal/fdpass"
+	"github.com/snakepit-go/snakepit/internal/rawtcp"
 	"github.com/snakepit-go/snakepit/proto/rawio"
 )
 
@@ -70,6 +71,7 @@ func (d *Dialer) dialSocket(ctx context.Context, ticket []byte) (*conn, net.Conn
 	if err != nil {
 		return nil, nil, err
 	}
+	raw = rawtcp.Wrap(raw)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // showTicket then fails
 	socket := raw
 	if secured, ok := host.AuthInfo.(credentials.TLSInfo); ok {

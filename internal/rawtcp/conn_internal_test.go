@@ -1,4 +1,4 @@
-package web
+package rawtcp
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// rawPair returns the two ends of a TCP connection that a rawListener has accepted.
+// rawPair returns the two ends of a TCP connection that a Listener has accepted.
 func rawPair(t *testing.T) (server net.Conn, client *net.TCPConn) {
 	t.Helper()
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -25,7 +25,7 @@ func rawPair(t *testing.T) (server net.Conn, client *net.TCPConn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = client.Close() })
-	if server, err = (rawListener{l}).Accept(); err != nil {
+	if server, err = (Listener{l}).Accept(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = server.Close() })

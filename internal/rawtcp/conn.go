@@ -1,4 +1,8 @@
-package web
+// Package rawtcp reads and writes TCP connections by package rawio. With ordinary system calls, each
+// message to an idle program would wake the runtime's monitor thread.
+//
+// This package is internal to Snakepit.
+package rawtcp
 
 import (
 	"errors"
@@ -12,20 +16,25 @@ import (
 	"github.com/snakepit-go/snakepit/proto/rawio"
 )
 
-// rawListener accepts a [rawConn] for each TCP connection on Linux.
-type rawListener struct{ net.Listener }
+// Listener accepts connections that [Wrap] has wrapped.
+type Listener struct{ net.Listener }
 
-func (l rawListener) Accept() (net.Conn, error) {
+// Accept implements net.Listener.
+func (l Listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
-	if tcp, isTCP := c.(*net.TCPConn); isTCP && runtime.GOOS == "linux" {
-		raw, _ := tcp.SyscallConn() // it fails only for a zero TCPConn
-		return &rawConn{TCPConn: tcp, raw: raw}, nil
-	}
-	return c, err
+	return Wrap(c), err
 }
 
-// rawConn reads and writes by package rawio. With ordinary system calls, each request to an idle
-// host would wake the runtime's monitor thread.
+// Wrap returns a TCP connection on Linux as one that uses package rawio, and any other as it is.
+func Wrap(c net.Conn) net.Conn {
+	tcp, isTCP := c.(*net.TCPConn)
+	if !isTCP || runtime.GOOS != "linux" {
+		return c
+	}
+	raw, _ := tcp.SyscallConn() // it fails only for a zero TCPConn
+	return &rawConn{TCPConn: tcp, raw: raw}
+}
+
 type rawConn struct {
 	*net.TCPConn
 
