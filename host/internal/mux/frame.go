@@ -46,10 +46,10 @@ const (
 	number    = 8
 	headSize  = 4 // stands before a message's head
 	// maxPiece is the largest body of a frame, except for an end.
-	maxPiece = 64 << 10
-	maxEnd   = errdefs.MaxHeaderList
-	// maxMessage is the largest payload, and room for a message's head.
-	maxMessage = 257 << 20
+	maxPiece   = 64 << 10
+	maxEnd     = errdefs.MaxHeaderList
+	maxPayload = 256 << 20
+	maxMessage = maxPayload + 1<<20 // has room for a message's head
 	// window is how much a stream may send ahead of its reader. A message may overdraw it.
 	window = 1 << 20
 	// messageCost is the memory that a queued message takes beside its bytes.

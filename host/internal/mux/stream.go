@@ -119,7 +119,9 @@ func (s *stream) send(ctx context.Context, m any, more [][]byte) error {
 		size += len(part)
 	}
 	if size > maxMessage {
-		return errdefs.ToStatus(errdefs.New(errdefs.PayloadTooLarge, "a message of %d bytes; at most %d", size, maxMessage))
+		e := errdefs.New(errdefs.PayloadTooLarge, "a message of %d bytes, where the knob max_payload allows %d at most", size, maxPayload)
+		e.Hint = "send it in chunks"
+		return errdefs.ToStatus(e)
 	}
 	if size > maxPiece {
 		return s.sendLarge(ctx, parts, size)
