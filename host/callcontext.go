@@ -23,9 +23,9 @@ type callContext struct {
 
 // bound sets the context up. Without a deadline in parent, own counts from now.
 func (c *callContext) bound(parent context.Context, now time.Time, own deadline) {
-	var ok bool
-	c.parent = parent
-	if c.deadline, ok = parent.Deadline(); !ok {
+	inherited, hasDeadline := parent.Deadline()
+	c.parent, c.deadline = parent, inherited
+	if !hasDeadline {
 		c.deadline = now.Add(min(own.after, longestDeadline)) // a time beyond the range of time.Time would lie before now
 		c.cause = own.cause
 	}
