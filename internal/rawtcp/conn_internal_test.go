@@ -68,6 +68,18 @@ func TestRawConnKeepsItsDeadlines(t *testing.T) {
 	}
 }
 
+func TestRawConnWaitsWhenItsBufferTakesNothing(t *testing.T) {
+	server, _ := rawPair(t)
+	var err error
+	for err == nil { // small writes are taken whole or not at all
+		_ = server.SetDeadline(time.Now().Add(100 * time.Millisecond))
+		_, err = server.Write(make([]byte, 128))
+	}
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("to a peer that reads nothing: %v", err)
+	}
+}
+
 func TestRawConnReportsAResetAsPackageNetDoes(t *testing.T) {
 	server, client := rawPair(t)
 	_ = client.SetLinger(0)
