@@ -147,6 +147,9 @@ func table() []row {
 // ReasonOf is err's reason: that of the first *[Error] in its chain, else
 // deadline or cancelled for the errors of package context, else empty.
 func ReasonOf(err error) Reason {
+	if err == nil { // calls that succeed ask too
+		return ""
+	}
 	var e *Error
 	if errors.As(err, &e) {
 		return e.Reason
