@@ -39,6 +39,10 @@ _TICK: Final = 2
 # The tick while a tool waits for the host. The main thread reads then, and most such tools end soon
 # after the answer, so a quick tick would take a tenth of a writing worker's time for nothing.
 _SLOW_TICK: Final = 10
+# The tick of a worker with one slot in which more than _BUSY_CALLS calls have begun since the last
+# tick. Each tick takes the interpreter's lock from them, and no other slot waits for a takeover.
+_BUSY_TICK: Final = 6
+_BUSY_CALLS: Final = 2
 # After so many ticks without a call the standby reader sleeps until wake().
 _IDLE_TICKS: Final = 10
 
@@ -286,12 +290,21 @@ class _StandbyReader:
             idle = 0 if started != seen or self._busy_reading() else idle + 1
             if started == seen and self._busy_reading() and self._take_over():
                 continue
-            seen = started
+            begun, seen = started - seen, started
             if idle < _IDLE_TICKS:
-                self._poller.wait(None, _SLOW_TICK if self._runner.awaits_host else _TICK)
+                self._poller.wait(None, self._tick(begun))
             else:
                 self._sleep(started)
                 idle = 0
+
+    def _tick(self, begun: int) -> int:
+        """Gives the milliseconds to the next look, after so many calls have begun."""
+        fast_path = self._runner.fast_path
+        if self._runner.awaits_host:
+            return _SLOW_TICK
+        if begun > _BUSY_CALLS and fast_path is not None and fast_path.slots == 1:
+            return _BUSY_TICK
+        return _TICK
 
     def _expire(self) -> float | None:
         """Stops overdue calls; gives the milliseconds to the next deadline."""

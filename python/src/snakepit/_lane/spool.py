@@ -32,7 +32,7 @@ _BURST: Final = 0.0003
 
 
 class Spool:
-    """Gathers frames for a socket. One thread at a time uses it."""
+    """Gathers frames for a socket. One thread at a time sends; any may call expect_burst."""
 
     def __init__(self, memory: memoryview, write: Callable[[bytes], bool]) -> None:
         """Gathers nothing yet.
