@@ -28,6 +28,9 @@ const (
 	folder  = "integration/bench/"
 	anyPort = "127.0.0.1:0"
 
+	// furtherRounds is how many more rounds a check gives the ratios that are close to their musts.
+	furtherRounds = 16
+
 	// profiledHost as the first argument makes this program a host: the second is the file for its
 	// profile, and the others are those of snakepit.
 	profiledHost = "profiled-host"
@@ -147,13 +150,19 @@ func measureStage(ctx context.Context, o options, rows []*row, onTurn func(begin
 		return err
 	}
 	defer all.close()
-	for range o.rounds {
-		for i, r := range rows {
-			onTurn(i == 0)
-			if err := r.measure(ctx, all, o.each); err != nil {
-				return fmt.Errorf("%s, %s: %w", r.Name, r.System, err)
+	measure := func(rows []*row, rounds int, onTurn func(bool)) error {
+		for range rounds {
+			for i, r := range rows {
+				onTurn(i == 0)
+				if err := r.measure(ctx, all, o.each); err != nil {
+					return fmt.Errorf("%s, %s: %w", r.Name, r.System, err)
+				}
 			}
 		}
+		return nil
 	}
-	return nil
+	if err := measure(rows, o.rounds, onTurn); err != nil || !o.check {
+		return err
+	}
+	return measure((&report{Rows: rows}).doubtfulRows(), furtherRounds, func(bool) {})
 }

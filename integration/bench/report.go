@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"regexp"
 	"slices"
@@ -171,8 +172,7 @@ func (r *report) ratios() (table [][]string, missed error) {
 		if ours == nil || theirs == nil {
 			continue
 		}
-		q := t.quantity
-		ratio := pairedMedian(ours.rounds, theirs.rounds, func(a, b figures) float64 { return q.of(a) / q.of(b) })
+		q, ratio := t.quantity, t.ratio(ours, theirs)
 		fallback := fallbacks()[t.name]
 		table = append(table, []string{
 			t.name, fmt.Sprintf("%.3f", ratio), q.verdict(ratio, fallback), q.verdict(ratio, t.must), q.verdict(ratio, t.goal), t.String(),
@@ -182,6 +182,25 @@ func (r *report) ratios() (table [][]string, missed error) {
 		}
 	}
 	return table, missed
+}
+
+// ratio compares the rounds that both rows have.
+func (t target) ratio(ours, theirs *row) float64 {
+	n := min(len(ours.rounds), len(theirs.rounds))
+	return pairedMedian(ours.rounds[:n], theirs.rounds[:n], func(a, b figures) float64 { return t.quantity.of(a) / t.quantity.of(b) })
+}
+
+// doubtfulRows are the rows of the ratios that a few rounds can't tell from their musts, on either side.
+func (r *report) doubtfulRows() []*row {
+	const noise = 0.2
+	doubtful := map[*row]bool{}
+	for _, t := range targets() {
+		ours, theirs := r.find(t.ours), r.find(t.beside)
+		if ours != nil && theirs != nil && math.Abs(t.ratio(ours, theirs)-t.must) < noise*t.must {
+			doubtful[ours], doubtful[theirs] = true, true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(r.Rows), func(r *row) bool { return !doubtful[r] })
 }
 
 func (r *report) find(name rowName) *row {
