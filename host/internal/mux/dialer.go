@@ -213,6 +213,8 @@ func greet(ctx context.Context, cancel func(), cc Conn, wantsSocket bool) (snake
 		return nil, nil, err
 	}
 	defer time.AfterFunc(answerWait, cancel).Stop()
+	// gRPC lets a stream through before it reports its connection as ready. Any other state retires the mux.
+	cc.WaitForStateChange(ctx, connectivity.Connecting)
 	first, err := stream.Recv()
 	return stream, first.GetTicket(), err
 }
