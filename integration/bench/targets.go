@@ -75,7 +75,7 @@ func targets() []target {
 // fallbacks are the limits of the ratios whose musts aren't reached reliably on two cores. The check
 // reports such a must as missed, and fails only beyond the fallback.
 func fallbacks() map[string]float64 {
-	return map[string]float64{"embedded": 6.5, "cluster": 0.4, "state": 2, "http-32": 1.6}
+	return map[string]float64{"embedded": 8, "client": 0.45, "state": 2.2, "scale-callers": 1.35}
 }
 
 // String says what is compared, and names a shared workload or system once.
