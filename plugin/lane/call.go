@@ -132,6 +132,9 @@ func (c *Call) where() errdefs.Where {
 // the cause after Cancel; deadline; and whatever ended ctx.
 func (c *Call) Send(ctx context.Context, payload []byte) error {
 	if !c.sendsChunks {
+		if limit := c.lane.peer.MaxPayload; len(payload) > limit {
+			return tooLarge("a chunk", len(payload), limit).At(c.where())
+		}
 		return cmp.Or(c.cause(), io.EOF)
 	}
 	late, err := c.record.send(ctx, payload, io.EOF)

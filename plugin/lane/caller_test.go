@@ -145,6 +145,19 @@ func TestChunksThatArrivedOutliveTheLane(t *testing.T) {
 	})
 }
 
+func TestSendOnACallWithoutInputChecksTheSizeFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hello := greeting()
+		hello.MaxPayload = 1000
+		l, _ := toRawWorker(t, lane.Config{}, hello)
+		c := mustOpen(t, l, lane.Request{Tool: "x"})
+		wantReason(t, c.Send(t.Context(), make([]byte, 1001)), errdefs.PayloadTooLarge)
+		if err := c.Send(t.Context(), make([]byte, 1000)); !errors.Is(err, io.EOF) {
+			t.Errorf("a chunk within the limit: %v", err)
+		}
+	})
+}
+
 func TestBadRequestsNeverGetOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hello := greeting()
