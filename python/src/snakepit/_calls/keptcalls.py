@@ -141,8 +141,7 @@ class KeptCalls:
             if not begun or (record.error is not None and record.error.not_begun):
                 return
             if not link.has_host():
-                is_named = record.keep == _NAMED and record.size <= _MAX_NAMED
-                (self._named if is_named else self._left).add(record)
+                (self._named if _is_named(record) else self._left).add(record)
                 return
             size = len(record.result or b"")
             if size > _MAX_SENT:
@@ -150,7 +149,7 @@ class KeptCalls:
             self._add_sent(record)
 
     def _add_sent(self, record: Record) -> None:
-        if record.keep == _NAMED and record.size <= _MAX_NAMED:
+        if _is_named(record):
             self._named.add(record)
         else:
             self._sent.add(record)
@@ -209,6 +208,10 @@ class KeptCalls:
         else:
             return running.resume(record, link)
         return None
+
+
+def _is_named(record: Record) -> bool:
+    return record.keep == _NAMED and record.size <= _MAX_NAMED
 
 
 def _keepable(result: _values.Parts) -> bytes | None:
