@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/peer"
 
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -161,7 +162,7 @@ func (e *Enrolment) enrolLimited(ctx context.Context, r *snakepitv1.EnrolRequest
 	<-e.slots
 	if errdefs.ReasonOf(err) == errdefs.Unauthenticated {
 		e.throttle.recordWrongToken(sourceOfCall(ctx))
-		pause(ctx, wrongTokenDelay)
+		sleep.For(ctx, wrongTokenDelay)
 	}
 	return response, err
 }

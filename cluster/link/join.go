@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -223,7 +224,7 @@ func (n newcomer) askUntilDecided(ctx context.Context, addrs []string, request [
 				return response, err
 			}
 		}
-		if !pause(ctx, max(retryDelay, errdefs.Of(err).RetryAfter)) {
+		if !sleep.For(ctx, max(retryDelay, errdefs.Of(err).RetryAfter)) {
 			break
 		}
 	}

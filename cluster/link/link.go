@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/internal/rawtcp"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -153,7 +154,7 @@ func (l *Link) accept(ctx context.Context, handshakes *sync.WaitGroup) error {
 	for {
 		conn, err := rawtcp.Listener{Listener: l.tcpListener}.Accept()
 		if err != nil {
-			if !errors.Is(err, net.ErrClosed) && pause(ctx, acceptRetryDelay) {
+			if !errors.Is(err, net.ErrClosed) && sleep.For(ctx, acceptRetryDelay) {
 				continue // such as too many open files
 			}
 			return err
@@ -163,18 +164,6 @@ func (l *Link) accept(ctx context.Context, handshakes *sync.WaitGroup) error {
 			defer l.pending.remove(entry)
 			l.handle(ctx, conn)
 		})
-	}
-}
-
-// pause waits for d. It returns false if ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

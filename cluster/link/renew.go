@@ -5,6 +5,8 @@ import (
 	"time"
 
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+
+	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
 // renewInterval is the time between two checks of the certificate's age.
@@ -20,7 +22,7 @@ func (e *Enrolment) renew(ctx context.Context) {
 		if err := e.renewOnce(ctx); err != nil && ctx.Err() == nil {
 			e.log.Warn("this node's certificate couldn't be renewed; it's tried again", "expires", e.link.cfg.Identity.Expires(), "error", err)
 		}
-		if !pause(ctx, renewInterval) {
+		if !sleep.For(ctx, renewInterval) {
 			return
 		}
 	}

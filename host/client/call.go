@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/input"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -221,7 +222,7 @@ func (c *Client) openWithRetry(ctx context.Context, r *callRequest, chunks bool)
 			return nil, withEarlierRuns(s.explain(err), ran) //nolint:contextcheck // the stream has its own
 		}
 		ran = ran || errdefs.MayHaveRun(err)
-		if !pause(seeking, wait) {
+		if !sleep.For(seeking, wait) {
 			return nil, withEarlierRuns(errNoNodeTook(seeking, err), ran)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -182,7 +183,7 @@ func (c *clusterConn) try(ctx context.Context, session string, again bool, ask f
 	ctx, cancel := context.WithDeadline(ctx, began.Add(retryTimeout))
 	defer cancel()
 	for wait := minRetryWait; err != nil && retryable(err, again) && !c.givesUp(err, began); wait = min(2*wait, maxRetryWait) {
-		if !pause(ctx, wait) {
+		if !sleep.For(ctx, wait) {
 			return withEarlierRuns(errNoNodeTook(ctx, err), ran)
 		}
 		err = c.round(ctx, session, again, &ran, ask)
@@ -274,18 +275,6 @@ func errNoNodeTook(ctx context.Context, last error) error {
 	}
 	e.MayHaveRun = errdefs.MayHaveRun(last)
 	return &e
-}
-
-// pause waits for d. It returns false if ctx ends before.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // noteAnswer records whether a node answers, and which node owns the session.

@@ -223,7 +223,7 @@ func TestCloseWhileTheMuxOpens(t *testing.T) {
 		}
 		var calling sync.WaitGroup
 		calling.Go(func() { _, _ = brief.CallRaw(t.Context(), "echo", Payload{Data: []byte("x")}) })
-		<-time.After(time.Duration(round) * 3 * time.Microsecond) // Each round closes at another moment of the opening.
+		time.Sleep(time.Duration(round) * 3 * time.Microsecond) // Each round closes at another moment of the opening.
 		_ = brief.Close()
 		calling.Wait()
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/internal/callrequest"
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -135,7 +136,7 @@ func (r *callRequest) resume(ctx context.Context, err error) error {
 	if r.losses > maxLosses || (hasDeadline && left <= 0) {
 		return r.failure(err)
 	}
-	if !pause(ctx, r.retryWait()) {
+	if !sleep.For(ctx, r.retryWait()) {
 		return r.failure(errdefs.Ended(ctx, "while its host was away"))
 	}
 	return nil

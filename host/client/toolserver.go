@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -129,7 +130,7 @@ func (s *toolStream) settleOffer(ctx context.Context, name string, withdraws boo
 	}
 	if wait := s.offers.noteRefusal(o, refusal); wait > 0 {
 		s.calls.Go(func() {
-			if pause(ctx, wait) {
+			if sleep.For(ctx, wait) {
 				s.offer(o)
 			}
 		})

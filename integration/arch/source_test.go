@@ -101,10 +101,12 @@ func emptyNames(file *ast.File, complain complaint) {
 // testing/synctest, outside what a helper with "bubble" in its name runs in one, and
 // outside the helpers of a file that has either.
 func sleeps(file *ast.File, complain complaint) {
+	// This test waits for nothing. It sleeps for microseconds, to hit each moment of a race.
+	const sweepsARace = "TestCloseWhileTheMuxOpens"
 	bubbles := bubbly(file)
 	for _, decl := range file.Decls {
 		fn, ok := decl.(*ast.FuncDecl)
-		if !ok || bubbly(fn) || bubbles && !strings.HasPrefix(fn.Name.Name, "Test") {
+		if !ok || fn.Name.Name == sweepsARace || bubbly(fn) || bubbles && !strings.HasPrefix(fn.Name.Name, "Test") {
 			continue
 		}
 		ast.Inspect(fn, func(n ast.Node) bool {
