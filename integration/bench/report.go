@@ -190,13 +190,17 @@ func (t target) ratio(ours, theirs *row) float64 {
 	return pairedMedian(ours.rounds[:n], theirs.rounds[:n], func(a, b figures) float64 { return t.quantity.of(a) / t.quantity.of(b) })
 }
 
-// doubtfulRows are the rows of the ratios that a few rounds can't tell from their musts, on either side.
+// doubtfulRows are the rows of the ratios that a few rounds can't tell from their musts or their fallbacks, on either side.
 func (r *report) doubtfulRows() []*row {
 	const noise = 0.2
+	isNear := func(ratio, limit float64) bool { return math.Abs(ratio-limit) < noise*limit }
 	doubtful := map[*row]bool{}
 	for _, t := range targets() {
 		ours, theirs := r.find(t.ours), r.find(t.beside)
-		if ours != nil && theirs != nil && math.Abs(t.ratio(ours, theirs)-t.must) < noise*t.must {
+		if ours == nil || theirs == nil {
+			continue
+		}
+		if ratio := t.ratio(ours, theirs); isNear(ratio, t.must) || isNear(ratio, fallbacks()[t.name]) {
 			doubtful[ours], doubtful[theirs] = true, true
 		}
 	}
