@@ -1,0 +1,63 @@
+// Package checkpoint has the contracts for the memory of sessions: the record that the registry keeps
+// of it, and the store that has its checkpoints. host/internal/sessionmemory/DESIGN.md shows how they
+// work together.
+//
+// This package is internal to Snakepit.
+package checkpoint
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// Hash is the SHA-256 of a chunk or of a manifest.
+type Hash [sha256.Size]byte
+
+// IsZero reports whether h names nothing.
+func (h Hash) IsZero() bool { return h == Hash{} }
+
+// String returns h in hexadecimal digits.
+func (h Hash) String() string { return hex.EncodeToString(h[:]) }
+
+// MaxNodes is the limit for Record.Nodes.
+const MaxNodes = 8
+
+// Record is what the registry keeps of a session's memory. The zero value is that of a session that
+// has never used its memory.
+type Record struct {
+	Number uint64 // grows with each SetMemory of the session
+
+	// The last checkpoint.
+	Manifest    Hash      // zero: there is none, and the memory is empty
+	Size        int64     // in bytes
+	TakenAt     time.Time // for display only
+	Nodes       []string  // ids of the nodes that have it; empty on a host without other nodes
+	StateDigest uint64    // of the session's state at that moment
+	LeftOut     uint32    // how many keys couldn't be pickled
+
+	// The live dict.
+	Worker driver.WorkerID // the worker that has loaded it last
+	Stay   uint64          // random; tells that dict from any other that a worker has under the session's id
+	Asleep bool            // no call has changed it since the checkpoint, and none will before the next SetMemory
+	Sync   bool            // no call is answered before its checkpoint
+
+	// The calls that the checkpoint lacks, because earlier workers were lost.
+	Lost        uint64
+	LostUnknown bool // further calls may be lost, which no host has counted
+}
+
+// Exists reports whether the session has used its memory.
+func (r Record) Exists() bool { return r.Number != 0 }
+
+// Row is a session with the record of its memory.
+type Row struct {
+	Record
+
+	Session driver.SessionID
+	Pool    string
+	Epoch   uint64
+	Owner   string // the id of the session's node; empty on a host without other nodes
+}

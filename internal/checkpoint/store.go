@@ -1,0 +1,65 @@
+package checkpoint
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// Store keeps checkpoints on this node's disk, and their copies on other nodes. It removes a checkpoint
+// by itself once no Row names it and its Origin can't be written any more. Workers reach it as
+// proto/MEMORY.md says. It's safe for concurrent use.
+type Store interface {
+	// Receive blocks until a worker has sent a checkpoint, and that is on this node's disk.
+	//
+	// Errors: that of Upload.Ask; payload_too_large above Upload.Limit; disk_full, also above the store's
+	// own limit; protocol for a chunk that doesn't have its hash; those of ctx.
+	Receive(ctx context.Context, u Upload) (Stored, error)
+	// Replicate blocks until a second node has the checkpoint on its disk. It prefers the nodes of the
+	// row, and then nodes that have the row's pool. It returns the value for Record.Nodes, also with an
+	// error. A node that is its cluster's only member needs no copy.
+	Replicate(ctx context.Context, manifest Hash, of Row) (nodes []string, err error)
+	// Offer lets one worker read a row's checkpoint. It doesn't block. What this node lacks, or finds
+	// damaged, is fetched from other nodes while the worker reads. A ticket that isn't used expires.
+	Offer(of Row) (Ticket, error)
+	// Discard removes a checkpoint from this node that was never passed to Registry.SetMemory.
+	Discard(manifest Hash)
+}
+
+// Ticket admits one connection of a worker to the store.
+type Ticket struct {
+	Socket string
+	Secret []byte
+}
+
+// Origin is the one write by which a checkpoint can enter the registry. It's part of the manifest.
+type Origin struct {
+	Session driver.SessionID
+	Epoch   uint64
+	Number  uint64 // Record.Number
+}
+
+// Upload is a checkpoint that a worker is to send.
+type Upload struct {
+	Origin Origin
+	Base   Hash  // the session's last checkpoint. The worker must send all chunks but those of Base
+	Limit  int64 // bytes
+	// Ask has the worker send the checkpoint, and blocks until the worker has ended that.
+	Ask func(ctx context.Context, t Ticket) error
+	// Taken is called once at most, as soon as further calls can't change the checkpoint.
+	Taken func()
+}
+
+// Stored is a checkpoint on this node's disk.
+type Stored struct {
+	Manifest Hash // Upload.Base if nothing has changed
+	Size     int64
+	Written  int64     // bytes of the chunks that were new
+	LeftOut  []LeftOut // at most 32
+}
+
+// LeftOut is a key that a checkpoint lacks, because its value can't be pickled.
+type LeftOut struct {
+	Key    string
+	Reason string
+}
