@@ -7,6 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -41,6 +42,7 @@ type Config struct {
 	Barrier        Barrier
 	Breaker        breaker.Config
 	Heartbeat      Heartbeat
+	Memory         checkpoint.Settings
 }
 
 // Scale is how a pool's number of workers follows its load.

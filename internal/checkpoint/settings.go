@@ -1,0 +1,22 @@
+package checkpoint
+
+import (
+	"cmp"
+	"time"
+)
+
+// Settings are a pool's knobs for the memory of its sessions.
+type Settings struct {
+	Sync       bool          // a call is answered only when its checkpoint is stored
+	Interval   time.Duration // without Sync, how long a change waits for its checkpoint; zero: 5 s
+	SleepAfter time.Duration // how long an unused session stays in its worker; zero: 10 min; negative: for ever
+	Limit      int64         // bytes of one session's checkpoint; zero: 4 GiB
+}
+
+// WithDefaults fills in what is zero.
+func (s Settings) WithDefaults() Settings {
+	s.Interval = cmp.Or(s.Interval, 5*time.Second)
+	s.SleepAfter = cmp.Or(s.SleepAfter, 10*time.Minute)
+	s.Limit = cmp.Or(s.Limit, 4<<30)
+	return s
+}
