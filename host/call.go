@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/tracing"
@@ -52,21 +53,22 @@ type Call struct {
 // attempt is one try to run a call. It holds a slot, the session's turn and a place in the
 // gate until its run is done.
 type attempt struct {
-	call      *Call
-	run       driver.Running
-	grant     *pool.Grant   // nil for a host tool, and on another node
-	place     *driver.Place // where the call runs on another node, or for another caller; nil: the run is its own
-	began     time.Duration
-	turn      *session.Turn
-	atHome    bool
-	resumable bool                        // it counts in Host.resumables
-	outlasts  bool                        // it's a carried leg on another node, which needs nothing of this engine
-	isHook    bool                        // it runs a session's hook, for which the tool's timeout and Cancel don't hold
-	onRelease func()                      // called by release; may be nil
-	reopen    func(context.Context) error // set for a caller that has joined another caller's named call
-	isReader  bool                        // its caller only asks for a result, so reopen only follows a job that has moved
-	released  sync.Once
-	span      *tracing.Span // of a run on a worker; nil: none
+	call       *Call
+	run        driver.Running
+	grant      *pool.Grant   // nil for a host tool, and on another node
+	place      *driver.Place // where the call runs on another node, or for another caller; nil: the run is its own
+	began      time.Duration
+	turn       *session.Turn
+	atHome     bool
+	resumable  bool                        // it counts in Host.resumables
+	outlasts   bool                        // it's a carried leg on another node, which needs nothing of this engine
+	isHook     bool                        // it runs a session's hook, for which the tool's timeout and Cancel don't hold
+	onRelease  func()                      // called by release; may be nil
+	reopen     func(context.Context) error // set for a caller that has joined another caller's named call
+	isReader   bool                        // its caller only asks for a result, so reopen only follows a job that has moved
+	released   sync.Once
+	checkpoint *sessionmemory.Pending // what the answer waits for; set by release; nil: nothing
+	span       *tracing.Span          // of a run on a worker; nil: none
 
 	whole       context.Context          //nolint:containedctx // the call's, for a watch that starts late
 	unwatchedAt *atomic.Pointer[attempt] // its place in Host.unwatched; nil: add was never called for it
@@ -132,6 +134,9 @@ func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
 			if err = c.afterError(ctx, a, err); err == nil {
 				continue
 			}
+		}
+		if s := a.session(); s.UsesMemory() {
+			m, err = a.awaitCheckpoint(ctx, s, m, err)
 		}
 		c.countOutput(m)
 		c.end(err)
@@ -377,6 +382,9 @@ func (a *attempt) release() { a.released.Do(a.free) }
 
 func (a *attempt) free() {
 	if a.grant != nil {
+		if s := a.session(); s.UsesMemory() && !a.isHook {
+			a.checkpoint = a.call.host.memory.Ended(s, a.grant, a.run, a.call.ctx.deadline)
+		}
 		a.grant.CheckOutcome(a.run, a.call.probe.Swap(0))
 		a.countRun()
 		a.finishSpan()

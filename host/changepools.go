@@ -68,7 +68,7 @@ func (h *Host) poolsToChange(wanted []pool.Config) (added, removed []*pool.Pool)
 func (h *Host) newPool(c pool.Config) *pool.Pool {
 	return pool.New(c, pool.Env{
 		Node: h.cfg.Node, Log: h.log, Tell: h.cfg.Events, LeaseLost: h.sessions.LeaseLost, Go: h.work.Go, ToolsChanged: func() { h.toolsChanged(c.Name) },
-		HandOver: h.handOverHome, Resume: h.callIDs.Resume,
+		HandOver: h.handOverHome, Evacuate: h.memory.Evacuate, Resume: h.resumeWorker,
 	})
 }
 

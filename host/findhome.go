@@ -57,6 +57,9 @@ func (c *Call) restoreAt(ctx context.Context, turn *session.Turn, t *pool.Ticket
 	}
 	atHome, err := turn.EnsureHome(ctx, g)
 	if err == nil {
+		a, err = c.loadMemory(ctx, turn, g)
+	}
+	if err == nil {
 		a, err = c.runOpenHook(ctx, turn, g)
 	}
 	if err == nil {

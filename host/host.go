@@ -17,11 +17,13 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/endedstate"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
+	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/procrecords"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -35,6 +37,7 @@ type Host struct {
 	tools          *hostTools
 	sessions       *session.Table
 	endedStates    *endedstate.Keeper
+	memory         *sessionmemory.Keeper
 	stateReaders   stateReaders
 	stateWrites    stateWrites
 	closeHookSlots chan struct{} // bounds the number of close hooks that run at once
@@ -111,9 +114,11 @@ func New(cfg Config) (*Host, error) {
 	h.sessions = session.New(session.Engine{
 		Pool: func(name string) *pool.Pool { return h.pools.Named(name) },
 		Kill: h.killFor, NotifyMoved: h.notifyMoved, NotifyClosed: h.notifyClosed, NotifyExpired: h.notifyExpired, Rejoin: h.rejoinInBackground,
+		Memory: func(s *session.Entry) checkpoint.Record { return h.memory.Adopt(s) },
 	}, h.endedStates, o, cfg.MaxSessions, cfg.MaxSaved, h.log)
 	h.callIDs = h.newCallIDs()
 	h.registerStateTools()
+	h.memory = h.newMemoryKeeper()
 	var pools []*pool.Pool
 	for _, c := range cfg.Pools {
 		pools = append(pools, h.newPool(c))
@@ -179,6 +184,7 @@ func (h *Host) Run(ctx context.Context) error {
 	h.work.Go(func() { h.unwatched.run(h.clock) })
 	h.startWorkers(life)
 	h.work.Go(func() { h.sessions.Sweep(life, h.shortestTTL()) })
+	h.work.Go(func() { h.memory.Run(life) })
 	h.work.Go(func() { h.records.Run(life, left) })
 	h.work.Go(func() { h.toolPublisher.Run(life) })
 
@@ -247,6 +253,7 @@ func (h *Host) drain(ctx context.Context) {
 	}
 	close(h.stopping)
 	h.gate.waitFor(ctx, grace)
+	h.sealMemory(ctx)
 }
 
 // Leave tells Run not to stop the workers that can go on without the host.

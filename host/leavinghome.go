@@ -109,6 +109,11 @@ func (l *leavingHome) handOver(ctx context.Context, s *session.Entry) {
 func (l *leavingHome) try(ctx context.Context, s *session.Entry) (done bool) {
 	defer l.saving.leave()
 	defer s.PassUnused()
+	return l.leave(ctx, s)
+}
+
+// leave is try for a caller that keeps the session's turn.
+func (l *leavingHome) leave(ctx context.Context, s *session.Entry) (done bool) {
 	at, err := s.Await(ctx)
 	if err != nil || !at.IsAt(l.member) || !at.MayLeave() {
 		return true
@@ -132,7 +137,7 @@ func (l *leavingHome) try(ctx context.Context, s *session.Entry) (done bool) {
 		hooks := &slotHooks{l.host, s, c, slot}
 		defer hooks.release()
 		return l.runHooks(ctx, hooks, save, saved)
-	case home != nil, isCapable(l.member, capableWrites):
+	case home != nil, isCapable(l.member, capableWrites), s.UsesMemory():
 		return false
 	default: // the close hook alone is left, and no call has to wait for that
 		l.tellLater(ctx, l.takeOff(s, saved))

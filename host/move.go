@@ -76,6 +76,9 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
+	if err := m.host.memory.Seal(ctx, m.session); err != nil {
+		return err
+	}
 	if len(saved) == 0 {
 		return nil
 	}

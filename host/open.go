@@ -274,6 +274,9 @@ func (c *Call) startOn(ctx context.Context, turn *session.Turn, g *pool.Grant) (
 	if err != nil {
 		return nil, err
 	}
+	if a, err := c.loadMemory(ctx, turn, g); err != nil {
+		return a, err
+	}
 	if a, err := c.runOpenHook(ctx, turn, g); err != nil {
 		return a, err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/callread"
@@ -80,9 +81,11 @@ func lastOf(ctx context.Context, run driver.Running) ([]byte, error) {
 func hookFailed(hook string, p *pool.Pool, m *pool.Member, err error) error {
 	e := *errdefs.Of(err)
 	p.CheckException(m, &e)
-	e.Message = driver.HookMethod(hook) + ": " + e.Message
+	if hook != sessionmemory.LoadHook { // That is the SDK's own, and its errors say what they are about.
+		e.Message = driver.HookMethod(hook) + ": " + e.Message
+	}
 	e.MayHaveRun, e.Ran = false, false
-	if e.Hint == "" && (hook == driver.HookOpen || hook == driver.HookRestore) {
+	if e.Hint == "" && (hook == driver.HookOpen || hook == driver.HookRestore || hook == sessionmemory.LoadHook) {
 		e.Hint = "the tool hasn't run"
 	}
 	return &e

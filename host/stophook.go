@@ -44,7 +44,7 @@ func (h *Host) runStopHooksOn(ctx context.Context, p *pool.Pool, m *pool.Member)
 			continue // the session can't be written here, or its call is about to be cut short
 		}
 		hook := session.Hook{Name: stopHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local()}
-		_, err := h.runHook(ctx, hookRun{Hook: hook, pool: p, home: m})
+		_, err := h.runHook(ctx, hookRun{Hook: hook, pool: p, home: m, session: s})
 		s.PassUnused()
 		h.logNotTold(&session.CloseNotice{Session: record.ID, Home: m}, err)
 		if ctx.Err() != nil {

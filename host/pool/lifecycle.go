@@ -13,6 +13,9 @@ import (
 // deadlines are.
 const drainBound = time.Hour
 
+// evacuateBound is how long the last checkpoints of a worker's sessions may take.
+const evacuateBound = 5 * time.Minute
+
 // markReady takes a worker into service and gives its slots to calls that wait.
 func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	d := worker.Description()
@@ -125,11 +128,22 @@ func (p *Pool) drain(hostCtx context.Context, m *Member, worker driver.Worker, g
 	defer bound.Stop()
 	select {
 	case <-quiet:
+		p.evacuate(hostCtx, m)
 	case <-worker.Done():
 	case <-hostCtx.Done():
 	case <-bound.C:
+		p.evacuate(hostCtx, m)
 		cause := errdefs.New(errdefs.WorkerCrashed, "worker %s was to be replaced, and its calls went on for %s", m.id, grace)
 		p.killOnce(hostCtx, m, worker, cause)
+	}
+}
+
+// evacuate has the host save the memory of a drained worker's sessions. A host that ends has done so already.
+func (p *Pool) evacuate(hostCtx context.Context, m *Member) {
+	if hostCtx.Err() == nil {
+		ctx, cancel := context.WithTimeout(hostCtx, evacuateBound)
+		defer cancel()
+		p.env.Evacuate(ctx, m)
 	}
 }
 

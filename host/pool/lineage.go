@@ -61,6 +61,14 @@ func (l *Lineage) Caller() (id driver.SessionID, epoch uint64) {
 	return l.grant.ticket.session, l.grant.epoch.Load()
 }
 
+// Grant is the parent call's slot; nil: that call runs on no worker here.
+func (l *Lineage) Grant() *Grant {
+	if l == nil {
+		return nil
+	}
+	return l.grant
+}
+
 // Metadata returns the metadata of the parent call, or nil if that call is in no trace or runs on no
 // worker here.
 func (l *Lineage) Metadata() map[string]string {

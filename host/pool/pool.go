@@ -88,6 +88,9 @@ type Env struct {
 	// HandOver takes the sessions whose home is m off it, since m is to be stopped in order.
 	// It blocks until that's done or ctx ends. May be nil.
 	HandOver func(ctx context.Context, m *Member)
+	// Evacuate saves what a worker that gets no more calls has of sessions' memory, before the worker is stopped.
+	// It blocks until that's done or ctx ends. May be nil.
+	Evacuate func(ctx context.Context, m *Member)
 	// Resume takes the calls of a reattached worker, and releases their grants. It doesn't block. May be nil.
 	Resume func(Kept)
 }
@@ -96,6 +99,9 @@ type Env struct {
 func New(cfg Config, host Env) *Pool {
 	if host.LeaseLost == nil {
 		host.LeaseLost = func() bool { return false }
+	}
+	if host.Evacuate == nil {
+		host.Evacuate = func(context.Context, *Member) {}
 	}
 	if host.ToolsChanged == nil {
 		host.ToolsChanged = func() {}

@@ -43,6 +43,7 @@ func (t *Turn) startOnWorker(g *pool.Grant) (atHome bool, err error) {
 	if atHome {
 		t.dueHook = s.dueHook
 	}
+	t.memoryDue = s.UsesMemory() && s.memoryAt != g.Member()
 	t.local = s.record.Local()
 	g.BindSession(t.epoch, t.local)
 	s.running = append(s.running, g)

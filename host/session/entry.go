@@ -2,6 +2,7 @@ package session
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -16,6 +17,8 @@ type Entry struct {
 	id    driver.SessionID
 	table *Table
 
+	usesMemory atomic.Bool // set under mu, and never reset
+
 	mu         sync.Mutex // guards all below; held for memory access only
 	pool       *pool.Pool // the record's pool; until the session is recorded, that of the call with the turn
 	phase      phase
@@ -29,6 +32,7 @@ type Entry struct {
 	next       *pool.Member  // the worker that has replaced the last home, for a session that was taken off it; nil: there's none
 	homeLock   chan struct{} // closed when the call that binds a new home, or runs the home's hook, is done; nil: there's no such call
 	lastUse    time.Time
+	memoryAt   *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to
 
 	pending        chan struct{}   // closed when it's settled whether the session goes on with its last home; nil: it's settled
 	homeLockHolder *pool.Grant     // grant of the call that runs the home's hook
@@ -109,6 +113,7 @@ const recordedEarlier = false
 // When the session has no home, but left names the last one, its calls wait until settled
 // is called, since it may go on there. settled is nil when no call waits.
 func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left driver.Left) (settled func()) {
+	memory := s.table.memoryOf(s)
 	s.mu.Lock()
 	mayUpdate := s.phase == phaseOpen && record.Epoch >= s.record.Epoch
 	if s.phase != phaseNew && !mayUpdate {
@@ -116,7 +121,12 @@ func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left
 		return nil
 	}
 	old, p := s.home, s.pool
-	lives := !fresh && home != nil && home.Reattached()
+	if memory.Exists() {
+		s.usesMemory.Store(true)
+	}
+	record = s.withMemoryAffinity(record)
+	wentToSleep := memory.Exists() && memory.Worker == "" // It has left its home, which the registry still names.
+	lives := !fresh && home != nil && home.Reattached() && !wentToSleep
 	s.phase = phaseOpen
 	s.record = record
 	s.home = home
@@ -182,13 +192,14 @@ type State struct {
 	homeUnused bool
 	dueHook    string
 	pending    <-chan struct{}
+	memoryAt   *pool.Member
 }
 
 // State returns a copy of the session's state.
 func (s *Entry) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return State{Record: s.record, phase: s.phase, home: s.home, next: s.next, homeUnused: s.homeUnused, dueHook: s.dueHook, pending: s.pending}
+	return State{Record: s.record, phase: s.phase, home: s.home, next: s.next, homeUnused: s.homeUnused, dueHook: s.dueHook, pending: s.pending, memoryAt: s.memoryAt}
 }
 
 // Renew replaces the record of an open session by one that differs in its epoch alone.
@@ -196,7 +207,7 @@ func (s *Entry) Renew(record driver.Session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.phase == phaseOpen {
-		s.record = record
+		s.record = s.withMemoryAffinity(record)
 	}
 }
 

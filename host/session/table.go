@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/endedstate"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -63,6 +64,8 @@ type Engine struct {
 	// Rejoin binds a session that was moved here to its last home, in the background, if it
 	// can. It calls settled once that is done, or known to be impossible.
 	Rejoin func(s *Entry, record driver.Session, left driver.Left, settled func())
+	// Memory returns the record of a session's memory when an entry takes the session over. It doesn't block. May be nil.
+	Memory func(s *Entry) checkpoint.Record
 }
 
 // New returns an empty table for at most limit sessions. For each, another node may leave

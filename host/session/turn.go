@@ -23,6 +23,7 @@ type Turn struct {
 	epoch      uint64          // the session's epoch under which the call runs
 	local      bool            // the session never leaves its node, so the call may run without a lease
 	dueHook    string          // the hook that must run on the worker before the call; empty: none
+	memoryDue  bool            // the worker must load the session's memory before that
 	leaseOver  <-chan struct{} // closed when other nodes may own the session; nil: they never do
 
 	parked atomic.Pointer[time.Timer] // passes on a turn that PassAfter has kept
@@ -43,6 +44,10 @@ func (t *Turn) prepare(ctx context.Context, p *pool.Pool) error {
 		return err
 	}
 	t.leaseOver = t.table.leaseOver(s.Record)
+	if t.entry.UsesMemory() {
+		t.affinity = driver.AffinityHome
+		return nil
+	}
 	own := t.req.Affinity
 	switch {
 	case s.phase == phaseOpen:
@@ -111,7 +116,7 @@ func (t *Turn) Placement() pool.Placement {
 	}
 	s := t.entry.State()
 	x := pool.Placement{Home: s.home, Session: t.entry.id, Next: s.next, Concurrent: s.Record.Concurrent}
-	x.Settled = s.Open() && !s.homeUnused && s.dueHook == ""
+	x.Settled = s.Open() && !s.homeUnused && s.dueHook == "" && (s.memoryAt == s.home || !t.entry.UsesMemory())
 	switch {
 	case s.phase != phaseOpen:
 	case t.affinity == driver.AffinityHome:

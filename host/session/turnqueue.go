@@ -92,6 +92,9 @@ func (s *Entry) check(alone bool) error {
 
 // failsFast reports whether the call fails with worker_busy instead of waiting.
 func (s *Entry) failsFast(t *pool.Ticket) bool {
+	if s.UsesMemory() {
+		return false
+	}
 	if t.Affinity() == driver.AffinityStrictFailFast {
 		return true
 	}
@@ -199,17 +202,27 @@ func (s *Entry) TakeIfFree() bool {
 // TakeFirst waits for a turn that excludes all others, ahead of all waiters, for as long as
 // ctx lasts. It takes no ticket, since its caller isn't a call. Errors: session_not_found;
 // session_expired; session_moved; those of ctx.
-func (s *Entry) TakeFirst(ctx context.Context) error {
-	err := s.takeBefore(ctx)
-	if errors.Is(err, errClosed) {
-		return driver.SessionNotFound(s.id)
-	}
-	return err
-}
+func (s *Entry) TakeFirst(ctx context.Context) error { return s.ReserveTurn()(ctx) }
 
 // takeBefore is TakeFirst, except that it fails with errClosed for a session that was
 // closed.
-func (s *Entry) takeBefore(ctx context.Context) error {
+func (s *Entry) takeBefore(ctx context.Context) error { return s.reserve()(ctx) }
+
+// ReserveTurn is the first half of TakeFirst, and doesn't block: no call gets the turn from now on. The caller
+// must call await, which is the second half.
+func (s *Entry) ReserveTurn() (await func(context.Context) error) {
+	take := s.reserve()
+	return func(ctx context.Context) error {
+		err := take(ctx)
+		if errors.Is(err, errClosed) {
+			return driver.SessionNotFound(s.id)
+		}
+		return err
+	}
+}
+
+// reserve takes the turn alone, or queues for it ahead of all waiters.
+func (s *Entry) reserve() (await func(context.Context) error) {
 	w := &turnWaiter{turn: make(chan struct{}), alone: true}
 	w.place.Value = w
 	s.mu.Lock()
@@ -222,8 +235,12 @@ func (s *Entry) takeBefore(ctx context.Context) error {
 	}
 	s.mu.Unlock()
 	if err != nil || free {
-		return err
+		return func(context.Context) error { return err }
 	}
+	return func(ctx context.Context) error { return s.awaitAlone(ctx, w) }
+}
+
+func (s *Entry) awaitAlone(ctx context.Context, w *turnWaiter) error {
 	select {
 	case <-w.turn:
 		return s.checkTurn(forItself)

@@ -1,0 +1,177 @@
+package sessionmemory
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Pending is a checkpoint that a call's answer waits for.
+type Pending struct {
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+// Wait blocks until the checkpoint is stored. An error says that the tool has run. A nil Pending returns at once.
+func (p *Pending) Wait(ctx context.Context) error {
+	if p == nil {
+		return nil
+	}
+	select {
+	case <-p.done:
+		return p.err
+	case <-ctx.Done():
+		return notStored(errdefs.Ended(ctx, "while the checkpoint was written"))
+	}
+}
+
+// Ended counts a call that has ended in the slot g, and begins the checkpoint that is due. The call still has
+// its session's turn, so that checkpoint comes before the next call. Ended doesn't block. It returns what the
+// answer must wait for, or nil.
+func (k *Keeper) Ended(s *session.Entry, g *pool.Grant, run driver.Running, deadline time.Time) *Pending {
+	d := k.dictOf(s.ID())
+	if d == nil || d.member != g.Member() || !mayHaveChanged(run) {
+		return nil
+	}
+	now, settings := time.Now(), d.settings()
+	made := d.noteChange(1, now)
+	// A call that is nested in one of its own session can't wait for a gap between calls. The outer call does.
+	if (settings.Sync || d.holdsAnswers()) && !g.Lineage().Has(s.ID()) {
+		return k.saveForAnswer(s, d, made, deadline)
+	}
+	if d.isDue(now, settings.Interval) && !d.hasJob.Swap(true) {
+		await := s.ReserveTurn()
+		k.Go(func() {
+			defer d.hasJob.Store(false)
+			k.saveWhenDue(k.life, s, d, await)
+		})
+	}
+	return nil
+}
+
+// mayHaveChanged reports whether a run has begun, and its worker has outlived it.
+func mayHaveChanged(run driver.Running) bool {
+	ender, ok := run.(driver.Ender)
+	if !ok {
+		return run != nil
+	}
+	err := ender.End()
+	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest come from a worker that lives
+	case "":
+		return true
+	case errdefs.WorkerCrashed, errdefs.WorkerHung:
+		return errdefs.Of(err).Ran // A tool may pass on the error of another worker.
+	}
+	return !errors.Is(err, driver.ErrRevoked) && !outcome.NeverReached(err) && !errdefs.Of(err).NotBegun
+}
+
+// Inherited returns what the result of a call that an earlier host has run must wait for, or nil. That
+// host may have ended between the tool's end and its checkpoint.
+func (k *Keeper) Inherited(s *session.Entry, deadline time.Time) *Pending {
+	d := k.dictOf(s.ID())
+	if d == nil || !d.holdsAnswers() {
+		return nil
+	}
+	if _, isExact := d.unsaved(); isExact {
+		return nil
+	}
+	return k.saveForAnswer(s, d, progress{changes: 1}, deadline) // markInherited has counted the first change.
+}
+
+// saveForAnswer begins a checkpoint that has made.
+func (k *Keeper) saveForAnswer(s *session.Entry, d *dict, made progress, deadline time.Time) *Pending {
+	p := &Pending{done: make(chan struct{})}
+	await := s.ReserveTurn()
+	finish := func(ctx context.Context) {
+		defer close(p.done)
+		p.err = k.saveUntil(ctx, s, d, made, turnWait{await, deadline})
+	}
+	if !k.AsCall(func() { finish(k.life) }) {
+		ended, cancel := context.WithCancelCause(k.life)
+		cancel(driver.Draining())
+		finish(ended)
+	}
+	return p
+}
+
+// turnWait is a reserved turn, and until when it's awaited.
+type turnWait struct {
+	await func(context.Context) error
+	until time.Time
+}
+
+func (t turnWait) take(ctx context.Context) error {
+	ctx, cancel := context.WithDeadline(ctx, t.until)
+	defer cancel()
+	return t.await(ctx)
+}
+
+// saveUntil takes checkpoints until one has made, and returns the error for the call's caller.
+func (k *Keeper) saveUntil(ctx context.Context, s *session.Entry, d *dict, made progress, turn turnWait) error {
+	for try := 1; ; try++ {
+		err := turn.take(ctx)
+		if err == nil {
+			err = k.saveInTurn(ctx, s, d)
+		}
+		switch {
+		case d.isSaved(made):
+			return refuseLeftOut(d)
+		case err == nil:
+			return notStored(errdefs.New(errdefs.WorkerCrashed, "worker %s has ended", d.member.ID()))
+		case try == maxTries || !mayTryAgain(err):
+			return notStored(err)
+		}
+		turn.await = s.ReserveTurn()
+	}
+}
+
+// saveWhenDue takes a checkpoint that no caller waits for, in a reserved turn.
+func (k *Keeper) saveWhenDue(ctx context.Context, s *session.Entry, d *dict, await func(context.Context) error) {
+	interval := d.settings().Interval
+	patience := d.nextPatience(interval)
+	err := turnWait{await, time.Now().Add(patience)}.take(ctx)
+	if err == nil {
+		k.saveOrPostpone(ctx, s, d)
+		return
+	}
+	d.postpone(interval)
+	if errdefs.ReasonOf(err) == errdefs.Deadline && patience >= interval {
+		k.Log.Error("a session's memory gets no checkpoint, because its concurrent calls leave no gap", "session", d.id, "waited", patience)
+	}
+}
+
+// saveOrPostpone is saveInTurn for a job.
+func (k *Keeper) saveOrPostpone(ctx context.Context, s *session.Entry, d *dict) {
+	if err := k.saveInTurn(ctx, s, d); err != nil && errdefs.ReasonOf(err) != errdefs.WorkerBusy {
+		d.postpone(retryAfter)
+	}
+}
+
+// notStored is the error of a call whose tool has run, and whose checkpoint has failed.
+func notStored(cause error) error {
+	e := *errdefs.Of(cause)
+	e.Message = "the tool has run, but the session's memory isn't stored: " + e.Message
+	e.MayHaveRun, e.Ran, e.NotBegun = true, true, false
+	if e.Hint == "" {
+		e.Hint = "the call's changes stay for as long as its worker lives, so look before you repeat it"
+	}
+	return &e
+}
+
+// refuseLeftOut fails a sync call whose checkpoint lacks keys.
+func refuseLeftOut(d *dict) error {
+	leftOut := d.keysLeftOut()
+	if len(leftOut) == 0 || !d.settings().Sync {
+		return nil
+	}
+	e := errdefs.New(errdefs.InvalidResult, "the tool has run, but these keys of the session's memory can't be pickled: %s", describeLeftOut(leftOut))
+	e.Hint = "the other keys are stored; delete these, and keep such objects in a resource of the session"
+	e.MayHaveRun, e.Ran = true, true
+	return e
+}

@@ -1,0 +1,203 @@
+package sessionmemory
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
+
+// dict is what the host knows of a session's live dict in a worker.
+type dict struct {
+	id        driver.SessionID
+	member    *pool.Member
+	stay      uint64
+	entry     atomic.Pointer[session.Entry] // the table's latest entry of the session
+	hasJob    atomic.Bool
+	isMissing atomic.Bool // the worker has said that it doesn't have the dict
+
+	// The session's lock guards these.
+	isSealed    bool         // the record may say Asleep, so no call may use the dict before the next write
+	failedWrite *failedWrite // nil: the last checkpoint was recorded
+	reported    string       // the last trouble that was logged
+
+	awaySince time.Time // when Run first found the session gone from this node; only Run uses it
+
+	mu           sync.Mutex // guards the fields below
+	made         progress
+	saved        progress  // what the last checkpoint has
+	changedAt    time.Time // of the oldest change that no checkpoint has or is getting; zero: there's none
+	notBefore    time.Time // when a failed job is tried again
+	misses       int       // how often in a row the calls of a concurrent session have left no gap for a checkpoint
+	isInherited  bool      // an earlier host may have run calls since the last checkpoint
+	promisesSync bool      // the record may say Sync
+	isTooLarge   bool      // the last checkpoint was refused for its size
+	leftOut      []checkpoint.LeftOut
+}
+
+// progress counts what has happened to a dict.
+type progress struct {
+	calls   uint64 // that have ended
+	changes uint64 // these calls, and whatever else may have changed the dict
+}
+
+// failedWrite is the write of a checkpoint that has failed. The registry may make it all the same, unless another follows.
+type failedWrite struct {
+	number uint64
+	has    progress
+}
+
+func newDict(s *session.Entry, m *pool.Member, r checkpoint.Record) *dict {
+	d := &dict{id: s.ID(), member: m, stay: r.Stay, isSealed: r.Asleep, promisesSync: r.Sync}
+	d.entry.Store(s)
+	return d
+}
+
+// settings are the knobs of the session's pool, as they are now.
+func (d *dict) settings() checkpoint.Settings { return d.member.Pool().Config().Memory.WithDefaults() }
+
+// markInherited records that the dict may have changes which no host has counted. Its checkpoint is due at once.
+func (d *dict) markInherited() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isInherited = true
+	d.made.changes++
+	d.changedAt = time.Now().Add(-d.settings().Interval)
+}
+
+// noteChange counts a change by so many calls, and returns the progress that includes it.
+func (d *dict) noteChange(calls uint64, now time.Time) progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.made.calls += calls
+	d.made.changes++
+	if d.changedAt.IsZero() {
+		d.changedAt = now
+	}
+	return d.made
+}
+
+// isSaved reports whether a checkpoint has p.
+func (d *dict) isSaved(p progress) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.saved.changes >= p.changes
+}
+
+// unsaved is what the last checkpoint lacks. isExact is false if there may be more calls.
+func (d *dict) unsaved() (p progress, isExact bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return progress{calls: d.made.calls - d.saved.calls, changes: d.made.changes - d.saved.changes}, !d.isInherited
+}
+
+func (d *dict) isClean() bool {
+	p, _ := d.unsaved()
+	return p.changes == 0
+}
+
+// isDue reports whether a checkpoint must begin now, so that no change waits longer than interval.
+func (d *dict) isDue(now time.Time, interval time.Duration) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.changedAt.IsZero() && now.Sub(d.changedAt) >= interval-lookEvery && !now.Before(d.notBefore)
+}
+
+// holdsAnswers reports whether calls wait for their checkpoint, whatever the knob says. After a refusal for
+// its size they do, so that their callers get that refusal.
+func (d *dict) holdsAnswers() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.promisesSync || d.isTooLarge
+}
+
+// beginCheckpoint returns what a checkpoint that begins now will have. isSync says that its record will say Sync.
+func (d *dict) beginCheckpoint(isSync bool) progress {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.changedAt = time.Time{}
+	d.misses = 0
+	d.promisesSync = d.promisesSync || isSync
+	return d.made
+}
+
+// endCheckpoint records a checkpoint that the registry has.
+func (d *dict) endCheckpoint(has progress, isSync bool, leftOut []checkpoint.LeftOut) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved = has
+	d.promisesSync = isSync
+	d.leftOut = leftOut
+	d.isInherited = false
+	d.isTooLarge = false
+	d.notBefore = time.Time{}
+}
+
+// noteRecord finds out whether the last failed write was made. The caller has the session's lock.
+func (d *dict) noteRecord(r checkpoint.Record) {
+	if d.failedWrite == nil || d.failedWrite.number != r.Number {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved = d.failedWrite.has
+}
+
+// failCheckpoint makes a checkpoint due again.
+func (d *dict) failCheckpoint(isTooLarge bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.changedAt = time.Now().Add(-d.settings().Interval)
+	d.isTooLarge = d.isTooLarge || isTooLarge
+}
+
+// setPromisesSync records whether the record may say Sync.
+func (d *dict) setPromisesSync(on bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.promisesSync = on
+}
+
+// postpone lets no job begin for a time.
+func (d *dict) postpone(by time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.notBefore = time.Now().Add(by)
+}
+
+func (d *dict) isPostponed(now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return now.Before(d.notBefore)
+}
+
+// nextPatience is how long a checkpoint may hold a concurrent session's calls back, while it waits for those
+// that run. It doubles with each wait in vain, up to most.
+func (d *dict) nextPatience(most time.Duration) time.Duration {
+	const maxDoublings = 16
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	patience := lookEvery << min(d.misses, maxDoublings)
+	d.misses++
+	return min(patience, max(most, lookEvery))
+}
+
+// keysLeftOut lists the keys that the last checkpoint lacks.
+func (d *dict) keysLeftOut() []checkpoint.LeftOut {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.leftOut
+}
+
+// isLost reports whether the dict is gone, mostly with its worker.
+func (d *dict) isLost() bool { return d.isMissing.Load() || hasEnded(d.member) }
+
+// hasHooks reports whether the adapter has hooks, which may change the dict outside of calls.
+func (d *dict) hasHooks() bool {
+	w := d.member.Worker()
+	return w != nil && len(driver.HooksOf(w.Description().Capabilities)) > 0
+}

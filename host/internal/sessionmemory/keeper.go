@@ -1,0 +1,133 @@
+// Package sessionmemory keeps the memory of sessions through the loss of workers and hosts. It decides when
+// a checkpoint is taken, when a session sleeps, and what a session is told of a loss. DESIGN.md shows how.
+//
+// # Concurrency
+//
+// A [Keeper] is safe for concurrent use. A session's turn is taken before its lock, never after it.
+//
+// This package is internal to Snakepit.
+package sessionmemory
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
+
+const (
+	// lookEvery is how often Run looks at the sessions that are awake.
+	lookEvery = 250 * time.Millisecond
+	// maxJobs bounds the checkpoints and sleeps of idle sessions that run at once.
+	maxJobs = 32
+)
+
+// Engine is what a Keeper needs of the engine that runs the calls.
+type Engine struct {
+	Sessions *session.Table
+	Registry checkpoint.Registry // nil: the host's registry can't keep the records
+	States   driver.StateRegistry
+	Log      hclog.Logger
+	// Member finds a worker of this host; nil: there is none of that id.
+	Member func(driver.WorkerID) *pool.Member
+	// Go runs a function in a goroutine that the host waits for.
+	Go func(func())
+	// AsCall is Go for work that a stop or an upgrade waits for, as for a call. It returns false, and runs
+	// nothing, once the host takes no more work.
+	AsCall func(func()) bool
+	// AwaitResumed blocks while a call that an earlier host has started in the session still runs.
+	AwaitResumed func(context.Context, driver.SessionID) error
+	// LeaveHome takes a session off its home, with the adapter's hooks. The caller has the session's turn
+	// alone. It reports false if that has to be tried later.
+	LeaveHome func(context.Context, *session.Entry) bool
+}
+
+// Keeper looks after the sessions whose memory is in a worker of this host.
+type Keeper struct {
+	Engine
+
+	store    checkpoint.Store // nil: there is none; set before Run
+	memories sync.Map         // SessionID to *memory
+	jobs     chan struct{}    // has an element for each running job
+	woken    chan struct{}    // capacity 1; receives when a worker has got a dict
+	relieved sync.Map         // the *pool.Member whose sessions are being put to sleep
+
+	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run
+	end  context.CancelFunc
+}
+
+// New makes a Keeper. It refuses all use of memory until it has a store.
+func New(e Engine) *Keeper {
+	k := &Keeper{Engine: e, jobs: make(chan struct{}, maxJobs), woken: make(chan struct{}, 1)}
+	k.life, k.end = context.WithCancel(context.Background())
+	return k
+}
+
+// UseStore gives the Keeper its store. It's called before Run.
+func (k *Keeper) UseStore(s checkpoint.Store) { k.store = s }
+
+// Run takes the checkpoints of idle sessions, puts sessions to sleep, and drops the dicts of those that
+// have ended, until ctx ends. It uses no time while no session is awake.
+func (k *Keeper) Run(ctx context.Context) {
+	defer k.end()
+	for {
+		select {
+		case <-k.woken:
+		case <-ctx.Done():
+			return
+		}
+		for pool.Sleep(ctx, lookEvery) {
+			awake := k.dicts()
+			if len(awake) == 0 {
+				break
+			}
+			k.look(ctx, awake)
+		}
+	}
+}
+
+// Adopt tells the Keeper that the table takes a session's record over, and returns the record of its memory.
+// A worker that an earlier host has left may have the dict. Adopt doesn't block.
+func (k *Keeper) Adopt(s *session.Entry) checkpoint.Record {
+	if k.Registry == nil {
+		return checkpoint.Record{}
+	}
+	row, _ := k.Registry.Row(s.ID())
+	if !row.Exists() {
+		return row.Record
+	}
+	if d := k.dictOf(s.ID()); d != nil && d.stay == row.Stay {
+		d.entry.Store(s)
+	} else if m := k.tryLock(s.ID()); m != nil {
+		m.inherit(s, row)
+		m.unlock()
+	}
+	return row.Record
+}
+
+// dictOf returns a session's dict in a worker of this host, or nil.
+func (k *Keeper) dictOf(id driver.SessionID) *dict {
+	v, _ := k.memories.Load(id)
+	if m, ok := v.(*memory); ok {
+		return m.dict.Load()
+	}
+	return nil
+}
+
+// dicts lists the dicts in this host's workers.
+func (k *Keeper) dicts() (all []*dict) {
+	k.memories.Range(func(_, v any) bool {
+		m, _ := v.(*memory)
+		if d := m.dict.Load(); d != nil {
+			all = append(all, d)
+		}
+		return true
+	})
+	return all
+}

@@ -1,0 +1,209 @@
+package sessionmemory
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// restPoll is how often the host looks whether the calls on a dict's worker have ended.
+	restPoll = 2 * time.Millisecond
+	// restWait is how long the host waits for such calls when no caller waits for the dict.
+	restWait = 2 * time.Second
+	// sealsAtOnce bounds the checkpoints of a stop, and those that relieve a worker.
+	sealsAtOnce = 16
+)
+
+// Seal records a checkpoint that has all of a session's memory, so that the session can leave this node. The
+// caller has the session's turn alone. If the session stays after all, its next call goes on with the dict.
+func (k *Keeper) Seal(ctx context.Context, s *session.Entry) error {
+	d := k.dictOf(s.ID())
+	if d == nil || d.entry.Load() != s {
+		return nil
+	}
+	m, err := k.lockDict(ctx, d)
+	if m == nil {
+		return err
+	}
+	defer m.unlock()
+	return m.seal(ctx, d, staysInWorker)
+}
+
+// SealAll seals the memory of all sessions, for a host that stops. It blocks until that's done or ctx ends.
+func (k *Keeper) SealAll(ctx context.Context) {
+	err := forEach(k.openDicts(), func(d *dict) error {
+		s := d.entry.Load()
+		turn := turnWait{s.ReserveTurn(), time.Now().Add(restWait)}
+		if err := turn.take(ctx); err != nil {
+			return err
+		}
+		defer s.PassUnused()
+		return k.Seal(ctx, s)
+	})
+	if err != nil {
+		k.Log.Error("the host stops without the last checkpoints of sessions", "error", err)
+	}
+}
+
+// Evacuate takes the sessions' memory out of a worker that gets no more calls, and is about to be stopped.
+func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
+	here := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return d.member != member })
+	if err := forEach(here, func(d *dict) error { return k.unloadAtRest(ctx, d) }); err != nil {
+		k.Log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
+	}
+}
+
+// openDicts lists the dicts of the sessions that are open on this node.
+func (k *Keeper) openDicts() []*dict {
+	return slices.DeleteFunc(k.dicts(), func(d *dict) bool { return !d.entry.Load().State().Open() })
+}
+
+// forEach runs work for several dicts at once. Its error counts the failures, and has the first.
+func forEach(dicts []*dict, work func(*dict) error) error {
+	var failures atomic.Int64
+	var group errgroup.Group
+	group.SetLimit(sealsAtOnce)
+	for _, d := range dicts {
+		group.Go(func() error {
+			if err := work(d); err != nil {
+				failures.Add(1)
+				return fmt.Errorf("session %q: %w", d.id, err)
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return fmt.Errorf("%d of %d, such as %w", failures.Load(), len(dicts), err)
+	}
+	return nil
+}
+
+// unloadAtRest is unload for a dict on whose worker the session's calls are over, or about to be.
+func (k *Keeper) unloadAtRest(ctx context.Context, d *dict) error {
+	m, err := k.lockDict(ctx, d)
+	if m == nil {
+		return err
+	}
+	defer m.unlock()
+	rest, cancel := context.WithTimeout(ctx, restWait)
+	defer cancel()
+	if err := m.awaitRest(rest, d, nil); err != nil {
+		return err
+	}
+	return m.unload(ctx, d)
+}
+
+// takeFrom unloads a dict because a worker that doesn't have it asks for the session's memory.
+func (m *memory) takeFrom(ctx context.Context, d *dict, o opening) error {
+	if d.member == o.grant.Member() { // The worker would have named the dict if it had it.
+		d.isMissing.Store(true)
+		return m.unload(ctx, d)
+	}
+	if o.entry.State().IsAt(d.member) && d.hasHooks() && !d.isLost() { // The home's resources may refer to objects of the dict.
+		e := errdefs.New(errdefs.Conflict, "the session's memory is on its home, and this call runs on another worker")
+		e.Hint = "the home's slots may be held by calls that wait for this one: give the adapter more slots"
+		return e
+	}
+	if err := m.awaitRest(ctx, d, o.lineage); err != nil {
+		return err
+	}
+	return m.unload(ctx, d)
+}
+
+// awaitRest keeps further calls from a dict, and waits for those that may use it. line is that of the call that waits.
+func (m *memory) awaitRest(ctx context.Context, d *dict, line *pool.Lineage) error {
+	s := d.entry.Load()
+	s.SetMemoryAt(nil)
+	cannotUseDict := func(g *pool.Grant) bool {
+		_, isParked := m.parked.Load(g)
+		return isParked || g.Member() != d.member
+	}
+	for {
+		running := slices.DeleteFunc(s.Grants(), cannotUseDict)
+		switch {
+		case len(running) == 0:
+			return nil
+		case slices.ContainsFunc(running, line.Holds):
+			return pool.OwnAncestor()
+		case !pool.Sleep(ctx, restPoll):
+			return errdefs.Ended(ctx, "while another call of the session used its memory on worker "+string(d.member.ID()))
+		}
+	}
+}
+
+// unload seals a dict that is at rest, and has its worker drop it.
+func (m *memory) unload(ctx context.Context, d *dict) error {
+	if err := m.seal(ctx, d, leavesWorker); err != nil {
+		return err
+	}
+	m.dict.Store(nil)
+	d.drop(ctx)
+	return nil
+}
+
+// seal records that no call uses a dict which is at rest, with a checkpoint that has all of it. If the dict is
+// lost, it records what is lost instead.
+func (m *memory) seal(ctx context.Context, d *dict, f fate) error {
+	d.entry.Load().SetMemoryAt(nil)
+	var err error
+	if !d.isLost() {
+		err = m.sealLive(ctx, d, f)
+		if err == nil {
+			return nil
+		}
+	}
+	if errdefs.ReasonOf(err) == errdefs.WorkerCrashed {
+		d.awaitEnd(ctx)
+	}
+	if d.isLost() {
+		return m.recordLoss(ctx, d)
+	}
+	return err
+}
+
+func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
+	row, err := m.row(d)
+	if err != nil {
+		return err
+	}
+	d.isSealed = true
+	if !d.isClean() || d.hasHooks() {
+		return m.saveAtRest(ctx, d, f)
+	}
+	next := f.of(row.Record)
+	next.Asleep = true
+	if row.Asleep && f == staysInWorker {
+		return nil
+	}
+	return m.write(ctx, row, next)
+}
+
+// recordLoss writes into the record how many calls are lost with a dict, and forgets the dict.
+func (m *memory) recordLoss(ctx context.Context, d *dict) error {
+	row, err := m.row(d)
+	if err != nil {
+		return err
+	}
+	lost, isExact := d.unsaved()
+	next := leavesWorker.of(row.Record)
+	next.Lost += lost.calls
+	next.LostUnknown = row.LostUnknown || !isExact
+	next.Asleep = true
+	if err := m.write(ctx, row, next); err != nil {
+		return err
+	}
+	if lost.calls > 0 {
+		m.keeper.Log.Error("a session has lost calls with its worker, and goes on from its last checkpoint", "session", m.id, "worker", d.member.ID(), "calls", lost.calls)
+	}
+	m.dict.Store(nil)
+	return nil
+}

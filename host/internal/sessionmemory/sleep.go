@@ -1,0 +1,101 @@
+package sessionmemory
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+const (
+	// Above nearLimit of max_memory a worker's sessions go to sleep, until it's below wellBelow.
+	nearLimit, wellBelow = 0.8, 0.7
+	// minIdle keeps a session that is in use from going to sleep between two of its calls.
+	minIdle = time.Second
+)
+
+// sleep takes a session out of its worker, unless it's in use.
+func (k *Keeper) sleep(ctx context.Context, d *dict) {
+	s := d.entry.Load()
+	if !s.TakeIfFree() {
+		return
+	}
+	defer s.PassUnused()
+	if s.Busy() { // A call of an earlier host runs without the turn.
+		return
+	}
+	// The checkpoint comes first, because the hooks can't be taken back if it fails. A session with keys that
+	// can't be pickled stays awake, because it would lose them.
+	if k.saveWithTurnKept(ctx, d) != nil || len(d.keysLeftOut()) > 0 || !k.LeaveHome(ctx, s) || k.unloadAtRest(ctx, d) != nil {
+		d.postpone(retryAfter)
+	}
+}
+
+// saveWithTurnKept takes a checkpoint of what is unsaved, for a caller that has the session's turn alone.
+func (k *Keeper) saveWithTurnKept(ctx context.Context, d *dict) error {
+	m, err := k.lockDict(ctx, d)
+	if m == nil {
+		return err
+	}
+	defer m.unlock()
+	if d.isClean() {
+		return nil
+	}
+	return m.saveAtRest(ctx, d, staysInWorker)
+}
+
+// relieve puts sessions of a worker that nears max_memory to sleep. It doesn't block.
+func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict) {
+	limit := float64(member.Pool().Config().Recycle.MaxMemory)
+	if limit <= 0 {
+		return
+	}
+	w, ok := member.Worker().(driver.Weigher)
+	if !ok {
+		return
+	}
+	used := float64(w.RSS())
+	if used < nearLimit*limit {
+		return
+	}
+	if _, isBegun := k.relieved.LoadOrStore(member, struct{}{}); isBegun {
+		return
+	}
+	k.Go(func() {
+		defer k.relieved.Delete(member)
+		guess := used / float64(len(dicts))
+		_ = forEach(k.longestIdle(dicts, used-wellBelow*limit, guess), func(d *dict) error {
+			d.runAlone(ctx, k.sleep)
+			return nil
+		})
+	})
+}
+
+// longestIdle picks the sessions that were unused for longest, until they have so many bytes together. A
+// session without a checkpoint counts as guess.
+func (k *Keeper) longestIdle(dicts []*dict, bytes, guess float64) (picked []*dict) {
+	now := time.Now()
+	usedAt := map[*dict]time.Time{}
+	var idle []*dict
+	for _, d := range dicts {
+		usedAt[d] = d.entry.Load().Use(now).UsedAt
+		if now.Sub(usedAt[d]) >= minIdle && !d.isPostponed(now) {
+			idle = append(idle, d)
+		}
+	}
+	slices.SortFunc(idle, func(a, b *dict) int { return usedAt[a].Compare(usedAt[b]) })
+	for _, d := range idle {
+		if bytes <= 0 {
+			break
+		}
+		picked = append(picked, d)
+		if row, _ := k.Registry.Row(d.id); row.Size > 0 {
+			bytes -= float64(row.Size)
+		} else {
+			bytes -= guess
+		}
+	}
+	return picked
+}

@@ -1,0 +1,137 @@
+package sessionmemory
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/callread"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// The names of proto/MEMORY.md.
+const (
+	OpenTool = "snakepit.memory.open"
+	HoldTool = "snakepit.memory.hold"
+	LoadHook = "snakepit.memory.load"
+
+	saveTool   = "snakepit.memory.save"
+	dropTool   = "snakepit.memory.drop"
+	listTool   = "snakepit.memory.list"
+	capability = "session_memory"
+)
+
+// dropWait bounds the wait for a worker to drop a dict. A tool that holds the interpreter's lock delays that.
+const dropWait = 2 * time.Second
+
+// IsCapable reports whether a worker's SDK has the memory of sessions.
+func IsCapable(w driver.Worker) bool {
+	return slices.Contains(w.Description().Capabilities, capability)
+}
+
+// hasEnded reports whether a worker's process is gone. One that is still being reattached isn't.
+func hasEnded(m *pool.Member) bool {
+	if w := m.Worker(); w != nil {
+		return pool.IsDone(w.Done())
+	}
+	return !m.Pool().Alive(m) && m.Worker() == nil // It may have become ready, and begun to drain, meanwhile.
+}
+
+// dictRequest is the argument of saveTool and dropTool.
+type dictRequest struct {
+	Session driver.SessionID `msgpack:"session"`
+	Stay    uint64           `msgpack:"stay"`
+	Socket  string           `msgpack:"socket,omitempty"`
+	Ticket  []byte           `msgpack:"ticket,omitempty"`
+}
+
+// worker waits until the dict's worker takes requests.
+func (d *dict) worker(ctx context.Context) (driver.Worker, error) {
+	w := d.member.Worker()
+	if w == nil && d.member.Pool().AwaitStart(ctx, d.member) {
+		w = d.member.Worker()
+	}
+	switch {
+	case w != nil:
+		return w, nil
+	case ctx.Err() != nil:
+		return nil, errdefs.Ended(ctx, "while the worker with the session's memory was reattached")
+	}
+	return nil, errdefs.New(errdefs.WorkerCrashed, "worker %s, which had the session's memory, has ended", d.member.ID())
+}
+
+// save has the worker send a checkpoint to the store.
+func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) error {
+	_, err := ask(ctx, w, saveTool, dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret})
+	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
+		d.isMissing.Store(true)
+	}
+	return err
+}
+
+// awaitEnd waits a moment for the end of a worker whose lane has broken.
+func (d *dict) awaitEnd(ctx context.Context) {
+	if w := d.member.Worker(); w != nil {
+		select {
+		case <-w.Done():
+		case <-time.After(pool.KillWait):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// drop has the dict's worker forget it.
+func (d *dict) drop(ctx context.Context) {
+	if w := d.member.Worker(); w != nil && !d.isLost() {
+		drop(ctx, w, d.id, d.stay)
+	}
+}
+
+// drop has a worker forget a dict. A failure only costs that worker memory: no record names the dict, so no
+// call gets it. The request isn't cancelled, so that a worker which is slow still gets it.
+func drop(ctx context.Context, w driver.Worker, id driver.SessionID, stay uint64) {
+	run, err := start(context.WithoutCancel(ctx), w, dropTool, dictRequest{Session: id, Stay: stay})
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, dropWait)
+	defer cancel()
+	_, _ = callread.Result(ctx, run, nil)
+}
+
+// list returns the stays of a worker's dicts.
+func list(ctx context.Context, w driver.Worker) (stays map[driver.SessionID]uint64, err error) {
+	result, err := ask(ctx, w, listTool, struct{}{})
+	if err == nil {
+		err = msgpack.Unmarshal(result, &stays)
+	}
+	return stays, err
+}
+
+// start sends a request that takes no slot. A stream is never compact, so it doesn't wait behind the worker's calls.
+func start(ctx context.Context, w driver.Worker, tool string, args any) (driver.Running, error) {
+	payload, err := msgpack.Marshal(args)
+	if err != nil {
+		return nil, err
+	}
+	return w.Start(ctx, driver.Invocation{ID: tool, Tool: tool, Payload: payload, Stream: true, Identity: identity.Host})
+}
+
+// ask is start that waits for the result.
+func ask(ctx context.Context, w driver.Worker, tool string, args any) ([]byte, error) {
+	run, err := start(ctx, w, tool, args)
+	if err != nil {
+		return nil, err
+	}
+	m, err := callread.Result(ctx, run, nil)
+	if err != nil {
+		run.Cancel(err)
+	}
+	return m.Payload, err
+}

@@ -1,0 +1,64 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
+
+// SetMemoryAt records that the session uses its memory, and that m has the current dict. A call on any
+// other worker must have the memory loaded first. With a nil m, every call must.
+//
+// From now on the session has AffinityHome: its calls wait for their home, and a new home restores it.
+func (s *Entry) SetMemoryAt(m *pool.Member) {
+	s.mu.Lock()
+	before, home := s.record, s.home
+	s.usesMemory.Store(true)
+	s.memoryAt = m
+	s.record = s.withMemoryAffinity(before)
+	after := s.record
+	s.mu.Unlock()
+	if before.Affinity != after.Affinity {
+		s.pool.MoveHome(nil, home, after)
+		s.pool.MoveHome(home, nil, before)
+	}
+}
+
+// withMemoryAffinity returns a record with the affinity that the entry goes by.
+func (s *Entry) withMemoryAffinity(record driver.Session) driver.Session {
+	if s.usesMemory.Load() {
+		record.Affinity = driver.AffinityHome
+	}
+	return record
+}
+
+// memoryOf is the record of a session's memory.
+func (t *Table) memoryOf(s *Entry) checkpoint.Record {
+	if t.engine.Memory == nil {
+		return checkpoint.Record{}
+	}
+	return t.engine.Memory(s)
+}
+
+// Grants lists the grants of the session's calls and hooks that are on a worker, or about to be.
+func (s *Entry) Grants() []*pool.Grant {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.running)
+}
+
+// UsesMemory reports whether the session has used its memory. It's false for a nil Entry.
+func (s *Entry) UsesMemory() bool { return s != nil && s.usesMemory.Load() }
+
+// Entry is the turn's session; nil for a nil Turn.
+func (t *Turn) Entry() *Entry {
+	if t == nil {
+		return nil
+	}
+	return t.entry
+}
+
+// MemoryDue reports whether the call's worker must load the session's memory before the call.
+func (t *Turn) MemoryDue() bool { return t != nil && t.memoryDue }

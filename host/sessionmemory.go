@@ -1,0 +1,103 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
+
+// minSealTime is what the last checkpoints of a host that stops may take, unless ShutdownTimeout is longer.
+const minSealTime = 30 * time.Second
+
+// UseMemoryStore gives the host the store for the memory of sessions. Package embed calls it before Run.
+func (h *Host) UseMemoryStore(store checkpoint.Store) { h.memory.UseStore(store) }
+
+// newMemoryKeeper makes the keeper of sessions' memory, and adds the built-in tools by which workers reach it.
+func (h *Host) newMemoryKeeper() *sessionmemory.Keeper {
+	engine := sessionmemory.Engine{
+		Sessions: h.sessions, Log: h.log, Go: h.work.Go, AsCall: h.background, AwaitResumed: h.callIDs.AwaitResumed, LeaveHome: h.leaveHomeToSleep,
+		Member: func(id driver.WorkerID) *pool.Member {
+			_, m := h.worker(id)
+			return m
+		},
+	}
+	if r, ok := h.cfg.Registry.(interface {
+		driver.StateRegistry
+		Memories() checkpoint.Registry
+	}); ok {
+		engine.Registry, engine.States = r.Memories(), r
+	}
+	keeper := sessionmemory.New(engine)
+	h.tools.builtIn(driver.Tool{Name: sessionmemory.OpenTool, Description: "Says where the memory of the calling tool's session is."}, keeper.Open)
+	h.tools.builtIn(driver.Tool{Name: sessionmemory.HoldTool, Description: "Records that the calling worker has its session's memory."}, keeper.Hold)
+	return keeper
+}
+
+// resumeWorker takes over what a reattached worker has kept.
+func (h *Host) resumeWorker(kept pool.Kept) {
+	h.callIDs.Resume(kept)
+	h.memory.Reattached(kept.Worker)
+}
+
+// loadMemory has the call's worker load the session's memory if that is due, as runOpenHook runs a hook.
+func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant) (*attempt, error) {
+	if !turn.MemoryDue() || !sessionmemory.IsCapable(g.Worker()) {
+		return nil, nil
+	}
+	hook := session.Hook{Name: sessionmemory.LoadHook, Session: turn.Entry().ID()}
+	hook.Epoch, hook.Local = turn.Terms()
+	return c.hook(ctx, turn, g, hook)
+}
+
+// session is the attempt's session on this node, or nil.
+func (a *attempt) session() *session.Entry {
+	if a.turn != nil || a.call.req.Session == "" {
+		return a.turn.Entry()
+	}
+	return a.call.host.sessions.Find(a.call.req.Session) // The call is one of an earlier host, or reads such a call.
+}
+
+// awaitCheckpoint holds the end of a call back until its session's memory is stored, if the session asks for
+// that. A tool's own error goes before that of the checkpoint.
+func (a *attempt) awaitCheckpoint(ctx context.Context, s *session.Entry, m driver.Message, ended error) (driver.Message, error) {
+	c := a.call
+	var pending *sessionmemory.Pending
+	switch {
+	case a.grant != nil && pool.IsDone(a.run.Done()):
+		a.release()
+		pending = a.checkpoint
+	case a.place != nil && ended == nil:
+		pending = c.host.memory.Inherited(s, c.ctx.deadline)
+	}
+	err := pending.Wait(ctx)
+	if err == nil || ended != nil {
+		return m, ended
+	}
+	if m.Release != nil {
+		m.Release()
+	}
+	return driver.Message{}, c.locate(err)
+}
+
+// leaveHomeToSleep is sessionmemory.Engine.LeaveHome.
+func (h *Host) leaveHomeToSleep(ctx context.Context, s *session.Entry) bool {
+	_, home := h.worker(s.State().Record.Home)
+	if home == nil {
+		return true
+	}
+	l := &leavingHome{host: h, member: home}
+	defer l.all.Wait()
+	return l.leave(ctx, s)
+}
+
+// sealMemory takes the last checkpoints of a host that stops.
+func (h *Host) sealMemory(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, max(h.cfg.ShutdownTimeout, minSealTime))
+	defer cancel()
+	h.memory.SealAll(ctx)
+}
