@@ -35,7 +35,7 @@ type Record struct {
 	Size        int64     // in bytes
 	TakenAt     time.Time // for display only
 	Nodes       []string  // ids of the nodes that have it; empty on a host without other nodes
-	StateDigest uint64    // of the session's state at that moment
+	StateDigest uint64    // of the keys and values of the session's state at that moment; a copy has other versions
 	LeftOut     uint32    // how many keys couldn't be pickled
 
 	// The live dict.

@@ -17,18 +17,18 @@ import (
 type Registry interface {
 	// Row finds a session, whether it uses its memory or not.
 	Row(id driver.SessionID) (Row, bool)
-	// Rows lists the sessions that use their memory, all as of one moment.
+	// Rows lists the sessions that use their memory, all as of one moment, in no order.
 	Rows() []Row
 	// Consistent returns once reads show every write that was acknowledged, on any node, before the call.
 	Consistent(ctx context.Context) error
 	// SetMemory replaces a session's record. If next has the manifest from, the record keeps its Nodes.
 	// Errors: fenced for another epoch than the session's; conflict if the record has another manifest than
-	// from, or a Number that isn't below that of next.
+	// from, or a Number that isn't below that of next; invalid_arguments for what Record.Validate refuses.
 	SetMemory(ctx context.Context, id driver.SessionID, epoch uint64, from Hash, next Record) error
 	// SetNodes changes only the Nodes of a record. It fails with conflict if the record has another manifest.
 	SetNodes(ctx context.Context, id driver.SessionID, manifest Hash, nodes []string) error
 	// CopySession opens the session to, without a home. It gets the owner, the settings, the state and the
-	// checkpoint of the session from, and is asleep. Errors: fenced for another epoch than that of from;
-	// exists if to is open; session_quota; invalid_arguments.
+	// checkpoint of the session from, and is asleep. If from has no record, to has none.
+	// Errors: fenced for another epoch than that of from; exists if to is open; session_quota; invalid_arguments.
 	CopySession(ctx context.Context, from driver.SessionID, epoch uint64, to driver.SessionID) (driver.Session, error)
 }
