@@ -293,6 +293,7 @@ func TestWhatIsOddIsAWarningWithItsPlace(t *testing.T) {
 		"worker_profile: thread\nslots: 1\n":         "is the process profile",
 		"affinity: strict_fail_fast\nprefetch: 2\n":  "strict_fail_fast refuses",
 		"max_memory: 2GiB\nlimit_memory: 1GiB\n":     "ends a worker before it's replaced",
+		"max_session_memory: 100GiB\n":               "max_memory_store, for all sessions together, is 64GiB",
 		"stop_timeout: 20s\nshutdown_timeout: 10s\n": "never comes to its end",
 		"cancel_grace: 20s\ncall_timeout: 10s\n":     "never comes to its end",
 	} {

@@ -20,6 +20,7 @@ func (r *rules) judge(d *draft, p declared, multi bool) {
 	r.judgeSize(d, key)
 	r.judgeSlots(d, key)
 	r.judgeDirectory(d, key)
+	r.judgeMemory(d, key)
 	r.judgeTimes(d, key)
 	r.judgeFaults(d, key)
 }
@@ -79,6 +80,13 @@ func (r *rules) judgeFixed(d *draft, key func(string) string) {
 func (r *rules) judgeDirectory(d *draft, key func(string) string) {
 	if d.values.WorkerDirectory == "private" && d.values.Directory != "" {
 		r.warn(d, key("directory"), "directory", "it means nothing with worker_directory: private")
+	}
+}
+
+func (r *rules) judgeMemory(d *draft, key func(string) string) {
+	s := &d.values
+	if d.isSet("max_session_memory") && s.MaxSessionMemory > s.MaxMemoryStore {
+		r.warn(d, key("max_session_memory"), "max_session_memory", "no session can reach it: max_memory_store, for all sessions together, is "+formatBytes(s.MaxMemoryStore))
 	}
 }
 

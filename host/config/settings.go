@@ -39,6 +39,7 @@ type Settings struct {
 	AwaitDeploy     bool
 	ReloadPools     bool
 	Cgroups         string
+	MaxMemoryStore  int64
 
 	// Of the host: its cluster.
 	ClusterListen    string // empty: the host isn't a node of a cluster
@@ -140,6 +141,12 @@ type Settings struct {
 	SessionTTL      time.Duration
 	ExpiredSessions string
 	Spill           int // zero: off
+
+	// Of a pool: the memory of its sessions.
+	SessionDurability  string
+	CheckpointInterval time.Duration
+	SleepAfter         time.Duration
+	MaxSessionMemory   int64
 
 	// Of a pool: how workers start and stop, and when they're replaced.
 	Start           string

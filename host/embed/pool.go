@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/credentials"
 )
 
@@ -45,6 +46,10 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		Barrier:   barrier(k),
 		Breaker:   host.Breaker{Threshold: k.BreakerThreshold, Reset: k.BreakerReset, Probes: k.BreakerProbes},
 		Heartbeat: heartbeat(k),
+		Memory: checkpoint.Settings{
+			Sync: k.SessionDurability == "sync", Interval: k.CheckpointInterval,
+			SleepAfter: unbounded(k.SleepAfter, config.Forever, -1), Limit: k.MaxSessionMemory,
+		},
 	}
 }
 

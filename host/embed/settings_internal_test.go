@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -128,6 +129,17 @@ func TestWordsBecomeWhatTheEngineMeansByThem(t *testing.T) {
 		if !ok {
 			t.Errorf("%s: %+v", what, p)
 		}
+	}
+}
+
+func TestKnobsOfMemoryMeanTheSameInTheEngine(t *testing.T) {
+	t.Parallel()
+	if got, want := mustLoadSettings(t).pools[0].Memory, (checkpoint.Settings{}).WithDefaults(); got != want {
+		t.Errorf("the defaults are %+v, and the engine's %+v", got, want)
+	}
+	p := mustLoadSettings(t, "session_durability=sync", "checkpoint_interval=1s", "sleep_after=never", "max_session_memory=1GiB", "session_ttl=7d").pools[0]
+	if want := (checkpoint.Settings{Sync: true, Interval: time.Second, SleepAfter: -1, Limit: 1 << 30}); p.Memory != want || p.SessionTTL != 7*24*time.Hour {
+		t.Errorf("got %+v and a time to live of %s", p.Memory, p.SessionTTL)
 	}
 }
 

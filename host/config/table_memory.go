@@ -1,0 +1,34 @@
+package config
+
+import "time"
+
+func memoryKnobs() []Knob {
+	const layer = "session"
+	return []Knob{
+		{
+			Name: "session_durability", Kind: Choice, Default: "async", Choices: []string{"async", "sync"}, Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "When a call that uses ctx.session.memory is answered. With async, it's answered at once, and a failure loses the calls since the last checkpoint. With sync, it's answered when its checkpoint is on this node's disk, and in a cluster also on a second node's.",
+			slot: in(func(s *Settings) *string { return &s.SessionDurability }),
+		},
+		{
+			Name: "checkpoint_interval", Kind: Duration, Default: "5s", Min: "1ms", Max: "24h", Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "How long a change of a session's memory waits for its checkpoint, if `session_durability` is async.",
+			slot: in(func(s *Settings) *time.Duration { return &s.CheckpointInterval }),
+		},
+		{
+			Name: "sleep_after", Kind: Duration, Default: "10m", Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "A session's memory leaves its worker when the session has had no call for this long. The next call loads it from its checkpoint.",
+			slot: in(func(s *Settings) *time.Duration { return &s.SleepAfter }),
+		},
+		{
+			Name: "max_session_memory", Kind: Bytes, Default: "4GiB", Min: "1KiB", Max: "1TiB", Scope: OfPool, Layer: layer, Effect: Live,
+			Text: "The largest size of the checkpoint of one session's memory. A larger checkpoint is refused with payload_too_large, and the session keeps its last one.",
+			slot: in(func(s *Settings) *int64 { return &s.MaxSessionMemory }),
+		},
+		{
+			Name: "max_memory_store", Kind: Bytes, Default: "64GiB", Min: "1KiB", Max: "1024TiB", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "How much disk space the checkpoints of all sessions may take on this node, including the copies that it keeps for other nodes. A checkpoint that doesn't fit is refused with disk_full.",
+			slot: in(func(s *Settings) *int64 { return &s.MaxMemoryStore }),
+		},
+	}
+}
