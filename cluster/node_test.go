@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -75,6 +76,15 @@ func TestNodeKeepsTheContracts(t *testing.T) {
 	hosttest.TestRegistry(t, func(t *testing.T) driver.Registry { t.Helper(); return open(t, t.TempDir()) })
 	hosttest.TestProcessRegistry(t, func(t *testing.T) driver.ProcessRegistry { t.Helper(); return open(t, t.TempDir()) })
 	hosttest.TestStateRegistry(t, func(t *testing.T) hosttest.SessionsWithState { t.Helper(); return open(t, t.TempDir()) })
+	checkpointtest.TestRegistry(t, func(t *testing.T, maxSessions int) checkpointtest.Sessions {
+		t.Helper()
+		n, err := cluster.Open(t.Context(), cluster.Config{Dir: t.TempDir(), MaxSessions: maxSessions})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { closed(t, n) })
+		return n
+	})
 }
 
 func TestReopenedRegistryHasEverything(t *testing.T) {

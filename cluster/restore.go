@@ -28,7 +28,8 @@ type Restored struct {
 // all else that a backup has. The directory must be empty, or not be there; it's made whole
 // or not at all. The cluster has a new id, so that no node of the old cluster takes it for
 // its own. It has no nodes, no processes, and no owners: the sessions are given to the
-// nodes that come, and begin with their state.
+// nodes that come, and begin with their state. A backup has no checkpoints, so a session's
+// memory is empty, and its next call is told.
 //
 // The new cluster's epochs are greater than any epoch in the backup, and than any epoch of the
 // generation past. If the cluster was restored or recovered since the backup, or its log was lost,

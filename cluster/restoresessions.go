@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -29,7 +30,7 @@ const (
 // RestoreSessions takes sessions with their state from a backup, while the cluster runs. Nodes, tokens,
 // overrides and the sessions that the backup lacks stay as they are. The leader finds owners for
 // restored sessions that weren't open. Each restored session gets an epoch above every epoch in the
-// backup.
+// backup. A backup has no checkpoints, so a restored session's memory is empty, and its next call is told.
 //
 // Nothing changes unless the backup is whole. After that each session is one write. After an error, the
 // sessions that the counts report are restored, and perhaps also the sessions whose writes were under
@@ -51,6 +52,11 @@ func (n *Node) RestoreSessions(ctx context.Context, backup io.Reader, how driver
 	rows, err := chooseSessions(s, how.Only)
 	if err != nil {
 		return driver.RestoreCounts{}, err
+	}
+	if slices.ContainsFunc(rows, func(row *fsm.Session) bool { return row.Memory != nil }) {
+		if err := n.checkMemoryRules(); err != nil {
+			return driver.RestoreCounts{}, err
+		}
 	}
 	if err := n.exceedEpochsOf(ctx, s); err != nil {
 		return driver.RestoreCounts{}, err
@@ -97,7 +103,10 @@ func (n *Node) exceedEpochsOf(ctx context.Context, s *fsm.Snapshot) error {
 	if err := n.disk.noteGeneration(s.Generation() + 1); err != nil {
 		return openError(n.cfg.Dir, err)
 	}
-	_, err := n.propose(ctx, fsm.RaiseGeneration(s.Generation()+1))
+	raise := fsm.RaiseGeneration(s.Generation() + 1)
+	level, _ := n.machine.Level()
+	raise.GetRaiseGeneration().LogIsWhole = level >= ruleset.Memory // earlier rules have no such field
+	_, err := n.propose(ctx, raise)
 	return err
 }
 

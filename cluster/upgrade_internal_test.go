@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
@@ -144,6 +146,39 @@ func (r *rig) wantNew(name string, works bool) {
 	if after := r.nodes[name].raft.LastIndex(); !works && after > before+1 { // others may have written
 		r.Errorf("what is refused went from %d to %d of the log", before, after)
 	}
+}
+
+// memoryWrites are what came with version 6. They use a new session.
+func memoryWrites(r *rig, on, id string) map[string]error {
+	s, memories, record := r.open(on, id), r.nodes[on].Memories(), sleeping()
+	all := map[string]error{"record": memories.SetMemory(r.Context(), s.ID, s.Epoch, checkpoint.Hash{}, record)}
+	all["nodes"] = memories.SetNodes(r.Context(), s.ID, record.Manifest, []string{on})
+	_, all["copy"] = memories.CopySession(r.Context(), s.ID, s.Epoch, s.ID+"-copy")
+	return all
+}
+
+func TestSessionMemoryWaitsForTheLastNodesUpgrade(t *testing.T) {
+	t.Parallel()
+	inPreparedBubble(t, 3, func(r *rig) { r.nodes["n1"].rules = ruleset.Memory - 1 }, func(r *rig) {
+		r.voters(3)
+		for what, err := range memoryWrites(r, "n2", "before") {
+			if errdefs.ReasonOf(err) != errdefs.VersionMismatch || !strings.Contains(err.Error(), "session memory needs all nodes upgraded") {
+				r.Errorf("%s, beside an older node: %v", what, err)
+			}
+		}
+		for _, record := range r.records("n2") {
+			if highest := highestField(r, record); highest >= 150 {
+				r.Errorf("a snapshot has field %d: %v", highest, record)
+			}
+		}
+		r.upgrade("n1")
+		r.eventually(5*time.Second, "the rules are raised", func() bool { return r.nodes["n2"].Overview().Level >= ruleset.Memory })
+		for what, err := range memoryWrites(r, "n2", "after") {
+			if err != nil {
+				r.Errorf("%s, after the upgrade: %v", what, err)
+			}
+		}
+	})
 }
 
 // A leader of newer rules sees the last node come to know them.

@@ -67,7 +67,8 @@ func ReleaseProcess(worker driver.WorkerID) *snakepitv1.RegistryCommand {
 	}}
 }
 
-// RaiseGeneration is the command that raises the generation of epochs, and never lowers it.
+// RaiseGeneration is the command that raises the generation of epochs, and never lowers it. A higher
+// generation also says that the last writes may be lost, unless the caller sets LogIsWhole.
 func RaiseGeneration(generation uint64) *snakepitv1.RegistryCommand {
 	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_RaiseGeneration{
 		RaiseGeneration: &snakepitv1.RaiseGeneration{Generation: generation},

@@ -23,12 +23,12 @@
 // refuses a command of newer rules than the level before it's proposed. The leader raises the level
 // when the last node has come to know more.
 //
-// A new command needs: its message in registry.proto, with field numbers from 150 on for
-// version 6; ruleset.Latest + 1; [RulesFor], [Subject] and state.run; a constructor in commands.go;
-// what a snapshot must hold of it, in snapshot.go; a script under testdata, the model, and a
-// seed of FuzzEntry; a line in package cluster's test of an upgrade; and a snapshot of the level
-// before, under testdata. A new field of a row needs its message, wire.go with the test of its
-// round trip, and the same steps for the rules.
+// A new command needs: its message in registry.proto, with field numbers from 180 on for
+// version 7; ruleset.Latest + 1; [RulesFor], [Subject], [Grows] and state.run; a constructor in a
+// private package, as memoryrecord has them; what a snapshot must hold of it, in snapshot.go; a
+// script under testdata, the model, and a seed of FuzzEntry; a line in package cluster's test of an
+// upgrade; and a snapshot of the level before, under testdata. A new field of a row needs its
+// message, wire.go with the test of its round trip, and the same steps for the rules.
 //
 // # Concurrency
 //

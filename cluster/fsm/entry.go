@@ -32,10 +32,12 @@ func EncodeEntry(origin string, answered uint64, commands []*snakepitv1.Registry
 
 // RulesFor is the version of the rules that has a command. Fields and commands that came
 // with version 2 have numbers from 30 on, but for two fields of a session. The numbers of version 3
-// begin at 60, those of version 4 at 90, and those of version 5 at 120.
+// begin at 60, those of version 4 at 90, those of version 5 at 120, and those of version 6 at 150.
 func RulesFor(c *snakepitv1.RegistryCommand) uint32 {
 	s := c.GetOpenSession().GetSession()
 	switch highest := highest(c.ProtoReflect()); {
+	case highest >= 150:
+		return 6
 	case highest >= 120:
 		return 5
 	case highest >= 90:
@@ -160,7 +162,7 @@ func Subject(c *snakepitv1.RegistryCommand) string {
 	return memberSubject(c)
 }
 
-// memberSubject is the subject of a command of version 3 or later.
+// memberSubject is the subject of a command of versions 3 to 5.
 func memberSubject(c *snakepitv1.RegistryCommand) string {
 	switch c := c.GetCommand().(type) {
 	case *snakepitv1.RegistryCommand_PauseNode:
@@ -187,6 +189,19 @@ func memberSubject(c *snakepitv1.RegistryCommand) string {
 		return "record " + c.WriteRecord.GetTable() + " " + c.WriteRecord.GetKey()
 	case *snakepitv1.RegistryCommand_WriteClaims:
 		return "claims"
+	}
+	return memorySubject(c)
+}
+
+// memorySubject is the subject of a command of version 6.
+func memorySubject(c *snakepitv1.RegistryCommand) string {
+	switch c := c.GetCommand().(type) {
+	case *snakepitv1.RegistryCommand_SetMemory:
+		return "session " + c.SetMemory.GetId()
+	case *snakepitv1.RegistryCommand_SetMemoryNodes:
+		return "session " + c.SetMemoryNodes.GetId()
+	case *snakepitv1.RegistryCommand_OpenCopy:
+		return "session " + c.OpenCopy.GetId()
 	}
 	return "registry"
 }

@@ -15,7 +15,10 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
 	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -35,6 +38,7 @@ func furnished(tb testing.TB) *bench {
 	o := b.apply(tb, OpenSession(named("e"), Owner{Node: "n1", Incarnation: m.Incarnation}, 10))[0].Session
 	b.apply(tb, SetState("e", o.Epoch, []*snakepitv1.StateChange{{Key: "k", Value: []byte("v")}, {Key: "l", Value: []byte{}}}))
 	furnishMembers(tb, b, Owner{Node: "n1", Incarnation: m.Incarnation})
+	b.apply(tb, memoryrecord.SetMemory("a", 2, checkpoint.Hash{}, checkpointtest.Sample(1)), memoryrecord.OpenCopy("a", 2, "copy", 10, timeOf(1, 0)))
 	return b
 }
 
@@ -283,10 +287,10 @@ func TestDamagedSnapshotIsRefusedAndChangesNothing(t *testing.T) {
 
 func TestSnapshotOfANewerProgramSaysWhichVersionItNeeds(t *testing.T) {
 	t.Parallel()
-	header := &snakepitv1.RegistryRecord{Record: &snakepitv1.RegistryRecord_Header{Header: &snakepitv1.SnapshotHeader{Version: 7}}}
+	header := &snakepitv1.RegistryRecord{Record: &snakepitv1.RegistryRecord_Header{Header: &snakepitv1.SnapshotHeader{Version: 77}}}
 	body := marshalled(t, header)
 	_, err := ReadSnapshot(bytes.NewReader(protowire.AppendBytes(nil, body)))
-	if errdefs.ReasonOf(err) != errdefs.VersionMismatch || !strings.Contains(err.Error(), "version 7") {
+	if errdefs.ReasonOf(err) != errdefs.VersionMismatch || !strings.Contains(err.Error(), "version 77") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -23,6 +24,7 @@ type registryModel struct {
 	nodes      map[string]Member
 	owners     map[driver.SessionID]Owner
 	values     map[driver.SessionID]map[string]Value
+	memories   map[driver.SessionID]*checkpoint.Record
 	memberModel
 }
 
@@ -37,7 +39,7 @@ func TestStateMachineFollowsTheModel(t *testing.T) {
 			sessions: map[driver.SessionID]driver.Session{}, expired: map[driver.SessionID]bool{},
 			processes: map[driver.WorkerID]int{}, highest: map[string]uint64{},
 			nodes: map[string]Member{}, owners: map[driver.SessionID]Owner{}, values: map[driver.SessionID]map[string]Value{},
-			memberModel: newMemberModel(),
+			memories: map[driver.SessionID]*checkpoint.Record{}, memberModel: newMemberModel(),
 		}
 		rt.Repeat(map[string]func(*rapid.T){
 			"entry": func(rt *rapid.T) {
@@ -94,7 +96,7 @@ func drawCommands(rt *rapid.T, m *registryModel) []*snakepitv1.RegistryCommand {
 func drawCommand(rt *rapid.T, m *registryModel) *snakepitv1.RegistryCommand {
 	id := driver.SessionID(rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(rt, "id"))
 	worker := driver.WorkerID(rapid.SampledFrom([]string{"w1", "w2", "w3"}).Draw(rt, "worker"))
-	switch rapid.IntRange(0, 28).Draw(rt, "verb") {
+	switch rapid.IntRange(0, 36).Draw(rt, "verb") {
 	case 0:
 		return ReopenSession(driver.Session{ID: id, Pool: "ml", Home: worker}, Owner{}, rapid.IntRange(1, 4).Draw(rt, "limit"))
 	case 1, 2:
@@ -123,8 +125,12 @@ func drawCommand(rt *rapid.T, m *registryModel) *snakepitv1.RegistryCommand {
 		return OpenSession(driver.Session{ID: id, Pool: "ml", Availability: local}, drawOwner(rt, m), 4)
 	case 18, 19, 20, 21, 22, 23, 24, 25, 26, 27:
 		return drawMemberCommand(rt, m)
+	case 28, 29, 30, 31, 32, 33, 34, 35:
+		return drawMemoryCommand(rt, m, id)
 	}
-	return RaiseGeneration(rapid.Uint64Range(0, 3).Draw(rt, "generation"))
+	raise := RaiseGeneration(rapid.Uint64Range(0, 3).Draw(rt, "generation"))
+	raise.GetRaiseGeneration().LogIsWhole = rapid.Bool().Draw(rt, "whole")
+	return raise
 }
 
 // check compares an outcome with what the model says, and moves the model on.
@@ -149,7 +155,13 @@ func (m *registryModel) check(rt *rapid.T, c *snakepitv1.RegistryCommand, got Ou
 	case *snakepitv1.RegistryCommand_ReleaseProcess:
 		delete(m.processes, driver.WorkerID(c.ReleaseProcess.GetWorker()))
 	case *snakepitv1.RegistryCommand_RaiseGeneration:
-		m.generation = max(m.generation, c.RaiseGeneration.GetGeneration())
+		m.raiseGeneration(c.RaiseGeneration)
+	case *snakepitv1.RegistryCommand_SetMemory:
+		want = m.setMemory(rt, c.SetMemory)
+	case *snakepitv1.RegistryCommand_SetMemoryNodes:
+		want = m.setNodes(c.SetMemoryNodes)
+	case *snakepitv1.RegistryCommand_OpenCopy:
+		want = m.openCopy(c.OpenCopy, epoch)
 	default:
 		want = m.checkNode(rt, whole, epoch)
 	}
@@ -235,7 +247,7 @@ func (m *registryModel) compare(rt *rapid.T, b *bench) {
 	want := map[driver.SessionID]string{}
 	for id, s := range m.sessions {
 		s.Owner = m.owners[id]
-		want[id] = sessionLine(Session{Session: s, Values: m.values[id]})
+		want[id] = sessionLine(Session{Session: s, Values: m.values[id], Memory: m.memories[id]})
 	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		rt.Fatalf("sessions %v, want %v", got, want)

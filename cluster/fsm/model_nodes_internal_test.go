@@ -56,6 +56,7 @@ func (m *registryModel) forget(id driver.SessionID) {
 	delete(m.sessions, id)
 	delete(m.owners, id)
 	delete(m.values, id)
+	delete(m.memories, id)
 }
 
 // checkNode moves the model on for a command that came with several nodes.

@@ -3,7 +3,9 @@ package fsm
 import (
 	"slices"
 
+	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
 // clusterLevel is the lowest level at which a snapshot has the cluster's id.
@@ -23,6 +25,7 @@ func (s *state) beginAnew(cluster string, generation uint64) {
 	for name, row := range s.sessions {
 		homeless := *row
 		homeless.Owner, homeless.Home = Owner{}, ""
+		homeless.Memory = memoryrecord.FromBackup(memoryrecord.OrZero(row.Memory), checkpoint.Record{})
 		s.sessions[name] = &homeless
 	}
 }
@@ -32,6 +35,7 @@ func (s *state) keepOnly(node, cluster string, generation uint64) (gone []string
 	s.generation = max(s.generation+1, generation)
 	s.cluster = cluster
 	s.raised = max(s.raised, clusterLevel)
+	s.noteLostWrites() // the majority may have acknowledged writes that this node never got
 	for id, row := range s.nodes {
 		if id == node {
 			continue

@@ -1,7 +1,9 @@
 package fsm
 
 import (
+	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -15,12 +17,17 @@ func (s *state) restoreSession(c *snakepitv1.RestoreSession, epoch uint64) Outco
 	if err != nil {
 		return refused(err)
 	}
+	saved, invalid := memoryrecord.FromWire(c.GetSession().GetMemory())
+	if invalid != nil {
+		return refused(errdefs.Of(invalid))
+	}
+	var replaced checkpoint.Record
 	session := sessionFromWire(c.GetSession())
 	switch known := s.sessions[session.ID]; {
 	case known != nil && !c.GetReplace():
 		return refused(errdefs.New(errdefs.Exists, "session %q is open", names.Cut(string(session.ID))))
 	case known != nil:
-		session = known.Session
+		session, replaced = known.Session, memoryrecord.OrZero(known.Memory)
 		s.watch.noteOwner(session.ID, session.Owner, session.Owner)
 	case uint64(len(s.sessions)) >= c.GetLimit():
 		return refused(errdefs.Of(driver.SessionQuota(int(c.GetLimit())))) //nolint:gosec // Config bounds it
@@ -31,7 +38,7 @@ func (s *state) restoreSession(c *snakepitv1.RestoreSession, epoch uint64) Outco
 	session.Home = ""
 	delete(s.lastHomes, session.ID)
 	s.expired.Remove(session.ID)
-	return s.put(Session{Session: session, Values: values}, epoch)
+	return s.put(Session{Session: session, Values: values, Memory: memoryrecord.FromBackup(saved, replaced)}, epoch)
 }
 
 // restoredValues holds a backup's state to the limits, and gives all its keys a new version.

@@ -15,7 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -178,9 +180,26 @@ func parsed(t *testing.T, line string) *snakepitv1.RegistryCommand {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return RaiseGeneration(n)
+		raise := RaiseGeneration(n)
+		raise.GetRaiseGeneration().LogIsWhole = args["whole"] != ""
+		return raise
+	case "memory":
+		return memoryrecord.SetMemory(driver.SessionID(words[1]), number("epoch", 0), checkpoint.Hash{byte(number("from", 0))}, parsedRecord(args, number))
+	case "holders":
+		record := parsedRecord(args, number)
+		return memoryrecord.SetNodes(driver.SessionID(words[1]), record.Manifest, record.Nodes)
+	case "copy":
+		return memoryrecord.OpenCopy(driver.SessionID(args["source"]), number("epoch", 0), driver.SessionID(words[1]), int(number("limit", 100)), time.Time{})
 	}
 	return parsedMember(t, words, args, number)
+}
+
+// parsedRecord reads the record of a memory. A manifest is given by its first byte.
+func parsedRecord(args map[string]string, number func(string, uint64) uint64) checkpoint.Record {
+	return checkpoint.Record{
+		Number: number("number", 0), Manifest: checkpoint.Hash{byte(number("manifest", 0))}, Nodes: strings.Fields(strings.ReplaceAll(args["nodes"], ",", " ")),
+		Worker: driver.WorkerID(args["worker"]), Asleep: args["asleep"] != "", Lost: number("lost", 0),
+	}
 }
 
 // parsedMember reads a command of version 3 or 4.
@@ -205,6 +224,9 @@ func parsedMember(t *testing.T, words []string, args map[string]string, number f
 		row := &Session{
 			Session: driver.Session{ID: driver.SessionID(words[1]), Pool: args["pool"], Home: "old", Epoch: 99, Owner: Owner{Node: "old", Incarnation: 1}},
 			Values:  map[string]Value{args["key"]: {Bytes: []byte(args["value"]), Version: 99}},
+		}
+		if record := parsedRecord(args, number); record.Exists() {
+			row.Memory = &record
 		}
 		return RestoreSession(row, int(number("limit", 100)), args["replace"] != "")
 	case "store":
@@ -268,7 +290,21 @@ func sessionLine(s Session) string {
 	for _, key := range slices.Sorted(maps.Keys(s.Values)) {
 		fmt.Fprintf(&values, " %s=%q@%s", key, s.Values[key].Bytes, epochText(s.Values[key].Version))
 	}
-	return line + values.String()
+	return line + values.String() + memoryText(s.Memory)
+}
+
+func memoryText(r *checkpoint.Record) string {
+	if r == nil {
+		return ""
+	}
+	text := fmt.Sprintf(" memory#%d manifest=%d nodes=%s worker=%s lost=%d", r.Number, r.Manifest[0], strings.Join(r.Nodes, ","), r.Worker, r.Lost)
+	if r.LostUnknown {
+		text += "+unknown"
+	}
+	if r.Asleep {
+		text += " asleep"
+	}
+	return text
 }
 
 func nodeLine(m Member) string {

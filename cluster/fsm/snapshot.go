@@ -178,11 +178,7 @@ func readState(from io.Reader) (*state, error) {
 func (s *state) restore(record *snakepitv1.RegistryRecord) error {
 	switch r := record.GetRecord().(type) {
 	case *snakepitv1.RegistryRecord_Session:
-		session := rowFromWire(r.Session)
-		if s.sessions[session.ID] != nil {
-			return badSnapshot("a session is there twice")
-		}
-		s.sessions[session.ID] = &session
+		return s.restoreRow(r.Session)
 	case *snakepitv1.RegistryRecord_Process:
 		p := processFromWire(r.Process)
 		if s.processes[p.Worker] != nil {
@@ -205,6 +201,18 @@ func (s *state) restore(record *snakepitv1.RegistryRecord) error {
 	default:
 		return s.restoreTables(record)
 	}
+	return nil
+}
+
+func (s *state) restoreRow(w *snakepitv1.SessionRecord) error {
+	session, err := savedFromWire(w)
+	if err != nil {
+		return badSnapshot("the record of a session's memory is beyond its limits")
+	}
+	if s.sessions[session.ID] != nil {
+		return badSnapshot("a session is there twice")
+	}
+	s.sessions[session.ID] = &session
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/internal/claimtable"
 	"github.com/snakepit-go/snakepit/cluster/internal/recordtables"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -53,7 +54,8 @@ type state struct {
 type Session struct {
 	driver.Session
 
-	Values map[string]Value // its state; never changed, only replaced
+	Values map[string]Value   // its state; never changed, only replaced
+	Memory *checkpoint.Record // nil if it has never used its memory; never changed, only replaced
 }
 
 // IndexOf is the index of the entry that assigned an epoch.
@@ -149,6 +151,9 @@ func (s *state) run(c *snakepitv1.RegistryCommand, at position, seen map[string]
 	if o, ok := s.runMember(c, at); ok {
 		return o
 	}
+	if o, ok := s.runMemory(c, at); ok {
+		return o
+	}
 	switch c := c.GetCommand().(type) {
 	case *snakepitv1.RegistryCommand_OpenSession:
 		return s.openSession(c.OpenSession, at.epoch)
@@ -161,9 +166,21 @@ func (s *state) run(c *snakepitv1.RegistryCommand, at position, seen map[string]
 	case *snakepitv1.RegistryCommand_ReleaseProcess:
 		return s.releaseProcess(c.ReleaseProcess)
 	case *snakepitv1.RegistryCommand_RaiseGeneration:
-		s.generation = max(s.generation, c.RaiseGeneration.GetGeneration())
+		s.raiseGeneration(c.RaiseGeneration)
 	}
 	return Outcome{}
+}
+
+// raiseGeneration takes a higher generation as the sign of a lost log, unless the command denies that.
+// The node that has lost its log records the new generation on its disk first, so the sign outlasts a crash.
+func (s *state) raiseGeneration(c *snakepitv1.RaiseGeneration) {
+	if c.GetGeneration() <= s.generation {
+		return
+	}
+	s.generation = c.GetGeneration()
+	if !c.GetLogIsWhole() {
+		s.noteLostWrites()
+	}
 }
 
 // runNode runs the commands that came with clusters of several nodes.
@@ -187,7 +204,7 @@ func (s *state) runNode(c *snakepitv1.RegistryCommand, at position) (o Outcome, 
 	return Outcome{}, false
 }
 
-// runMember runs the commands that came with version 3 and later.
+// runMember runs the commands that came with versions 3 to 5.
 func (s *state) runMember(c *snakepitv1.RegistryCommand, at position) (o Outcome, ok bool) {
 	switch c := c.GetCommand().(type) {
 	case *snakepitv1.RegistryCommand_PauseNode:

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -59,14 +60,15 @@ func processFromWire(w *snakepitv1.WorkerProcess) driver.ProcessRecord {
 	}
 }
 
-// rowToWire leaves out the session's state, which only a snapshot has.
+// rowToWire leaves out the session's state and the record of its memory, which only a snapshot has.
 func rowToWire(r *Session) *snakepitv1.SessionRecord {
 	return sessionToWire(r.Session)
 }
 
-// savedSession has the session's state as well.
+// savedSession has the session's state and the record of its memory as well.
 func savedSession(r *Session) *snakepitv1.SessionRecord {
 	w := rowToWire(r)
+	w.Memory = memoryrecord.ToWire(r.Memory)
 	for _, key := range slices.Sorted(maps.Keys(r.Values)) {
 		v := r.Values[key]
 		w.State = append(w.State, &snakepitv1.StateEntry{Key: key, Value: v.Bytes, Version: v.Version})
@@ -74,6 +76,17 @@ func savedSession(r *Session) *snakepitv1.SessionRecord {
 	return w
 }
 
+// savedFromWire reads what savedSession wrote. It fails for a record of memory that is beyond its limits.
+func savedFromWire(w *snakepitv1.SessionRecord) (Session, error) {
+	r := rowFromWire(w)
+	record, err := memoryrecord.FromWire(w.GetMemory())
+	if record.Exists() {
+		r.Memory = new(record)
+	}
+	return r, err
+}
+
+// rowFromWire ignores a record of memory, so OpenSession can't bring one in.
 func rowFromWire(w *snakepitv1.SessionRecord) Session {
 	r := Session{Session: sessionFromWire(w)}
 	for _, e := range w.GetState() {

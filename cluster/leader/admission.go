@@ -28,6 +28,10 @@ func (l *Leader) Admit(ctx context.Context, r *snakepitv1.JoinRequest) (*snakepi
 	if err := l.checkJoin(m, r); err != nil {
 		return nil, err
 	}
+	// Run may not have raised the generation yet, and a node serves sessions as soon as it's registered.
+	if err := l.raiseGeneration(ctx); err != nil {
+		return nil, err
+	}
 	if err := l.spendToken(ctx, m, r.GetToken()); err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -159,12 +160,25 @@ func (l *Leader) takeOver(ctx context.Context) bool {
 
 // raiseRules raises the generation and the level of rules where the registry is behind.
 func (l *Leader) raiseRules(ctx context.Context) error {
-	if g := l.Generation(); l.Machine.Generation() < g {
-		if _, err := l.Propose(ctx, fsm.RaiseGeneration(g)); err != nil {
-			return err
-		}
+	if err := l.raiseGeneration(ctx); err != nil {
+		return err
 	}
 	return l.RaiseLevel(ctx, l.term)
+}
+
+// raiseGeneration gives the registry the generation of this node's disk, if that is higher. Only a
+// sole member goes on after it has lost its log. Any other node has its generation from before it joined.
+func (l *Leader) raiseGeneration(ctx context.Context) error {
+	generation := l.Generation()
+	if l.Machine.Generation() >= generation {
+		return nil
+	}
+	raise := fsm.RaiseGeneration(generation)
+	if level, _ := l.Machine.Level(); level >= ruleset.Memory { // earlier rules have no such field
+		raise.GetRaiseGeneration().LogIsWhole = len(l.Servers()) > 1
+	}
+	_, err := l.Propose(ctx, raise)
+	return err
 }
 
 // ReadIndex is the index that this leader has applied. That covers all that it acknowledged

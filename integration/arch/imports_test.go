@@ -83,11 +83,11 @@ func mayImport() map[string][]string {
 		"plugin/arena":         {},
 		"plugin/lane":          {"internal/identity", "internal/unixpeer", "plugin/arena", "proto/errdefs", "proto/names", "proto/rawio", "proto/snakepit/v1"},
 		"plugin/lane/lanetest": {"plugin/lane", "proto/errdefs", "proto/snakepit/v1", "proto/values"},
-		"cluster":              {"cluster/fsm", "cluster/internal/claimtable", "cluster/internal/claimwriter", "cluster/internal/recordtables", "internal/ruleset", "cluster/leader", "host/boltfile", "host/driver", "internal/claims", "internal/records", "internal/sessionpage", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
+		"cluster":              {"cluster/fsm", "cluster/internal/claimtable", "cluster/internal/claimwriter", "cluster/internal/memoryrecord", "cluster/internal/recordtables", "internal/ruleset", "cluster/leader", "host/boltfile", "host/driver", "internal/checkpoint", "internal/claims", "internal/records", "internal/sessionpage", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"plugin/worker":        {"", "internal/sleep", "plugin/lane", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 		"adapters/program":     {},
-		"cluster/fsm":          {"cluster/internal/claimtable", "cluster/internal/recordtables", "internal/ruleset", "host/driver", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
-		"cluster/leader":       {"cluster/fsm", "host/driver", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
+		"cluster/fsm":          {"cluster/internal/claimtable", "cluster/internal/memoryrecord", "cluster/internal/recordtables", "internal/ruleset", "host/driver", "internal/checkpoint", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
+		"cluster/leader":       {"cluster/fsm", "host/driver", "internal/ruleset", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"cluster/link":         {"host/userfile", "internal/rawtcp", "internal/sleep", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"adapters/exec":        {"adapters/program", "host/driver", "proto/errdefs"},
 		"adapters/python":      {"adapters/program", "adapters/python/venv", "host/driver", "proto/errdefs"},
@@ -108,7 +108,6 @@ func mayImport() map[string][]string {
 		"internal/mediatype":          {},
 		"internal/rawtcp":             {"proto/rawio"},
 		"internal/sleep":              {},
-		"internal/checkpoint":         {"host/driver"},
 		"internal/fdpass":             {},
 		"host/internal/preface":       {"proto/errdefs"},
 		"internal/putbuffer":          {"plugin/arena", "proto/errdefs", "proto/values"},
@@ -147,8 +146,11 @@ func mayImport() map[string][]string {
 		"host/internal/outcome":       {"proto/errdefs"},
 		"host/internal/toolcatalog":   {"host/driver", "host/nearest", "host/pool", "internal/toolhints", "proto/errdefs", "proto/names"},
 
+		"internal/checkpoint":                {"host/driver", "proto/errdefs", "proto/names"},
+		"internal/checkpoint/checkpointtest": {"host/driver", "internal/checkpoint", "proto/errdefs", "proto/names"},
+
 		"python":     {},
-		"host/embed": {"", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/activity", "host/internal/arrival", "host/internal/carry", "host/internal/datadir", "host/internal/deploy", "host/internal/edge", "host/internal/keptresults", "host/internal/node", "host/internal/oidc", "host/internal/porthandover", "host/internal/probes", "host/internal/socket", "host/internal/upgrade", "host/internal/workerlogs", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/pool", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/bundle", "internal/clustersecret", "internal/credentials", "internal/importlist", "internal/joining", "internal/otelenv", "internal/putbuffer", "internal/records", "internal/safejson", "internal/tokens", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"host/embed": {"", "internal/checkpoint", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/activity", "host/internal/arrival", "host/internal/carry", "host/internal/datadir", "host/internal/deploy", "host/internal/edge", "host/internal/keptresults", "host/internal/node", "host/internal/oidc", "host/internal/porthandover", "host/internal/probes", "host/internal/socket", "host/internal/upgrade", "host/internal/workerlogs", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/pool", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/bundle", "internal/clustersecret", "internal/credentials", "internal/importlist", "internal/joining", "internal/otelenv", "internal/putbuffer", "internal/records", "internal/safejson", "internal/tokens", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 
 		"host/internal/filelock":        {"host/discover"},
 		"host/internal/datadir":         {"host/discover", "host/internal/filelock", "host/internal/workerlogs", "host/members", "host/userfile", "internal/workerdir", "plugin", "plugin/ledger", "plugin/shim", "proto/errdefs"},
@@ -167,6 +169,7 @@ func mayImport() map[string][]string {
 		"internal/claims":               {"proto/errdefs"},
 		"internal/records":              {},
 		"internal/ruleset":              {},
+		"cluster/internal/memoryrecord": {"host/driver", "internal/checkpoint", "proto/errdefs", "proto/snakepit/v1"},
 		"cluster/internal/recordtables": {"internal/records", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 
 		"host/internal/formation": {"cluster", "cluster/link", "host/driver", "host/members", "host/userfile", "internal/clustersecret", "internal/sleep", "proto/errdefs", "proto/names", "proto/snakepit/v1"},

@@ -3,9 +3,12 @@
 package ruleset
 
 const (
-	// Records is the version that has records and the claims of call ids.
+	// Records is the version that has records and the claims of call ids. What it stores is format 3.
 	Records = 5
+	// Memory is the version that has the records of sessions' memory, and copies of sessions. What it
+	// stores is format 4.
+	Memory = 6
 	// Latest is the version that this program knows. It grows with each command, field or limit that a
 	// program of the version before doesn't know.
-	Latest = Records
+	Latest = Memory
 )

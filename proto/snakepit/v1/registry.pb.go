@@ -200,6 +200,9 @@ type RegistryCommand struct {
 	//	*RegistryCommand_RestoreSession
 	//	*RegistryCommand_WriteRecord
 	//	*RegistryCommand_WriteClaims
+	//	*RegistryCommand_SetMemory
+	//	*RegistryCommand_SetMemoryNodes
+	//	*RegistryCommand_OpenCopy
 	Command       isRegistryCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -474,6 +477,33 @@ func (x *RegistryCommand) GetWriteClaims() *WriteClaims {
 	return nil
 }
 
+func (x *RegistryCommand) GetSetMemory() *SetMemory {
+	if x != nil {
+		if x, ok := x.Command.(*RegistryCommand_SetMemory); ok {
+			return x.SetMemory
+		}
+	}
+	return nil
+}
+
+func (x *RegistryCommand) GetSetMemoryNodes() *SetMemoryNodes {
+	if x != nil {
+		if x, ok := x.Command.(*RegistryCommand_SetMemoryNodes); ok {
+			return x.SetMemoryNodes
+		}
+	}
+	return nil
+}
+
+func (x *RegistryCommand) GetOpenCopy() *OpenCopy {
+	if x != nil {
+		if x, ok := x.Command.(*RegistryCommand_OpenCopy); ok {
+			return x.OpenCopy
+		}
+	}
+	return nil
+}
+
 type isRegistryCommand_Command interface {
 	isRegistryCommand_Command()
 }
@@ -603,6 +633,21 @@ type RegistryCommand_WriteClaims struct {
 	WriteClaims *WriteClaims `protobuf:"bytes,121,opt,name=write_claims,json=writeClaims,proto3,oneof"`
 }
 
+type RegistryCommand_SetMemory struct {
+	// Replaces the record of a session's memory.
+	SetMemory *SetMemory `protobuf:"bytes,150,opt,name=set_memory,json=setMemory,proto3,oneof"`
+}
+
+type RegistryCommand_SetMemoryNodes struct {
+	// Says which nodes have a session's checkpoint.
+	SetMemoryNodes *SetMemoryNodes `protobuf:"bytes,151,opt,name=set_memory_nodes,json=setMemoryNodes,proto3,oneof"`
+}
+
+type RegistryCommand_OpenCopy struct {
+	// Records a copy of a session.
+	OpenCopy *OpenCopy `protobuf:"bytes,152,opt,name=open_copy,json=openCopy,proto3,oneof"`
+}
+
 func (*RegistryCommand_OpenSession) isRegistryCommand_Command() {}
 
 func (*RegistryCommand_BindSession) isRegistryCommand_Command() {}
@@ -652,6 +697,12 @@ func (*RegistryCommand_RestoreSession) isRegistryCommand_Command() {}
 func (*RegistryCommand_WriteRecord) isRegistryCommand_Command() {}
 
 func (*RegistryCommand_WriteClaims) isRegistryCommand_Command() {}
+
+func (*RegistryCommand_SetMemory) isRegistryCommand_Command() {}
+
+func (*RegistryCommand_SetMemoryNodes) isRegistryCommand_Command() {}
+
+func (*RegistryCommand_OpenCopy) isRegistryCommand_Command() {}
 
 // OpenSession records a session, unless one of its id is there already.
 type OpenSession struct {
@@ -941,7 +992,10 @@ func (x *ReleaseProcess) GetWorker() string {
 type RaiseGeneration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The generation; one that isn't higher changes nothing.
-	Generation    uint64 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	Generation uint64 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	// No write was lost. Otherwise a higher generation says that the node has lost the
+	// end of its log, and every MemoryRecord gets lost_unknown.
+	LogIsWhole    bool `protobuf:"varint,150,opt,name=log_is_whole,json=logIsWhole,proto3" json:"log_is_whole,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -981,6 +1035,13 @@ func (x *RaiseGeneration) GetGeneration() uint64 {
 		return x.Generation
 	}
 	return 0
+}
+
+func (x *RaiseGeneration) GetLogIsWhole() bool {
+	if x != nil {
+		return x.LogIsWhole
+	}
+	return false
 }
 
 // RegisterNode records a node that has just started, in place of its former
@@ -1700,7 +1761,8 @@ func (x *SetLeaseLength) GetTerm() uint64 {
 // without a home.
 type RestoreSession struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The session, with its state. Its owner, home, epoch and versions are ignored.
+	// The session, with its state. Its owner, home, epoch and versions are ignored. Its
+	// memory becomes empty, and gets lost_unknown.
 	Session *SessionRecord `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
 	// How many sessions there may be.
 	Limit uint64 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -2480,7 +2542,9 @@ type SessionRecord struct {
 	State []*StateEntry `protobuf:"bytes,32,rep,name=state,proto3" json:"state,omitempty"`
 	// Whether it goes to another node when its own can't be reached: "strict" (also
 	// when empty), or "local": it doesn't.
-	Availability  string `protobuf:"bytes,60,opt,name=availability,proto3" json:"availability,omitempty"`
+	Availability string `protobuf:"bytes,60,opt,name=availability,proto3" json:"availability,omitempty"`
+	// Absent if it has never used its memory; only in a snapshot and in RestoreSession.
+	Memory        *MemoryRecord `protobuf:"bytes,150,opt,name=memory,proto3" json:"memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2604,6 +2668,13 @@ func (x *SessionRecord) GetAvailability() string {
 		return x.Availability
 	}
 	return ""
+}
+
+func (x *SessionRecord) GetMemory() *MemoryRecord {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
 }
 
 // WorkerProcess is the process of one worker, and where it runs.
@@ -4340,6 +4411,380 @@ func (x *SnapshotClaims) GetRows() []byte {
 	return nil
 }
 
+// MemoryRecord is what the registry keeps of a session's memory.
+type MemoryRecord struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Grows with each SetMemory of the session; never zero.
+	Number uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// The SHA-256 of the last checkpoint's manifest; empty: there is no checkpoint.
+	Manifest []byte `protobuf:"bytes,2,opt,name=manifest,proto3" json:"manifest,omitempty"`
+	// The checkpoint's size in bytes.
+	Size int64 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	// For people; nothing is decided by it.
+	TakenAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=taken_at,json=takenAt,proto3" json:"taken_at,omitempty"`
+	// The ids of the nodes that have the checkpoint; at most 8.
+	Nodes []string `protobuf:"bytes,5,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// A hash of the session's state when the checkpoint was taken.
+	StateDigest uint64 `protobuf:"fixed64,6,opt,name=state_digest,json=stateDigest,proto3" json:"state_digest,omitempty"`
+	// How many keys the checkpoint lacks, because they couldn't be pickled.
+	LeftOut uint32 `protobuf:"varint,7,opt,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
+	// The worker that has loaded the memory last; at most 256 bytes.
+	Worker string `protobuf:"bytes,8,opt,name=worker,proto3" json:"worker,omitempty"`
+	// Random, one for each time that a worker loads the memory.
+	Stay uint64 `protobuf:"fixed64,9,opt,name=stay,proto3" json:"stay,omitempty"`
+	// No call has changed the memory since the checkpoint.
+	Asleep bool `protobuf:"varint,10,opt,name=asleep,proto3" json:"asleep,omitempty"`
+	// No call is answered before its checkpoint.
+	Sync bool `protobuf:"varint,11,opt,name=sync,proto3" json:"sync,omitempty"`
+	// How many calls the checkpoint lacks, because workers were lost.
+	Lost uint64 `protobuf:"varint,12,opt,name=lost,proto3" json:"lost,omitempty"`
+	// Further calls may be lost, which no host has counted.
+	LostUnknown   bool `protobuf:"varint,13,opt,name=lost_unknown,json=lostUnknown,proto3" json:"lost_unknown,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryRecord) Reset() {
+	*x = MemoryRecord{}
+	mi := &file_snakepit_v1_registry_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryRecord) ProtoMessage() {}
+
+func (x *MemoryRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_registry_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryRecord.ProtoReflect.Descriptor instead.
+func (*MemoryRecord) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *MemoryRecord) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *MemoryRecord) GetManifest() []byte {
+	if x != nil {
+		return x.Manifest
+	}
+	return nil
+}
+
+func (x *MemoryRecord) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *MemoryRecord) GetTakenAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.TakenAt
+	}
+	return nil
+}
+
+func (x *MemoryRecord) GetNodes() []string {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *MemoryRecord) GetStateDigest() uint64 {
+	if x != nil {
+		return x.StateDigest
+	}
+	return 0
+}
+
+func (x *MemoryRecord) GetLeftOut() uint32 {
+	if x != nil {
+		return x.LeftOut
+	}
+	return 0
+}
+
+func (x *MemoryRecord) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *MemoryRecord) GetStay() uint64 {
+	if x != nil {
+		return x.Stay
+	}
+	return 0
+}
+
+func (x *MemoryRecord) GetAsleep() bool {
+	if x != nil {
+		return x.Asleep
+	}
+	return false
+}
+
+func (x *MemoryRecord) GetSync() bool {
+	if x != nil {
+		return x.Sync
+	}
+	return false
+}
+
+func (x *MemoryRecord) GetLost() uint64 {
+	if x != nil {
+		return x.Lost
+	}
+	return 0
+}
+
+func (x *MemoryRecord) GetLostUnknown() bool {
+	if x != nil {
+		return x.LostUnknown
+	}
+	return false
+}
+
+// SetMemory replaces the record of a session's memory. The session keeps its epoch.
+type SetMemory struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The epoch that the session must have.
+	Epoch uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The manifest that the present record must have; empty: none.
+	FromManifest []byte `protobuf:"bytes,3,opt,name=from_manifest,json=fromManifest,proto3" json:"from_manifest,omitempty"`
+	// The new record, with a higher number. If it has from_manifest, the nodes stay.
+	Memory        *MemoryRecord `protobuf:"bytes,4,opt,name=memory,proto3" json:"memory,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetMemory) Reset() {
+	*x = SetMemory{}
+	mi := &file_snakepit_v1_registry_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetMemory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetMemory) ProtoMessage() {}
+
+func (x *SetMemory) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_registry_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetMemory.ProtoReflect.Descriptor instead.
+func (*SetMemory) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *SetMemory) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *SetMemory) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *SetMemory) GetFromManifest() []byte {
+	if x != nil {
+		return x.FromManifest
+	}
+	return nil
+}
+
+func (x *SetMemory) GetMemory() *MemoryRecord {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
+// SetMemoryNodes says which nodes have a session's checkpoint.
+type SetMemoryNodes struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The manifest that its record must have.
+	Manifest []byte `protobuf:"bytes,2,opt,name=manifest,proto3" json:"manifest,omitempty"`
+	// The ids of the nodes; at most 8.
+	Nodes         []string `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetMemoryNodes) Reset() {
+	*x = SetMemoryNodes{}
+	mi := &file_snakepit_v1_registry_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetMemoryNodes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetMemoryNodes) ProtoMessage() {}
+
+func (x *SetMemoryNodes) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_registry_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetMemoryNodes.ProtoReflect.Descriptor instead.
+func (*SetMemoryNodes) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *SetMemoryNodes) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *SetMemoryNodes) GetManifest() []byte {
+	if x != nil {
+		return x.Manifest
+	}
+	return nil
+}
+
+func (x *SetMemoryNodes) GetNodes() []string {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+// OpenCopy records a session with the owner, the settings, the state and the checkpoint
+// of another.
+type OpenCopy struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session that is copied. It doesn't change.
+	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// The epoch that the source must have.
+	SourceEpoch uint64 `protobuf:"varint,2,opt,name=source_epoch,json=sourceEpoch,proto3" json:"source_epoch,omitempty"`
+	// The new session.
+	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// How many sessions there may be.
+	Limit uint64 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	// For people; nothing is decided by it.
+	OpenedAt      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=opened_at,json=openedAt,proto3" json:"opened_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenCopy) Reset() {
+	*x = OpenCopy{}
+	mi := &file_snakepit_v1_registry_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenCopy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenCopy) ProtoMessage() {}
+
+func (x *OpenCopy) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_registry_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenCopy.ProtoReflect.Descriptor instead.
+func (*OpenCopy) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *OpenCopy) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *OpenCopy) GetSourceEpoch() uint64 {
+	if x != nil {
+		return x.SourceEpoch
+	}
+	return 0
+}
+
+func (x *OpenCopy) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *OpenCopy) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *OpenCopy) GetOpenedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.OpenedAt
+	}
+	return nil
+}
+
 var File_snakepit_v1_registry_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_registry_proto_rawDesc = "" +
@@ -4349,7 +4794,7 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x1a\n" +
 	"\banswered\x18\x03 \x01(\x04R\banswered\x128\n" +
-	"\bcommands\x18\x04 \x03(\v2\x1c.snakepit.v1.RegistryCommandR\bcommands\"\x80\r\n" +
+	"\bcommands\x18\x04 \x03(\v2\x1c.snakepit.v1.RegistryCommandR\bcommands\"\xbb\x0e\n" +
 	"\x0fRegistryCommand\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12=\n" +
 	"\fopen_session\x18\x02 \x01(\v2\x18.snakepit.v1.OpenSessionH\x00R\vopenSession\x12=\n" +
@@ -4382,7 +4827,11 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x10set_lease_length\x18Z \x01(\v2\x1b.snakepit.v1.SetLeaseLengthH\x00R\x0esetLeaseLength\x12F\n" +
 	"\x0frestore_session\x18[ \x01(\v2\x1b.snakepit.v1.RestoreSessionH\x00R\x0erestoreSession\x12=\n" +
 	"\fwrite_record\x18x \x01(\v2\x18.snakepit.v1.WriteRecordH\x00R\vwriteRecord\x12=\n" +
-	"\fwrite_claims\x18y \x01(\v2\x18.snakepit.v1.WriteClaimsH\x00R\vwriteClaimsB\t\n" +
+	"\fwrite_claims\x18y \x01(\v2\x18.snakepit.v1.WriteClaimsH\x00R\vwriteClaims\x128\n" +
+	"\n" +
+	"set_memory\x18\x96\x01 \x01(\v2\x16.snakepit.v1.SetMemoryH\x00R\tsetMemory\x12H\n" +
+	"\x10set_memory_nodes\x18\x97\x01 \x01(\v2\x1b.snakepit.v1.SetMemoryNodesH\x00R\x0esetMemoryNodes\x125\n" +
+	"\topen_copy\x18\x98\x01 \x01(\v2\x15.snakepit.v1.OpenCopyH\x00R\bopenCopyB\t\n" +
 	"\acommand\"q\n" +
 	"\vOpenSession\x124\n" +
 	"\asession\x18\x01 \x01(\v2\x1a.snakepit.v1.SessionRecordR\asession\x12\x14\n" +
@@ -4401,11 +4850,13 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\fClaimProcess\x124\n" +
 	"\aprocess\x18\x01 \x01(\v2\x1a.snakepit.v1.WorkerProcessR\aprocess\"(\n" +
 	"\x0eReleaseProcess\x12\x16\n" +
-	"\x06worker\x18\x01 \x01(\tR\x06worker\"1\n" +
+	"\x06worker\x18\x01 \x01(\tR\x06worker\"T\n" +
 	"\x0fRaiseGeneration\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
-	"generation\"O\n" +
+	"generation\x12!\n" +
+	"\flog_is_whole\x18\x96\x01 \x01(\bR\n" +
+	"logIsWhole\"O\n" +
 	"\fRegisterNode\x12+\n" +
 	"\x04node\x18\x01 \x01(\v2\x17.snakepit.v1.NodeRecordR\x04node\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\"\x86\x01\n" +
@@ -4523,7 +4974,7 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x06status\x18\x0e \x01(\x0e2\x17.snakepit.v1.NodeStatusR\x06status\x12<\n" +
 	"\frehome_after\x18< \x01(\v2\x19.google.protobuf.DurationR\vrehomeAfter\x12/\n" +
 	"\x05pause\x18= \x01(\v2\x19.google.protobuf.DurationR\x05pause\x12<\n" +
-	"\flease_length\x18Z \x01(\v2\x19.google.protobuf.DurationR\vleaseLength\"\x98\x04\n" +
+	"\flease_length\x18Z \x01(\v2\x19.google.protobuf.DurationR\vleaseLength\"\xcc\x04\n" +
 	"\rSessionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -4539,7 +4990,8 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x05owner\x18\x1e \x01(\tR\x05owner\x12+\n" +
 	"\x11owner_incarnation\x18\x1f \x01(\x04R\x10ownerIncarnation\x12-\n" +
 	"\x05state\x18  \x03(\v2\x17.snakepit.v1.StateEntryR\x05state\x12\"\n" +
-	"\favailability\x18< \x01(\tR\favailability\x1a;\n" +
+	"\favailability\x18< \x01(\tR\favailability\x122\n" +
+	"\x06memory\x18\x96\x01 \x01(\v2\x19.snakepit.v1.MemoryRecordR\x06memory\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb6\x02\n" +
@@ -4664,7 +5116,37 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x0eSnapshotClaims\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\x06R\x05start\x12\x12\n" +
-	"\x04rows\x18\x03 \x01(\fR\x04rows*\x9c\x01\n" +
+	"\x04rows\x18\x03 \x01(\fR\x04rows\"\xf0\x02\n" +
+	"\fMemoryRecord\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x1a\n" +
+	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x12\n" +
+	"\x04size\x18\x03 \x01(\x03R\x04size\x125\n" +
+	"\btaken_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\atakenAt\x12\x14\n" +
+	"\x05nodes\x18\x05 \x03(\tR\x05nodes\x12!\n" +
+	"\fstate_digest\x18\x06 \x01(\x06R\vstateDigest\x12\x19\n" +
+	"\bleft_out\x18\a \x01(\rR\aleftOut\x12\x16\n" +
+	"\x06worker\x18\b \x01(\tR\x06worker\x12\x12\n" +
+	"\x04stay\x18\t \x01(\x06R\x04stay\x12\x16\n" +
+	"\x06asleep\x18\n" +
+	" \x01(\bR\x06asleep\x12\x12\n" +
+	"\x04sync\x18\v \x01(\bR\x04sync\x12\x12\n" +
+	"\x04lost\x18\f \x01(\x04R\x04lost\x12!\n" +
+	"\flost_unknown\x18\r \x01(\bR\vlostUnknown\"\x89\x01\n" +
+	"\tSetMemory\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12#\n" +
+	"\rfrom_manifest\x18\x03 \x01(\fR\ffromManifest\x121\n" +
+	"\x06memory\x18\x04 \x01(\v2\x19.snakepit.v1.MemoryRecordR\x06memory\"R\n" +
+	"\x0eSetMemoryNodes\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
+	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x14\n" +
+	"\x05nodes\x18\x03 \x03(\tR\x05nodes\"\xa4\x01\n" +
+	"\bOpenCopy\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12!\n" +
+	"\fsource_epoch\x18\x02 \x01(\x04R\vsourceEpoch\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\x04R\x05limit\x127\n" +
+	"\topened_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\bopenedAt*\x9c\x01\n" +
 	"\n" +
 	"NodeStatus\x12\x1b\n" +
 	"\x17NODE_STATUS_UNSPECIFIED\x10\x00\x12\x12\n" +
@@ -4687,7 +5169,7 @@ func file_snakepit_v1_registry_proto_rawDescGZIP() []byte {
 }
 
 var file_snakepit_v1_registry_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_snakepit_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_snakepit_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_snakepit_v1_registry_proto_goTypes = []any{
 	(NodeStatus)(0),               // 0: snakepit.v1.NodeStatus
 	(*RegistryEntry)(nil),         // 1: snakepit.v1.RegistryEntry
@@ -4740,12 +5222,16 @@ var file_snakepit_v1_registry_proto_goTypes = []any{
 	(*HeldClaim)(nil),             // 48: snakepit.v1.HeldClaim
 	(*SnapshotClaimClock)(nil),    // 49: snakepit.v1.SnapshotClaimClock
 	(*SnapshotClaims)(nil),        // 50: snakepit.v1.SnapshotClaims
-	nil,                           // 51: snakepit.v1.SetPoolOverride.KnobsEntry
-	nil,                           // 52: snakepit.v1.SetPoolOverride.FormerEntry
-	nil,                           // 53: snakepit.v1.SessionRecord.MetadataEntry
-	(*durationpb.Duration)(nil),   // 54: google.protobuf.Duration
-	(*OfferedTool)(nil),           // 55: snakepit.v1.OfferedTool
-	(*timestamppb.Timestamp)(nil), // 56: google.protobuf.Timestamp
+	(*MemoryRecord)(nil),          // 51: snakepit.v1.MemoryRecord
+	(*SetMemory)(nil),             // 52: snakepit.v1.SetMemory
+	(*SetMemoryNodes)(nil),        // 53: snakepit.v1.SetMemoryNodes
+	(*OpenCopy)(nil),              // 54: snakepit.v1.OpenCopy
+	nil,                           // 55: snakepit.v1.SetPoolOverride.KnobsEntry
+	nil,                           // 56: snakepit.v1.SetPoolOverride.FormerEntry
+	nil,                           // 57: snakepit.v1.SessionRecord.MetadataEntry
+	(*durationpb.Duration)(nil),   // 58: google.protobuf.Duration
+	(*OfferedTool)(nil),           // 59: snakepit.v1.OfferedTool
+	(*timestamppb.Timestamp)(nil), // 60: google.protobuf.Timestamp
 }
 var file_snakepit_v1_registry_proto_depIdxs = []int32{
 	2,  // 0: snakepit.v1.RegistryEntry.commands:type_name -> snakepit.v1.RegistryCommand
@@ -4774,55 +5260,62 @@ var file_snakepit_v1_registry_proto_depIdxs = []int32{
 	20, // 23: snakepit.v1.RegistryCommand.restore_session:type_name -> snakepit.v1.RestoreSession
 	40, // 24: snakepit.v1.RegistryCommand.write_record:type_name -> snakepit.v1.WriteRecord
 	42, // 25: snakepit.v1.RegistryCommand.write_claims:type_name -> snakepit.v1.WriteClaims
-	30, // 26: snakepit.v1.OpenSession.session:type_name -> snakepit.v1.SessionRecord
-	31, // 27: snakepit.v1.ClaimProcess.process:type_name -> snakepit.v1.WorkerProcess
-	29, // 28: snakepit.v1.RegisterNode.node:type_name -> snakepit.v1.NodeRecord
-	0,  // 29: snakepit.v1.SetNodeStatus.status:type_name -> snakepit.v1.NodeStatus
-	14, // 30: snakepit.v1.Rehome.moves:type_name -> snakepit.v1.MoveSession
-	16, // 31: snakepit.v1.SetState.changes:type_name -> snakepit.v1.StateChange
-	54, // 32: snakepit.v1.PauseNode.within:type_name -> google.protobuf.Duration
-	54, // 33: snakepit.v1.SetRehomeAfter.after:type_name -> google.protobuf.Duration
-	54, // 34: snakepit.v1.SetLeaseLength.length:type_name -> google.protobuf.Duration
-	30, // 35: snakepit.v1.RestoreSession.session:type_name -> snakepit.v1.SessionRecord
-	55, // 36: snakepit.v1.ToolSet.tools:type_name -> snakepit.v1.OfferedTool
-	51, // 37: snakepit.v1.SetPoolOverride.knobs:type_name -> snakepit.v1.SetPoolOverride.KnobsEntry
-	52, // 38: snakepit.v1.SetPoolOverride.former:type_name -> snakepit.v1.SetPoolOverride.FormerEntry
-	0,  // 39: snakepit.v1.NodeRecord.status:type_name -> snakepit.v1.NodeStatus
-	54, // 40: snakepit.v1.NodeRecord.rehome_after:type_name -> google.protobuf.Duration
-	54, // 41: snakepit.v1.NodeRecord.pause:type_name -> google.protobuf.Duration
-	54, // 42: snakepit.v1.NodeRecord.lease_length:type_name -> google.protobuf.Duration
-	54, // 43: snakepit.v1.SessionRecord.ttl:type_name -> google.protobuf.Duration
-	53, // 44: snakepit.v1.SessionRecord.metadata:type_name -> snakepit.v1.SessionRecord.MetadataEntry
-	56, // 45: snakepit.v1.SessionRecord.opened_at:type_name -> google.protobuf.Timestamp
-	28, // 46: snakepit.v1.SessionRecord.state:type_name -> snakepit.v1.StateEntry
-	30, // 47: snakepit.v1.RegistryOutcome.session:type_name -> snakepit.v1.SessionRecord
-	31, // 48: snakepit.v1.RegistryOutcome.process:type_name -> snakepit.v1.WorkerProcess
-	29, // 49: snakepit.v1.RegistryOutcome.node:type_name -> snakepit.v1.NodeRecord
-	46, // 50: snakepit.v1.RegistryOutcome.claims:type_name -> snakepit.v1.ClaimRefusals
-	36, // 51: snakepit.v1.RegistryRecord.header:type_name -> snakepit.v1.SnapshotHeader
-	30, // 52: snakepit.v1.RegistryRecord.session:type_name -> snakepit.v1.SessionRecord
-	31, // 53: snakepit.v1.RegistryRecord.process:type_name -> snakepit.v1.WorkerProcess
-	37, // 54: snakepit.v1.RegistryRecord.origin:type_name -> snakepit.v1.SnapshotOrigin
-	39, // 55: snakepit.v1.RegistryRecord.end:type_name -> snakepit.v1.SnapshotEnd
-	29, // 56: snakepit.v1.RegistryRecord.node:type_name -> snakepit.v1.NodeRecord
-	34, // 57: snakepit.v1.RegistryRecord.offer:type_name -> snakepit.v1.SnapshotOffer
-	35, // 58: snakepit.v1.RegistryRecord.token:type_name -> snakepit.v1.SnapshotToken
-	27, // 59: snakepit.v1.RegistryRecord.override:type_name -> snakepit.v1.SetPoolOverride
-	41, // 60: snakepit.v1.RegistryRecord.shared:type_name -> snakepit.v1.SnapshotRecord
-	49, // 61: snakepit.v1.RegistryRecord.claim_clock:type_name -> snakepit.v1.SnapshotClaimClock
-	50, // 62: snakepit.v1.RegistryRecord.claims:type_name -> snakepit.v1.SnapshotClaims
-	38, // 63: snakepit.v1.SnapshotOrigin.outcomes:type_name -> snakepit.v1.SnapshotOutcome
-	32, // 64: snakepit.v1.SnapshotOutcome.outcome:type_name -> snakepit.v1.RegistryOutcome
-	43, // 65: snakepit.v1.WriteClaims.advance:type_name -> snakepit.v1.AdvanceClaimClock
-	45, // 66: snakepit.v1.WriteClaims.ends:type_name -> snakepit.v1.EndClaim
-	44, // 67: snakepit.v1.WriteClaims.claims:type_name -> snakepit.v1.NewClaim
-	47, // 68: snakepit.v1.ClaimRefusals.refusals:type_name -> snakepit.v1.ClaimRefusal
-	48, // 69: snakepit.v1.ClaimRefusal.held:type_name -> snakepit.v1.HeldClaim
-	70, // [70:70] is the sub-list for method output_type
-	70, // [70:70] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	52, // 26: snakepit.v1.RegistryCommand.set_memory:type_name -> snakepit.v1.SetMemory
+	53, // 27: snakepit.v1.RegistryCommand.set_memory_nodes:type_name -> snakepit.v1.SetMemoryNodes
+	54, // 28: snakepit.v1.RegistryCommand.open_copy:type_name -> snakepit.v1.OpenCopy
+	30, // 29: snakepit.v1.OpenSession.session:type_name -> snakepit.v1.SessionRecord
+	31, // 30: snakepit.v1.ClaimProcess.process:type_name -> snakepit.v1.WorkerProcess
+	29, // 31: snakepit.v1.RegisterNode.node:type_name -> snakepit.v1.NodeRecord
+	0,  // 32: snakepit.v1.SetNodeStatus.status:type_name -> snakepit.v1.NodeStatus
+	14, // 33: snakepit.v1.Rehome.moves:type_name -> snakepit.v1.MoveSession
+	16, // 34: snakepit.v1.SetState.changes:type_name -> snakepit.v1.StateChange
+	58, // 35: snakepit.v1.PauseNode.within:type_name -> google.protobuf.Duration
+	58, // 36: snakepit.v1.SetRehomeAfter.after:type_name -> google.protobuf.Duration
+	58, // 37: snakepit.v1.SetLeaseLength.length:type_name -> google.protobuf.Duration
+	30, // 38: snakepit.v1.RestoreSession.session:type_name -> snakepit.v1.SessionRecord
+	59, // 39: snakepit.v1.ToolSet.tools:type_name -> snakepit.v1.OfferedTool
+	55, // 40: snakepit.v1.SetPoolOverride.knobs:type_name -> snakepit.v1.SetPoolOverride.KnobsEntry
+	56, // 41: snakepit.v1.SetPoolOverride.former:type_name -> snakepit.v1.SetPoolOverride.FormerEntry
+	0,  // 42: snakepit.v1.NodeRecord.status:type_name -> snakepit.v1.NodeStatus
+	58, // 43: snakepit.v1.NodeRecord.rehome_after:type_name -> google.protobuf.Duration
+	58, // 44: snakepit.v1.NodeRecord.pause:type_name -> google.protobuf.Duration
+	58, // 45: snakepit.v1.NodeRecord.lease_length:type_name -> google.protobuf.Duration
+	58, // 46: snakepit.v1.SessionRecord.ttl:type_name -> google.protobuf.Duration
+	57, // 47: snakepit.v1.SessionRecord.metadata:type_name -> snakepit.v1.SessionRecord.MetadataEntry
+	60, // 48: snakepit.v1.SessionRecord.opened_at:type_name -> google.protobuf.Timestamp
+	28, // 49: snakepit.v1.SessionRecord.state:type_name -> snakepit.v1.StateEntry
+	51, // 50: snakepit.v1.SessionRecord.memory:type_name -> snakepit.v1.MemoryRecord
+	30, // 51: snakepit.v1.RegistryOutcome.session:type_name -> snakepit.v1.SessionRecord
+	31, // 52: snakepit.v1.RegistryOutcome.process:type_name -> snakepit.v1.WorkerProcess
+	29, // 53: snakepit.v1.RegistryOutcome.node:type_name -> snakepit.v1.NodeRecord
+	46, // 54: snakepit.v1.RegistryOutcome.claims:type_name -> snakepit.v1.ClaimRefusals
+	36, // 55: snakepit.v1.RegistryRecord.header:type_name -> snakepit.v1.SnapshotHeader
+	30, // 56: snakepit.v1.RegistryRecord.session:type_name -> snakepit.v1.SessionRecord
+	31, // 57: snakepit.v1.RegistryRecord.process:type_name -> snakepit.v1.WorkerProcess
+	37, // 58: snakepit.v1.RegistryRecord.origin:type_name -> snakepit.v1.SnapshotOrigin
+	39, // 59: snakepit.v1.RegistryRecord.end:type_name -> snakepit.v1.SnapshotEnd
+	29, // 60: snakepit.v1.RegistryRecord.node:type_name -> snakepit.v1.NodeRecord
+	34, // 61: snakepit.v1.RegistryRecord.offer:type_name -> snakepit.v1.SnapshotOffer
+	35, // 62: snakepit.v1.RegistryRecord.token:type_name -> snakepit.v1.SnapshotToken
+	27, // 63: snakepit.v1.RegistryRecord.override:type_name -> snakepit.v1.SetPoolOverride
+	41, // 64: snakepit.v1.RegistryRecord.shared:type_name -> snakepit.v1.SnapshotRecord
+	49, // 65: snakepit.v1.RegistryRecord.claim_clock:type_name -> snakepit.v1.SnapshotClaimClock
+	50, // 66: snakepit.v1.RegistryRecord.claims:type_name -> snakepit.v1.SnapshotClaims
+	38, // 67: snakepit.v1.SnapshotOrigin.outcomes:type_name -> snakepit.v1.SnapshotOutcome
+	32, // 68: snakepit.v1.SnapshotOutcome.outcome:type_name -> snakepit.v1.RegistryOutcome
+	43, // 69: snakepit.v1.WriteClaims.advance:type_name -> snakepit.v1.AdvanceClaimClock
+	45, // 70: snakepit.v1.WriteClaims.ends:type_name -> snakepit.v1.EndClaim
+	44, // 71: snakepit.v1.WriteClaims.claims:type_name -> snakepit.v1.NewClaim
+	47, // 72: snakepit.v1.ClaimRefusals.refusals:type_name -> snakepit.v1.ClaimRefusal
+	48, // 73: snakepit.v1.ClaimRefusal.held:type_name -> snakepit.v1.HeldClaim
+	60, // 74: snakepit.v1.MemoryRecord.taken_at:type_name -> google.protobuf.Timestamp
+	51, // 75: snakepit.v1.SetMemory.memory:type_name -> snakepit.v1.MemoryRecord
+	60, // 76: snakepit.v1.OpenCopy.opened_at:type_name -> google.protobuf.Timestamp
+	77, // [77:77] is the sub-list for method output_type
+	77, // [77:77] is the sub-list for method input_type
+	77, // [77:77] is the sub-list for extension type_name
+	77, // [77:77] is the sub-list for extension extendee
+	0,  // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_registry_proto_init() }
@@ -4857,6 +5350,9 @@ func file_snakepit_v1_registry_proto_init() {
 		(*RegistryCommand_RestoreSession)(nil),
 		(*RegistryCommand_WriteRecord)(nil),
 		(*RegistryCommand_WriteClaims)(nil),
+		(*RegistryCommand_SetMemory)(nil),
+		(*RegistryCommand_SetMemoryNodes)(nil),
+		(*RegistryCommand_OpenCopy)(nil),
 	}
 	file_snakepit_v1_registry_proto_msgTypes[15].OneofWrappers = []any{}
 	file_snakepit_v1_registry_proto_msgTypes[32].OneofWrappers = []any{
@@ -4881,7 +5377,7 @@ func file_snakepit_v1_registry_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_registry_proto_rawDesc), len(file_snakepit_v1_registry_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   53,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

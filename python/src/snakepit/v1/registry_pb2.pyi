@@ -40,7 +40,7 @@ class RegistryEntry(_message.Message):
     def __init__(self, version: _Optional[int] = ..., origin: _Optional[str] = ..., answered: _Optional[int] = ..., commands: _Optional[_Iterable[_Union[RegistryCommand, _Mapping]]] = ...) -> None: ...
 
 class RegistryCommand(_message.Message):
-    __slots__ = ("number", "open_session", "bind_session", "forget_session", "claim_process", "release_process", "raise_generation", "register_node", "set_node_status", "forget_node", "set_feature_level", "rehome", "move_session", "set_state", "pause_node", "set_rehome_after", "store_tools", "offer_tools", "add_token", "drop_token", "spend_token", "set_pool_override", "set_lease_length", "restore_session", "write_record", "write_claims")
+    __slots__ = ("number", "open_session", "bind_session", "forget_session", "claim_process", "release_process", "raise_generation", "register_node", "set_node_status", "forget_node", "set_feature_level", "rehome", "move_session", "set_state", "pause_node", "set_rehome_after", "store_tools", "offer_tools", "add_token", "drop_token", "spend_token", "set_pool_override", "set_lease_length", "restore_session", "write_record", "write_claims", "set_memory", "set_memory_nodes", "open_copy")
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     OPEN_SESSION_FIELD_NUMBER: _ClassVar[int]
     BIND_SESSION_FIELD_NUMBER: _ClassVar[int]
@@ -67,6 +67,9 @@ class RegistryCommand(_message.Message):
     RESTORE_SESSION_FIELD_NUMBER: _ClassVar[int]
     WRITE_RECORD_FIELD_NUMBER: _ClassVar[int]
     WRITE_CLAIMS_FIELD_NUMBER: _ClassVar[int]
+    SET_MEMORY_FIELD_NUMBER: _ClassVar[int]
+    SET_MEMORY_NODES_FIELD_NUMBER: _ClassVar[int]
+    OPEN_COPY_FIELD_NUMBER: _ClassVar[int]
     number: int
     open_session: OpenSession
     bind_session: BindSession
@@ -93,7 +96,10 @@ class RegistryCommand(_message.Message):
     restore_session: RestoreSession
     write_record: WriteRecord
     write_claims: WriteClaims
-    def __init__(self, number: _Optional[int] = ..., open_session: _Optional[_Union[OpenSession, _Mapping]] = ..., bind_session: _Optional[_Union[BindSession, _Mapping]] = ..., forget_session: _Optional[_Union[ForgetSession, _Mapping]] = ..., claim_process: _Optional[_Union[ClaimProcess, _Mapping]] = ..., release_process: _Optional[_Union[ReleaseProcess, _Mapping]] = ..., raise_generation: _Optional[_Union[RaiseGeneration, _Mapping]] = ..., register_node: _Optional[_Union[RegisterNode, _Mapping]] = ..., set_node_status: _Optional[_Union[SetNodeStatus, _Mapping]] = ..., forget_node: _Optional[_Union[ForgetNode, _Mapping]] = ..., set_feature_level: _Optional[_Union[SetFeatureLevel, _Mapping]] = ..., rehome: _Optional[_Union[Rehome, _Mapping]] = ..., move_session: _Optional[_Union[MoveSession, _Mapping]] = ..., set_state: _Optional[_Union[SetState, _Mapping]] = ..., pause_node: _Optional[_Union[PauseNode, _Mapping]] = ..., set_rehome_after: _Optional[_Union[SetRehomeAfter, _Mapping]] = ..., store_tools: _Optional[_Union[StoreTools, _Mapping]] = ..., offer_tools: _Optional[_Union[OfferTools, _Mapping]] = ..., add_token: _Optional[_Union[AddToken, _Mapping]] = ..., drop_token: _Optional[_Union[DropToken, _Mapping]] = ..., spend_token: _Optional[_Union[SpendToken, _Mapping]] = ..., set_pool_override: _Optional[_Union[SetPoolOverride, _Mapping]] = ..., set_lease_length: _Optional[_Union[SetLeaseLength, _Mapping]] = ..., restore_session: _Optional[_Union[RestoreSession, _Mapping]] = ..., write_record: _Optional[_Union[WriteRecord, _Mapping]] = ..., write_claims: _Optional[_Union[WriteClaims, _Mapping]] = ...) -> None: ...
+    set_memory: SetMemory
+    set_memory_nodes: SetMemoryNodes
+    open_copy: OpenCopy
+    def __init__(self, number: _Optional[int] = ..., open_session: _Optional[_Union[OpenSession, _Mapping]] = ..., bind_session: _Optional[_Union[BindSession, _Mapping]] = ..., forget_session: _Optional[_Union[ForgetSession, _Mapping]] = ..., claim_process: _Optional[_Union[ClaimProcess, _Mapping]] = ..., release_process: _Optional[_Union[ReleaseProcess, _Mapping]] = ..., raise_generation: _Optional[_Union[RaiseGeneration, _Mapping]] = ..., register_node: _Optional[_Union[RegisterNode, _Mapping]] = ..., set_node_status: _Optional[_Union[SetNodeStatus, _Mapping]] = ..., forget_node: _Optional[_Union[ForgetNode, _Mapping]] = ..., set_feature_level: _Optional[_Union[SetFeatureLevel, _Mapping]] = ..., rehome: _Optional[_Union[Rehome, _Mapping]] = ..., move_session: _Optional[_Union[MoveSession, _Mapping]] = ..., set_state: _Optional[_Union[SetState, _Mapping]] = ..., pause_node: _Optional[_Union[PauseNode, _Mapping]] = ..., set_rehome_after: _Optional[_Union[SetRehomeAfter, _Mapping]] = ..., store_tools: _Optional[_Union[StoreTools, _Mapping]] = ..., offer_tools: _Optional[_Union[OfferTools, _Mapping]] = ..., add_token: _Optional[_Union[AddToken, _Mapping]] = ..., drop_token: _Optional[_Union[DropToken, _Mapping]] = ..., spend_token: _Optional[_Union[SpendToken, _Mapping]] = ..., set_pool_override: _Optional[_Union[SetPoolOverride, _Mapping]] = ..., set_lease_length: _Optional[_Union[SetLeaseLength, _Mapping]] = ..., restore_session: _Optional[_Union[RestoreSession, _Mapping]] = ..., write_record: _Optional[_Union[WriteRecord, _Mapping]] = ..., write_claims: _Optional[_Union[WriteClaims, _Mapping]] = ..., set_memory: _Optional[_Union[SetMemory, _Mapping]] = ..., set_memory_nodes: _Optional[_Union[SetMemoryNodes, _Mapping]] = ..., open_copy: _Optional[_Union[OpenCopy, _Mapping]] = ...) -> None: ...
 
 class OpenSession(_message.Message):
     __slots__ = ("session", "limit", "reopen")
@@ -138,10 +144,12 @@ class ReleaseProcess(_message.Message):
     def __init__(self, worker: _Optional[str] = ...) -> None: ...
 
 class RaiseGeneration(_message.Message):
-    __slots__ = ("generation",)
+    __slots__ = ("generation", "log_is_whole")
     GENERATION_FIELD_NUMBER: _ClassVar[int]
+    LOG_IS_WHOLE_FIELD_NUMBER: _ClassVar[int]
     generation: int
-    def __init__(self, generation: _Optional[int] = ...) -> None: ...
+    log_is_whole: bool
+    def __init__(self, generation: _Optional[int] = ..., log_is_whole: _Optional[bool] = ...) -> None: ...
 
 class RegisterNode(_message.Message):
     __slots__ = ("node", "term")
@@ -392,7 +400,7 @@ class NodeRecord(_message.Message):
     def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., cluster_address: _Optional[str] = ..., api_address: _Optional[str] = ..., machine_id: _Optional[str] = ..., boot_id: _Optional[str] = ..., pid_namespace: _Optional[str] = ..., pid: _Optional[int] = ..., start_time: _Optional[int] = ..., incarnation: _Optional[int] = ..., nonce: _Optional[str] = ..., min_version: _Optional[int] = ..., max_version: _Optional[int] = ..., status: _Optional[_Union[NodeStatus, str]] = ..., rehome_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., pause: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lease_length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class SessionRecord(_message.Message):
-    __slots__ = ("id", "pool", "home", "epoch", "ttl", "metadata", "opened_at", "affinity", "concurrent", "owner", "owner_incarnation", "state", "availability")
+    __slots__ = ("id", "pool", "home", "epoch", "ttl", "metadata", "opened_at", "affinity", "concurrent", "owner", "owner_incarnation", "state", "availability", "memory")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -413,6 +421,7 @@ class SessionRecord(_message.Message):
     OWNER_INCARNATION_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     AVAILABILITY_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
     id: str
     pool: str
     home: str
@@ -426,7 +435,8 @@ class SessionRecord(_message.Message):
     owner_incarnation: int
     state: _containers.RepeatedCompositeFieldContainer[StateEntry]
     availability: str
-    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., home: _Optional[str] = ..., epoch: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., opened_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., affinity: _Optional[str] = ..., concurrent: _Optional[bool] = ..., owner: _Optional[str] = ..., owner_incarnation: _Optional[int] = ..., state: _Optional[_Iterable[_Union[StateEntry, _Mapping]]] = ..., availability: _Optional[str] = ...) -> None: ...
+    memory: MemoryRecord
+    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., home: _Optional[str] = ..., epoch: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., opened_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., affinity: _Optional[str] = ..., concurrent: _Optional[bool] = ..., owner: _Optional[str] = ..., owner_incarnation: _Optional[int] = ..., state: _Optional[_Iterable[_Union[StateEntry, _Mapping]]] = ..., availability: _Optional[str] = ..., memory: _Optional[_Union[MemoryRecord, _Mapping]] = ...) -> None: ...
 
 class WorkerProcess(_message.Message):
     __slots__ = ("worker", "pool", "node", "epoch", "pid", "start_time", "machine_id", "boot_id", "pid_namespace", "owner", "owner_incarnation")
@@ -698,3 +708,69 @@ class SnapshotClaims(_message.Message):
     start: int
     rows: bytes
     def __init__(self, node: _Optional[str] = ..., start: _Optional[int] = ..., rows: _Optional[bytes] = ...) -> None: ...
+
+class MemoryRecord(_message.Message):
+    __slots__ = ("number", "manifest", "size", "taken_at", "nodes", "state_digest", "left_out", "worker", "stay", "asleep", "sync", "lost", "lost_unknown")
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    MANIFEST_FIELD_NUMBER: _ClassVar[int]
+    SIZE_FIELD_NUMBER: _ClassVar[int]
+    TAKEN_AT_FIELD_NUMBER: _ClassVar[int]
+    NODES_FIELD_NUMBER: _ClassVar[int]
+    STATE_DIGEST_FIELD_NUMBER: _ClassVar[int]
+    LEFT_OUT_FIELD_NUMBER: _ClassVar[int]
+    WORKER_FIELD_NUMBER: _ClassVar[int]
+    STAY_FIELD_NUMBER: _ClassVar[int]
+    ASLEEP_FIELD_NUMBER: _ClassVar[int]
+    SYNC_FIELD_NUMBER: _ClassVar[int]
+    LOST_FIELD_NUMBER: _ClassVar[int]
+    LOST_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
+    number: int
+    manifest: bytes
+    size: int
+    taken_at: _timestamp_pb2.Timestamp
+    nodes: _containers.RepeatedScalarFieldContainer[str]
+    state_digest: int
+    left_out: int
+    worker: str
+    stay: int
+    asleep: bool
+    sync: bool
+    lost: int
+    lost_unknown: bool
+    def __init__(self, number: _Optional[int] = ..., manifest: _Optional[bytes] = ..., size: _Optional[int] = ..., taken_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., state_digest: _Optional[int] = ..., left_out: _Optional[int] = ..., worker: _Optional[str] = ..., stay: _Optional[int] = ..., asleep: _Optional[bool] = ..., sync: _Optional[bool] = ..., lost: _Optional[int] = ..., lost_unknown: _Optional[bool] = ...) -> None: ...
+
+class SetMemory(_message.Message):
+    __slots__ = ("id", "epoch", "from_manifest", "memory")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    EPOCH_FIELD_NUMBER: _ClassVar[int]
+    FROM_MANIFEST_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    epoch: int
+    from_manifest: bytes
+    memory: MemoryRecord
+    def __init__(self, id: _Optional[str] = ..., epoch: _Optional[int] = ..., from_manifest: _Optional[bytes] = ..., memory: _Optional[_Union[MemoryRecord, _Mapping]] = ...) -> None: ...
+
+class SetMemoryNodes(_message.Message):
+    __slots__ = ("id", "manifest", "nodes")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    MANIFEST_FIELD_NUMBER: _ClassVar[int]
+    NODES_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    manifest: bytes
+    nodes: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, id: _Optional[str] = ..., manifest: _Optional[bytes] = ..., nodes: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class OpenCopy(_message.Message):
+    __slots__ = ("source", "source_epoch", "id", "limit", "opened_at")
+    SOURCE_FIELD_NUMBER: _ClassVar[int]
+    SOURCE_EPOCH_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    OPENED_AT_FIELD_NUMBER: _ClassVar[int]
+    source: str
+    source_epoch: int
+    id: str
+    limit: int
+    opened_at: _timestamp_pb2.Timestamp
+    def __init__(self, source: _Optional[str] = ..., source_epoch: _Optional[int] = ..., id: _Optional[str] = ..., limit: _Optional[int] = ..., opened_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...

@@ -1,0 +1,100 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/ruleset"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// Memories gives the host the records of the sessions' memory. Until the node is ready, its reads may be
+// long out of date, and its Consistent fails.
+func (n *Node) Memories() checkpoint.Registry { return memoryRegistry{n} }
+
+// memoryRegistry reads the rows of the state machine, and writes through the log.
+type memoryRegistry struct{ node *Node }
+
+// Row implements checkpoint.Registry.
+func (r memoryRegistry) Row(id driver.SessionID) (checkpoint.Row, bool) {
+	s, missing := r.node.machine.Session(id)
+	if missing != nil {
+		return checkpoint.Row{}, false
+	}
+	return r.rowOf(s), true
+}
+
+// Rows implements checkpoint.Registry.
+func (r memoryRegistry) Rows() []checkpoint.Row {
+	var rows []checkpoint.Row
+	for _, s := range r.node.machine.Sessions() {
+		if s.Memory != nil {
+			rows = append(rows, r.rowOf(s))
+		}
+	}
+	return rows
+}
+
+// Consistent implements checkpoint.Registry.
+func (r memoryRegistry) Consistent(ctx context.Context) error { return r.node.Consistent(ctx) }
+
+// SetMemory implements checkpoint.Registry.
+func (r memoryRegistry) SetMemory(ctx context.Context, id driver.SessionID, epoch uint64, from checkpoint.Hash, next checkpoint.Record) error {
+	if err := firstOf(driver.ValidateSessionID(id), next.Validate()); err != nil {
+		return err
+	}
+	_, err := r.propose(ctx, memoryrecord.SetMemory(id, epoch, from, next))
+	return err
+}
+
+// SetNodes implements checkpoint.Registry.
+func (r memoryRegistry) SetNodes(ctx context.Context, id driver.SessionID, manifest checkpoint.Hash, nodes []string) error {
+	if err := firstOf(driver.ValidateSessionID(id), checkpoint.Record{Nodes: nodes}.Validate()); err != nil {
+		return err
+	}
+	_, err := r.propose(ctx, memoryrecord.SetNodes(id, manifest, nodes))
+	return err
+}
+
+// CopySession implements checkpoint.Registry.
+func (r memoryRegistry) CopySession(ctx context.Context, from driver.SessionID, epoch uint64, to driver.SessionID) (driver.Session, error) {
+	if err := firstOf(driver.ValidateSessionID(from), driver.ValidateSessionID(to)); err != nil {
+		return driver.Session{}, err
+	}
+	o, err := r.propose(ctx, memoryrecord.OpenCopy(from, epoch, to, r.node.cfg.MaxSessions, time.Now()))
+	if err != nil {
+		return driver.Session{}, err
+	}
+	return r.node.callerCopy(o.Session), nil
+}
+
+// rowOf leaves out the owner on a sole host, as Node.callerCopy does.
+func (r memoryRegistry) rowOf(s *fsm.Session) checkpoint.Row {
+	row := checkpoint.Row{Record: memoryrecord.OrZero(s.Memory).Clone(), Session: s.ID, Pool: s.Pool, Epoch: s.Epoch}
+	if r.node.membership != nil {
+		row.Owner = s.Owner.Node
+	}
+	return row
+}
+
+func (r memoryRegistry) propose(ctx context.Context, c *snakepitv1.RegistryCommand) (fsm.Outcome, error) {
+	if err := firstOf(r.node.check(ctx), r.node.checkMemoryRules()); err != nil {
+		return fsm.Outcome{}, err
+	}
+	return r.node.propose(ctx, c)
+}
+
+// checkMemoryRules fails while a member runs a program that knows no records of memory.
+func (n *Node) checkMemoryRules() error {
+	if level, _ := n.machine.Level(); level >= ruleset.Memory {
+		return nil
+	}
+	e := errdefs.New(errdefs.VersionMismatch, "session memory needs all nodes upgraded, and a node runs an earlier program; nothing was written")
+	e.Hint = "upgrade or remove that node; `snakepit cluster status` shows each node's version"
+	return e
+}
