@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
@@ -25,11 +26,12 @@ type candidate struct {
 type successors map[driver.Owner]driver.Owner
 
 // choose finds a new owner for an orphan, in this order: the same node; the successor on
-// the same machine, which can adopt the workers; another node on that machine; any node.
-// Among equal candidates, the node with most room wins. If onlySame is set, only the same node may
-// get the orphan. choose subtracts the orphan from the chosen candidate's room.
-func (h successors) choose(o fsm.Orphan, onlySame bool, candidates []candidate) (driver.Owner, bool) {
-	const same, heir, near = 3, 2, 1
+// the same machine, which can adopt the workers; another node on that machine; one of holders,
+// the nodes that have the session's checkpoint; any node. Among equal candidates, the node with
+// most room wins. If onlySame is set, only the same node may get the orphan. choose subtracts the
+// orphan from the chosen candidate's room.
+func (h successors) choose(o fsm.Orphan, holders []string, onlySame bool, candidates []candidate) (driver.Owner, bool) {
+	const same, heir, near, holder = 4, 3, 2, 1
 	best := -1
 	rank := func(c candidate) int {
 		switch {
@@ -39,6 +41,8 @@ func (h successors) choose(o fsm.Orphan, onlySame bool, candidates []candidate) 
 			return heir
 		case o.Row != nil && c.machine.Same(o.Row.Machine):
 			return near
+		case slices.Contains(holders, c.owner.Node):
+			return holder
 		}
 		return 0
 	}
@@ -85,7 +89,7 @@ func (l *Leader) rehome(ctx context.Context) (next time.Duration) {
 	near := successors{}
 	for _, lost := range orphans {
 		until := l.waitsUntil(lost)
-		to, ok := near.choose(lost, now < until || !l.leaseOver(lost), candidates)
+		to, ok := near.choose(lost, l.checkpointHolders(lost.ID), now < until || !l.leaseOver(lost), candidates)
 		nodeServes := lost.Row != nil && lost.Row.Serves()
 		if ok || nodeServes {
 			until = now
@@ -105,6 +109,15 @@ func (l *Leader) rehome(ctx context.Context) (next time.Duration) {
 	}
 	l.proposeMoves(ctx, moves)
 	return next
+}
+
+// checkpointHolders returns the ids of the nodes that have the checkpoint of a session's memory.
+func (l *Leader) checkpointHolders(id driver.SessionID) []string {
+	row, missing := l.Machine.Session(id)
+	if missing != nil || row.Memory == nil {
+		return nil
+	}
+	return row.Memory.Nodes
 }
 
 // waitsUntil is until when an orphan waits for its own node to be back and to have room. A
