@@ -41,10 +41,13 @@ if typing.TYPE_CHECKING:
     from snakepit import mcp as mcp
     from snakepit import subprocess as subprocess
     from snakepit import telemetry as telemetry
+    from snakepit._sessions.memory.checkpoint import Checkpoint as Checkpoint
+    from snakepit._sessions.memory.loss import MemoryLoss as MemoryLoss
     from snakepit.client import AsyncClient as AsyncClient
     from snakepit.client import Client as Client
 
 # The clients aren't listed: `import *` would load them, and replace another library's Client.
+# The same holds for Checkpoint and MemoryLoss.
 __all__ = [
     "Adapter",
     "Caller",
@@ -77,5 +80,13 @@ def __getattr__(name: str) -> typing.Any:
         import snakepit.client  # noqa: PLC0415  most workers never need it
 
         return getattr(snakepit.client, name)
+    if name == "Checkpoint":
+        from snakepit._sessions.memory.checkpoint import Checkpoint  # noqa: PLC0415  as above
+
+        return Checkpoint
+    if name == "MemoryLoss":
+        from snakepit._sessions.memory.loss import MemoryLoss  # noqa: PLC0415  as above
+
+        return MemoryLoss
     msg = f"module {__name__!r} has no attribute {name!r}"
     raise AttributeError(msg)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, ClassVar, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable
 
+    from snakepit._sessions.memory.checkpoint import Checkpoint
     from snakepit._sessions.session import Session
 
 Affinity = Literal["hint", "home", "strict_queue", "strict_fail_fast"]
@@ -81,3 +82,17 @@ class Adapter:
             session: the session; its state may be gone already.
             moved: the session goes on at another home.
         """
+
+    def on_memory_migrate(
+        self, session: Session, checkpoint: Checkpoint
+    ) -> Awaitable[dict[Any, Any]] | dict[Any, Any]:
+        """Gives a session's memory when its checkpoint can't be unpickled, as after a rename.
+
+        If it raises, the call fails and the checkpoint is kept.
+
+        Args:
+            session: the session. Its state can be used, and its memory can't.
+            checkpoint: has the error, and can be loaded with other classes.
+        """
+        del session
+        raise checkpoint.error

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
 from snakepit._api.watchedcontext import WATCHED
-from snakepit._sessions import state
+from snakepit._sessions import memorytools, state
 from snakepit._tools.cache import Result
 
 if TYPE_CHECKING:
@@ -83,14 +83,16 @@ class CachedRun:
         return None
 
     def keep(self, parts: Parts, session: str, host_tools: set[str]) -> None:
-        """Keeps the run's result, unless the run has written the state: a hit would skip that.
+        """Keeps the run's result, unless the run has written the state or used the memory.
+
+        A hit would skip the write, and couldn't tell whether the memory has changed.
 
         Args:
             parts: the encoded result.
             session: the call's session.
             host_tools: the host tools that the run has called.
         """
-        if state.SET in host_tools:
+        if state.SET in host_tools or memorytools.OPEN in host_tools:
             return
         reads, watched = self._context.watched_reads, self._context.watched_state
         if host_tools - {state.GET}:  # a host tool can see the call's session and metadata

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from snakepit._calls.interrupt import Token
     from snakepit._calls.request import Request
     from snakepit._calls.scratch import Scratch
+    from snakepit._sessions.memory.stay import Stay
     from snakepit._tools.toolbox import Tool
     from snakepit.v1 import error_pb2
 
@@ -185,6 +186,11 @@ class Keeping(Protocol):
 
 class Call:
     """A call, its tool and the link to its caller. The tool's Context uses it as its Port."""
+
+    find_stay: Callable[[Call], Stay]
+    """Gives the memory of a call's session; the dispatcher sets it."""
+    last_stay: Stay | None = None
+    """The memory of a session that has ended or left, as this call has got it."""
 
     def __init__(
         self,
@@ -364,7 +370,7 @@ class Call:
             if data is None:
                 return
             if self.reason is not None or not self.link.writable():
-                self._wait(self.link.writable)
+                self.wait(self.link.writable)
             self.link.send(data)
 
     async def deliver_async(self, chunk: object, gathered: list[bytes] | None) -> None:
@@ -501,14 +507,14 @@ class Call:
         self._refuse_in_child()
         with self.mask_interrupt():
             if not self._may_ask():
-                self._wait(self._may_ask)
+                self.wait(self._may_ask)
             return self.await_answer(self._open(tool, arguments))
 
     def await_answer(self, asked: HostCall) -> Any:
         """Waits for a host tool, which the fast path may have called. The interrupt is masked."""
         self._host_calls.add(asked)
         try:
-            self._wait(lambda: asked.done)
+            self.wait(lambda: asked.done)
         finally:
             self._close(asked)
         return _values.decode(asked.result())
@@ -541,6 +547,10 @@ class Call:
         finally:
             self._close(asked)
         return _values.decode(asked.result())
+
+    def stay(self) -> Stay:
+        """Gives the memory of the call's session."""
+        return self.find_stay(self)
 
     def children(self) -> Children:
         """Gives the processes that end with the call."""
@@ -625,7 +635,7 @@ class Call:
             raise RuntimeError("for would block the event loop: use async for")
         self._refuse_in_child()
         with self.mask_interrupt():
-            self._wait(self.link.readable)
+            self.wait(self.link.readable)
             data = self.link.take()
             if data is None:
                 raise StopIteration
@@ -671,7 +681,8 @@ class Call:
         self._block(lambda: ready() or over.is_set() or self.reason is not None)
         timer.cancel()
 
-    def _wait(self, ready: Callable[[], bool]) -> None:
+    def wait(self, ready: Callable[[], bool]) -> None:
+        """Waits for something that notify announces, or raises Cancelled."""
         if not ready() and self.reason is None:
             self._block(lambda: ready() or self.reason is not None)
         self.raise_if_stopped()

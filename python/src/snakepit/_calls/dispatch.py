@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import threading
 import time
 from collections import deque
@@ -17,6 +18,7 @@ from snakepit._calls.execution import run_tool
 from snakepit._calls.keptcalls import KeptCalls
 from snakepit._calls.quicktools import QuickTools
 from snakepit._calls.runners import LoopRunner
+from snakepit._sessions import memorytools
 from snakepit._sessions.fences import Fences
 from snakepit._telemetry import tracing
 from snakepit._tools import check, hooks, variables
@@ -27,8 +29,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from snakepit._calls.interrupt import Token
+    from snakepit._calls.memories import Memories
+    from snakepit._calls.memoryrequests import MemoryRequests
     from snakepit._calls.request import Request
     from snakepit._calls.runners import Runner
+    from snakepit._sessions.memory.stay import Stay
     from snakepit._tools.toolbox import Tool, Toolbox
 
 # How many calls may wait for a slot: as many as a lane may have open.
@@ -83,6 +88,9 @@ class Dispatcher:
         """Makes the context variables of a call."""
         self.kept = KeptCalls()
         self.quick = QuickTools(toolbox.tools)
+        self.stays: dict[str, Stay] = {}
+        """The memories of sessions, by their ids."""
+        self._memories: Memories | None = None
         self._inspection = inspection.Inspection()
         self._runner = runner
         self._loop = loop or ToolLoop()
@@ -101,7 +109,33 @@ class Dispatcher:
 
     def new_call(self, request: Request, tool: Tool, link: Link) -> Call:
         """Makes a call with the pool's knobs for results."""
-        return Call(request, tool, link, strict=self.strict, knobs=self.knobs)
+        call = Call(request, tool, link, strict=self.strict, knobs=self.knobs)
+        call.find_stay = self._find_stay
+        return call
+
+    def memories(self) -> Memories:
+        """Gives what loads and drops the memories of sessions."""
+        made = self._memories
+        if made is not None:
+            return made
+        from snakepit._calls.memories import Memories  # noqa: PLC0415  few adapters need it
+
+        made = Memories(self.stays, self.toolbox.adapter, self._loop)
+        with self._lock:  # several threads may be the first
+            self._memories = self._memories or made
+            return self._memories
+
+    def _find_stay(self, call: Call) -> Stay:
+        if self._memories is None:
+            with call.mask_interrupt():  # an interrupt could leave an import half done
+                self.memories()
+        return self.memories().find(call)
+
+    @functools.cached_property
+    def _memory_requests(self) -> MemoryRequests:
+        from snakepit._calls.memoryrequests import MemoryRequests  # noqa: PLC0415  as above
+
+        return MemoryRequests(self.memories())
 
     def open(self, request: Request, link: Link) -> Call | None:
         """Takes a call. The link always gets its end, a refusal included.
@@ -117,10 +151,21 @@ class Dispatcher:
                 begun = list(self._begun())
             self._inspection.answer(request, link, begun)
             return None
+        if request.tool == memorytools.LIST:
+            numbers = {session: stay.number for session, stay in self.stays.copy().items()}
+            link.end(request.codec.encode(numbers, strict=True), None)
+            return None
+        if request.tool in (memorytools.SAVE, memorytools.DROP):
+            return self._memory_requests.open(request, link)
         return self._open_tool(request, link)
 
+    def _find_unlisted(self, name: str) -> Tool | None:
+        if name == memorytools.LOAD:
+            return self.memories().load_tool
+        return self.toolbox.find_unlisted(name)
+
     def _open_tool(self, request: Request, link: Link) -> Call | None:
-        tool = self.toolbox.tools.get(request.tool) or self.toolbox.find_unlisted(request.tool)
+        tool = self.toolbox.tools.get(request.tool) or self._find_unlisted(request.tool)
         if tool is None:
             link.end(b"", self._unknown(request))
             return None

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 import msgspec
 
 from snakepit import _values
-from snakepit._api.context import Context
+from snakepit._api.context import Context, running
 from snakepit._calls.call import in_loop
 from snakepit._lane.streams import Connection, Inbound, Outbound
 from snakepit._sessions import state
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from snakepit._calls.threads import Threads
     from snakepit._lane.compact import CompactCall
     from snakepit._lane.plaintool import PlainTool
+    from snakepit._sessions.memory.stay import Stay
     from snakepit._values import Parts
 
 # For so many seconds after its arrival a call's own copy of the session's state is used.
@@ -141,6 +142,14 @@ class PlainCall(msgspec.Struct, eq=False):
     def report(self, done: float, total: float, message: str) -> None:
         """Reports progress to the caller."""
         self.promoted().report(done, total, message)
+
+    def stay(self) -> Stay:
+        """Gives the memory of the call's session."""
+        asked = self.asked
+        stay = self.path.dispatcher.stays.get(asked.session)
+        if stay is not None and stay.epoch == asked.epoch and running.get() is self:
+            return stay
+        return self.promoted().stay()
 
     def children(self) -> Children:
         """Gives the processes that end with the call."""

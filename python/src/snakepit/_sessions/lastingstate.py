@@ -30,6 +30,7 @@ class LastingState(State):
             of_running_call: gives the state of the session's running call.
             earlier: the state of the call that has made the Session.
         """
+        self._port = first._port  # noqa: SLF001  Session.memory asks it
         self._earlier = earlier
         self._first = first
         self._of_running_call = of_running_call

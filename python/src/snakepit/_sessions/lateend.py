@@ -14,6 +14,7 @@ from snakepit._sessions.state import SET, HostTools, State
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from snakepit._sessions.memory.stay import Stay
     from snakepit._sessions.session import Session
 
 
@@ -35,6 +36,7 @@ class _Dropping:
     def __init__(self, port: HostTools, session: str) -> None:
         self._port = port
         self._session = session
+        self._stay: Stay | None = None
 
     def ask(self, tool: str, arguments: Mapping[str, object]) -> Any:
         return self._drop() if tool == SET else self._port.ask(tool, arguments)
@@ -44,6 +46,15 @@ class _Dropping:
 
     def in_loop(self) -> bool:
         return self._port.in_loop()
+
+    def stay(self) -> Stay:
+        """Gives an empty memory that isn't kept: the session's own is no longer the resource's."""
+        from snakepit._sessions.memory.stay import Stay  # noqa: PLC0415  few adapters need it
+
+        if self._stay is None:
+            self._drop()
+            self._stay = Stay()
+        return self._stay
 
     def _drop(self) -> int:
         text = "a resource of an earlier stay of the session %r ends only now; its write is dropped"

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
+from snakepit._sessions import forkhook  # noqa: F401  it must be imported before any adapter
 from snakepit._sessions.state import HostTools, State
+
+if TYPE_CHECKING:
+    from snakepit._sessions.memory.loss import MemoryLoss
 
 
 class Session:
@@ -24,6 +28,39 @@ class Session:
         """Grows each time the session gets another home."""
         self.state: Final = State(port)
         """The small mapping that the host keeps for the session."""
+
+    @property
+    def memory(self) -> dict[Any, Any]:
+        """A dict of live objects that outlives the worker: the host keeps checkpoints of it.
+
+        Values can be anything that can be pickled, and changes in place count. Ask for the dict in
+        each call: after a sleep or a move the session has another one.
+
+        Raises:
+            UnimplementedError: the host doesn't keep the memory of sessions.
+            Error: the checkpoint can't be loaded.
+        """
+        if type(self) is not Session and "memory" in getattr(self, "__dict__", ()):
+            return vars(self)["memory"]  # type: ignore[no-any-return]  # a subclass's own
+        port: Any = self.state._port  # noqa: SLF001  the SDK's own
+        return port.stay().memory  # type: ignore[no-any-return]  # the port is a call
+
+    @memory.setter
+    def memory(self, value: dict[Any, Any]) -> None:
+        if hasattr(self, "__dict__"):  # a released subclass may have an attribute of this name
+            vars(self)["memory"] = value
+        elif value is not self.memory:  # ``session.memory |= …`` assigns the same dict
+            raise AttributeError("session.memory can't be replaced: use its clear and update")
+
+    def take_loss(self) -> MemoryLoss | None:
+        """Gives what the memory has lost since a call last asked; None if nothing is lost.
+
+        Raises:
+            Error: as for memory.
+        """
+        port: Any = self.state._port  # noqa: SLF001  the SDK's own
+        loss: MemoryLoss | None = port.stay().take_loss()
+        return loss
 
     @property
     def fencing_token(self) -> int:

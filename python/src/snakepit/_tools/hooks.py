@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit import errors
 from snakepit._api.context import Context
 from snakepit._api.tool import RESERVED, DefinitionError, definition_of
+from snakepit._sessions import memorytools
 from snakepit._tools import reading
 from snakepit._tools.lastingsession import LastingSession
 
@@ -71,6 +72,8 @@ CLOSE: Final = _hook("close", _closed, "moved")
 HOOKS: Final = (OPEN, RESTORE, SAVE, CLOSE)
 STOP: Final = _hook("stop", _bare)
 """Ends a session's resources when the host stops. It's the SDK's own: no adapter has a method."""
+LOAD: Final = Hook("", memorytools.LOAD, memorytools.CAPABILITY, _bare)
+"""Loads a session's memory. Every worker has it."""
 
 
 def find(adapter: object, base: type) -> Iterator[tuple[Hook, Callable[..., Any], bool]]:

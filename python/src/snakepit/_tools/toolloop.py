@@ -49,7 +49,7 @@ class ToolLoop:
         Raises:
             BaseException: what it raised.
         """
-        outcome = _outcome(work) if variables is None else _outcome_with(work, variables)
+        outcome = outcome_of(work) if variables is None else _outcome_with(work, variables)
         value, failure = asyncio.run_coroutine_threadsafe(outcome, self.start()).result()
         if failure is not None:
             raise failure
@@ -79,7 +79,7 @@ def call_in_loop(loop: asyncio.AbstractEventLoop, work: Callable[[], object]) ->
         return
 
 
-async def _outcome(work: Awaitable[Any]) -> tuple[Any, BaseException | None]:
+async def outcome_of(work: Awaitable[Any]) -> tuple[Any, BaseException | None]:
     """Returns an exception instead of raising it: SystemExit would end the loop."""
     try:
         return await work, None
@@ -90,7 +90,7 @@ async def _outcome(work: Awaitable[Any]) -> tuple[Any, BaseException | None]:
 async def _outcome_with(
     work: Awaitable[Any], variables: contextvars.Context
 ) -> tuple[Any, BaseException | None]:
-    return await asyncio.create_task(_outcome(work), context=variables)
+    return await asyncio.create_task(outcome_of(work), context=variables)
 
 
 def _run(loop: asyncio.AbstractEventLoop) -> None:

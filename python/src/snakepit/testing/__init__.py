@@ -17,6 +17,9 @@ A second harness can take the session over, as another worker does after the fir
         second.take_over(first)
         assert second.call("history") == ["hello"]
 
+``session.memory`` goes through real pickles when a test calls ``sleep``, or ``checkpoint`` and then
+``kill_worker``.
+
 Arguments and results are checked, encoded and decoded as on the way to a worker and back. A failed
 call raises the error that a caller gets.
 """
@@ -24,6 +27,8 @@ call raises the error that a caller gets.
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import functools
 import inspect
 import threading
 import time
@@ -36,21 +41,26 @@ from typing_extensions import override
 
 from snakepit import _adapter, _target, _values, errors
 from snakepit._api.caller import Caller
+from snakepit._api.tool import RESERVED
 from snakepit._calls import wire
 from snakepit._calls.call import Call, HostCall, Link
 from snakepit._calls.dispatch import Dispatcher
 from snakepit._calls.hiddenerror import hidden, is_hidden
 from snakepit._calls.request import Request
 from snakepit._calls.runners import ThreadRunner
+from snakepit._sessions import memorytools
 from snakepit._sessions.state import GET, SET
 from snakepit._tools import hooks
 from snakepit._tools.results.result import knobs_of
 from snakepit._tools.toolloop import ToolLoop
+from snakepit.testing import _memoryhost
 from snakepit.testing._memorystate import SessionRecord
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
     from types import TracebackType
+
+    from snakepit._tools.toolbox import Toolbox
 
 __all__ = ["Harness", "Progress", "RunningCall"]
 
@@ -107,8 +117,10 @@ class Harness:
                 don't fit.
         """
         found = _target.find(adapter) if isinstance(adapter, str) else adapter
-        self._toolbox = _target.toolbox_of(found, adapter_args)
-        self._loop = ToolLoop()
+        self._new_toolbox = functools.partial(_target.toolbox_of, found, adapter_args)
+        self._strict = strict
+        self._knobs = knobs_of(aliases=result_aliases, check=check_results)
+        self._workers = contextlib.ExitStack()  # closes them, the killed ones too
         self._host_tools: dict[str, Callable[..., object]] = {}
         self._calls = 0
         self._closed = False
@@ -126,6 +138,11 @@ class Harness:
         """How many seconds each call may take."""
         self.progress: list[Progress] = []
         """The tools' progress reports, oldest first."""
+        self._start_worker()
+
+    def _start_worker(self) -> None:
+        self._toolbox = self._new_toolbox()
+        self._loop = ToolLoop()
         try:
             _adapter.setup(self._toolbox, self._loop)
         except BaseException:
@@ -133,9 +150,11 @@ class Harness:
             raise
         pool = ThreadRunner(self._toolbox.slots)
         self._dispatcher = pool.dispatcher = Dispatcher(
-            self._toolbox, pool, loop=self._loop, strict=strict
+            self._toolbox, pool, loop=self._loop, strict=self._strict
         )
-        self._dispatcher.knobs = knobs_of(aliases=result_aliases, check=check_results)
+        self._dispatcher.knobs = self._knobs
+        self._dispatcher.memories().read = _memoryhost.read
+        self._workers.callback(_close_worker, self._dispatcher, self._toolbox, self._loop)
 
     @property
     def adapter(self) -> Any:
@@ -163,12 +182,7 @@ class Harness:
         if self._closed:
             return
         self._closed = True
-        self._dispatcher.end_all()
-        self._dispatcher.close()
-        try:
-            _adapter.close(self._toolbox, self._loop)
-        finally:
-            self._dispatcher.drain(self._loop.close)  # cancelled tools may still clean up on it
+        self._workers.close()
 
     def host_tool(self, name: str, function: Callable[..., object]) -> None:
         """Offers a function to tools, as ``ctx.host.NAME`` and ``ctx.call("NAME", …)``.
@@ -216,8 +230,10 @@ class Harness:
         name = self._name(session)
         held = self._held(name)
         held.record.epoch += 1
-        held.epoch, held.begun = held.record.epoch, True
+        held.epoch, held.begun, held.has_lost_home = held.record.epoch, True, True
         state = {k: data for k, (data, _) in held.record.values.items()}
+        self._wake(name)  # if this fails, the next call restores the session again
+        held.has_lost_home = False
         self._run_hook(hooks.RESTORE, name, {"state": state, "saved": saved})
 
     def save_session(self, session: str | None = None) -> bytes | None:
@@ -226,7 +242,7 @@ class Harness:
         return saved
 
     def close_session(self, session: str | None = None, *, moved: bool = False) -> None:
-        """Calls on_session_close, and drops the session and its state.
+        """Calls on_session_close, and drops the session with its state and memory.
 
         Args:
             session: its name.
@@ -235,13 +251,16 @@ class Harness:
         name = self._name(session)
         self._run_hook(hooks.CLOSE, name, {"moved": moved})
         self._toolbox.drop_cached(name)
+        if moved:
+            self.checkpoint(name)
+        self._drop_memory(name)
         if not moved:
             self._sessions.pop(name, None)
 
     def take_over(
         self, other: Harness, session: str | None = None, *, planned: bool = False
     ) -> None:
-        """Moves a session with its state from another harness to this one.
+        """Moves a session with its state and memory from another harness to this one.
 
         Later calls of the session on the other harness can't write the state: they fail with
         FencedError.
@@ -250,7 +269,7 @@ class Harness:
             other: the session's old home.
             session: its name.
             planned: the session is first saved and closed at its old home. Otherwise the old home
-                counts as dead.
+                counts as dead, and the memory is that of the last checkpoint.
         """
         name = self._name(session)
         saved = other.save_session(name) if planned else None
@@ -259,6 +278,62 @@ class Harness:
             other.close_session(name, moved=True)
         self._sessions[name] = _HeldSession(record, record.epoch)
         self.restore_session(saved, name)
+
+    # The memory of sessions. The harness takes no checkpoint unless a test asks for one.
+
+    def memory(self, session: str | None = None) -> dict[Any, Any]:
+        """Gives a session's memory itself. It wakes the session, and doesn't count as a call."""
+        name = self._name(session)
+        self._load_memory(name)
+        return self._dispatcher.stays[name].memory
+
+    def checkpoint(self, session: str | None = None) -> dict[str, str]:
+        """Takes a checkpoint of a session's memory, as a host does between calls.
+
+        Returns:
+            Each key that can't be pickled, with the reason. The checkpoint lacks these keys.
+        """
+        name = self._name(session)
+        record, stay = self._held(name).record, self._dispatcher.stays.get(name)
+        if stay is None or stay.number != record.memory.stay:
+            return {}
+        return record.memory.save(stay, record.version)
+
+    def sleep(self, session: str | None = None) -> dict[str, str]:
+        """Takes a checkpoint and drops the memory, so that the next call has to unpickle it.
+
+        Returns:
+            What checkpoint returns.
+        """
+        left_out = self.checkpoint(session)
+        self._drop_memory(self._name(session))
+        return left_out
+
+    def kill_worker(self) -> None:
+        """Replaces the worker as after its death: the adapter is made and set up anew.
+
+        Running calls fail with worker_crashed. Each session is restored at its next call, with its
+        state and the last checkpoint of its memory. The old adapter is closed with the harness.
+        """
+        self._dispatcher.stop_all("worker_crashed")
+        self._dispatcher.end_all()
+        for held in self._sessions.values():
+            held.has_lost_home = held.begun and held.epoch == held.record.epoch
+        self._start_worker()
+
+    def _load_memory(self, session: str) -> None:
+        self._open(self._request(memorytools.LOAD, {}, session), ()).result()
+
+    def _wake(self, session: str) -> None:
+        """Loads a session's memory if it has one, and this home lacks it."""
+        held, stay = self._held(session), self._dispatcher.stays.get(session)
+        number = held.record.memory.stay
+        is_home = self.home and held.epoch == held.record.epoch
+        if number and is_home and (stay is None or stay.number != number):
+            self._load_memory(session)
+
+    def _drop_memory(self, session: str) -> None:
+        self._dispatcher.stays.pop(session, None)
 
     def _name(self, session: str | None) -> str:
         name = session if session is not None else self.session
@@ -320,6 +395,10 @@ class Harness:
         session = self.session or ""
         if session and self.home and not self._held(session).begun:
             self.open_session(session)
+        if session and self.home and self._held(session).has_lost_home:
+            self.restore_session(None, session)
+        if session:
+            self._wake(session)
         request = self._request(tool, arguments, session)
         request.stream, request.input = stream, bool(name)
         return self._open(request, chunks)
@@ -343,7 +422,10 @@ class Harness:
     def _open(self, request: Request, chunks: Iterable[object]) -> RunningCall:
         link = _HarnessLink(request.tool, chunks, self._host_tools, self.progress)
         if request.session:
-            link.state = _state_tools(self._held(request.session).record, request.epoch)
+            record = self._held(request.session).record
+            link.state = _session_tools(record, request.epoch)
+            if not request.tool.startswith(RESERVED):
+                link.on_run = record.memory.count_call
         call = self._dispatcher.open(request, link)
         return RunningCall(link, call, self._dispatcher)
 
@@ -357,13 +439,32 @@ class _HeldSession:
     """The session's epoch when this harness got it."""
     begun: bool = False
     """Whether it was opened or restored here."""
+    has_lost_home: bool = False
+    """It's restored at its next call."""
 
 
-def _state_tools(record: SessionRecord, epoch: int) -> dict[str, Callable[..., object]]:
+def _close_worker(dispatcher: Dispatcher, toolbox: Toolbox, loop: ToolLoop) -> None:
+    dispatcher.end_all()
+    dispatcher.close()
+    try:
+        _adapter.close(toolbox, loop)
+    finally:
+        dispatcher.drain(loop.close)  # cancelled tools may still clean up on it
+
+
+def _session_tools(record: SessionRecord, epoch: int) -> dict[str, Callable[..., object]]:
     def change(changes: list[dict[str, Any]]) -> int:
         return record.change(epoch, changes)
 
-    return {GET: record.read, SET: change}
+    def open_memory(stay: int) -> dict[str, object]:
+        record.check_epoch(epoch)
+        return record.memory.open(stay, record.version)
+
+    def hold(stay: int, **_more: object) -> None:
+        record.check_epoch(epoch)
+        record.memory.hold(stay, record.version)
+
+    return {GET: record.read, SET: change, memorytools.OPEN: open_memory, memorytools.HOLD: hold}
 
 
 class RunningCall:
@@ -435,7 +536,9 @@ class _HarnessLink(Link):
         self.closed = False
         self.ended = False
         self.state: dict[str, Callable[..., object]] = {}
-        """The host's tools for the session's state."""
+        """The host's tools for the session's state and memory."""
+        self.on_run: Callable[[], None] = lambda: None
+        """Called at the end of a call whose tool has begun."""
         self._tool = tool
         self._input = iter(chunks)
         self._host_tools = host_tools
@@ -477,6 +580,8 @@ class _HarnessLink(Link):
 
     @override
     def end(self, payload: bytes, error: errors.Error | None) -> None:
+        if self.call is not None and self.call.started:
+            self.on_run()
         with self.news:
             self.payload, self.error, self.ended = payload, error, True
             self.news.notify_all()

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit import _values, errors
 from snakepit._sessions.state import MAX_KEYS, MAX_STATE, encode
+from snakepit.testing._memoryhost import MemoryRecord
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -17,12 +18,13 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class SessionRecord:
-    """One session's epoch and state. All harnesses that have the session share it."""
+    """One session's epoch, state and memory. All harnesses that have the session share it."""
 
     epoch: int = 1
     version: int = 0
     values: dict[str, tuple[bytes, int]] = field(default_factory=dict[str, tuple[bytes, int]])
     lock: threading.Lock = field(default_factory=threading.Lock)
+    memory: MemoryRecord = field(default_factory=MemoryRecord)
 
     def read(self) -> dict[str, list[Any]]:
         """Gives the state as the host's tool snakepit.state.get does."""
@@ -49,9 +51,7 @@ class SessionRecord:
             PayloadTooLargeError: the state would have too many keys or bytes.
         """
         with self.lock:
-            if epoch != self.epoch:
-                text = f"the session has epoch {self.epoch}, and the call {epoch}"
-                raise errors.FencedError(text)
+            self.check_epoch(epoch)
             values = dict(self.values)
             for change in changes:
                 self._apply(values, change)
@@ -65,6 +65,12 @@ class SessionRecord:
             self.version += 1
             self.values = values
             return self.version
+
+    def check_epoch(self, epoch: int) -> None:
+        """Raises FencedError if the session has another epoch."""
+        if epoch != self.epoch:
+            text = f"the session has epoch {self.epoch}, and the call {epoch}"
+            raise errors.FencedError(text)
 
     def _apply(self, values: dict[str, tuple[bytes, int]], change: Change) -> None:
         key: str = change["key"]

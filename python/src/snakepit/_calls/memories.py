@@ -1,0 +1,230 @@
+"""How a call gets its session's dict: the steps open, load and hold of proto/MEMORY.md."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import threading
+import time
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+from snakepit import errors
+from snakepit._api.context import Context, running
+from snakepit._calls.batchport import BatchPort
+from snakepit._calls.call import IN_CHILD, Call
+from snakepit._calls.migration import Migration
+from snakepit._sessions import memorytools
+from snakepit._sessions.memory.loss import MemoryLoss, combined
+from snakepit._sessions.memory.reclaimer import Reclaimer
+from snakepit._sessions.memory.stay import Stay
+from snakepit._sessions.memory.store import Connection
+from snakepit._tools import hooks
+from snakepit._tools.toolbox import hook_tool
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from snakepit._sessions.memory.image import Image
+    from snakepit._tools.toolloop import ToolLoop
+
+# How often a call begins again after another worker was quicker.
+_ATTEMPTS: Final = 8
+# How often a call looks whether another call has loaded the dict, in seconds.
+_TURN_INTERVAL: Final = 0.002
+
+_loading: Final = contextvars.ContextVar("snakepit.loading", default="")
+"""The session whose checkpoint is being unpickled or migrated."""
+
+
+class _Loss(msgspec.Struct):
+    calls: int = 0
+    is_exact: bool = True
+    state_is_newer: bool = False
+    checkpoint_at: float | None = None
+
+    def public(self) -> MemoryLoss:
+        at = None if self.checkpoint_at is None else datetime.fromtimestamp(self.checkpoint_at, UTC)
+        return MemoryLoss(self.calls, self.is_exact, self.state_is_newer, checkpoint_at=at)
+
+
+class _Opened(msgspec.Struct):
+    stay: int
+    manifest: bytes | None = None
+    socket: str | None = None
+    ticket: bytes | None = None
+    loss: _Loss | None = None
+
+
+@dataclass(slots=True, eq=False)
+class _Turn:
+    """One thread's right to go through the steps for a session."""
+
+    call: Call
+
+
+class Memories:
+    """The dicts of a worker's sessions."""
+
+    def __init__(self, stays: dict[str, Stay], adapter: object | None, loop: ToolLoop) -> None:
+        """Takes the table that the fast path reads, and what on_memory_migrate needs."""
+        self.stays = stays
+        self.load_tool = hook_tool(hooks.LOAD, self._run_load_hook, is_async=False)
+        self.read: Callable[[str, bytes, Callable[[], None]], Image] = _read_from_store
+        """Reads a checkpoint by a socket and a ticket. The harness replaces it."""
+        self._migration = Migration(adapter, loop)
+        self._reclaimer = Reclaimer()
+        self._lock = threading.Lock()  # for changes of stays
+        self._turns: dict[str, _Turn] = {}
+
+    def find(self, own: Call) -> Stay:
+        """Gives the current dict of a call's session. The adapter may have kept the Session."""
+        session = own.request.session
+        now = _running_call() or own
+        if now.tool.cache is not None:
+            _keep_from_cache(now)
+        call = now if now.request.session == session and not now.ended else own
+        stay = self.stays.get(session)
+        epoch = None if stay is None else stay.epoch
+        if stay is not None and epoch is not None and (call.ended or epoch == call.request.epoch):
+            return stay
+        if call.in_child():
+            raise RuntimeError(IN_CHILD)
+        if call.ended:
+            text = f"the call has ended, and the memory of the session {session!r} isn't here"
+            raise errors.CallCancelledError(text, hint="use it during its calls")
+        return call.last_stay or self._open_in_turn(call)
+
+    def drop(self, session: str, number: int) -> None:
+        """Forgets a dict, and leaves its items to a call that is being stopped."""
+        with self._lock:
+            stay = self.stays.get(session)
+            if stay is None or stay.number != number:
+                return
+            del self.stays[session]
+        size = stay.size if stay.memory else 0
+        del stay
+        self._reclaimer.note(size)
+
+    def _run_load_hook(self, ctx: Context, **_more: Any) -> None:
+        call = _running_call()
+        if call is None or ctx.session is None:
+            text = f"{ctx.tool} is about a session, and this call belongs to none"
+            raise errors.InvalidArgumentsError(text)
+        self._open_in_turn(call)
+
+    def _open_in_turn(self, call: Call) -> Stay:
+        """Takes no lock and masks no interrupt, so a cancel also ends a slow unpickling."""
+        session, turn = call.request.session, _Turn(call)
+        try:
+            try:
+                self._await_turn(session, turn)
+                return self._open(call)
+            finally:
+                self._end_turn(session, turn)
+        finally:
+            self._end_turn(session, turn)  # the interrupt, which comes once, may have hit the first
+
+    def _await_turn(self, session: str, turn: _Turn) -> None:
+        while (other := self._turns.setdefault(session, turn)) is not turn:
+            is_in_hook = other.call is turn.call and turn.call.tool is self.load_tool
+            if is_in_hook or _loading.get() == session:
+                msg = "session.memory doesn't exist while its checkpoint is loaded; "
+                msg += "in on_memory_migrate, use checkpoint.load(…) and return the dict"
+                raise RuntimeError(msg)
+            turn.call.check_running()
+            time.sleep(_TURN_INTERVAL)
+
+    def _end_turn(self, session: str, turn: _Turn) -> None:
+        if self._turns.get(session) is turn:
+            del self._turns[session]
+
+    def _open(self, call: Call) -> Stay:
+        stay = self.stays.get(call.request.session)
+        if stay is not None and stay.epoch == call.request.epoch:
+            if call.tool is not self.load_tool:
+                return stay  # another call has loaded it meanwhile
+            stay.epoch = None  # the host doubts that it's current
+        del stay
+        for _ in range(_ATTEMPTS - 1):
+            with contextlib.suppress(errors.ConflictError):
+                return self._go_through_steps(call)
+        return self._go_through_steps(call)
+
+    def _go_through_steps(self, call: Call) -> Stay:
+        session = call.request.session
+        stay = self.stays.get(session)
+        number = 0 if stay is None else stay.number
+        opened = _ask_open(call, number)
+        if not opened.stay:
+            call.last_stay = stay or Stay()
+            return call.last_stay
+        if stay is None or opened.stay != number:
+            del stay  # it's to be freed before the next one is read
+            self.drop(session, number)
+            stay = self._load(call, opened)
+            with self._lock:
+                self.stays[session] = stay
+        call.ask(memorytools.HOLD, {"stay": opened.stay, "manifest": opened.manifest or b""})
+        stay.epoch = call.request.epoch
+        return stay
+
+    def _load(self, call: Call, opened: _Opened) -> Stay:
+        loss = None if opened.loss is None else opened.loss.public()
+        if not opened.ticket:
+            return Stay(opened.stay, loss=loss)
+        image = self.read(opened.socket or "", opened.ticket, call.check_running)
+        variables = contextvars.copy_context()
+        variables.run(_loading.set, call.request.session)
+        memory = variables.run(self._migration.unpickle, image, call)
+        return Stay(opened.stay, memory, combined(image.layout.loss, loss), image.layout.size())
+
+
+def _running_call() -> Call | None:
+    """Gives the call that this thread or task works for.
+
+    Raises:
+        RuntimeError: it's a batch.
+    """
+    found: Any = running.get()
+    if found is None:
+        return None
+    port: Any = found._port if isinstance(found, Context) else found  # noqa: SLF001  the SDK's own
+    if isinstance(port, Call):
+        return port
+    if isinstance(port, BatchPort):
+        msg = "a batch serves several callers: use session.memory in a tool without batch"
+        raise RuntimeError(msg)  # noqa: TRY004  no argument has a wrong type
+    promoted: Call = port.promoted()
+    return promoted
+
+
+def _keep_from_cache(call: Call) -> None:
+    if (
+        call.in_child() and memorytools.OPEN not in call.host_tools
+    ):  # the cache wouldn't learn of it
+        raise RuntimeError("a tool with a cache must use session.memory before it forks")
+    call.host_tools.add(memorytools.OPEN)
+
+
+def _ask_open(call: Call, number: int) -> _Opened:
+    try:
+        answer = call.ask(memorytools.OPEN, {"stay": number})
+    except errors.Error as e:
+        # A plain go-plugin host has neither tools nor epochs.
+        is_plain_host = e.reason == "host_unreachable" and not call.request.epoch
+        if not is_plain_host and e.reason not in ("tool_not_found", "invalid_tool_name"):
+            raise
+        text = "this worker's host doesn't keep the memory of sessions"
+        hint = "run the adapter under a later version of snakepit, or use session.state"
+        raise errors.UnimplementedError(text, hint=hint) from None
+    return msgspec.convert(answer, _Opened)
+
+
+def _read_from_store(socket: str, ticket: bytes, check: Callable[[], None]) -> Image:
+    with Connection(check) as store:
+        store.open(socket, ticket)
+        return store.read()

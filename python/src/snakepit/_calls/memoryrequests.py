@@ -1,0 +1,133 @@
+"""The host's requests to save and to drop a session's memory. They need no slot."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections import deque
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from snakepit import errors
+from snakepit._calls import wire
+from snakepit._calls.call import Call, stopped
+from snakepit._sessions import memorytools
+from snakepit._sessions.memory.save import save
+from snakepit._sessions.memory.store import Connection
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from snakepit._calls.call import Link
+    from snakepit._calls.memories import Memories
+    from snakepit._calls.request import Request
+
+_SAVE_THREADS: Final = 16
+_MAX_WAITING: Final = 1024  # as many as a lane may have open
+
+
+class _Arguments(msgspec.Struct):
+    session: str
+    stay: int
+    socket: str = ""
+    ticket: bytes = b""
+
+
+class MemoryRequests:
+    """Answers the requests on threads of its own."""
+
+    def __init__(self, memories: Memories) -> None:
+        """Starts nothing yet."""
+        self._memories = memories
+        self._saves = _Queue("memory-save", _SAVE_THREADS)
+        self._drops = _Queue("memory-drop", 1)  # they don't wait for slow saves
+
+    def open(self, request: Request, link: Link) -> Call | None:
+        """Takes a request as Dispatcher.open does. The Call only carries a cancel."""
+        try:
+            arguments = msgspec.convert(request.codec.decode(request.payload), _Arguments)
+        except (errors.Error, msgspec.ValidationError) as e:
+            link.end(b"", errors.InvalidArgumentsError(f"{request.tool}: {e}"))
+            return None
+        call = link.call = Call(request, self._memories.load_tool, link, strict=True)
+        is_save = request.tool == memorytools.SAVE
+        queue, work = (self._saves, self._save) if is_save else (self._drops, self._drop)
+        if not queue.add(partial(_answer, call, partial(work, call, arguments))):
+            link.end(b"", errors.make("queue_full", f"the worker has no room for {request.tool}"))
+            return None
+        return call
+
+    def _save(self, call: Call, arguments: _Arguments) -> None:
+        stay = self._memories.stays.get(arguments.session)
+        if stay is None or stay.number != arguments.stay:
+            text = f"this worker doesn't have that memory of the session {arguments.session!r}"
+            raise errors.make("session_not_found", text)
+        with Connection(partial(_check, call)) as store:
+            store.open(arguments.socket, arguments.ticket)
+            save(stay, store)
+
+    def _drop(self, _call: Call, arguments: _Arguments) -> None:
+        self._memories.drop(arguments.session, arguments.stay)
+
+
+def _check(call: Call) -> None:
+    if call.link.closed:
+        raise errors.Cancelled
+    if call.deadline is not None and time.monotonic() > call.deadline:
+        raise errors.Cancelled("deadline")
+    call.raise_if_stopped()
+
+
+def _answer(call: Call, work: Callable[[], None]) -> None:
+    error = None
+    try:
+        work()
+    except errors.Cancelled as e:
+        error = stopped(e.reason, call.request.tool, call.request.id, ran=True)
+    except errors.Error as e:
+        error = e.with_traceback(None)  # its frames have views of the adapter's buffers
+    except BaseException as e:  # noqa: BLE001  a value's own code may raise anything
+        described = wire.describe(e)
+        text = f"the session's memory can't be saved: {described.type}: {described.message}"
+        error = errors.ToolFailedError(wire.cut(text), exception=described)
+    call.ended = True
+    call.link.end(b"", error)
+
+
+class _Queue:
+    """Runs jobs in order on a few threads, which end when no job waits."""
+
+    def __init__(self, name: str, threads: int) -> None:
+        self._name = name
+        self._most = threads
+        self._lock = threading.Lock()
+        # Guarded by the lock.
+        self._jobs: deque[Callable[[], None]] = deque()
+        self._threads = 0
+
+    def add(self, job: Callable[[], None]) -> bool:
+        """Returns False if the job won't run."""
+        with self._lock:
+            if self._threads == self._most:
+                has_room = len(self._jobs) < _MAX_WAITING
+                if has_room:
+                    self._jobs.append(job)
+                return has_room
+            try:
+                threading.Thread(target=self._run, name=self._name, daemon=True).start()
+            except RuntimeError:  # the system allows no further thread
+                return False
+            self._threads += 1
+            self._jobs.append(job)
+            return True
+
+    def _run(self) -> None:
+        while True:
+            with self._lock:
+                if not self._jobs:
+                    self._threads -= 1
+                    return
+                job = self._jobs.popleft()
+            job()

@@ -1,0 +1,53 @@
+"""What the hook on_memory_migrate gets."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._sessions.memory.memory import Memory
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from snakepit._sessions.memory.image import Image
+
+
+class Checkpoint:
+    """A checkpoint of a session's memory that the adapter's present code can't unpickle."""
+
+    def __init__(self, image: Image, error: Exception) -> None:
+        """Made by the SDK."""
+        self.error: Final = error
+        """What unpickling has raised."""
+        self._image = image
+        self._loaded = Memory()
+
+    def load(self, renamed: Mapping[str, object] | None = None) -> dict[Any, Any]:
+        """Unpickles the checkpoint again. Each call gives new objects.
+
+        Args:
+            renamed: what to use in the place of old names. ``"old.module.Class"`` maps to a class
+                or a function, and ``"old.module"`` to a module or its name. For a class that is
+                gone, ``types.SimpleNamespace`` gives objects with the old attributes.
+
+        Raises:
+            Exception: what unpickling raises.
+        """
+        self._loaded = self._image.unpickle_copy(renamed or {})
+        return self._loaded
+
+
+def migrated(checkpoint: Checkpoint, result: object) -> Memory:
+    """Makes the memory of what the hook has returned.
+
+    Raises:
+        TypeError: that isn't a dict, or has a value that can't be pickled.
+    """
+    if not isinstance(result, dict):
+        msg = f"on_memory_migrate returns the memory as a dict, not {type(result).__name__}"
+        raise TypeError(msg)
+    items = dict(result)
+    memory = checkpoint._loaded  # noqa: SLF001  the loaded values may refer to this dict
+    memory.clear()
+    memory.update(items)
+    return memory

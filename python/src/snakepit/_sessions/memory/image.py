@@ -1,0 +1,89 @@
+"""A checkpoint that a worker has read, and the unpickling of it."""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import mmap
+import pickle
+from typing import TYPE_CHECKING, Any, Final
+
+from typing_extensions import override
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping
+
+    from snakepit._sessions.memory.layout import Layout
+    from snakepit._sessions.memory.memory import Memory
+
+# Smaller buffers come from the heap, since a process may have only some 65,000 mappings.
+_MIN_MAPPING: Final = 1 << 20
+
+
+class Image:
+    """The bytes of a checkpoint, placed where the unpickled arrays will use them."""
+
+    def __init__(self, layout: Layout, fill: Callable[[memoryview], object]) -> None:
+        """Reads a checkpoint.
+
+        Args:
+            layout: its layout.
+            fill: fills a view with the next bytes of its chunks.
+        """
+        self.layout = layout
+        self._pickle = _allocate(layout.size() - sum(layout.buffers))
+        self._buffers = [_allocate(size) for size in layout.buffers]
+        for place in (*self._places_in_pickle(), *self._buffers):
+            fill(place)
+
+    def unpickle(self) -> Memory:
+        """Makes the memory. Its arrays use the image's buffers."""
+        buffers = map(pickle.PickleBuffer, self._buffers)
+        return _filled(*pickle.loads(self._pickle, buffers=buffers))  # noqa: S301  the pool's own
+
+    def unpickle_copy(self, renamed: Mapping[str, object]) -> Memory:
+        """Makes a memory that shares nothing with the image."""
+        copies = [_allocate(len(buffer)) for buffer in self._buffers]
+        for copy, buffer in zip(copies, self._buffers, strict=True):
+            copy[:] = buffer
+        unpickler = _Renaming(io.BytesIO(self._pickle), buffers=map(pickle.PickleBuffer, copies))
+        unpickler.renamed = renamed
+        return _filled(*unpickler.load())
+
+    def _places_in_pickle(self) -> Iterator[memoryview]:
+        """Gives the stretches between the payloads, and then those of the payloads."""
+        payloads = []
+        start = shift = 0
+        for offset, size in self.layout.payloads:
+            end = offset + shift
+            yield self._pickle[start:end]
+            payloads.append(self._pickle[end : end + size])
+            start, shift = end + size, shift + size
+        yield self._pickle[start:]
+        yield from payloads
+
+
+class _Renaming(pickle.Unpickler):
+    renamed: Mapping[str, object]
+
+    @override
+    def find_class(self, module: str, name: str, /) -> Any:
+        if f"{module}.{name}" in self.renamed:
+            return self.renamed[f"{module}.{name}"]
+        moved = self.renamed.get(module, module)
+        return super().find_class(getattr(moved, "__name__", str(moved)), name)
+
+
+def _filled(memory: Memory, items: dict[Any, Any]) -> Memory:
+    dict.update(memory, items)  # without trials
+    return memory
+
+
+def _allocate(size: int) -> memoryview:
+    """Gives zeroed bytes. Large ones go back to the system when they are freed."""
+    if size < _MIN_MAPPING:
+        return memoryview(bytearray(size))
+    mapping = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE)
+    with contextlib.suppress(AttributeError, OSError):  # this system has no huge pages
+        mapping.madvise(mmap.MADV_HUGEPAGE)  # a fork then copies 512 times fewer entries
+    return memoryview(mapping)

@@ -1,0 +1,80 @@
+"""The layout of a checkpoint, which says what its chunks are.
+
+A checkpoint is one pickle of protocol 5 with its out-of-band buffers. The pickle holds a pair: an
+empty Memory, which values may refer to, and a plain dict with the items.
+
+The chunks are cut from these parts, in this order, and each part begins a new chunk:
+
+1. the pickle without its payloads, which are its large bytes and texts;
+2. each payload;
+3. each buffer.
+
+So a change of one part never shifts the chunks of another.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+from snakepit import errors
+from snakepit._sessions.memory.loss import MemoryLoss  # noqa: TC001  msgspec reads the hint
+
+FORMAT: Final = 1
+
+MIN_PART: Final = 64 << 10
+"""A smaller payload or buffer stays in the pickle."""
+MAX_CHUNK: Final = 1 << 20
+_MAX_LAYOUT: Final = 4 << 20
+
+
+class _Numbered(msgspec.Struct):
+    format: int
+
+
+class Layout(_Numbered):
+    """The sizes of a checkpoint's parts, in bytes."""
+
+    pickle: int
+    payloads: list[tuple[int, int]]
+    """For each payload its offset in the first part, and its size."""
+    buffers: list[int]
+    loss: MemoryLoss | None
+    """What no call has taken yet, and the keys that this checkpoint lacks."""
+
+    def size(self) -> int:
+        """Gives the bytes of all parts."""
+        return self.pickle + sum(size for _, size in self.payloads) + sum(self.buffers)
+
+
+def encode(layout: Layout) -> bytes:
+    """Encodes a layout.
+
+    Raises:
+        PayloadTooLargeError: it has too many parts.
+    """
+    data = msgspec.msgpack.encode(layout)
+    if len(data) > _MAX_LAYOUT:
+        count = len(layout.payloads) + len(layout.buffers)
+        text = f"the memory has {count} arrays and texts of 64 KiB or more, too many to be listed"
+        raise errors.PayloadTooLargeError(text, hint="join them into fewer, larger ones")
+    return data
+
+
+def decode(data: bytes | bytearray) -> Layout:
+    """Decodes a layout.
+
+    Raises:
+        InvalidError: another SDK has written it.
+    """
+    try:
+        number = msgspec.msgpack.decode(data, type=_Numbered).format
+        if number == FORMAT:
+            return msgspec.msgpack.decode(data, type=Layout)
+        why = f"it has format {number}, and this SDK reads format {FORMAT}"
+    except (msgspec.DecodeError, UnicodeDecodeError) as e:
+        why = f"its layout isn't one of the Python SDK ({e})"
+    text = f"the checkpoint of the session's memory can't be read: {why}"
+    hint = "the checkpoint is kept; run the pool with the SDK that has written it, or a later one"
+    raise errors.make("version_mismatch", text, hint=hint)

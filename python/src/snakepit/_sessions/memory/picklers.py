@@ -1,0 +1,93 @@
+"""Makes the picklers of a memory, and explains their failures."""
+
+from __future__ import annotations
+
+import copyreg
+import errno
+import functools
+import io
+import pickle
+import reprlib
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, Final, Protocol
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+_SHORTAGES: Final = (errno.ENOMEM, errno.EMFILE, errno.ENFILE, errno.ENOSPC, errno.EAGAIN)
+# How the containers of the standard library say that another thread has changed them.
+_CHANGES: Final = ("changed size during", "changed during iteration", "mutated during iteration")
+# In bytes. With these, 32 keys and their reasons fit the store's 64 KiB.
+_MAX_KEY: Final = 256
+_MAX_REASON: Final = 1024
+
+# cloudpickle's class attribute of this name hides the field that the pickler reads.
+_set_reducers: Final = vars(pickle.Pickler)["dispatch_table"].__set__
+
+
+class Sink(Protocol):
+    """Takes the output of a pickler."""
+
+    def write(self, data: Any, /) -> None:
+        """Takes the next bytes of the pickle."""
+        ...
+
+    def take_buffer(self, buffer: pickle.PickleBuffer, /) -> bool:
+        """Takes a buffer, or returns True to leave it in the pickle."""
+        ...
+
+
+@functools.cache
+def pickler_class() -> Any:
+    """Gives cloudpickle's Pickler if that is installed, else the standard one."""
+    try:
+        found = import_module("cloudpickle").CloudPickler
+    except ImportError:
+        return pickle.Pickler
+    return found if issubclass(found, pickle.Pickler) else pickle.Pickler  # before version 1.3
+
+
+def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink], None]:
+    """Makes a function that pickles some items of a memory with a class of picklers."""
+    reducers = dict(copyreg.dispatch_table)
+    if pickler_class() is not pickle.Pickler:
+        reducers.update(pickler_class().dispatch_table)
+    reducers.pop(io.TextIOWrapper, None)  # cloudpickle would turn an open file into a StringIO
+
+    def reduce_memory(found: dict[Any, Any]) -> Any:
+        return (type(memory), ()) if found is memory else found.__reduce_ex__(5)
+
+    reducers[type(memory)] = reduce_memory
+
+    def dump(items: dict[Any, Any], sink: Sink) -> None:
+        pickler = base(sink, protocol=5, buffer_callback=sink.take_buffer)
+        _set_reducers(pickler, reducers)
+        pickler.dump((memory, items))
+
+    return dump
+
+
+def is_passing(failure: Exception) -> bool:
+    """Tells whether a failure says nothing about the value, so that another try may succeed."""
+    if isinstance(failure, OSError):
+        return failure.errno in _SHORTAGES
+    if type(failure) is RuntimeError:
+        return any(words in str(failure) for words in _CHANGES)
+    return isinstance(failure, MemoryError)
+
+
+def name_of(key: object) -> str:
+    """Names a key for people."""
+    return _cut(key if isinstance(key, str) else reprlib.repr(key), _MAX_KEY)
+
+
+def reason_of(failure: BaseException) -> str:
+    """Says why a value can't be pickled."""
+    text = _cut(f"{type(failure).__name__}: {failure}", _MAX_REASON)
+    if pickler_class() is pickle.Pickler and ("<lambda>" in text or "<locals>" in text):
+        return f"{text}; install cloudpickle to keep lambdas, local functions and local classes"
+    return text
+
+
+def _cut(text: str, size: int) -> str:
+    return text[:size].encode(errors="backslashreplace")[:size].decode(errors="ignore")

@@ -1,0 +1,105 @@
+"""Writes a checkpoint in the way that holds the session's calls up for the shortest time.
+
+| the memory                | is pickled    | is frozen | is hashed and sent |
+|---------------------------|---------------|-----------|--------------------|
+| small                     | in the worker | by a copy | by the worker      |
+| large arrays              | in the worker | by a fork | by the child       |
+| many small objects        | in the child  | by a fork | by the child       |
+| large, and a fork failed  | in the worker | not       | by the worker      |
+"""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import threading
+from typing import TYPE_CHECKING, Final
+
+from snakepit import errors
+from snakepit._sessions.memory import clone, snapshot
+from snakepit._sessions.memory.child import Child, Report
+from snakepit._sessions.memory.memory import renew_trials
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from snakepit._sessions.memory.snapshot import Snapshot
+    from snakepit._sessions.memory.stay import Stay
+    from snakepit._sessions.memory.store import Connection
+
+# For so many seconds of CPU time the worker pickles, before it leaves that to a child.
+_BUDGET: Final = 0.012
+# Each child may come to need a copy of all that calls write while it runs.
+_MAX_CHILDREN: Final = 4
+
+_children: Final = threading.BoundedSemaphore(_MAX_CHILDREN)
+
+
+def save(stay: Stay, store: Connection) -> None:
+    """Writes a checkpoint to an open connection.
+
+    Raises:
+        ExhaustedError: worker_busy. A child has failed, and the next save goes another way.
+        Exception: the store's errors, and a failure to pickle that no key is at fault for.
+    """
+    renew_trials(stay.memory)
+    can_fork = stay.can_fork and clone.is_supported()
+    taken = _take(stay, store.check, has_child=can_fork and stay.can_pickle_in_child)
+    if taken is not None and taken.freeze():
+        store.tell_taken()
+    elif can_fork and _write_in_child(stay, taken, store):
+        return
+    taken = taken or snapshot.take(stay, store.check)
+    store.write(taken)
+    stay.size = taken.layout.size()
+
+
+def _take(stay: Stay, check: Callable[[], None], *, has_child: bool) -> Snapshot | None:
+    """Pickles the memory; None if a child is to do that."""
+    if not has_child:
+        return snapshot.take(stay, check)
+    if stay.is_slow:
+        return None
+    try:
+        return snapshot.take(stay, check, _BUDGET)
+    except snapshot.OverBudget:
+        return None
+
+
+def _write_in_child(stay: Stay, taken: Snapshot | None, store: Connection) -> bool:
+    """Returns False if the fork has failed, and nothing is written."""
+    with _place_for_child(store.check):
+        try:
+            child = Child(stay, taken, store)
+        except OSError:
+            return False
+        with child:
+            if taken is not None:
+                taken.parts.clear()  # calls couldn't resize a bytearray that has a view
+            report = child.finish(store.check)
+    _conclude(stay, report, has_pickled=taken is None)
+    return True
+
+
+@contextlib.contextmanager
+def _place_for_child(check: Callable[[], None]) -> Iterator[None]:
+    while not _children.acquire(timeout=0.05):
+        check()
+    try:
+        yield
+    finally:
+        _children.release()
+
+
+def _conclude(stay: Stay, report: Report, *, has_pickled: bool) -> None:
+    if report.error is not None:
+        reason, message, hint = report.error
+        raise errors.make(reason if reason in errors.REASONS else "internal", message, hint=hint)
+    if not report.trouble:
+        stay.size, stay.is_slow = report.size, report.seconds > _BUDGET
+        return
+    stay.can_pickle_in_child = False
+    stay.can_fork = has_pickled and not report.has_died
+    text = f"a forked child couldn't write the checkpoint of a session's memory: {report.trouble}"
+    logging.getLogger("snakepit").warning("%s; its calls will wait longer for checkpoints", text)
+    raise errors.make("worker_busy", text, hint="ask again; the worker then goes another way")

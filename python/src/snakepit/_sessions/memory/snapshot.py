@@ -1,0 +1,163 @@
+"""Pickles a memory into the parts of a checkpoint."""
+
+from __future__ import annotations
+
+import sys
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._sessions.memory import picklers
+from snakepit._sessions.memory.layout import FORMAT, MAX_CHUNK, MIN_PART, Layout
+from snakepit._sessions.memory.loss import MAX_KEYS, MemoryLoss, combined
+
+if TYPE_CHECKING:
+    import pickle
+    from collections.abc import Callable
+
+    from snakepit._sessions.memory.stay import Stay
+
+# Copying so many bytes takes about as long as a fork.
+_MAX_COPY: Final = 16 << 20
+
+
+class OverBudget(BaseException):
+    """Ends a pickle that takes too long. The adapter's ``except Exception`` lets it pass."""
+
+
+@dataclass(frozen=True, slots=True)
+class LeftOut:
+    """A key that can't be pickled."""
+
+    key: str
+    reason: str
+    kind: type[Exception]
+
+
+@dataclass(slots=True)
+class Snapshot:
+    """A pickled memory."""
+
+    layout: Layout
+    parts: list[bytes | bytearray | memoryview]
+    """A memoryview shows an object of the adapter, which calls can change."""
+    left_out: list[LeftOut]
+
+    def freeze(self, can_change: Callable[[memoryview], bool] = lambda _: True) -> bool:
+        """Copies the parts that calls can change; False if those are too large for that."""
+        views = {
+            i: part
+            for i, part in enumerate(self.parts)
+            if isinstance(part, memoryview) and can_change(part)
+        }
+        if sum(map(len, views.values())) > _MAX_COPY:
+            return False
+        for i, view in views.items():
+            self.parts[i] = bytes(view)
+        return True
+
+    def chunks(self) -> list[memoryview]:
+        """Cuts the parts into chunks."""
+        views = [memoryview(part) for part in self.parts]
+        return [v[at : at + MAX_CHUNK] for v in views for at in range(0, len(v), MAX_CHUNK)]
+
+
+def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> Snapshot:
+    """Pickles a memory without the keys that can't be pickled.
+
+    Args:
+        stay: has the memory.
+        check: is called often, and raises to stop the work.
+        budget: how many seconds of CPU time it may take.
+
+    Raises:
+        OverBudget: it takes longer.
+        Exception: a failure that no key is at fault for.
+    """
+    dump = picklers.dumper(stay.memory, picklers.pickler_class())
+    end = None if budget is None else time.thread_time() + budget
+    items = dict(stay.memory)
+    left_out: list[LeftOut] = []
+    while True:
+        sink = _Parts(check, end)
+        try:
+            dump(items, sink)
+        except Exception as e:
+            if picklers.is_passing(e):
+                raise
+            found = _remove_faulty(items, lambda item: dump(item, _Parts(check, end)))
+            if not found:
+                raise
+            left_out += found
+        else:
+            keys = tuple(left.key for left in left_out[:MAX_KEYS])
+            loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
+            return sink.snapshot(loss, left_out)
+
+
+def _remove_faulty(items: dict[Any, Any], dump: Callable[[dict[Any, Any]], None]) -> list[LeftOut]:
+    """Pickles each item alone, and removes those that fail."""
+    found, good = [], {}
+    for key, value in items.items():
+        try:
+            dump({key: value})
+        except Exception as e:
+            if picklers.is_passing(e):
+                raise
+            found.append(LeftOut(picklers.name_of(key), picklers.reason_of(e), type(e)))
+        else:
+            good[key] = value
+    items.clear()
+    items.update(good)
+    return found
+
+
+class _Parts:
+    """A Sink that sorts a pickler's output into parts, and copies none of the large ones."""
+
+    def __init__(self, check: Callable[[], None], end: float | None) -> None:
+        self._check = check
+        self._end = end
+        self._pickle = bytearray()
+        self._payloads: list[tuple[int, bytes | memoryview]] = []
+        self._buffers: list[memoryview] = []
+
+    def write(self, data: Any, /) -> None:
+        if self._is_payload(data):
+            payload = data if type(data) is bytes else memoryview(data)
+            self._payloads.append((len(self._pickle), payload))
+        else:
+            self._pickle += data
+        self._pace()
+
+    def take_buffer(self, buffer: pickle.PickleBuffer, /) -> bool:
+        view = buffer.raw()
+        if len(view) < MIN_PART:
+            return True
+        self._buffers.append(view)
+        self._pace()
+        return False
+
+    def snapshot(self, loss: MemoryLoss | None, left_out: list[LeftOut]) -> Snapshot:
+        payloads = [(offset, len(payload)) for offset, payload in self._payloads]
+        sizes = [len(buffer) for buffer in self._buffers]
+        layout = Layout(FORMAT, len(self._pickle), payloads, sizes, loss)
+        parts = [payload for _, payload in self._payloads]
+        return Snapshot(layout, [self._pickle, *parts, *self._buffers], left_out)
+
+    def _is_payload(self, data: Any) -> bool:
+        """Tells a payload from a frame: the write before a payload ends with its size."""
+        size = len(data)
+        if size < MIN_PART:
+            return False
+        as_long = size.to_bytes(8, "little")
+        return self._pickle.endswith((as_long, as_long[:4]))
+
+    def _pace(self) -> None:
+        self._check()
+        if self._end is None or time.thread_time() < self._end:
+            return
+        if "polars" in sys.modules and b"polars." in self._pickle:
+            self._end = None  # polars would wait for its threads in a forked child
+            return
+        raise OverBudget

@@ -1,0 +1,39 @@
+"""A session's dict in one worker."""
+
+from __future__ import annotations
+
+import threading
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from snakepit._sessions.memory.memory import Memory
+
+if TYPE_CHECKING:
+    from snakepit._sessions.memory.loss import MemoryLoss
+
+
+@dataclass(slots=True, eq=False)
+class Stay:
+    """A dict, and what the worker knows about it."""
+
+    number: int = 0
+    """The host's number for the dict; 0 for a dict that isn't kept."""
+    memory: Memory = field(default_factory=Memory)
+    loss: MemoryLoss | None = None
+    size: int | None = None
+    """The bytes of its last checkpoint."""
+    epoch: int | None = None
+    """Calls with this epoch use the dict without asking; None until the host has recorded it."""
+    is_slow: bool = False
+    """Its last pickle took too long for the worker's own process."""
+    can_pickle_in_child: bool = True
+    can_fork: bool = True
+    _lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def take_loss(self) -> MemoryLoss | None:
+        """Gives the loss to one of the calls that ask."""
+        if self.loss is None:
+            return None
+        with self._lock:
+            loss, self.loss = self.loss, None
+        return loss

@@ -1,0 +1,15 @@
+"""The reserved tools for the memory of sessions. proto/MEMORY.md describes them."""
+
+from typing import Final
+
+CAPABILITY: Final = "session_memory"
+
+# A worker calls these.
+OPEN: Final = "snakepit.memory.open"
+HOLD: Final = "snakepit.memory.hold"
+
+# A host calls these.
+LOAD: Final = "snakepit.memory.load"
+SAVE: Final = "snakepit.memory.save"
+DROP: Final = "snakepit.memory.drop"
+LIST: Final = "snakepit.memory.list"

@@ -1,0 +1,72 @@
+"""A session's memory as a host keeps it; for the test harness."""
+
+from __future__ import annotations
+
+import io
+import secrets
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from snakepit._sessions.memory import layout, snapshot
+from snakepit._sessions.memory.image import Image
+from snakepit._sessions.memory.memory import renew_trials
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from snakepit._sessions.memory.stay import Stay
+
+
+@dataclass(slots=True)
+class MemoryRecord:
+    """One session's last checkpoint. All harnesses that have the session share it."""
+
+    stay: int = 0
+    """That of the current dict; 0 while the session has never used its memory."""
+    calls: int = 0
+    """How many calls have ended since the checkpoint."""
+    state_version: int = 0
+    taken_at: float | None = None
+    data: bytes = b""
+    """The layout as a block, and the chunks. It serves as the ticket."""
+
+    def open(self, stay: int, state_version: int) -> dict[str, object]:
+        """Answers as the host's tool snakepit.memory.open does."""
+        if stay and stay == self.stay:
+            return {"stay": stay}
+        loss = {
+            "calls": self.calls,
+            "state_is_newer": state_version != self.state_version,
+            "checkpoint_at": self.taken_at,
+        }
+        number = 1 + secrets.randbits(62)
+        return {"stay": number, "ticket": self.data, "loss": loss if self.calls else None}
+
+    def hold(self, stay: int, state_version: int) -> None:
+        """Records the current dict."""
+        if not self.stay:
+            self.state_version = state_version
+        self.stay = stay
+
+    def count_call(self) -> None:
+        """Notes the end of a call."""
+        if self.stay:
+            self.calls += 1
+
+    def save(self, stay: Stay, state_version: int) -> dict[str, str]:
+        """Takes a checkpoint, and gives the keys that it lacks with their reasons."""
+        renew_trials(stay.memory)
+        taken = snapshot.take(stay, check=lambda: None)
+        encoded = layout.encode(taken.layout)
+        self.data = b"".join((len(encoded).to_bytes(4), encoded, *taken.parts))
+        self.calls, self.state_version, self.taken_at = 0, state_version, time.time()
+        stay.size = taken.layout.size()
+        return {left.key: left.reason for left in taken.left_out}
+
+
+def read(_socket: str, ticket: bytes, _check: Callable[[], None]) -> Image:
+    """Reads a checkpoint from the ticket that MemoryRecord.open has given."""
+    source = io.BytesIO(ticket)
+    size = int.from_bytes(source.read(4))
+    return Image(layout.decode(source.read(size)), source.readinto)

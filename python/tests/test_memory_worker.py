@@ -1,0 +1,418 @@
+"""The memory of sessions in a real worker, with stand-ins for the host and its store."""
+
+import hashlib
+import os
+import selectors
+import socket
+import struct
+import sys
+import tempfile
+import threading
+from contextlib import suppress
+from pathlib import Path
+
+import grpc
+import msgspec
+import pytest
+
+from snakepit import _values
+from snakepit.v1 import lane_pb2, worker_pb2
+from worker_host import PATIENCE, WorkerProcess
+
+forks = pytest.mark.skipif(sys.platform != "linux", reason="only Linux forks for a checkpoint")
+
+SOURCE = '''
+import gc, mmap, os, pickle, random, signal, sys, threading, time, weakref
+import numpy as np
+from snakepit import Context, tool
+
+WORKER = os.getpid()
+
+class Slow:
+    """Uses up the worker's budget, and then does something in the child."""
+    def __init__(self, in_child="0"):
+        self.in_child = in_child
+    def __reduce__(self):
+        if os.getpid() != WORKER:
+            eval(self.in_child)
+        end = time.thread_time() + 0.02
+        while time.thread_time() < end:
+            pass
+        return str, ("worker" if os.getpid() == WORKER else "child",)
+
+class Node:
+    pass
+
+@tool
+def run(ctx: Context, code: str):
+    globals().update(m=ctx.session.memory, s=ctx.session, result=None)
+    try:
+        exec(code, globals())
+    finally:
+        del globals()["m"]
+    return result
+
+@tool
+async def size(ctx: Context) -> int:
+    return len(ctx.session.memory)
+
+@tool
+def plain(code: str):
+    return eval(code)
+'''
+
+
+class Upload:
+    """The store's side of one save."""
+
+    def __init__(self, host, number):
+        self.host, self.number = host, number
+        self.connection = host.accept()
+        self.file = self.connection.makefile("rb")
+        assert self.file.read(16) == b"t" * 16
+        self.is_taken = self.file.peek(1)[:1] == b"T"
+        self.file.read(int(self.is_taken))
+        self.sent = 0
+
+    def block(self):
+        return self.file.read(int.from_bytes(self.file.read(4)))
+
+    def finish(self):
+        """Receives the checkpoint, and gives the reason of the save's error."""
+        if self.file.read(1) == b"M":
+            layout, listed = self.block(), self.block()
+            self.left_out = dict(msgspec.msgpack.decode(self.block()))
+            entries = list(struct.iter_unpack(">32sI", listed))
+            wanted = {key: size for key, size in entries if key not in self.host.chunks}
+            rest = dict(wanted)
+            self.connection.sendall(bytes(bool(rest.pop(key, 0)) for key, _ in entries))
+            for key, size in wanted.items():
+                self.host.chunks[key] = self.file.read(size)
+                assert hashlib.sha256(self.host.chunks[key]).digest() == key
+            assert self.file.read(1) == b""
+            self.sent, self.host.checkpoint = sum(wanted.values()), (layout, listed)
+        return self.close()
+
+    def close(self):
+        self.file.close()
+        self.connection.close()
+        return self.host.end(self.number).error.reason
+
+
+class Host:
+    """Keeps the memory of one session."""
+
+    def __init__(self, worker, lane, folder):
+        self.worker, self.lane = worker, lane
+        self.path = f"{folder}/store"
+        self.listener = socket.socket(socket.AF_UNIX)
+        self.listener.bind(self.path)
+        self.listener.listen()
+        self.listener.settimeout(PATIENCE)
+        self.chunks, self.checkpoint, self.ends = {}, None, {}
+        self.epoch, self.stay, self.last_stay = 1, 0, 0
+        self.asked = []
+        self.answers = {"open": [], "hold": []}  # in the place of the next real ones
+        self.serve = self.send_checkpoint
+
+    def accept(self):
+        connection, _ = self.listener.accept()
+        connection.settimeout(PATIENCE)
+        return connection
+
+    def start(self, tool, /, **arguments):
+        return self.lane.open(tool, arguments, session="ann", epoch=self.epoch)
+
+    def end(self, number):
+        while number not in self.ends:
+            frame = self.lane.receive()
+            if frame.HasField("end"):
+                self.ends[frame.call_id] = frame.end
+            elif frame.HasField("call"):
+                self.answer(frame)
+        return self.ends.pop(number)
+
+    def result(self, number):
+        end = self.end(number)
+        assert not end.HasField("error"), end.error
+        return _values.decode(end.payload) if end.payload else None
+
+    def run(self, code):
+        return self.result(self.start("run", code=code))
+
+    def plain(self, code):
+        return self.result(self.lane.open("plain", {"code": code}))
+
+    def answer(self, frame):
+        name = frame.call.tool.removeprefix("snakepit.memory.")
+        stay = _values.decode(frame.call.payload)["stay"]
+        self.asked.append(name)
+        answer = self.answers[name].pop(0) if self.answers[name] else getattr(self, name)(stay)
+        end = lane_pb2.End()
+        if isinstance(answer, str):
+            end.error.reason = answer
+        else:
+            end.payload = _values.encode(answer)
+        self.lane.send(lane_pb2.Frame(call_id=frame.call_id, end=end))
+
+    def open(self, stay):
+        if stay and stay == self.stay:
+            return {"stay": stay}
+        self.last_stay += 1
+        if self.checkpoint is None:
+            return {"stay": self.last_stay}
+        threading.Thread(target=self.offer).start()
+        return {"stay": self.last_stay, "socket": self.path, "ticket": b"t" * 16}
+
+    def hold(self, stay):
+        self.stay = stay
+
+    def offer(self):
+        with self.accept() as connection, suppress(ConnectionError):
+            connection.recv(16)
+            self.serve(connection)
+
+    def send_checkpoint(self, connection):
+        connection.sendall(b"M" + b"".join(len(b).to_bytes(4) + b for b in self.checkpoint))
+        for key, _ in struct.iter_unpack(">32sI", self.checkpoint[1]):
+            connection.sendall(b"C" + self.chunks[key])
+
+    def request(self, name, **more):
+        arguments = {"session": "ann", "stay": self.stay} | more
+        return self.lane.open(f"snakepit.memory.{name}", arguments, stream=True)
+
+    def begin_save(self):
+        return Upload(self, self.request("save", socket=self.path, ticket=b"t" * 16))
+
+    def save(self):
+        upload = self.begin_save()
+        assert upload.finish() == "", self.worker.stderr()
+        return upload
+
+    def drop(self):
+        self.result(self.request("drop"))
+
+    def children(self):
+        tasks = Path(f"/proc/{self.worker.process.pid}/task")
+        found = []
+        for file in tasks.glob("*/children"):
+            with suppress(OSError):  # the thread has ended
+                found += map(int, file.read_text().split())
+        return found
+
+
+@pytest.fixture(scope="module")
+def worker(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("memory")
+    with WorkerProcess(folder, SOURCE, PYTHONWARNINGS="error::DeprecationWarning") as started:
+        started.incarnation = 0
+        yield started
+
+
+@pytest.fixture
+def host(worker):
+    worker.incarnation += 1
+    with tempfile.TemporaryDirectory() as folder, worker.lane(worker.incarnation) as lane:
+        made = Host(worker, lane, folder)
+        made.epoch = made.last_stay = 100 * worker.incarnation
+        with made.listener:
+            yield made
+
+
+@pytest.fixture
+def own_host(tmp_path):
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        WorkerProcess(tmp_path, SOURCE) as worker,
+        worker.lane() as lane,
+    ):
+        made = Host(worker, lane, folder)
+        with made.listener:
+            yield made
+
+
+def test_worker_asks_once_for_each_epoch_and_at_each_load(host):
+    host.run("m['a'] = 1")
+    assert host.result(host.start("size")) == 1
+    assert host.asked == ["open", "hold"]
+    host.epoch += 1
+    assert host.result(host.start("size")) == 1  # on the loop
+    host.result(host.start("snakepit.memory.load"))
+    assert host.asked == ["open", "hold"] * 3
+    host.stay = 0  # another worker has had the session
+    host.result(host.start("snakepit.memory.load"))
+    assert host.run("result = m") == {}
+
+
+def test_conflict_begins_again_and_another_error_keeps_the_dict(host):
+    host.answers["hold"] = ["conflict", "no_quorum"]
+    assert host.end(host.start("size")).error.reason == "no_quorum"
+    host.stay = host.last_stay  # it was recorded all the same
+    assert host.result(host.request("list")) == {"ann": host.stay}
+    host.run("pass")
+    assert host.asked == ["open", "hold"] * 3
+    assert host.result(host.request("list")) == {"ann": host.stay}
+
+
+def test_ended_session_gets_a_dict_that_is_not_kept(host):
+    host.run("pass")
+    host.drop()
+    host.answers["open"] = [{"stay": 0}]
+    assert host.run("m['a'] = 1; result = s.memory") == {"a": 1}
+    assert host.result(host.request("list")) == {}
+
+
+def test_requests_for_another_stay_leave_the_dict(host):
+    host.run("m['a'] = 1")
+    host.result(host.request("drop", stay=5))
+    assert host.end(host.request("save", stay=5)).error.reason == "session_not_found"
+    assert host.end(host.request("save", stay="x")).error.reason == "invalid_arguments"
+    assert host.run("result = m") == {"a": 1}
+
+
+def test_hosts_without_memory_get_a_clear_error(host):
+    host.answers["open"] = ["tool_not_found"]
+    assert host.end(host.start("size")).error.reason == "unimplemented"
+
+
+def test_worker_imports_nothing_for_memory_until_it_is_used(tmp_path):
+    with WorkerProcess(tmp_path, SOURCE) as worker:
+        assert "session_memory" in worker.describe().capabilities
+        assert worker.call("snakepit.memory.list") == {}
+        assert not worker.call("plain", code="'snakepit._sessions.memory' in sys.modules")
+        request = worker_pb2.WorkerCallRequest(tool="size", session="ann")
+        with pytest.raises(grpc.RpcError, match="doesn't keep the memory"):
+            worker.stub.Call(request, timeout=PATIENCE)  # as a plain go-plugin host calls
+
+
+def test_save_needs_no_slot_and_equal_memory_sends_nothing(host):
+    host.run("m['a'] = np.arange(300_000); m['bad'] = []; m['bad'].append(threading.Lock())")
+    long = host.lane.open("plain", {"code": "time.sleep(1000)"})
+    assert list(host.save().left_out) == ["bad"]
+    first = host.checkpoint
+    assert host.save().sent == 0
+    assert host.checkpoint == first
+    host.lane.cancel(long)
+    host.drop()
+    assert host.run("result = int(m['a'].sum()), s.take_loss().keys") == (44999850000, ("bad",))
+
+
+SHARED = "np.frombuffer(mmap.mmap(-1, 1 << 20), np.uint8)"
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        pytest.param("a = np.zeros(1 << 20, np.uint8)", id="copied"),
+        pytest.param("a = np.zeros(17 << 20, np.uint8)", id="forked", marks=forks),
+        pytest.param("a = bytearray(17 << 20)", id="resized", marks=forks),
+        pytest.param("a = np.zeros(9, np.uint8), b = Slow()", id="pickled in child", marks=forks),
+        pytest.param(f"a = {SHARED}, b = bytearray(17 << 20)", id="shared", marks=forks),
+        pytest.param(f"a = {SHARED}, b = Slow()", id="shared in child", marks=forks),
+    ],
+)
+def test_calls_after_taken_do_not_change_the_checkpoint(host, value):
+    host.run(f"m.update({value})")
+    upload = host.begin_save()
+    assert upload.is_taken
+    host.run("m['a'][0] = 1; m['later'] = 1; getattr(m['a'], 'append', int)(1)")
+    assert upload.finish() == ""
+    assert not host.children()
+    host.drop()
+    assert host.run("result = int(m['a'][0]), 'later' in m") == (0, False)
+
+
+def test_large_shared_mapping_is_written_without_taken(host):
+    host.run("m['a'] = np.frombuffer(mmap.mmap(-1, 17 << 20), np.uint8)")
+    assert not host.save().is_taken
+    host.drop()
+
+
+@forks
+def test_child_is_hidden_from_the_adapter(own_host, tmp_path):
+    own_host.run(
+        f"os.register_at_fork(after_in_child=lambda: open({str(tmp_path / 'ran')!r}, 'w'));"
+        "signal.signal(signal.SIGCHLD, signal.SIG_IGN);"
+        "random.seed(1); m.update(slow=Slow(), dice=random.random.__self__, bad=[]);"
+        "m['bad'].append(threading.Lock())"
+    )
+    upload = own_host.begin_save()
+    assert own_host.children()
+    waited = own_host.end(own_host.lane.open("plain", {"code": "os.wait()"}))
+    assert "ChildProcessError" in waited.error.message
+    assert (upload.finish(), list(upload.left_out)) == ("", ["bad"])
+    own_host.drop()
+    got = own_host.run("result = m['slow'], m['dice'].random(), random.random()")
+    assert got == ("child", 0.13436424411240122, 0.13436424411240122)
+    assert not (tmp_path / "ran").exists()
+
+
+@forks
+@pytest.mark.parametrize("in_child", ["os.abort()", "time.sleep(1000)", "os.fstat(file.fileno())"])
+def test_child_that_fails_leaves_the_next_save_to_the_worker(host, in_child):
+    host.run(f"file = open(os.devnull); m['slow'] = Slow({in_child!r})")
+    assert host.begin_save().finish() == "worker_busy"
+    assert not host.children()
+    assert host.save().left_out == {}
+    host.drop()
+    assert host.run("file.close(); result = m") == {"slow": "worker"}
+
+
+@forks
+def test_mapping_that_a_fork_lacks_is_written_by_the_worker(host):
+    host.run(
+        "b = mmap.mmap(-1, 17 << 20, flags=mmap.MAP_PRIVATE); b.madvise(mmap.MADV_DONTFORK);"
+        "m['a'] = np.frombuffer(b); del b"
+    )
+    assert host.begin_save().finish() == "worker_busy"
+    assert not host.save().is_taken
+
+
+@forks
+@pytest.mark.parametrize("how", ["cancel", "refusal"])
+def test_stopped_save_leaves_no_child_and_forks_again(host, how):
+    host.run("m['a'] = np.zeros(17 << 20, np.uint8)")
+    upload = host.begin_save()
+    if how == "cancel":
+        host.lane.cancel(upload.number)
+        upload.file.read()
+    assert upload.close() == {"cancel": "cancelled", "refusal": "host_unreachable"}[how]
+    assert not host.children()
+    assert host.save().is_taken
+
+
+@forks
+@pytest.mark.parametrize("how", ["lane", "worker"])
+def test_child_ends_with_the_lane_and_the_worker(own_host, how):
+    own_host.run("m['slow'] = Slow('sum(iter(int, 1))')")
+    upload = own_host.begin_save()
+    (child,) = own_host.children()
+    with open(os.pidfd_open(child)) as ended, selectors.DefaultSelector() as selector:  # noqa: PTH123
+        selector.register(ended, selectors.EVENT_READ)
+        if how == "lane":
+            own_host.lane.socket.close()
+        else:
+            own_host.worker.process.kill()
+        assert selector.select(PATIENCE)
+    upload.file.close()
+    upload.connection.close()
+
+
+def test_unreadable_checkpoint_and_a_cancel_leave_no_dict(host):
+    host.run("m['a'] = 1")
+    host.save()
+    host.drop()
+    host.serve = lambda connection: connection.sendall(b"E\0\0\0\7damaged")
+    assert "can't be read: damaged" in host.end(host.start("size")).error.message
+    for name in ("size", "snakepit.memory.load"):
+        host.serve = lambda connection: (host.lane.cancel(host.lane._next - 2), connection.recv(1))
+        assert host.end(host.start(name)).error.reason == "cancelled"
+    assert host.result(host.request("list")) == {}
+    host.serve = host.send_checkpoint
+    assert host.run("result = m") == {"a": 1}
+
+
+def test_drop_frees_cycles(own_host):
+    own_host.run("gc.disable(); n = m['n'] = Node(); n.me = n; alive = weakref.ref(n); del n")
+    own_host.drop()
+    assert own_host.plain("alive() is None")
