@@ -126,6 +126,7 @@ func mayImport() map[string][]string {
 		"host/internal/endedstate":    {"host/driver", "proto/errdefs", "proto/names"},
 		"host/internal/callids":       {"host/driver", "host/internal/callerloss", "host/internal/carry", "host/internal/jobs", "host/internal/keptresults", "host/internal/outcome", "host/pool", "host/results", "host/session", "internal/claims", "proto/errdefs"},
 		"host/internal/poolset":       {"host/driver", "host/pool", "proto/errdefs"},
+		"internal/memorystore":        {"host/driver", "internal/checkpoint", "internal/sleep", "proto/errdefs", "proto/snakepit/v1"},
 		"internal/bundle":             {"proto/errdefs"},
 		"internal/bundle/packing":     {"host/userfile", "internal/bundle", "proto/errdefs"},
 		"internal/rollout":            {"internal/records", "proto/errdefs", "proto/names", "proto/snakepit/v1"},

@@ -1,0 +1,185 @@
+package memorystore
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+)
+
+const (
+	// collectPause is the least time between two regular collections.
+	collectPause = time.Second
+	// collectEvery is the most time between two collections while the store has files.
+	collectEvery = 3 * time.Second
+	// consistentWait bounds a collection's wait for a majority.
+	consistentWait = 2 * time.Second
+	// lastCollectWait bounds the collection at the end of Run.
+	lastCollectWait = 250 * time.Millisecond
+)
+
+// Discard implements [checkpoint.Store].
+func (s *Store) Discard(manifest checkpoint.Hash) {
+	origin, isKnown := s.index.originOf(manifest)
+	if !isKnown {
+		return
+	}
+	if _, isNamed := s.namedManifests()[manifest]; isNamed {
+		s.log.Warn("a checkpoint that a session names isn't discarded", "session", origin.Session, "manifest", manifest)
+		return
+	}
+	if errors.Join(s.index.removeManifest(manifest), s.sweep(context.Background())) != nil {
+		s.noteChange() // the collector tries again, and reports the error
+	}
+}
+
+// noteChange asks for a collection. It doesn't block.
+func (s *Store) noteChange() {
+	select {
+	case s.changed <- struct{}{}:
+	default:
+	}
+}
+
+// keepCollecting builds the index once the folder is open, and then collects until ctx ends.
+func (s *Store) keepCollecting(ctx context.Context) {
+	if !s.awaitOpen(ctx) {
+		return
+	}
+	trouble := s.troubleLog("some files of checkpoints can't be removed")
+	unread := s.troubleLog("a manifest can't be read, so the chunks of earlier processes stay; repair or remove its file")
+	unread(ctx, s.load(ctx))
+	close(s.loaded)
+	for {
+		trouble(ctx, s.collect(ctx))
+		if !sleep.For(ctx, collectPause) || !s.awaitChange(ctx) {
+			break
+		}
+		unread(ctx, s.load(ctx))
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastCollectWait)
+	defer cancel()
+	trouble(last, s.collect(last))
+}
+
+// awaitOpen opens a folder that exists, or waits for the first use. It reports whether ctx has lasted.
+func (s *Store) awaitOpen(ctx context.Context) bool {
+	trouble := s.troubleLog("the memory of sessions can't be used")
+	for {
+		_, err := s.openIfExists()
+		trouble(ctx, err)
+		var again <-chan time.Time
+		if err != nil {
+			again = time.After(collectEvery)
+		}
+		select {
+		case <-s.opened:
+			return true
+		case <-again:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// awaitChange waits until a collection may find something, and reports whether ctx has lasted. An empty
+// store has no timer.
+func (s *Store) awaitChange(ctx context.Context) bool {
+	var due <-chan time.Time
+	if u := s.index.usage(); u.Checkpoints > 0 || u.Chunks > 0 || len(s.inherited.unread) > 0 {
+		due = time.After(collectEvery - collectPause)
+	}
+	select {
+	case <-s.changed:
+	case <-due:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// troubleLog returns a function that logs the first of a series of errors.
+func (s *Store) troubleLog(message string) func(context.Context, error) {
+	wasFailing := false
+	return func(ctx context.Context, err error) {
+		if err != nil && !wasFailing && ctx.Err() == nil {
+			s.log.Error(message, "error", err)
+		}
+		wasFailing = err != nil
+	}
+}
+
+// collect removes the manifests that nobody can need any more, and the chunks that no manifest names.
+func (s *Store) collect(ctx context.Context) error {
+	if err := s.collecting.take(ctx); err != nil {
+		return err
+	}
+	defer s.collecting.release()
+	var failure error
+	for h := range s.garbage(ctx) {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err := s.index.removeManifest(h); err != nil {
+			failure = err
+		}
+	}
+	return errors.Join(failure, s.sweep(ctx))
+}
+
+// garbage finds the manifests that no row names, or ever will. Without a majority it finds none.
+func (s *Store) garbage(ctx context.Context) map[hash]checkpoint.Origin {
+	if s.index.usage().Checkpoints == 0 {
+		return nil
+	}
+	found := s.index.idleExcept(s.namedManifests())
+	s.keepWritable(found)
+	if len(found) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, consistentWait)
+	defer cancel()
+	if err := s.cfg.Registry.Consistent(ctx); err != nil {
+		s.log.Debug("no checkpoint is removed without a majority", "error", err)
+		return nil
+	}
+	// The origins are read before the rows. A write that commits between the two reads then either had
+	// an origin that was still writable, or shows in the rows. In the other order it would hide from both.
+	s.keepWritable(found)
+	for h := range s.namedManifests() {
+		delete(found, h)
+	}
+	return found
+}
+
+// keepWritable takes the manifests out of candidates whose origins can still be written.
+func (s *Store) keepWritable(candidates map[hash]checkpoint.Origin) {
+	maps.DeleteFunc(candidates, func(_ hash, origin checkpoint.Origin) bool {
+		row, exists := s.cfg.Registry.Row(origin.Session)
+		return exists && row.Epoch == origin.Epoch && row.Number < origin.Number
+	})
+}
+
+func (s *Store) namedManifests() map[hash]struct{} {
+	rows := s.cfg.Registry.Rows()
+	named := make(map[hash]struct{}, len(rows))
+	for i := range rows {
+		named[rows[i].Manifest] = struct{}{}
+	}
+	return named
+}
+
+// sweep removes the chunks that no manifest names. It returns the error of one that stays.
+func (s *Store) sweep(ctx context.Context) (failure error) {
+	for _, h := range s.index.unusedChunks() {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err := s.index.removeChunk(h); err != nil {
+			failure = err
+		}
+	}
+	return failure
+}

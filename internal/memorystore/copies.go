@@ -1,0 +1,223 @@
+package memorystore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+const (
+	// checkWait bounds the question whether a node has a checkpoint.
+	checkWait = 3 * time.Second
+	// recordWait bounds one write to the registry.
+	recordWait = 5 * time.Second
+)
+
+// group is a checkpoint with the rows that name it. Copies of a session share one.
+type group struct {
+	manifest hash
+	rows     []*checkpoint.Row
+}
+
+func groupRows(rows []checkpoint.Row, isWanted func(*checkpoint.Row) bool) []group {
+	var groups []group
+	places := map[hash]int{}
+	for i := range rows {
+		row := &rows[i]
+		if row.Manifest.IsZero() || !isWanted(row) {
+			continue
+		}
+		place, isKnown := places[row.Manifest]
+		if !isKnown {
+			place = len(groups)
+			places[row.Manifest] = place
+			groups = append(groups, group{manifest: row.Manifest})
+		}
+		groups[place].rows = append(groups[place].rows, row)
+	}
+	return groups
+}
+
+// isNamedBy reports whether a row of a group still names the group's checkpoint.
+func (s *Store) isNamedBy(g group) bool {
+	return slices.ContainsFunc(g.rows, func(was *checkpoint.Row) bool {
+		row, exists := s.cfg.Registry.Row(was.Session)
+		return exists && row.Manifest == g.manifest
+	})
+}
+
+// clusterView is the cluster at one moment.
+type clusterView struct {
+	self     string
+	members  []Member
+	isAbsent map[string]bool // the nodes whose copies no longer count
+}
+
+// present returns the members among ids whose copies count.
+func (v clusterView) present(ids []string) []Member {
+	var all []Member
+	for _, m := range v.members {
+		if slices.Contains(ids, m.ID) && !v.isAbsent[m.ID] {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// isEnough reports whether copies on these nodes are as safe as the cluster can make them: they're
+// two, and on two machines unless no other machine is up.
+func (v clusterView) isEnough(holders []Member) bool {
+	if len(holders) < 2 {
+		return false
+	}
+	isElsewhere := func(m Member) bool { return !hasMachine(holders[:1], m.Machine) }
+	isSpare := func(m Member) bool { return m.State == Up && isElsewhere(m) }
+	return slices.ContainsFunc(holders, isElsewhere) || !slices.ContainsFunc(v.members, isSpare)
+}
+
+// copies is who has one checkpoint.
+type copies struct {
+	group
+
+	s       *Store
+	view    clusterView
+	holders []Member // they have said that they have it
+	unsure  []Member // a record names them, and they haven't answered
+}
+
+// survey looks for a checkpoint on this node, and on the nodes that its records name.
+func (s *Store) survey(ctx context.Context, g group, view clusterView) *copies {
+	c := &copies{group: g, s: s, view: view}
+	ids := []string{view.self}
+	for _, row := range g.rows {
+		ids = append(ids, row.Nodes...)
+	}
+	for _, m := range view.present(ids) {
+		isComplete, err := s.check(ctx, m, g.manifest)
+		switch {
+		case isComplete:
+			c.holders = append(c.holders, m)
+		case err != nil && slices.Contains(ids[1:], m.ID):
+			c.unsure = append(c.unsure, m)
+		}
+	}
+	return c
+}
+
+func (s *Store) check(ctx context.Context, m Member, h hash) (isComplete bool, err error) {
+	if m.ID == s.peers.ID() {
+		return s.has(h)
+	}
+	if m.State == Down {
+		return false, errDown()
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkWait)
+	defer cancel()
+	conn, err := s.peers.Dial(ctx, m.ID)
+	if err != nil {
+		return false, err
+	}
+	response, err := snakepitv1.NewMemoryClient(conn).Check(ctx, &snakepitv1.MemoryCheckRequest{Manifest: h[:]})
+	return response.GetComplete(), err
+}
+
+// distrustSilent stops counting the nodes that are up and don't answer.
+func (c *copies) distrustSilent() {
+	c.unsure = slices.DeleteFunc(c.unsure, func(m Member) bool { return m.State == Up })
+}
+
+// complete makes copies until there are enough. The first goes to this node, whose workers read it.
+func (c *copies) complete(ctx context.Context) error {
+	if c.isEnough() {
+		return nil
+	}
+	if !hasNode(c.holders, c.view.self) {
+		if err := c.copyHere(ctx); err != nil {
+			return err
+		}
+	}
+	for !c.isEnough() {
+		if err := c.copyElsewhere(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *copies) isEnough() bool { return c.view.isEnough(slices.Concat(c.holders, c.unsure)) }
+
+// copyHere fetches what this node lacks. That this node has no room is no error, since other nodes may have.
+func (c *copies) copyHere(ctx context.Context) error {
+	r, err := c.s.openReader(ctx, c.manifest, c.rows[0].Nodes)
+	if err != nil {
+		return err
+	}
+	if r.writer != nil {
+		err = r.each(ctx, c.s.lacking(r.m), func([]byte) error { return nil })
+	}
+	r.close()
+	if isComplete, _ := c.s.has(c.manifest); isComplete { // after an error this node doesn't count
+		c.add(c.view.self)
+	}
+	return err
+}
+
+// copyElsewhere makes one further copy on another node. A third copy must be on a new machine.
+func (c *copies) copyElsewhere(ctx context.Context) error {
+	counted := slices.Concat(c.holders, c.unsure)
+	_, others, down := c.s.peers.members()
+	others = slices.DeleteFunc(others, func(m Member) bool {
+		return !hasNode(c.view.members, m.ID) || (len(counted) >= 2 && hasMachine(counted, m.Machine))
+	})
+	node, err := c.s.copyTo(ctx, c.manifest, *c.rows[0], c.s.targets(*c.rows[0], counted, others), down)
+	if err == nil {
+		c.add(node)
+	}
+	return err
+}
+
+func (c *copies) add(node string) {
+	isNode := func(m Member) bool { return m.ID == node }
+	c.unsure = slices.DeleteFunc(c.unsure, isNode)
+	if i := slices.IndexFunc(c.view.members, isNode); i >= 0 {
+		c.holders = append(c.holders, c.view.members[i])
+	}
+}
+
+// record writes the nodes into each row that has others. If no node has the checkpoint, the rows go on
+// saying where it was.
+func (c *copies) record(ctx context.Context, nodes []Member) error {
+	if len(c.holders) == 0 {
+		return nil
+	}
+	var ids []string
+	for _, m := range nodes[:min(len(nodes), checkpoint.MaxNodes)] {
+		ids = append(ids, m.ID)
+	}
+	slices.Sort(ids)
+	for _, row := range c.rows {
+		if slices.Equal(slices.Sorted(slices.Values(row.Nodes)), ids) {
+			continue
+		}
+		if err := c.setNodes(ctx, row, ids); err != nil {
+			return err
+		}
+		row.Nodes = ids
+	}
+	return nil
+}
+
+func (c *copies) setNodes(ctx context.Context, row *checkpoint.Row, ids []string) error {
+	ctx, cancel := context.WithTimeout(ctx, recordWait)
+	defer cancel()
+	err := c.s.cfg.Registry.SetNodes(ctx, row.Session, c.manifest, ids)
+	if errors.Is(err, errdefs.ErrConflict) || errors.Is(err, errdefs.ErrNotFound) {
+		return nil // The session has ended, or has a newer checkpoint.
+	}
+	return err
+}

@@ -1,0 +1,217 @@
+package memorystore
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	formatFile      = "format"
+	chunksFolder    = "chunks"
+	manifestsFolder = "manifests"
+	tempFolder      = "tmp"
+)
+
+// disk is the store's folder. A file gets its name only after its bytes are durable.
+type disk struct {
+	dir   string
+	fsync func(*os.File) error
+	space func(dir string) (free, size int64) // both zero: unknown
+}
+
+func newDisk(dir string, noSync bool) *disk {
+	d := &disk{dir: dir, fsync: (*os.File).Sync, space: diskSpace}
+	if noSync {
+		d.fsync = func(*os.File) error { return nil }
+	}
+	return d
+}
+
+func (d *disk) chunkPath(h hash) string { return filepath.Join(d.dir, chunksFolder, h.String()) }
+
+func (d *disk) manifestPath(h hash) string { return filepath.Join(d.dir, manifestsFolder, h.String()) }
+
+// exists reports whether the folder is there, or may be.
+func (d *disk) exists() bool {
+	_, err := os.Stat(d.dir)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// checkFormat refuses a folder of another format. A folder without a number is new.
+func (d *disk) checkFormat() error {
+	path := filepath.Join(d.dir, formatFile)
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	format, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err != nil || format < 1 {
+		e := errdefs.New(errdefs.InvalidConfig, "%s doesn't have the number of a format", path)
+		e.Hint = fmt.Sprintf("if this program has written the folder, write %d into that file", Format)
+		return e
+	}
+	if format > Format {
+		e := errdefs.New(errdefs.VersionMismatch, "the memory of sessions in %s has format %d, and this program knows format %d", d.dir, format, Format)
+		e.Hint = "run the newer program that has written it; this one leaves the folder alone"
+		return e
+	}
+	return nil
+}
+
+// create makes what is missing of the folder, durably.
+func (d *disk) create() error {
+	if d.isComplete() {
+		return nil
+	}
+	for _, name := range []string{"", chunksFolder, manifestsFolder, tempFolder} {
+		if err := os.Mkdir(filepath.Join(d.dir, name), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+	}
+	if err := errors.Join(d.syncFolder(""), d.syncFolder("..")); err != nil {
+		return err
+	}
+	if err := d.write(filepath.Join(d.dir, formatFile), fmt.Appendln(nil, Format)); err != nil {
+		return err
+	}
+	return d.syncFolder("")
+}
+
+func (d *disk) isComplete() bool {
+	for _, name := range []string{formatFile, chunksFolder, manifestsFolder, tempFolder} {
+		if _, err := os.Stat(filepath.Join(d.dir, name)); err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// removeTemporary removes the files that a killed process was writing.
+func (d *disk) removeTemporary() error {
+	dir := filepath.Join(d.dir, tempFolder)
+	entries, err := os.ReadDir(dir)
+	errs := []error{err}
+	for _, e := range entries {
+		errs = append(errs, os.RemoveAll(filepath.Join(dir, e.Name())))
+	}
+	return errors.Join(errs...)
+}
+
+// list returns the hashes that have a file in a folder. It leaves out files with other names.
+func (d *disk) list(folder string) ([]hash, error) {
+	f, err := os.Open(filepath.Join(d.dir, folder))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() //nolint:errcheck // nothing was written
+	names, err := f.Readdirnames(0)
+	all := make([]hash, 0, len(names))
+	for _, name := range names {
+		if b, err := hex.DecodeString(name); err == nil && len(b) == len(hash{}) {
+			all = append(all, hash(b))
+		}
+	}
+	return all, err
+}
+
+// write replaces a file in one step. The name is durable after syncFolder.
+func (d *disk) write(path string, data []byte) error {
+	temp, err := d.stage(data)
+	if err != nil {
+		return err
+	}
+	return publish(temp, path)
+}
+
+// stage writes a temporary file durably, and returns its path.
+func (d *disk) stage(data []byte) (string, error) {
+	f, err := os.CreateTemp(filepath.Join(d.dir, tempFolder), "")
+	if err != nil {
+		return "", err
+	}
+	_, err = f.Write(data)
+	if err == nil {
+		err = d.fsync(f)
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return "", errors.Join(err, os.Remove(f.Name()))
+	}
+	return f.Name(), nil
+}
+
+// publish gives a temporary file its name, or removes it.
+func publish(temp, path string) error {
+	if err := os.Rename(temp, path); err != nil {
+		return errors.Join(err, os.Remove(temp))
+	}
+	return nil
+}
+
+// syncFolder makes the names in a folder durable.
+func (d *disk) syncFolder(name string) error {
+	if !canSyncFolders {
+		return nil
+	}
+	f, err := os.Open(filepath.Join(d.dir, name))
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.fsync(f), f.Close())
+}
+
+// readManifest reads and checks a manifest.
+func (d *disk) readManifest(h hash) (*manifest, error) {
+	encoded, err := os.ReadFile(d.manifestPath(h))
+	if err != nil {
+		return nil, err
+	}
+	return decodeManifest(h, encoded)
+}
+
+// hasChunk reports whether a chunk has a file of the right size.
+func (d *disk) hasChunk(r ref) bool {
+	st, err := os.Stat(d.chunkPath(r.hash))
+	return err == nil && st.Size() == int64(r.size)
+}
+
+// readChunk fills data with a chunk's file, which must have that size. It doesn't check the hash.
+func (d *disk) readChunk(h hash, data []byte) error {
+	f, err := os.Open(d.chunkPath(h))
+	if err != nil {
+		return err
+	}
+	defer f.Close() //nolint:errcheck // nothing was written
+	st, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if st.Size() != int64(len(data)) {
+		return errDamaged
+	}
+	_, err = io.ReadFull(f, data)
+	return err
+}
+
+// isIntact reports whether the file of the chunk h has exactly data.
+func (d *disk) isIntact(h hash, data []byte) bool {
+	there := newBuffer(len(data))
+	defer there.free()
+	return d.readChunk(h, there.data) == nil && bytes.Equal(there.data, data)
+}
+
+func ignoreMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,75 @@
+package memorystore
+
+import "github.com/snakepit-go/snakepit/internal/checkpoint"
+
+// hold keeps chunks that no known manifest names, until release.
+func (x *index) hold(chunks []hash) {
+	x.removing.RLock()
+	defer x.removing.RUnlock()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, h := range chunks {
+		x.refer(ref{hash: h})
+	}
+}
+
+func (x *index) release(chunks []hash) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.dropReferences(chunks)
+}
+
+// addDamaged notes the file of a damaged manifest, so that it's removed once no row names it.
+func (x *index) addDamaged(h hash) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.manifests[h] == nil {
+		x.manifests[h] = &entry{}
+	}
+	x.manifests[h].isStored = true
+}
+
+// setDamaged notes whether a chunk's file is damaged. The store asks for a damaged chunk as if it lacked it.
+func (x *index) setDamaged(h hash, isDamaged bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if use, ok := x.chunks[h]; ok {
+		use.isDamaged = isDamaged
+		x.chunks[h] = use
+	}
+}
+
+func (x *index) isDamaged(h hash) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.chunks[h].isDamaged
+}
+
+// idleExcept returns the origins of the manifests that are neither pinned nor in named.
+func (x *index) idleExcept(named map[hash]struct{}) map[hash]checkpoint.Origin {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	idle := map[hash]checkpoint.Origin{}
+	for h, e := range x.manifests {
+		if _, isNamed := named[h]; !isNamed && e.pins == 0 {
+			idle[h] = e.origin
+		}
+	}
+	return idle
+}
+
+func (x *index) originOf(h hash) (checkpoint.Origin, bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	e := x.manifests[h]
+	if e == nil {
+		return checkpoint.Origin{}, false
+	}
+	return e.origin, true
+}
+
+func (x *index) usage() Usage {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return Usage{Bytes: x.bytes, Chunks: len(x.chunks), Checkpoints: len(x.manifests)}
+}

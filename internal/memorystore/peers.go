@@ -1,0 +1,135 @@
+package memorystore
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// shunFor is how long a node that has failed or stalled is asked last.
+const shunFor = 10 * time.Second
+
+// Cluster is the store's view of the nodes. Only Dial blocks.
+type Cluster interface {
+	// ID is this node's.
+	ID() string
+	// Members lists the nodes that haven't left, with this one.
+	Members() []Member
+	// HasPool reports whether a node serves a pool.
+	HasPool(node, pool string) bool
+	// Dial returns the connection to a node, which the caller doesn't close.
+	Dial(ctx context.Context, node string) (grpc.ClientConnInterface, error)
+}
+
+// Member is a node of the cluster.
+type Member struct {
+	ID          string
+	Name        string // for people
+	Machine     string // nodes with the same value may lose their disks together
+	Incarnation uint64 // changes with each start
+	State       State
+}
+
+// State says whether a node can be asked.
+type State int
+
+// The states.
+const (
+	Up       State = iota
+	Stopping       // it drains or restarts: it keeps its copies, and is asked last
+	Down           // it isn't asked
+)
+
+// peers remembers which nodes have failed lately.
+type peers struct {
+	Cluster
+
+	mu       sync.Mutex // guards failedAt
+	failedAt map[string]time.Time
+}
+
+func newPeers(c Cluster) *peers { return &peers{Cluster: c, failedAt: map[string]time.Time{}} }
+
+// members returns this node, the other nodes that can be asked, and a failure for each that is down.
+// self is the zero value while the registry doesn't know this node.
+func (p *peers) members() (self Member, others []Member, down failures) {
+	for _, m := range p.Members() {
+		switch {
+		case m.ID == p.ID():
+			self = m
+		case m.State == Down:
+			down = append(down, failure{m, errDown()})
+		default:
+			others = append(others, m)
+		}
+	}
+	return self, others, down
+}
+
+func (p *peers) isDown(node string) bool {
+	return !slices.ContainsFunc(p.Members(), func(m Member) bool { return m.ID == node && m.State != Down })
+}
+
+func errDown() error { return errdefs.New(errdefs.HostUnreachable, "it's down") }
+
+func (p *peers) shun(node string) {
+	now := time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for other, at := range p.failedAt {
+		if now.Sub(at) >= shunFor {
+			delete(p.failedAt, other)
+		}
+	}
+	p.failedAt[node] = now
+}
+
+// isWell reports whether a node is up, and hasn't failed lately.
+func (p *peers) isWell(m Member) bool {
+	p.mu.Lock()
+	at, hasFailed := p.failedAt[m.ID]
+	p.mu.Unlock()
+	return m.State == Up && (!hasFailed || time.Since(at) >= shunFor)
+}
+
+// sortBy sorts nodes by their merits, of which an earlier one outweighs all later ones. Equal nodes
+// keep their order.
+func sortBy(nodes []Member, merits func(Member) []bool) {
+	scores := make(map[string]int, len(nodes))
+	for _, m := range nodes {
+		for _, hasMerit := range merits(m) {
+			scores[m.ID] *= 2
+			if hasMerit {
+				scores[m.ID]++
+			}
+		}
+	}
+	slices.SortStableFunc(nodes, func(a, b Member) int { return cmp.Compare(scores[b.ID], scores[a.ID]) })
+}
+
+// failure is why a node didn't do what it was asked.
+type failure struct {
+	node Member
+	err  error
+}
+
+// mayPass reports whether the node may give another answer later.
+func (f failure) mayPass() bool { return errdefs.ReasonOf(f.err) != errdefs.NotFound }
+
+type failures []failure
+
+// String lists the nodes with their reasons.
+func (fs failures) String() string {
+	texts := make([]string, len(fs))
+	for i, f := range fs {
+		texts[i] = "on node " + cmp.Or(f.node.Name, f.node.ID) + ", " + errdefs.Of(f.err).Message
+	}
+	return strings.Join(texts, "; ")
+}

@@ -1,0 +1,182 @@
+package memorystore
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+)
+
+const (
+	// repairPause is the time between two rounds.
+	repairPause = 2 * time.Second
+	// roundLength is the time after which a round begins no further work, so that the next sees the news.
+	roundLength = 5 * time.Second
+	// repairWorkers is how many checkpoints are checked or copied at a time.
+	repairWorkers = 4
+	// absenceGrace is how long a node may be down or silent before its copies are replaced.
+	absenceGrace = 15 * time.Second
+	// firstCheckAfter spares the checkpoints of busy sessions, which are replaced earlier, their check.
+	firstCheckAfter = 10 * time.Second
+	// checkEvery is how often the nodes of a record are asked whether they have the checkpoint.
+	checkEvery = 5 * time.Minute
+	// retryAfter follows a visit that has left a checkpoint without a second copy.
+	retryAfter = 10 * time.Second
+)
+
+// repair keeps two copies of the checkpoints of this node's sessions. One goroutine runs its rounds.
+type repair struct {
+	s *Store
+
+	nodes  map[string]nodeHistory
+	visits map[hash]*visit
+}
+
+type nodeHistory struct {
+	incarnation uint64
+	downSince   time.Time // zero: it isn't down
+}
+
+// visit is what repair remembers of a checkpoint.
+type visit struct {
+	due          time.Time
+	failingSince time.Time // zero: the last visit has found or made two copies
+	isShort      bool      // fewer than two nodes have answered that they have it
+}
+
+func newRepair(s *Store) *repair { return &repair{s: s} }
+
+func (r *repair) run(ctx context.Context) {
+	for sleep.For(ctx, repairPause) {
+		r.round(ctx, time.Now())
+	}
+}
+
+// round visits the checkpoints that lack a copy, and then those whose check is due.
+func (r *repair) round(ctx context.Context, now time.Time) {
+	self := r.s.peers.ID()
+	groups := groupRows(r.s.cfg.Registry.Rows(), func(row *checkpoint.Row) bool { return row.Owner == self })
+	view := r.observe(now)
+	if len(view.members) < 2 {
+		groups = nil
+	}
+	due := r.schedule(groups, view, now)
+	r.s.unreplicated.Store(r.countShort(groups, view))
+	began := time.Now()
+	inParallel(ctx, due, func(g group) {
+		if time.Since(began) < roundLength {
+			r.visit(ctx, g, view, now)
+		}
+	})
+	if len(due) > 0 {
+		r.s.unreplicated.Store(r.countShort(groups, view))
+	}
+}
+
+// observe notes which nodes are down. A node that has started again may have lost its disk, so all
+// checks are then due.
+func (r *repair) observe(now time.Time) clusterView {
+	view := clusterView{self: r.s.peers.ID(), members: r.s.peers.Members(), isAbsent: map[string]bool{}}
+	nodes := make(map[string]nodeHistory, len(view.members))
+	for _, m := range view.members {
+		was, isKnown := r.nodes[m.ID]
+		next := nodeHistory{incarnation: m.Incarnation}
+		if m.State == Down {
+			next.downSince = firstTime(was.downSince, now)
+			view.isAbsent[m.ID] = now.Sub(next.downSince) >= absenceGrace
+		}
+		if !isKnown || was.incarnation != m.Incarnation {
+			for _, v := range r.visits {
+				v.due = now
+			}
+		}
+		nodes[m.ID] = next
+	}
+	r.nodes = nodes
+	return view
+}
+
+// schedule returns the groups to visit, the most urgent first, and forgets the checkpoints that are gone.
+func (r *repair) schedule(groups []group, view clusterView, now time.Time) []group {
+	visits := make(map[hash]*visit, len(groups))
+	var urgent, due []group
+	for _, g := range groups {
+		v := r.visits[g.manifest]
+		if v == nil {
+			v = &visit{due: now.Add(firstCheckAfter)}
+		}
+		visits[g.manifest] = v
+		lacksCopy := slices.ContainsFunc(g.rows, func(row *checkpoint.Row) bool { return !view.isEnough(view.present(row.Nodes)) })
+		switch {
+		case lacksCopy && v.failingSince.IsZero():
+			urgent = append(urgent, g)
+		case !now.Before(v.due):
+			due = append(due, g)
+		}
+	}
+	r.visits = visits
+	slices.SortFunc(due, func(a, b group) int { return visits[a.manifest].due.Compare(visits[b.manifest].due) })
+	return append(urgent, due...)
+}
+
+// countShort counts the rows whose checkpoint isn't on two nodes that are up.
+func (r *repair) countShort(groups []group, view clusterView) (count int64) {
+	for _, g := range groups {
+		for _, row := range g.rows {
+			up := slices.DeleteFunc(view.present(row.Nodes), func(m Member) bool { return m.State == Down })
+			if len(up) < 2 || r.visits[g.manifest].isShort {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// visit asks who has a checkpoint, makes the copies that are missing, and records the result.
+func (r *repair) visit(ctx context.Context, g group, view clusterView, now time.Time) {
+	v := r.visits[g.manifest]
+	c := r.s.survey(ctx, g, view)
+	if !v.failingSince.IsZero() && now.Sub(v.failingSince) >= absenceGrace {
+		c.distrustSilent()
+	}
+	err := c.complete(ctx)
+	if recordErr := c.record(ctx, slices.Concat(c.holders, c.unsure)); err == nil {
+		err = recordErr
+	}
+	v.isShort = len(c.holders) < 2
+	if err == nil && view.isEnough(c.holders) {
+		v.due, v.failingSince = now.Add(checkEvery), time.Time{}
+		return
+	}
+	if err != nil && v.failingSince.IsZero() && ctx.Err() == nil && r.s.isNamedBy(g) {
+		r.s.log.Warn("the memory of a session lacks a second copy", "session", g.rows[0].Session, "error", err)
+	}
+	v.due, v.failingSince = now.Add(retryAfter), firstTime(v.failingSince, now)
+}
+
+// inParallel calls do for each group, repairWorkers at a time, until ctx ends.
+func inParallel(ctx context.Context, groups []group, do func(group)) {
+	var working sync.WaitGroup
+	defer working.Wait()
+	workers := make(slots, repairWorkers)
+	for _, g := range groups {
+		if ctx.Err() != nil || workers.take(ctx) != nil {
+			return
+		}
+		working.Go(func() {
+			defer workers.release()
+			do(g)
+		})
+	}
+}
+
+// firstTime returns since, or now if since isn't set.
+func firstTime(since, now time.Time) time.Time {
+	if since.IsZero() {
+		return now
+	}
+	return since
+}

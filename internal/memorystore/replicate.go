@@ -1,0 +1,144 @@
+package memorystore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// pieceSize is how many bytes of a manifest go into one message.
+const pieceSize = 1 << 20
+
+// Replicate implements [checkpoint.Store].
+func (s *Store) Replicate(ctx context.Context, manifest checkpoint.Hash, of checkpoint.Row) ([]string, error) {
+	if s.peers == nil {
+		return nil, nil
+	}
+	nodes := []string{s.peers.ID()}
+	self, others, down := s.peers.members()
+	if self.ID != "" && len(others)+len(down) == 0 {
+		return nodes, nil
+	}
+	node, err := s.copyTo(ctx, manifest, of, s.targets(of, []Member{self}, others), down)
+	if err != nil {
+		return nodes, err
+	}
+	return append(nodes, node), nil
+}
+
+// targets sorts the nodes that could get a further copy of a row's checkpoint, best first. Among equal
+// nodes each session has its own order, which spreads the copies.
+func (s *Store) targets(of checkpoint.Row, holders, others []Member) []Member {
+	nodes := slices.DeleteFunc(slices.Clone(others), func(m Member) bool { return hasNode(holders, m.ID) })
+	slices.SortFunc(nodes, func(a, b Member) int {
+		rankA, rankB := sha256.Sum256([]byte(a.ID+string(of.Session))), sha256.Sum256([]byte(b.ID+string(of.Session)))
+		return bytes.Compare(rankA[:], rankB[:])
+	})
+	sortBy(nodes, func(m Member) []bool {
+		return []bool{s.peers.isWell(m), !hasMachine(holders, m.Machine), slices.Contains(of.Nodes, m.ID), s.peers.HasPool(m.ID, of.Pool)}
+	})
+	return nodes
+}
+
+// copyTo puts a checkpoint on the first of the targets that takes it, and returns that node's id.
+func (s *Store) copyTo(ctx context.Context, h hash, of checkpoint.Row, targets []Member, down failures) (string, error) {
+	if len(targets) == 0 {
+		return "", noCopy(down)
+	}
+	if err := s.copiesOut.take(ctx); err != nil {
+		return "", err
+	}
+	defer s.copiesOut.release()
+	r, err := s.openReader(ctx, h, of.Nodes)
+	if err != nil {
+		return "", err
+	}
+	defer r.close()
+	_, node, failed := firstAnswer(ctx, s.peers, targets, func(ctx context.Context, c call) (struct{}, error) {
+		return struct{}{}, r.put(ctx, c)
+	})
+	switch {
+	case node != "":
+		return node, nil
+	case ctx.Err() != nil:
+		return "", errdefs.Ended(ctx, "while the checkpoint was copied to another node")
+	}
+	return "", noCopy(append(failed, down...))
+}
+
+// noCopy is the error for a checkpoint that no other node has taken. It has the reason of the first
+// node that has said what to do.
+func noCopy(failed failures) error {
+	e := errdefs.New(errdefs.HostUnreachable, "no other node takes a copy of the checkpoint: %s", cmp.Or(failed.String(), "none is known"))
+	e.Hint = "`snakepit cluster status` says which nodes don't answer, and what to do"
+	for _, f := range failed {
+		cause := errdefs.Of(f.err)
+		if cause.Reason == errdefs.DiskFull || cause.Reason == errdefs.VersionMismatch || cause.Reason == errdefs.NotFound {
+			e.Reason, e.Hint = cause.Reason, cause.Hint
+			break
+		}
+	}
+	return e
+}
+
+// put sends the checkpoint to a node, and returns when it's on that node's disk.
+func (r *reader) put(ctx context.Context, c call) error {
+	stream, err := c.Put(ctx)
+	if err != nil {
+		return err
+	}
+	err = r.send(ctx, stream, c.progress)
+	if err != nil && !errors.Is(err, io.EOF) { // After io.EOF the node has ended the call, and Recv says why.
+		return err
+	}
+	_, end := stream.Recv()
+	if end != nil && !errors.Is(end, io.EOF) {
+		return end
+	}
+	if end == nil || err != nil {
+		return errdefs.New(errdefs.Protocol, "the call didn't end after the last chunk")
+	}
+	return nil
+}
+
+func (r *reader) send(ctx context.Context, stream snakepitv1.Memory_PutClient, progress func()) error {
+	request := &snakepitv1.MemoryPutRequest{Manifest: r.m.hash[:], ManifestSize: uint32(len(r.m.encoded))} //nolint:gosec // it's at most maxManifest
+	sendData := func(data []byte) error {
+		defer progress()
+		request.Data = data
+		err := stream.Send(request)
+		request = &snakepitv1.MemoryPutRequest{}
+		return err
+	}
+	for piece := range slices.Chunk(r.m.encoded, pieceSize) {
+		if err := sendData(piece); err != nil {
+			return err
+		}
+	}
+	response, err := stream.Recv()
+	if err != nil {
+		return err
+	}
+	progress()
+	if len(response.GetWanted()) != len(r.m.chunks) {
+		return errdefs.New(errdefs.Protocol, "the answer is about %d chunks, and the checkpoint has %d", len(response.GetWanted()), len(r.m.chunks))
+	}
+	return r.each(ctx, r.m.marked(response.GetWanted()), sendData)
+}
+
+func hasNode(nodes []Member, id string) bool {
+	return slices.ContainsFunc(nodes, func(m Member) bool { return m.ID == id })
+}
+
+// hasMachine reports whether one of the nodes is known to run on a machine.
+func hasMachine(nodes []Member, machine string) bool {
+	return machine != "" && slices.ContainsFunc(nodes, func(m Member) bool { return m.Machine == machine })
+}

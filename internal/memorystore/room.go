@@ -1,0 +1,104 @@
+package memorystore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	// The store leaves a tenth of its disk free, or maxReserve if that is less. The registry's log needs it.
+	reserveShare = 10
+	maxReserve   = 512 << 20
+	// loadWait bounds a write's wait for the index after a start. Until then the store doesn't know its size.
+	loadWait = 2 * time.Second
+)
+
+// admit pins a manifest that is to be written, if the store and the disk have room for it. If they
+// haven't, it collects and tries again. It returns the chunks that this node lacks.
+func (s *Store) admit(ctx context.Context, m *manifest) ([]ref, error) {
+	if err := s.disk.create(); err != nil { // The folder may have been removed under the running host.
+		return nil, s.diskError(err)
+	}
+	s.awaitSize(ctx)
+	lacking, err := s.tryAdmit(m)
+	if err == nil {
+		return lacking, nil
+	}
+	_ = s.collect(ctx) // the regular collection reports what can't be removed
+	return s.tryAdmit(m)
+}
+
+func (s *Store) awaitSize(ctx context.Context) {
+	if s.cfg.Limit == 0 || isClosed(s.loaded) {
+		return
+	}
+	select {
+	case <-s.loaded:
+	case <-time.After(loadWait):
+	case <-ctx.Done():
+	}
+}
+
+func (s *Store) tryAdmit(m *manifest) ([]ref, error) {
+	if needed, ok := s.index.pin(m, s.cfg.Limit); !ok {
+		e := errdefs.New(errdefs.DiskFull, "a checkpoint needs %s more in %s, which has %s of at most %s",
+			sizeText(needed), s.cfg.Dir, sizeText(s.index.usage().Bytes), sizeText(s.cfg.Limit))
+		e.Hint = "close sessions that aren't needed, or raise max_memory_store"
+		return nil, e
+	}
+	lacking := s.lacking(m)
+	blocks := blocksOf(len(m.encoded))
+	for _, r := range lacking {
+		blocks += blocksOf(int(r.size))
+	}
+	if err := s.checkDisk(blocks * blockSize); err != nil {
+		s.unpin(m.hash)
+		return nil, err
+	}
+	return lacking, nil
+}
+
+// checkDisk refuses bytes that would take from the disk's reserve.
+func (s *Store) checkDisk(needed int64) error {
+	free, size := s.disk.space(s.cfg.Dir)
+	reserve := min(size/reserveShare, maxReserve)
+	if size == 0 || free-needed >= reserve {
+		return nil
+	}
+	e := errdefs.New(errdefs.DiskFull, "a checkpoint needs %s more in %s, whose disk has %s free and keeps %s for the host's other files",
+		sizeText(needed), s.cfg.Dir, sizeText(free), sizeText(reserve))
+	e.Hint = fullDiskHint
+	return e
+}
+
+const fullDiskHint = "make room on that disk, or close sessions that aren't needed; max_memory_store limits how much of the disk their memory takes"
+
+// diskError gives an error of the disk its reason. An error that has a reason stays as it is.
+func (s *Store) diskError(err error) error {
+	if _, hasReason := errors.AsType[*errdefs.Error](err); hasReason || err == nil {
+		return err
+	}
+	if isDiskFull(err) {
+		e := errdefs.Wrap(errdefs.DiskFull, err, "the memory of sessions in %s", s.cfg.Dir)
+		e.Hint = fullDiskHint
+		return e
+	}
+	e := errdefs.Wrap(errdefs.Internal, err, "the memory of sessions in %s", s.cfg.Dir)
+	e.Hint = "look at that folder's permissions, and at its disk"
+	return e
+}
+
+func sizeText(bytes int64) string {
+	switch {
+	case bytes >= 1<<30:
+		return fmt.Sprintf("%.2f GiB", float64(bytes)/(1<<30))
+	case bytes >= 1<<20:
+		return fmt.Sprintf("%.2f MiB", float64(bytes)/(1<<20))
+	default:
+		return fmt.Sprintf("%d bytes", bytes)
+	}
+}

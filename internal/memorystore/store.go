@@ -1,0 +1,133 @@
+package memorystore
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
+
+// Config describes a store.
+type Config struct {
+	Dir      string // the store's folder, which is made at its first use; its parent exists
+	Socket   string // the path of the socket for workers, in a folder that only this user can open
+	Limit    int64  // bytes of all files; zero: only the disk limits them
+	NoSync   bool   // the checkpoints needn't outlast this process
+	Registry checkpoint.Registry
+	Cluster  Cluster      // nil: the host has no other nodes
+	Logger   hclog.Logger // nil: none
+}
+
+// Store implements [checkpoint.Store].
+type Store struct {
+	cfg     Config
+	log     hclog.Logger
+	disk    *disk
+	index   *index
+	socket  *socket
+	tickets *tickets
+	peers   *peers  // nil: the host has no other nodes
+	repair  *repair // likewise
+
+	uploads, reads, copiesIn, copiesOut slots
+	helpers, largeBlocks                slots
+
+	opening   sync.Mutex    // held while the folder is opened
+	opened    chan struct{} // closed when the folder is open
+	loaded    chan struct{} // closed when each manifest was read, or tried, once
+	inherited inheritance   // set before opened is closed; then only the collector's goroutine uses it
+
+	collecting   slots         // capacity 1: held during a collection
+	changed      chan struct{} // capacity 1: there may be something new to collect
+	unreplicated atomic.Int64
+}
+
+var _ checkpoint.Store = (*Store)(nil)
+
+// New makes a store. It touches no file. Workers are served only while [Store.Run] runs.
+func New(cfg Config) *Store {
+	s := &Store{
+		cfg: cfg, log: cfg.Logger, disk: newDisk(cfg.Dir, cfg.NoSync), socket: newSocket(cfg.Socket), tickets: newTickets(),
+		uploads: make(slots, maxTransfers), reads: make(slots, maxTransfers),
+		copiesIn: make(slots, maxTransfers), copiesOut: make(slots, maxTransfers),
+		helpers: make(slots, maxHelpers), largeBlocks: make(slots, maxLargeBlocks),
+		opened: make(chan struct{}), loaded: make(chan struct{}),
+		collecting: make(slots, 1), changed: make(chan struct{}, 1),
+	}
+	s.index = newIndex(s.disk)
+	if s.log == nil {
+		s.log = hclog.NewNullLogger()
+	}
+	if cfg.Cluster != nil {
+		s.peers = newPeers(cfg.Cluster)
+		s.repair = newRepair(s)
+	}
+	return s
+}
+
+// Run serves workers, removes what nobody needs, and replaces lost copies, until ctx ends. It returns
+// when its goroutines have ended and the socket is gone.
+func (s *Store) Run(ctx context.Context) {
+	var duties sync.WaitGroup
+	duties.Go(func() { s.keepCollecting(ctx) })
+	if s.repair != nil {
+		duties.Go(func() { s.repair.run(ctx) })
+	}
+	s.socket.serve(ctx, s.tickets)
+	duties.Wait()
+	s.tickets.revokeAll()
+}
+
+// Usage is what a store holds. Right after a start, the figures grow while the manifests are read.
+type Usage struct {
+	Bytes        int64 // of all files, each rounded up to 4 KiB, with the room for transfers under way
+	Limit        int64 // Config.Limit
+	Chunks       int
+	Checkpoints  int
+	Unreplicated int // sessions of this node whose checkpoint lacks a second copy on a node that is up
+}
+
+// Usage reads a few counters.
+func (s *Store) Usage() Usage {
+	u := s.index.usage()
+	u.Limit, u.Unreplicated = s.cfg.Limit, int(s.unreplicated.Load())
+	return u
+}
+
+// lacking lists the chunks of a manifest that this node lacks, or knows to be damaged.
+func (s *Store) lacking(m *manifest) []ref {
+	var all []ref
+	for _, r := range m.distinct {
+		if s.index.isDamaged(r.hash) || !s.disk.hasChunk(r) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// has reports whether this node has a whole checkpoint. It reads the manifest, and no chunk.
+func (s *Store) has(h hash) (bool, error) {
+	if isOpen, err := s.openIfExists(); !isOpen {
+		return false, err
+	}
+	m, err := s.disk.readManifest(h)
+	if isLost(err) {
+		return false, nil
+	}
+	if err != nil {
+		return false, s.diskError(err)
+	}
+	return len(s.lacking(m)) == 0, nil
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

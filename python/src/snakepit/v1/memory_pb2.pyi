@@ -1,0 +1,61 @@
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Optional as _Optional
+
+DESCRIPTOR: _descriptor.FileDescriptor
+
+class MemoryPutRequest(_message.Message):
+    __slots__ = ("manifest", "manifest_size", "data")
+    MANIFEST_FIELD_NUMBER: _ClassVar[int]
+    MANIFEST_SIZE_FIELD_NUMBER: _ClassVar[int]
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    manifest: bytes
+    manifest_size: int
+    data: bytes
+    def __init__(self, manifest: _Optional[bytes] = ..., manifest_size: _Optional[int] = ..., data: _Optional[bytes] = ...) -> None: ...
+
+class MemoryPutResponse(_message.Message):
+    __slots__ = ("wanted",)
+    WANTED_FIELD_NUMBER: _ClassVar[int]
+    wanted: bytes
+    def __init__(self, wanted: _Optional[bytes] = ...) -> None: ...
+
+class MemoryReadManifestRequest(_message.Message):
+    __slots__ = ("manifest", "offset")
+    MANIFEST_FIELD_NUMBER: _ClassVar[int]
+    OFFSET_FIELD_NUMBER: _ClassVar[int]
+    manifest: bytes
+    offset: int
+    def __init__(self, manifest: _Optional[bytes] = ..., offset: _Optional[int] = ...) -> None: ...
+
+class MemoryReadManifestResponse(_message.Message):
+    __slots__ = ("data",)
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    data: bytes
+    def __init__(self, data: _Optional[bytes] = ...) -> None: ...
+
+class MemoryReadChunkRequest(_message.Message):
+    __slots__ = ("chunk", "size")
+    CHUNK_FIELD_NUMBER: _ClassVar[int]
+    SIZE_FIELD_NUMBER: _ClassVar[int]
+    chunk: bytes
+    size: int
+    def __init__(self, chunk: _Optional[bytes] = ..., size: _Optional[int] = ...) -> None: ...
+
+class MemoryReadChunkResponse(_message.Message):
+    __slots__ = ("data",)
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    data: bytes
+    def __init__(self, data: _Optional[bytes] = ...) -> None: ...
+
+class MemoryCheckRequest(_message.Message):
+    __slots__ = ("manifest",)
+    MANIFEST_FIELD_NUMBER: _ClassVar[int]
+    manifest: bytes
+    def __init__(self, manifest: _Optional[bytes] = ...) -> None: ...
+
+class MemoryCheckResponse(_message.Message):
+    __slots__ = ("complete",)
+    COMPLETE_FIELD_NUMBER: _ClassVar[int]
+    complete: bool
+    def __init__(self, complete: _Optional[bool] = ...) -> None: ...
