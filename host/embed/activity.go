@@ -22,6 +22,7 @@ func (h *Host) keepRecentLog() {
 func (h *Host) registerPeerServices(r grpc.ServiceRegistrar) {
 	h.set.deployed.store.RegisterBundles(r)
 	snakepitv1.RegisterActivityServer(r, &h.activity)
+	snakepitv1.RegisterMemoryServer(r, &h.memory.server)
 }
 
 func (h *Host) activityRoutes() []web.Route {

@@ -56,6 +56,7 @@ type Host struct {
 	deploys  *deploy.Reconciler   // nil: the host takes no deploys
 	journal  *keptresults.Journal // nil: results stay in memory
 	backups  *backups.Schedule    // nil: none are written
+	memory   hostMemory
 
 	telemetry *telemetry.Hub
 	web       *web.Server    // nil: no HTTP listener

@@ -43,7 +43,7 @@ func (h *Host) nodeConfig() node.Config {
 		SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.dirs.InData("tls"), NamedByMachine: h.set.loaded.Origin("node").Kind == config.Derived,
 		Dir: h.dirs.Registry(), RunBases: h.dirs.RunBases(), Launcher: h.launcher, Logger: h.logger,
 		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.onOverrides, Upgrading: h.upgrading.Load, StopHost: h.beginShutdown,
-		Services: h.registerPeerServices, FailingPools: h.failingPools,
+		Services: h.registerPeerServices, FailingPools: h.failingPools, Evacuate: h.evacuateMemory,
 	}
 }
 
@@ -92,8 +92,9 @@ func (h *Host) Left() bool { return h.node != nil && h.node.Leaving() }
 // stopped as by [Host.Shutdown].
 //
 // Errors: conflict for the last member and for a host by itself; no_quorum while no
-// majority answers, and then nothing has changed; otherwise the registry's error, and
-// then the node is still a member.
+// majority answers, and then nothing has changed; otherwise the registry's error, or the
+// reason why no other node takes the last copy of a session's memory, and then the node is
+// still a member.
 func (h *Host) Leave(ctx context.Context) error {
 	if err := h.refuseEnded(); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/crashes"
 	"github.com/snakepit-go/snakepit/host/internal/node"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 )
@@ -51,6 +52,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	}
 	h.activity.Bind(h.engine)
 	h.openResults()
+	h.openMemory()
 	h.attachPort() //nolint:contextcheck // The jobs that it adopts outlive the start.
 	h.caller = h.newCaller()
 	if h.node != nil {
@@ -71,6 +73,7 @@ func (h *Host) openRegistry(ctx context.Context) (err error) {
 		return h.openNode(ctx)
 	}
 	if h.dirs.Data() == "" {
+		h.memory.local = checkpoint.NewLocal(h.set.host.MaxSessions)
 		return nil
 	}
 	h.registry, err = cluster.Open(ctx, cluster.Config{

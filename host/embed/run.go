@@ -50,6 +50,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	observing, endObserving := context.WithCancel(forced)
 	parts.Go(func() { h.telemetry.Run(observing, h.record.Node) })
 	parts.Go(func() { h.runJournal(launching) })
+	parts.Go(func() { h.memory.store.Run(launching) }) // It outlasts the engine, whose stop takes last checkpoints.
 	parts.Go(func() { h.followTokens(launching) })
 	parts.Go(func() {
 		defer endObserving()          // Telemetry ends after the last reports of workers.

@@ -193,6 +193,9 @@ func (h *Host) engineConfig(l host.Launcher) host.Config {
 	if h.registry != nil {
 		cfg.Registry = h.registry
 	}
+	if h.memory.local != nil {
+		cfg.Registry = h.memory.local
+	}
 	if h.node != nil {
 		h.node.ConfigureEngine(&cfg)
 	}

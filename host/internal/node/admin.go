@@ -65,11 +65,10 @@ func (a admin) Leave(ctx context.Context, force bool, step func(rpc.LeaveStep)) 
 	}
 	n.registry().SetDraining(true)
 	step(rpc.LeaveStep{Step: rpc.LeaveDraining, Sessions: a.owned()})
-	left, err := a.moveSessions(ctx, step)
-	if left > 0 && !force {
+	if err := a.vacate(ctx, force, step); err != nil {
 		n.registry().SetDraining(false)
 		n.leaving.Store(false)
-		return errNoRoom(left, err)
+		return err
 	}
 	step(rpc.LeaveStep{Step: rpc.LeaveLeaving, Sessions: a.owned()})
 	n.cfg.StopHost()
@@ -78,6 +77,16 @@ func (a admin) Leave(ctx context.Context, force bool, step func(rpc.LeaveStep)) 
 	}
 	step(rpc.LeaveStep{Step: rpc.LeaveLeft})
 	return nil
+}
+
+// vacate gives other nodes the sessions, and the last copies of their memory. force lets sessions stay
+// behind, and never gives up their memory.
+func (a admin) vacate(ctx context.Context, force bool, step func(rpc.LeaveStep)) error {
+	left, err := a.moveSessions(ctx, step)
+	if left > 0 && !force {
+		return errNoRoom(left, err)
+	}
+	return a.n.cfg.Evacuate(ctx)
 }
 
 // moveSessions moves all sessions away, and reports meanwhile how many are left.

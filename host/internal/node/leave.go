@@ -35,13 +35,16 @@ func (n *Node) HandOverSessions(ctx context.Context) {
 func (n *Node) Leaving() bool { return n.leaving.Load() }
 
 // PrepareLeave checks that the node can leave its cluster, and makes EndMembership end its
-// membership. It fails with conflict for the last member, and with no_quorum while no majority
-// answers.
+// membership. It fails with conflict for the last member, with no_quorum while no majority
+// answers, and with the error of Config.Evacuate.
 func (n *Node) PrepareLeave(ctx context.Context) error {
 	if len(n.registry().Addresses()) < 2 {
 		return errdefs.New(errdefs.Conflict, "the last member of a cluster can't leave it")
 	}
 	if err := n.checkMajority(ctx); err != nil {
+		return err
+	}
+	if err := n.cfg.Evacuate(ctx); err != nil {
 		return err
 	}
 	n.leaving.Store(true)
@@ -68,12 +71,20 @@ func (n *Node) EndMembership(ctx context.Context) error {
 	if !n.leaving.Load() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaveWait)
-	defer cancel()
-	err := n.registry().Leave(ctx)
+	err := n.leaveCluster(ctx)
 	n.left <- err // never blocks: capacity 1, sent once
 	if err != nil && errors.Is(err, errdefs.ErrFenced) {
 		return nil // another node has removed this one meanwhile
 	}
 	return err
+}
+
+// leaveCluster evacuates once more, because the engine has taken last checkpoints while it ended.
+func (n *Node) leaveCluster(ctx context.Context) error {
+	if err := n.cfg.Evacuate(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaveWait)
+	defer cancel()
+	return n.registry().Leave(ctx)
 }

@@ -43,6 +43,7 @@ type Config struct {
 	FailingPools func() []string                    // lists the pools that the host should serve and can't; it's called only after Bind
 	StopHost     func()                             // begins the host's shutdown, and doesn't block
 	Services     func(grpc.ServiceRegistrar)        // adds the host's services for other nodes; may be nil
+	Evacuate     func(context.Context) error        // gives other nodes the last copies of the sessions' memory; it's called only after Bind
 }
 
 // Node holds the parts that a host has only as a member of a cluster.
