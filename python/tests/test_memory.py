@@ -10,6 +10,7 @@ import sqlite3
 import sys
 import threading
 import types
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
@@ -139,6 +140,40 @@ def test_hooks_have_the_memory():
             first.call("add", text="late")
 
 
+def test_sleep_runs_the_hooks_and_ends_the_resources():
+    @snakepit.resource(scope="session")
+    def diary(session: Session) -> Iterator[Point]:
+        yield Point()
+        session.memory["notes"].append("ended")
+
+    class Sleeper(Notes):
+        @tool
+        def use(self, _point: Point) -> None: ...
+
+        def on_session_save(self, _session):
+            return b"saved"
+
+        def on_session_restore(self, session, saved):
+            session.memory["notes"].append(saved.decode())
+
+    module = types.ModuleType(__name__)
+    module.diary, module.Sleeper = diary, Sleeper
+    with Harness(module, session="ann") as harness:
+        harness.call("add", text="a")
+        harness.call("use")
+        harness.sleep()
+        harness.sleep()
+        assert harness.call("add", text="b") == ["a", "ended", "saved", "b"]
+
+
+def test_running_call_fails_with_its_killed_worker(notes):
+    notes.adapter.work = lambda ctx: [ctx.check() for _ in iter(int, 1)]
+    running = notes.start("run")
+    notes.kill_worker()
+    with pytest.raises(errors.UnavailableError, match="worker_crashed"):
+        running.result()
+
+
 def test_killed_worker_loses_the_calls_since_the_checkpoint(notes):
     notes.call("add", text="a")
     notes.checkpoint()
@@ -218,6 +253,8 @@ def test_keys_at_fault_are_left_out_and_named(notes):
     memory["bad"].append(threading.Lock())
     memory[1, "x"].append(n for n in ())
     left_out = notes.sleep()
+    assert notes.memory() is memory  # it stays awake
+    notes.kill_worker()
     assert list(left_out) == ["bad", "(1, 'x')"]
     assert "_thread.lock" in left_out["bad"]
     assert loss_of(notes) == MemoryLoss(keys=("bad", "(1, 'x')"))
@@ -252,7 +289,8 @@ def test_without_cloudpickle_a_lambda_gets_a_hint(notes, monkeypatch):
     monkeypatch.setattr(picklers, "pickler_class", lambda: pickle.Pickler)
     notes.memory().update(f=[], n=[1])
     notes.memory()["f"].append(lambda: 1)
-    assert "install cloudpickle" in notes.sleep()["f"]
+    assert "install cloudpickle" in notes.checkpoint()["f"]
+    notes.kill_worker()
     assert notes.memory() == {"n": [1]}
 
 
@@ -363,9 +401,6 @@ class Migrating(Notes):
         checkpoint.load({"old_shapes": __name__})["point"].array += 1
         return checkpoint.load(renamed={"old_shapes.Point": Point}) | {"notes": ["migrated"]}
 
-    async def on_session_close(self, session, _moved):
-        self.closed_with = dict(session.memory)
-
 
 class MigratingAsync(Migrating):
     async def on_memory_migrate(self, session, checkpoint):
@@ -383,8 +418,8 @@ def test_hook_migrates_a_checkpoint(adapter, monkeypatch):
         assert point.memory is harness.memory()
         assert not point.array.any()
         sleep_with_a_lost_class(harness, monkeypatch)
-        harness.close_session()  # its hook loads the memory, and blocks the loop meanwhile
-        assert harness.adapter.closed_with["notes"] == ["migrated"]
+        harness.home = False  # no hook loads the memory, so the tool does, and blocks the loop
+        assert harness.call("add_async", text="b") == ["migrated", "b"]
 
 
 def test_hook_that_returns_nothing_loses_nothing(monkeypatch):

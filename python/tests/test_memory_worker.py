@@ -255,11 +255,12 @@ def test_conflict_begins_again_and_another_error_keeps_the_dict(host):
 
 
 def test_ended_session_gets_a_dict_that_is_not_kept(host):
-    host.run("pass")
-    host.drop()
+    host.run("m['of an earlier session'] = 1")
+    host.epoch += 1
     host.answers["open"] = [{"stay": 0}]
     assert host.run("m['a'] = 1; result = s.memory") == {"a": 1}
-    assert host.result(host.request("list")) == {}
+    assert host.result(host.request("list")) == {"ann": host.stay}
+    assert host.asked == ["open", "hold", "open"]
 
 
 def test_requests_for_another_stay_leave_the_dict(host):
@@ -304,10 +305,10 @@ SHARED = "np.frombuffer(mmap.mmap(-1, 1 << 20), np.uint8)"
     "value",
     [
         pytest.param("a = np.zeros(1 << 20, np.uint8)", id="copied"),
-        pytest.param("a = np.zeros(17 << 20, np.uint8)", id="forked", marks=forks),
-        pytest.param("a = bytearray(17 << 20)", id="resized", marks=forks),
+        pytest.param("a = np.zeros(9 << 20, np.uint8)", id="forked", marks=forks),
+        pytest.param("a = bytearray(9 << 20)", id="resized", marks=forks),
         pytest.param("a = np.zeros(9, np.uint8), b = Slow()", id="pickled in child", marks=forks),
-        pytest.param(f"a = {SHARED}, b = bytearray(17 << 20)", id="shared", marks=forks),
+        pytest.param(f"a = {SHARED}, b = bytearray(9 << 20)", id="shared", marks=forks),
         pytest.param(f"a = {SHARED}, b = Slow()", id="shared in child", marks=forks),
     ],
 )
@@ -323,7 +324,7 @@ def test_calls_after_taken_do_not_change_the_checkpoint(host, value):
 
 
 def test_large_shared_mapping_is_written_without_taken(host):
-    host.run("m['a'] = np.frombuffer(mmap.mmap(-1, 17 << 20), np.uint8)")
+    host.run("m['a'] = np.frombuffer(mmap.mmap(-1, 9 << 20), np.uint8)")
     assert not host.save().is_taken
     host.drop()
 
@@ -361,7 +362,7 @@ def test_child_that_fails_leaves_the_next_save_to_the_worker(host, in_child):
 @forks
 def test_mapping_that_a_fork_lacks_is_written_by_the_worker(host):
     host.run(
-        "b = mmap.mmap(-1, 17 << 20, flags=mmap.MAP_PRIVATE); b.madvise(mmap.MADV_DONTFORK);"
+        "b = mmap.mmap(-1, 9 << 20, flags=mmap.MAP_PRIVATE); b.madvise(mmap.MADV_DONTFORK);"
         "m['a'] = np.frombuffer(b); del b"
     )
     assert host.begin_save().finish() == "worker_busy"
@@ -371,7 +372,7 @@ def test_mapping_that_a_fork_lacks_is_written_by_the_worker(host):
 @forks
 @pytest.mark.parametrize("how", ["cancel", "refusal"])
 def test_stopped_save_leaves_no_child_and_forks_again(host, how):
-    host.run("m['a'] = np.zeros(17 << 20, np.uint8)")
+    host.run("m['a'] = np.zeros(9 << 20, np.uint8)")
     upload = host.begin_save()
     if how == "cancel":
         host.lane.cancel(upload.number)

@@ -190,7 +190,7 @@ class Call:
     find_stay: Callable[[Call], Stay]
     """Gives the memory of a call's session; the dispatcher sets it."""
     last_stay: Stay | None = None
-    """The memory of a session that has ended or left, as this call has got it."""
+    """The empty memory of a close hook whose worker doesn't have the session's."""
 
     def __init__(
         self,

@@ -160,7 +160,7 @@ class Memories:
         number = 0 if stay is None else stay.number
         opened = _ask_open(call, number)
         if not opened.stay:
-            call.last_stay = stay or Stay()
+            call.last_stay = Stay()
             return call.last_stay
         if stay is None or opened.stay != number:
             del stay  # it's to be freed before the next one is read

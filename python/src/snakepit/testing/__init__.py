@@ -233,7 +233,7 @@ class Harness:
         held.epoch, held.begun, held.has_lost_home = held.record.epoch, True, True
         state = {k: data for k, (data, _) in held.record.values.items()}
         self._wake(name)  # if this fails, the next call restores the session again
-        held.has_lost_home = False
+        held.has_lost_home, held.saved = False, None
         self._run_hook(hooks.RESTORE, name, {"state": state, "saved": saved})
 
     def save_session(self, session: str | None = None) -> bytes | None:
@@ -249,7 +249,8 @@ class Harness:
             moved: the session goes on at another home and keeps its state.
         """
         name = self._name(session)
-        self._run_hook(hooks.CLOSE, name, {"moved": moved})
+        if not self._held(name).has_lost_home:
+            self._run_hook(hooks.CLOSE, name, {"moved": moved})
         self._toolbox.drop_cached(name)
         if moved:
             self.checkpoint(name)
@@ -272,10 +273,12 @@ class Harness:
                 counts as dead, and the memory is that of the last checkpoint.
         """
         name = self._name(session)
-        saved = other.save_session(name) if planned else None
-        record = other._held(name).record
+        there = other._held(name)
+        saved = other.save_session(name) if planned and not there.has_lost_home else there.saved
+        record = there.record
         if planned:
             other.close_session(name, moved=True)
+        there.has_lost_home = False  # its calls are fenced from now on
         self._sessions[name] = _HeldSession(record, record.epoch)
         self.restore_session(saved, name)
 
@@ -300,14 +303,21 @@ class Harness:
         return record.memory.save(stay, record.version)
 
     def sleep(self, session: str | None = None) -> dict[str, str]:
-        """Takes a checkpoint and drops the memory, so that the next call has to unpickle it.
+        """Has a session leave the worker with its hooks. Its next call unpickles and restores it.
 
         Returns:
-            What checkpoint returns.
+            What checkpoint returns. Unless that is empty, the session stays awake, as on a host.
         """
-        left_out = self.checkpoint(session)
-        self._drop_memory(self._name(session))
-        return left_out
+        name = self._name(session)
+        held, left_out = self._held(name), self.checkpoint(name)
+        if left_out or held.has_lost_home:
+            return left_out
+        if held.begun:
+            held.saved = self.save_session(name)
+            self.close_session(name, moved=True)
+            held.has_lost_home = True
+        self._drop_memory(name)
+        return {}
 
     def kill_worker(self) -> None:
         """Replaces the worker as after its death: the adapter is made and set up anew.
@@ -396,7 +406,7 @@ class Harness:
         if session and self.home and not self._held(session).begun:
             self.open_session(session)
         if session and self.home and self._held(session).has_lost_home:
-            self.restore_session(None, session)
+            self.restore_session(self._held(session).saved, session)
         if session:
             self._wake(session)
         request = self._request(tool, arguments, session)
@@ -441,6 +451,8 @@ class _HeldSession:
     """Whether it was opened or restored here."""
     has_lost_home: bool = False
     """It's restored at its next call."""
+    saved: bytes | None = None
+    """The result of on_session_save, while the session sleeps."""
 
 
 def _close_worker(dispatcher: Dispatcher, toolbox: Toolbox, loop: ToolLoop) -> None:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from snakepit._sessions.memory.stay import Stay
 
 # Copying so many bytes takes about as long as a fork.
-_MAX_COPY: Final = 16 << 20
+_MAX_COPY: Final = 8 << 20
 
 
 class OverBudget(BaseException):
