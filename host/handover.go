@@ -99,6 +99,7 @@ func (h *Host) handOverPool(ctx context.Context, pool string, ids []driver.Sessi
 		if err != nil {
 			return moved, err
 		}
+		preferCheckpointHolders(h.cfg.Registry, batch, places)
 		n, failure := h.handOverBatch(ctx, pool, batch[:min(len(batch), len(places))], places, slots)
 		moved += n
 		failed = cmp.Or(failed, failure)

@@ -1,0 +1,28 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+)
+
+// preferCheckpointHolders reorders places, of which ids[i] gets places[i], so that sessions go to nodes that
+// have their checkpoints. Each node gets as many sessions as before, because the leader has reserved that room.
+func preferCheckpointHolders(registry driver.Registry, ids []driver.SessionID, places []driver.Owner) {
+	r, ok := registry.(interface{ Memories() checkpoint.Registry })
+	if !ok {
+		return
+	}
+	isSettled := make([]bool, len(places))
+	for i, id := range ids[:min(len(ids), len(places))] {
+		row, _ := r.Memories().Row(id) // a session that has ended has no nodes
+		for j := range places {
+			if !isSettled[j] && slices.Contains(row.Nodes, places[j].Node) {
+				places[i], places[j] = places[j], places[i]
+				isSettled[i] = true
+				break
+			}
+		}
+	}
+}
