@@ -254,6 +254,23 @@ func TestPoolIsResizedWhileCallsRunAndWait(t *testing.T) {
 	})
 }
 
+func TestKnobsOfSessionMemoryReplaceNoWorker(t *testing.T) {
+	inBubble(t, func(*host.Config, *hosttest.Launcher) {}, func(r *rig) {
+		r.ready()
+		before := r.launcher.Live()
+		p := r.config()
+		p.Memory.Sync, p.Memory.Interval, p.Memory.SleepAfter, p.Memory.Limit = true, time.Second, -1, 1<<20
+		changes, err := r.Reconfigure(r.Context(), []host.PoolConfig{p})
+		if err != nil || len(changes) != 1 || changes[0].Reload || !slices.Equal(changes[0].Changed, []string{"Memory"}) {
+			r.Fatalf("%+v, %v", changes, err)
+		}
+		r.settled()
+		if after := r.launcher.Live(); !slices.Equal(before, after) {
+			r.Errorf("the workers are %v, and were %v", after, before)
+		}
+	})
+}
+
 func TestNewCommandIsRolledOutAndOneThatFailsIsPutBack(t *testing.T) {
 	change := func(_ *host.Config, l *hosttest.Launcher) {
 		l.OnLaunch = func(_ context.Context, s host.Spec, _ int) error {

@@ -6,6 +6,11 @@ import (
 	"os"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
 	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -33,6 +38,26 @@ func TestSnapshotOfEachLevelIsReadByTheNext(t *testing.T) {
 	old.knows = ruleset.Latest - 1
 	err := old.Restore(closer{bytes.NewReader(now)})
 	wantReason(t, err, errdefs.VersionMismatch)
+}
+
+// The file was written by the first program of format 4. It's never written anew.
+func TestSnapshotOfFormat4HasItsRecordsOfMemory(t *testing.T) {
+	t.Parallel()
+	saved, err := os.ReadFile("testdata/level6.snapshot")
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := newBench()
+	b.restored(t, saved)
+	record := checkpointtest.Sample(1)
+	for id, want := range map[driver.SessionID]*checkpoint.Record{"a": &record, "copy": new(record.ForCopy()), "c": nil} {
+		if s, missing := b.Session(id); missing != nil || !cmp.Equal(want, s.Memory) {
+			t.Errorf("%s is %+v (%v)", id, s, missing)
+		}
+	}
+	if !bytes.Equal(saved, b.written(t)) {
+		t.Error("this program writes it otherwise")
+	}
 }
 
 type closer struct{ *bytes.Reader }

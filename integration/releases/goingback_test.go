@@ -49,7 +49,8 @@ func hostRefusesToGoBack(t *testing.T, old, today version) {
 	today.must(t, data, "upgrade")
 }
 
-// nodeGoesBack has a second node of the release, so the registry keeps the release's rules.
+// nodeGoesBack has a second node of the release, so the registry keeps the release's rules. The release
+// serves on under a knob for all hosts that it doesn't know.
 func nodeGoesBack(t *testing.T, old, today version) {
 	t.Helper()
 	old.must(t, "n1", "cluster", "init-tls", "--dir", tlsDir(old, "n1"))
@@ -57,10 +58,19 @@ func nodeGoesBack(t *testing.T, old, today version) {
 	token := old.must(t, "n1", "cluster", "token")
 	install(t, old).serve(t, "n2", joinFlags(t, old, "n2", first, token)...)
 	defer stopHeir(t, today, "n2")
-	for _, v := range []version{today, old} {
+	upgradeTo := func(v version) {
 		install(t, v)
 		today.must(t, "n2", "upgrade")
 		today.must(t, "n2", "call", "read", "--session", "s")
+	}
+	upgradeTo(today)
+	today.must(t, "n2", "pools", "set", "default", "session_durability=sync", "sleep_after=never")
+	old.must(t, "n1", "pools", "set", "default", "queue_size=77")
+	upgradeTo(old)
+	for _, o := range ask[[]override](t, old, "n1", "pools", "overrides") {
+		if o.Holds != (o.Knob == "queue_size") {
+			t.Errorf("the release shows %+v", o)
+		}
 	}
 }
 
