@@ -14,6 +14,9 @@ import (
 // something takes, for which Go has a clock that isn't set.
 var monotonic = []string{"firstTime", "applyWithRetry", "begin", "newClock", "Place", "timeWrite", "AppendEntries", "verifyLeadership", "yieldWithSlowDisk", "newContact", "noteTry", "noteWarning"}
 
+// forPeople lists the functions that ask for the time only to record it for display.
+var forPeople = []string{"CopySession"}
+
 // TestNoWallClockTakesPartInADecision looks for whatever could let one.
 func TestNoWallClockTakesPartInADecision(t *testing.T) {
 	t.Parallel()
@@ -39,7 +42,7 @@ func lookForClocks(t *testing.T, file string) {
 	}
 	for _, declared := range parsed.Decls {
 		f, ok := declared.(*ast.FuncDecl)
-		if ok && slices.Contains(monotonic, f.Name.Name) {
+		if ok && slices.Contains(slices.Concat(monotonic, forPeople), f.Name.Name) {
 			continue
 		}
 		ast.Inspect(declared, func(n ast.Node) bool {
@@ -50,7 +53,7 @@ func lookForClocks(t *testing.T, file string) {
 			of, _ := s.X.(*ast.Ident)
 			now := of != nil && of.Name == "time" && s.Sel.Name == "Now"
 			if now || slices.Contains([]string{"AppendedAt", "UnixNano", "UnixMilli", "Unix"}, s.Sel.Name) {
-				t.Errorf("%s: the wall clock: only for people, or, to measure with, from a function in monotonic", set.Position(n.Pos()))
+				t.Errorf("%s: the wall clock: only from a function in forPeople, or, to measure with, from one in monotonic", set.Position(n.Pos()))
 			}
 			return true
 		})
