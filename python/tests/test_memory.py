@@ -144,7 +144,7 @@ def test_sleep_runs_the_hooks_and_ends_the_resources():
     @snakepit.resource(scope="session")
     def diary(session: Session) -> Iterator[Point]:
         yield Point()
-        session.memory["notes"].append("ended")
+        session.memory.setdefault("notes", []).append("ended")
 
     class Sleeper(Notes):
         @tool
@@ -164,6 +164,9 @@ def test_sleep_runs_the_hooks_and_ends_the_resources():
         harness.sleep()
         harness.sleep()
         assert harness.call("add", text="b") == ["a", "ended", "saved", "b"]
+        harness.call("use")
+        harness.restore_session(b"again")  # the resource ends late, and must change nothing
+        assert harness.memory() == {"notes": ["a", "ended", "saved", "b", "again"]}
 
 
 def test_running_call_fails_with_its_killed_worker(notes):

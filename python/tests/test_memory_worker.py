@@ -56,6 +56,15 @@ def run(ctx: Context, code: str):
 async def size(ctx: Context) -> int:
     return len(ctx.session.memory)
 
+@tool(cache=8)
+def forking(ctx: Context, uses_first: bool) -> int:
+    if uses_first:
+        ctx.session.memory
+    pid = os.fork()
+    if pid == 0:
+        os._exit(len(ctx.session.memory) + 10)
+    return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+
 @tool
 def plain(code: str):
     return eval(code)
@@ -411,6 +420,14 @@ def test_unreadable_checkpoint_and_a_cancel_leave_no_dict(host):
     assert host.result(host.request("list")) == {}
     host.serve = host.send_checkpoint
     assert host.run("result = m") == {"a": 1}
+
+
+def test_forked_child_reads_a_copy_unless_a_cache_would_miss_that(own_host):
+    own_host.run("m['a'] = 1")
+    assert own_host.result(own_host.start("forking", uses_first=True)) == 11
+    own_host.run("m['b'] = 1")
+    assert own_host.result(own_host.start("forking", uses_first=True)) == 12
+    assert own_host.result(own_host.start("forking", uses_first=False)) == 1
 
 
 def test_drop_frees_cycles(own_host):
