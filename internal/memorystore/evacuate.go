@@ -4,10 +4,14 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
+
+// catchUpWait bounds the wait for a majority before an evacuation.
+const catchUpWait = 30 * time.Second
 
 // Evacuate blocks until another node has each checkpoint that is on this node and that any session
 // names. A node calls it before it leaves its cluster. The owners of the sessions then make second copies.
@@ -47,7 +51,7 @@ func (s *Store) Evacuate(ctx context.Context) error {
 }
 
 func (s *Store) catchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, recordWait)
+	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
 	return s.cfg.Registry.Consistent(ctx)
 }

@@ -110,17 +110,18 @@ func (x *index) markStored(h hash) {
 	x.manifests[h].isStored = true
 }
 
-// unpin ends a pin. It reports whether the manifest is forgotten, because it has never got a file.
-func (x *index) unpin(h hash) (isForgotten bool) {
+// unpin ends a pin. After the last pin of a manifest that has never got a file, it forgets the
+// manifest, and returns its chunks.
+func (x *index) unpin(h hash) (released []hash) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	e := x.manifests[h]
 	e.pins--
 	if e.pins > 0 || e.isStored {
-		return false
+		return nil
 	}
 	x.forget(h)
-	return true
+	return e.chunks
 }
 
 // forget stops counting a manifest. x.mu is held.

@@ -4,9 +4,14 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
+
+// maxReaders bounds the connections that read a checkpoint, or wait for their turn.
+const maxReaders = 1024
 
 // Offer implements [checkpoint.Store].
 func (s *Store) Offer(of checkpoint.Row) (checkpoint.Ticket, error) {
@@ -21,11 +26,16 @@ func (s *Store) Offer(of checkpoint.Row) (checkpoint.Ticket, error) {
 func (s *Store) serveRead(ctx context.Context, conn net.Conn, of checkpoint.Row) {
 	defer conn.Close() //nolint:errcheck // the worker knows whether it has all chunks
 	defer closeWith(ctx, conn)()
+	w := wire{conn}
+	if !s.readers.enter(of.Session) {
+		_ = w.writeError("too many reads of checkpoints are under way; call again") // the worker fails without the text too
+		return
+	}
+	defer s.readers.leave(of.Session)
 	if s.reads.take(ctx) != nil {
 		return
 	}
 	defer s.reads.release()
-	w := wire{conn}
 	r, err := s.openReader(ctx, of.Manifest, of.Nodes)
 	if err == nil {
 		defer r.close()
@@ -35,7 +45,7 @@ func (s *Store) serveRead(ctx context.Context, conn net.Conn, of checkpoint.Row)
 		return
 	}
 	s.log.Error("the memory of a session can't be read", "session", of.Session, "error", err)
-	_ = w.writeError(err.Error()) // a worker that doesn't get the text still lacks a chunk, and fails
+	_ = w.writeError(err.Error()) // the worker fails without the text too
 }
 
 func (r *reader) sendTo(ctx context.Context, w wire) error {
@@ -43,4 +53,33 @@ func (r *reader) sendTo(ctx context.Context, w wire) error {
 		return err
 	}
 	return r.each(ctx, r.m.chunks, w.writeChunk)
+}
+
+// readerCount bounds the connections for reading. A worker can ask for any number of tickets, so each
+// session has a bound too.
+type readerCount struct {
+	mu        sync.Mutex // guards all below
+	total     int
+	bySession map[driver.SessionID]int
+}
+
+func (c *readerCount) enter(session driver.SessionID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.total == maxReaders || c.bySession[session] == offersPerSession {
+		return false
+	}
+	c.total++
+	c.bySession[session]++
+	return true
+}
+
+func (c *readerCount) leave(session driver.SessionID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.total--
+	c.bySession[session]--
+	if c.bySession[session] == 0 {
+		delete(c.bySession, session)
+	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
@@ -29,6 +30,7 @@ type Store struct {
 	index   *index
 	socket  *socket
 	tickets *tickets
+	readers readerCount
 	peers   *peers  // nil: the host has no other nodes
 	repair  *repair // likewise
 
@@ -54,7 +56,8 @@ func New(cfg Config) *Store {
 		uploads: make(slots, maxTransfers), reads: make(slots, maxTransfers),
 		copiesIn: make(slots, maxTransfers), copiesOut: make(slots, maxTransfers),
 		helpers: make(slots, maxHelpers), largeBlocks: make(slots, maxLargeBlocks),
-		opened: make(chan struct{}), loaded: make(chan struct{}),
+		readers: readerCount{bySession: map[driver.SessionID]int{}},
+		opened:  make(chan struct{}), loaded: make(chan struct{}),
 		collecting: make(slots, 1), changed: make(chan struct{}, 1),
 	}
 	s.index = newIndex(s.disk)

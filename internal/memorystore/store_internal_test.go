@@ -81,6 +81,23 @@ func TestTicketIsGoodOnceAndASessionHasFew(t *testing.T) {
 	}
 }
 
+func TestWorkerThatDoesNotReadBlocksNoOtherSession(t *testing.T) {
+	r := newRig(t)
+	r.save("ann", largeDict(4))
+	r.save("bob", dict("b"))
+	for range offersPerSession {
+		ticket, err := r.Offer(r.registry.row(t, "ann"))
+		must(t, err)
+		conn, err := connect(ticket)
+		must(t, err)
+		defer conn.Close()
+		must(t, readTag(wire{conn}, tagManifest))
+	}
+	_, err := r.read("ann")
+	wantWords(t, err, "too many reads")
+	r.wantMemory("bob", "b")
+}
+
 func TestUnusedTicketExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ts := newTickets()

@@ -1,0 +1,68 @@
+//go:build unix
+
+package embed_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/embed"
+)
+
+// remembering is an adapter that counts a session's calls in its memory.
+const remembering = `
+from snakepit import Adapter, Context, tool
+
+class Tools(Adapter):
+    @tool
+    def count(self, ctx: Context) -> int:
+        ctx.session.memory["calls"] = ctx.session.memory.get("calls", 0) + 1
+        return ctx.session.memory["calls"]
+`
+
+func wantCount(t *testing.T, sp snakepit.Caller, want int) {
+	t.Helper()
+	if got, err := snakepit.Call[int](t.Context(), sp, "count", nil, snakepit.Session("ann")); err != nil || got != want {
+		t.Fatalf("count = %d, %v; want %d", got, err, want)
+	}
+}
+
+func TestPrivateHostKeepsMemoryInItsRunFolderAndLeavesNone(t *testing.T) {
+	base := filepath.Join(embed.RuntimeDir(t), "snakepit")
+	sp, err := embed.Start(t.Context(), embed.Config{
+		Adapter: write(t, remembering) + ":Tools", Workers: 1, Set: []string{"python=" + interpreter(t), "session_durability=sync"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = sp.Close() })
+	if early, _ := filepath.Glob(filepath.Join(base, "*", "memory*")); len(early) > 0 {
+		t.Errorf("before any use: %v", early)
+	}
+	wantCount(t, sp, 1)
+	if manifests, _ := filepath.Glob(filepath.Join(base, "*", "memory", "manifests", "*")); len(manifests) == 0 {
+		t.Error("the run folder has no checkpoint")
+	}
+	if err := sp.Close(); err != nil {
+		t.Fatal(err)
+	}
+	assertEmpty(t, base)
+}
+
+// The checkpoint is taken while the cluster has one node, which leaves as soon as there is a second.
+func TestNodeThatLeavesTakesNoLastCopyOfMemoryAlong(t *testing.T) {
+	t.Parallel()
+	source := write(t, remembering)
+	first := startNode(t, source)
+	wantCount(t, first, 1)
+	second := startNode(t, source, first)
+	if err := first.Leave(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if manifests, _ := os.ReadDir(filepath.Join(second.Record().DataDir, "memory", "manifests")); len(manifests) == 0 {
+		t.Error("the node that stays has no checkpoint")
+	}
+	wantCount(t, second, 2)
+}
