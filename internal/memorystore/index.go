@@ -1,9 +1,6 @@
 package memorystore
 
 import (
-	"maps"
-	"os"
-	"slices"
 	"sync"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -26,6 +23,7 @@ type index struct {
 	manifests map[hash]*entry
 	chunks    map[hash]chunkUse
 	unused    map[hash]struct{} // chunks without references, whose files are yet to be removed
+	damaged   map[hash]bool     // chunks whose files couldn't be read
 	bytes     int64
 }
 
@@ -41,11 +39,10 @@ type entry struct {
 type chunkUse struct {
 	references int32
 	blocks     uint16
-	isDamaged  bool
 }
 
 func newIndex(d *disk) *index {
-	return &index{disk: d, manifests: map[hash]*entry{}, chunks: map[hash]chunkUse{}, unused: map[hash]struct{}{}}
+	return &index{disk: d, manifests: map[hash]*entry{}, chunks: map[hash]chunkUse{}, unused: map[hash]struct{}{}, damaged: map[hash]bool{}}
 }
 
 // pin keeps a manifest and its chunks until unpin. It refuses a manifest that would take the store
@@ -142,54 +139,6 @@ func (x *index) dropReferences(chunks []hash) {
 			x.unused[h] = struct{}{}
 		}
 	}
-}
-
-// removeManifest removes a manifest's file, unless it's pinned. Its chunks are left to removeChunk.
-func (x *index) removeManifest(h hash) error {
-	x.removing.Lock()
-	defer x.removing.Unlock()
-	x.mu.Lock()
-	e := x.manifests[h]
-	isIdle := e != nil && e.pins == 0
-	x.mu.Unlock()
-	if !isIdle {
-		return nil
-	}
-	if err := ignoreMissing(os.Remove(x.disk.manifestPath(h))); err != nil {
-		return err
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.forget(h)
-	return nil
-}
-
-// unusedChunks lists the chunks that no manifest names.
-func (x *index) unusedChunks() []hash {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return slices.Collect(maps.Keys(x.unused))
-}
-
-// removeChunk removes a chunk's file, if the chunk is still unused.
-func (x *index) removeChunk(h hash) error {
-	x.removing.Lock()
-	defer x.removing.Unlock()
-	x.mu.Lock()
-	_, isUnused := x.unused[h]
-	x.mu.Unlock()
-	if !isUnused {
-		return nil
-	}
-	if err := ignoreMissing(os.Remove(x.disk.chunkPath(h))); err != nil {
-		return err
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.bytes -= int64(x.chunks[h].blocks) * blockSize
-	delete(x.chunks, h)
-	delete(x.unused, h)
-	return nil
 }
 
 func blocksOf(size int) int64 { return (int64(size) + blockSize - 1) / blockSize }

@@ -29,20 +29,25 @@ func (x *index) addDamaged(h hash) {
 	x.manifests[h].isStored = true
 }
 
-// setDamaged notes whether a chunk's file is damaged. The store asks for a damaged chunk as if it lacked it.
-func (x *index) setDamaged(h hash, isDamaged bool) {
+// markDamaged notes that a chunk's file is damaged. The store then asks for the chunk as if it lacked it.
+func (x *index) markDamaged(h hash) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if use, ok := x.chunks[h]; ok {
-		use.isDamaged = isDamaged
-		x.chunks[h] = use
+	if _, isKnown := x.chunks[h]; isKnown {
+		x.damaged[h] = true
 	}
+}
+
+func (x *index) markIntact(h hash) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.damaged, h)
 }
 
 func (x *index) isDamaged(h hash) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.chunks[h].isDamaged
+	return x.damaged[h]
 }
 
 // idleExcept returns the origins of the manifests that are neither pinned nor in named.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"sync"
 	"sync/atomic"
 )
 
@@ -98,9 +99,10 @@ func (r *reader) each(ctx context.Context, chunks []ref, use func(data []byte) e
 // readAhead is the queue of the chunks that helpers read. Each item holds a helper's slot until it's
 // taken, since it holds a buffer as long.
 type readAhead struct {
-	r     *reader
-	queue []chan readResult
-	rest  []ref // the chunks after those of queue
+	r       *reader
+	queue   []chan readResult
+	rest    []ref // the chunks after those of queue
+	reading sync.WaitGroup
 }
 
 func (a *readAhead) next(ctx context.Context) readResult {
@@ -118,7 +120,7 @@ func (a *readAhead) fill(ctx context.Context) {
 	for len(a.rest) > 0 && len(a.queue) < helpersPerTransfer && a.r.s.helpers.tryTake() {
 		chunk, result := a.rest[0], make(chan readResult, 1)
 		a.rest, a.queue = a.rest[1:], append(a.queue, result)
-		go func() { result <- a.r.chunk(ctx, chunk) }() // pop waits for it
+		a.reading.Go(func() { result <- a.r.chunk(ctx, chunk) })
 	}
 }
 
@@ -133,6 +135,7 @@ func (a *readAhead) drain() {
 	for len(a.queue) > 0 {
 		a.pop().free()
 	}
+	a.reading.Wait()
 }
 
 func (r *reader) chunk(ctx context.Context, chunk ref) readResult {
@@ -159,13 +162,13 @@ func (s *Store) readChunk(chunk ref) (buffer, error) {
 		err = errDamaged
 	}
 	if err == nil {
-		s.index.setDamaged(chunk.hash, false)
+		s.index.markIntact(chunk.hash)
 		return b, nil
 	}
 	b.free()
 	if !errors.Is(err, fs.ErrNotExist) {
 		s.log.Error("a chunk of a checkpoint can't be read", "file", s.disk.chunkPath(chunk.hash), "error", err)
-		s.index.setDamaged(chunk.hash, true)
+		s.index.markDamaged(chunk.hash)
 	}
 	return buffer{}, err
 }

@@ -2,6 +2,7 @@ package memorystore
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -142,10 +143,8 @@ func (r *repair) visit(ctx context.Context, g group, view clusterView, now time.
 	if !v.failingSince.IsZero() && now.Sub(v.failingSince) >= absenceGrace {
 		c.distrustSilent()
 	}
-	err := c.complete(ctx)
-	if recordErr := c.record(ctx, slices.Concat(c.holders, c.unsure)); err == nil {
-		err = recordErr
-	}
+	copyErr := c.complete(ctx)
+	err := errors.Join(copyErr, c.record(ctx, slices.Concat(c.holders, c.unsure)))
 	v.isShort = len(c.holders) < 2
 	if err == nil && view.isEnough(c.holders) {
 		v.due, v.failingSince = now.Add(checkEvery), time.Time{}

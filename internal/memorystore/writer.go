@@ -58,7 +58,7 @@ func (w *writer) writeChunk(h hash, data []byte) error {
 	if err := w.s.disk.write(w.s.disk.chunkPath(h), data); err != nil {
 		return err
 	}
-	w.s.index.setDamaged(h, false)
+	w.s.index.markIntact(h)
 	w.written.Add(int64(len(data)))
 	return nil
 }
