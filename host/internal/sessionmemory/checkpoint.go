@@ -116,7 +116,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	next := u.fate.of(row.Record)
 	next.Lost, next.LostUnknown = 0, false // The worker has been told, and keeps that in the checkpoint.
 	next.Sync = u.isSync
-	next.Asleep = d.isSealed
+	next.Asleep = d.isSealed.Load()
 	if next.StateDigest, err = m.keeper.stateDigest(ctx, m.id); err != nil {
 		return nil, err
 	}

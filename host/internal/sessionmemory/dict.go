@@ -19,9 +19,9 @@ type dict struct {
 	entry     atomic.Pointer[session.Entry] // the table's latest entry of the session
 	hasJob    atomic.Bool
 	isMissing atomic.Bool // the worker has said that it doesn't have the dict
+	isSealed  atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
 
 	// The session's lock guards these.
-	isSealed    bool         // the record may say Asleep, so no call may use the dict before the next write
 	failedWrite *failedWrite // nil: the last checkpoint was recorded
 	reported    string       // the last trouble that was logged
 
@@ -52,8 +52,9 @@ type failedWrite struct {
 }
 
 func newDict(s *session.Entry, m *pool.Member, r checkpoint.Record) *dict {
-	d := &dict{id: s.ID(), member: m, stay: r.Stay, isSealed: r.Asleep, promisesSync: r.Sync}
+	d := &dict{id: s.ID(), member: m, stay: r.Stay, promisesSync: r.Sync}
 	d.entry.Store(s)
+	d.isSealed.Store(r.Asleep)
 	return d
 }
 

@@ -175,15 +175,15 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 	if err != nil {
 		return err
 	}
-	d.isSealed = true
+	if d.isSealed.Load() && row.Asleep && d.isClean() && f == staysInWorker && !d.hasHooks() {
+		return nil
+	}
+	d.isSealed.Store(true)
 	if !d.isClean() || d.hasHooks() {
 		return m.saveAtRest(ctx, d, f)
 	}
 	next := f.of(row.Record)
 	next.Asleep = true
-	if row.Asleep && f == staysInWorker {
-		return nil
-	}
 	return m.write(ctx, row, next)
 }
 

@@ -215,7 +215,7 @@ func (m *memory) hold(ctx context.Context, o opening) error {
 
 // unseal records that calls use a dict again.
 func (m *memory) unseal(ctx context.Context, d *dict, row checkpoint.Row) error {
-	if !d.isSealed {
+	if !d.isSealed.Load() {
 		return nil
 	}
 	next := row.Record
@@ -225,7 +225,7 @@ func (m *memory) unseal(ctx context.Context, d *dict, row checkpoint.Row) error 
 	if err := m.write(ctx, row, next); err != nil {
 		return err
 	}
-	d.isSealed = false
+	d.isSealed.Store(false)
 	d.setPromisesSync(next.Sync)
 	return nil
 }

@@ -15,6 +15,9 @@ const (
 	// awayWait is how long the dict of a session that has left this node is kept, if it may still be of use. The
 	// close hook has 30 s, and a session that was away for want of a lease may come back.
 	awayWait = 35 * time.Second
+	// sealAfter is how long a session is idle before its record says that nothing is unsaved. The loss of its
+	// host is then no loss for the session. The price is a write before its next call.
+	sealAfter = 30 * time.Second
 )
 
 // A job is work on a dict that no caller waits for.
@@ -42,7 +45,8 @@ func (k *Keeper) look(ctx context.Context, awake []*dict) {
 // jobFor returns the job that is due for a dict, or nil. isDead says that the dict's worker has ended.
 func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	s, settings := d.entry.Load(), d.settings()
-	if !s.State().Open() {
+	at := s.State()
+	if !at.Open() {
 		if k.isAbandoned(d, s, now) {
 			return k.forget
 		}
@@ -59,6 +63,8 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 		return k.saveIdle
 	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter:
 		return k.sleep
+	case isIdle && now.Sub(use.UsedAt) >= sealAfter && !d.isSealed.Load() && !settings.Sync && !at.Record.Local():
+		return k.sealIdle
 	}
 	return nil
 }
@@ -90,6 +96,18 @@ func (d *dict) runAlone(ctx context.Context, work job) {
 func (k *Keeper) saveIdle(ctx context.Context, d *dict) {
 	if s := d.entry.Load(); s.TakeIfFree() {
 		k.saveOrPostpone(ctx, s, d)
+	}
+}
+
+// sealIdle seals the dict of a session that runs no call.
+func (k *Keeper) sealIdle(ctx context.Context, d *dict) {
+	s := d.entry.Load()
+	if !s.TakeIfFree() {
+		return
+	}
+	defer s.PassUnused()
+	if d.isClean() && !s.Busy() && k.Seal(ctx, s) != nil {
+		d.postpone(retryAfter)
 	}
 }
 

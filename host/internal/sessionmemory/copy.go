@@ -1,0 +1,55 @@
+package sessionmemory
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Copy opens the session to with the state and the memory that s has between two of its calls. It copies no
+// chunk. Errors: exists; session_quota; those of a checkpoint, and of a write.
+func (k *Keeper) Copy(ctx context.Context, s *session.Entry, to driver.SessionID) (driver.Session, error) {
+	if k.Registry == nil {
+		return driver.Session{}, errdefs.New(errdefs.Unimplemented, "this host's registry can't copy sessions")
+	}
+	if err := s.TakeFirst(ctx); err != nil {
+		return driver.Session{}, err
+	}
+	defer s.PassUnused()
+	at, err := s.Await(ctx)
+	switch {
+	case err != nil:
+		return driver.Session{}, err
+	case !at.Open():
+		return driver.Session{}, driver.SessionNotFound(s.ID())
+	}
+	m, err := k.lock(ctx, s.ID(), nil)
+	if err != nil {
+		return driver.Session{}, err
+	}
+	defer m.unlock()
+	if err := m.prepareCopy(ctx, s, at.Record.Epoch); err != nil {
+		return driver.Session{}, err
+	}
+	return k.Registry.CopySession(ctx, s.ID(), at.Record.Epoch, to)
+}
+
+// prepareCopy makes the record say all that a copy must know: a checkpoint with every call, or what is lost.
+func (m *memory) prepareCopy(ctx context.Context, s *session.Entry, epoch uint64) error {
+	if d := m.dict.Load(); d != nil && d.entry.Load() == s {
+		if d.isClean() && !d.isLost() {
+			return nil
+		}
+		return m.seal(ctx, d, staysInWorker)
+	}
+	row, _ := m.keeper.Registry.Row(m.id)
+	if row.LostUnknown || !hasUncountedCalls(row.Record) {
+		return nil
+	}
+	row.Epoch = epoch
+	next := row.Record
+	next.LostUnknown = true
+	return m.write(ctx, row, next)
+}

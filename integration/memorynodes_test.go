@@ -1,0 +1,80 @@
+//go:build integration
+
+package integration_test
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/host/client"
+)
+
+// diaryCluster starts three nodes that serve diary.py, each as if on a machine of its own.
+func (p *place) diaryCluster(t *testing.T, knobs ...string) (nodes []*member) {
+	t.Helper()
+	adapter := p.adapter(t, "diary.py")
+	var more []string
+	for _, knob := range knobs {
+		more = append(more, "--set", knob)
+	}
+	for _, name := range []string{"n1", "n2", "n3"} {
+		at := seat{address: freeAddress(t), machine: name, adapter: adapter, more: more}
+		nodes = append(nodes, p.memberOn(t, name, at, nodes[:min(len(nodes), 1)]...))
+	}
+	p.awaitThreeVoters(t)
+	return nodes
+}
+
+func diaristOn(t *testing.T, node *member, session string) diarist {
+	t.Helper()
+	c, err := client.Dial(t.Context(), node.Address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	return diarist{t: t, client: c, session: session}
+}
+
+func TestMemorySurvivesAMoveAndThenItsMachine(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	nodes := p.diaryCluster(t, "session_durability=sync")
+	d := diaristOn(t, nodes[0], "ann")
+	d.add(1, 2)
+	if _, err := d.client.MoveSession(t.Context(), "ann", nodes[1].ID); err != nil {
+		t.Fatal(err)
+	}
+	d.want(1, 2)
+	d.add(3)
+
+	nodes[1].stop(t, syscall.SIGKILL)
+	if err := os.RemoveAll(filepath.Join(p.dir, "n2", "memory")); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the session has no new owner", func() bool { return d.try("read", nil) == nil })
+	d.want(1, 2, 3)
+	d.add(4)
+	for _, name := range []string{"n1", "n3"} {
+		if len(storedFiles(filepath.Join(p.dir, name))) == 0 {
+			t.Errorf("%s has no copy", name)
+		}
+	}
+
+	if err := d.client.CloseSession(t.Context(), "ann"); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "files of a closed session stay", func() bool {
+		return len(storedFiles(filepath.Join(p.dir, "n1")))+len(storedFiles(filepath.Join(p.dir, "n3"))) == 0
+	})
+}
+
+func TestAsyncMemoryLosesNothingWhenItsNodeStops(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	nodes := p.diaryCluster(t, "checkpoint_interval=1h")
+	diaristOn(t, nodes[0], "ann").add(1, 2)
+	nodes[0].stop(t, syscall.SIGTERM)
+	diaristOn(t, nodes[1], "ann").want(1, 2)
+}

@@ -1,0 +1,81 @@
+"""Sessions that keep a list and an array in their memory."""
+
+import asyncio
+import os
+import threading
+import time
+from pathlib import Path
+
+import numpy as np
+
+from snakepit import Adapter, Context, tool
+
+
+def told(ctx):
+    memory, loss = ctx.session.memory, ctx.session.take_loss()
+    return {
+        "pid": os.getpid(),
+        "entries": memory.get("entries", []),
+        "sum": int(memory["array"].sum()) if "array" in memory else 0,
+        "loss": loss
+        and {
+            "calls": loss.calls,
+            "is_exact": loss.is_exact,
+            "state_is_newer": loss.state_is_newer,
+            "keys": list(loss.keys),
+        },
+    }
+
+
+def note(ctx, entry):
+    memory = ctx.session.memory
+    memory.setdefault("entries", []).append(entry)
+    if "array" not in memory:
+        memory["array"] = np.zeros(20_000, dtype=np.int64)
+    memory["array"][entry % 20_000] += entry
+    return len(memory["entries"])
+
+
+class Diary(Adapter):
+    @tool
+    def add(self, ctx: Context, entry: int) -> int:
+        return note(ctx, entry)
+
+    @tool
+    async def add_later(self, ctx: Context, entry: int) -> int:
+        await asyncio.sleep(0)
+        return note(ctx, entry)
+
+    @tool
+    def add_twice(self, ctx: Context, entry: int) -> int:
+        """Leaves an odd number of entries only while it runs."""
+        note(ctx, entry)
+        time.sleep(0.002)
+        return note(ctx, entry)
+
+    @tool
+    def add_with_state(self, ctx: Context, entry: int) -> int:
+        ctx.session.state["last"] = entry
+        return note(ctx, entry)
+
+    @tool
+    def read(self, ctx: Context) -> dict:
+        return told(ctx)
+
+    @tool
+    def fill(self, ctx: Context, size: int) -> None:
+        ctx.session.memory["filling"] = np.frombuffer(bytearray(os.urandom(size)), dtype=np.uint8)
+
+    @tool
+    def hide_lock(self, ctx: Context) -> None:
+        ctx.session.memory.setdefault("box", []).append(threading.Lock())
+
+    @tool
+    def remove(self, ctx: Context, key: str) -> None:
+        del ctx.session.memory[key]
+
+    @tool
+    def wait(self, begun: str, until: str) -> None:
+        Path(begun).touch()
+        while not Path(until).exists():
+            time.sleep(0.005)

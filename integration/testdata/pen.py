@@ -1,0 +1,30 @@
+"""A session's resource that holds an object of the session's memory."""
+
+import os
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from snakepit import Session, resource, tool
+
+
+@dataclass
+class Pen:
+    entries: list
+
+
+@resource(scope="session")
+def pen(session: Session) -> Iterator[Pen]:
+    yield Pen(session.memory.setdefault("entries", []))
+    Path(__file__).with_name(f"closed-{session.id}").touch()
+
+
+@tool
+def add(pen: Pen, entry: int) -> int:
+    pen.entries.append(entry)
+    return len(pen.entries)
+
+
+@tool
+def read(pen: Pen) -> dict:
+    return {"pid": os.getpid(), "entries": pen.entries}
