@@ -72,7 +72,7 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, s *session.Entry, m drive
 		a.release()
 		pending = a.checkpoint
 	case a.place != nil && ended == nil:
-		pending = c.host.memory.Inherited(s, c.ctx.deadline)
+		pending = c.host.memory.Inherited(s, c.ctx.deadline) //nolint:contextcheck // the checkpoint outlives its caller
 	}
 	err := pending.Wait(ctx)
 	if err == nil || ended != nil {
