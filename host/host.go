@@ -79,7 +79,7 @@ func New(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	if cfg.Registry == nil {
-		cfg.Registry = driver.NewMemoryRegistry(cfg.MaxSessions)
+		cfg.Registry = checkpoint.NewLocal(cfg.MaxSessions)
 	}
 	h := &Host{
 		cfg:            cfg,

@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // minSealTime is what the last checkpoints of a host that stops may take, unless ShutdownTimeout is longer.
@@ -46,12 +47,19 @@ func (h *Host) resumeWorker(kept pool.Kept) {
 
 // loadMemory has the call's worker load the session's memory if that is due, as runOpenHook runs a hook.
 func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant) (*attempt, error) {
-	if !turn.MemoryDue() || !sessionmemory.IsCapable(g.Worker()) {
+	if !turn.MemoryDue() {
 		return nil, nil
+	}
+	if err := c.host.memory.AwaitMove(ctx, turn.Entry(), g); err != nil {
+		return nil, err
 	}
 	hook := session.Hook{Name: sessionmemory.LoadHook, Session: turn.Entry().ID()}
 	hook.Epoch, hook.Local = turn.Terms()
-	return c.hook(ctx, turn, g, hook)
+	a, err := c.hook(ctx, turn, g, hook)
+	if a == nil && errdefs.ReasonOf(err) == errdefs.ToolNotFound { // The worker's SDK has no memory, so its tools use none.
+		return nil, nil
+	}
+	return a, err
 }
 
 // session is the attempt's session on this node, or nil.

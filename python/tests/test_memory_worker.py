@@ -287,7 +287,6 @@ def test_hosts_without_memory_get_a_clear_error(host):
 
 def test_worker_imports_nothing_for_memory_until_it_is_used(tmp_path):
     with WorkerProcess(tmp_path, SOURCE) as worker:
-        assert "session_memory" in worker.describe().capabilities
         assert worker.call("snakepit.memory.list") == {}
         assert not worker.call("plain", code="'snakepit._sessions.memory' in sys.modules")
         request = worker_pb2.WorkerCallRequest(tool="size", session="ann")

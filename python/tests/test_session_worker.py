@@ -96,13 +96,12 @@ def test_worker_says_which_hooks_its_adapter_has(worker: WorkerProcess, tmp_path
         "session_restore",
         "session_save",
         "session_close",
-        "session_memory",
     ]
     assert [t.name for t in described.tools] == ["about", "hooks", "put"]
     bare = tmp_path / "bare"
     bare.mkdir()
     with WorkerProcess(bare, "from snakepit import tool\n@tool\ndef a(): pass") as other:
-        assert list(other.describe().capabilities) == ["lane/local", "lane/grpc", "session_memory"]
+        assert list(other.describe().capabilities) == ["lane/local", "lane/grpc"]
 
 
 def test_session_arrives_with_epoch_and_home(lane: LaneHost) -> None:

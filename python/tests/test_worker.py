@@ -214,7 +214,7 @@ def test_prints_reach_standard_error_and_nothing_else(start: Start) -> None:
 def test_description_is_complete(start: Start) -> None:
     d = start().describe()
     assert (d.adapter, d.sdk_version, d.runtime, d.slots) == ("Tools", "0.1.0", "cpython", 1)
-    assert list(d.capabilities) == ["lane/local", "lane/grpc", "session_memory"]
+    assert list(d.capabilities) == ["lane/local", "lane/grpc"]
     names = [t.name for t in d.tools]
     assert names == sorted(names)
     count = d.tools[names.index("count")]

@@ -25,7 +25,7 @@ func (k *Keeper) Copy(ctx context.Context, s *session.Entry, to driver.SessionID
 	case !at.Open():
 		return driver.Session{}, driver.SessionNotFound(s.ID())
 	}
-	m, err := k.lock(ctx, s.ID(), nil)
+	m, err := k.lock(ctx, s.ID())
 	if err != nil {
 		return driver.Session{}, err
 	}

@@ -21,6 +21,9 @@ type dict struct {
 	isMissing atomic.Bool // the worker has said that it doesn't have the dict
 	isSealed  atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
 
+	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
+	parked   sync.Map                   // the *pool.Grant of the calls in AwaitMove
+
 	// The session's lock guards these.
 	failedWrite *failedWrite // nil: the last checkpoint was recorded
 	reported    string       // the last trouble that was logged

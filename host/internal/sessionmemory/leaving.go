@@ -15,9 +15,7 @@ import (
 )
 
 const (
-	// restPoll is how often the host looks whether the calls on a dict's worker have ended.
-	restPoll = 2 * time.Millisecond
-	// restWait is how long the host waits for such calls when no caller waits for the dict.
+	// restWait is how long the host waits for the calls that use a dict, when no caller waits for it.
 	restWait = 2 * time.Second
 	// sealsAtOnce bounds the checkpoints of a stop, and those that relieve a worker.
 	sealsAtOnce = 16
@@ -89,55 +87,18 @@ func forEach(dicts []*dict, work func(*dict) error) error {
 
 // unloadAtRest is unload for a dict on whose worker the session's calls are over, or about to be.
 func (k *Keeper) unloadAtRest(ctx context.Context, d *dict) error {
-	m, err := k.lockDict(ctx, d)
-	if m == nil {
-		return err
-	}
-	defer m.unlock()
-	rest, cancel := context.WithTimeout(ctx, restWait)
-	defer cancel()
-	if err := m.awaitRest(rest, d, nil); err != nil {
-		return err
-	}
-	return m.unload(ctx, d)
-}
-
-// takeFrom unloads a dict because a worker that doesn't have it asks for the session's memory.
-func (m *memory) takeFrom(ctx context.Context, d *dict, o opening) error {
-	if d.member == o.grant.Member() { // The worker would have named the dict if it had it.
-		d.isMissing.Store(true)
-		return m.unload(ctx, d)
-	}
-	if o.entry.State().IsAt(d.member) && d.hasHooks() && !d.isLost() { // The home's resources may refer to objects of the dict.
-		e := errdefs.New(errdefs.Conflict, "the session's memory is on its home, and this call runs on another worker")
-		e.Hint = "the home's slots may be held by calls that wait for this one: give the adapter more slots"
-		return e
-	}
-	if err := m.awaitRest(ctx, d, o.lineage); err != nil {
-		return err
-	}
-	return m.unload(ctx, d)
-}
-
-// awaitRest keeps further calls from a dict, and waits for those that may use it. line is that of the call that waits.
-func (m *memory) awaitRest(ctx context.Context, d *dict, line *pool.Lineage) error {
-	s := d.entry.Load()
-	s.SetMemoryAt(nil)
-	cannotUseDict := func(g *pool.Grant) bool {
-		_, isParked := m.parked.Load(g)
-		return isParked || g.Member() != d.member
-	}
-	for {
-		running := slices.DeleteFunc(s.Grants(), cannotUseDict)
+	giveUp := time.Now().Add(restWait)
+	return k.whenAtRest(ctx, d.entry.Load(), func(m *memory) error {
 		switch {
-		case len(running) == 0:
+		case m.dict.Load() != d:
 			return nil
-		case slices.ContainsFunc(running, line.Holds):
-			return pool.OwnAncestor()
-		case !pool.Sleep(ctx, restPoll):
-			return errdefs.Ended(ctx, "while another call of the session used its memory on worker "+string(d.member.ID()))
+		case len(d.closeToCalls()) == 0:
+			return m.unload(ctx, d)
+		case time.Now().After(giveUp):
+			return errdefs.New(errdefs.WorkerBusy, "a call of the session still runs")
 		}
-	}
+		return errInUse
+	})
 }
 
 // unload seals a dict that is at rest, and has its worker drop it.

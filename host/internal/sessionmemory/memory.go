@@ -2,11 +2,9 @@ package sessionmemory
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -19,7 +17,6 @@ type memory struct {
 	id     driver.SessionID
 	locked chan struct{}        // capacity 1; full while the lock is held
 	dict   atomic.Pointer[dict] // nil: no worker here has one; set under the lock
-	parked sync.Map             // the *pool.Grant of calls that wait for the lock, and so don't use the dict
 
 	// The lock guards these.
 	isRemoved bool
@@ -32,30 +29,19 @@ func (k *Keeper) memoryOf(id driver.SessionID) *memory {
 	return m
 }
 
-// lock waits for a session's lock. g is the grant of the call that asks; nil: the host asks.
-func (k *Keeper) lock(ctx context.Context, id driver.SessionID, g *pool.Grant) (*memory, error) {
+// lock waits for a session's lock.
+func (k *Keeper) lock(ctx context.Context, id driver.SessionID) (*memory, error) {
 	for {
 		m := k.memoryOf(id)
-		if err := m.await(ctx, g); err != nil {
-			return nil, err
+		select {
+		case m.locked <- struct{}{}:
+		case <-ctx.Done():
+			return nil, errdefs.Ended(ctx, "while a checkpoint of the session's memory was written")
 		}
 		if !m.isRemoved {
 			return m, nil
 		}
 		<-m.locked
-	}
-}
-
-func (m *memory) await(ctx context.Context, g *pool.Grant) error {
-	if g != nil {
-		m.parked.Store(g, struct{}{})
-		defer m.parked.Delete(g)
-	}
-	select {
-	case m.locked <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return errdefs.Ended(ctx, "while a checkpoint of the session's memory was written")
 	}
 }
 
@@ -76,7 +62,7 @@ func (k *Keeper) tryLock(id driver.SessionID) *memory {
 
 // lockDict is lock for work on d. It returns nil without an error if d has left its worker meanwhile.
 func (k *Keeper) lockDict(ctx context.Context, d *dict) (*memory, error) {
-	m, err := k.lock(ctx, d.id, nil)
+	m, err := k.lock(ctx, d.id)
 	if err == nil && m.dict.Load() != d {
 		m.unlock()
 		return nil, nil

@@ -60,13 +60,15 @@ func (k *Keeper) Open(ctx context.Context, args []byte) ([]byte, error) {
 	if o.entry == nil {
 		return msgpack.Marshal(opened{Stay: k.stayForCloseHook(o), Manifest: []byte{}})
 	}
-	m, err := k.lock(ctx, o.id, o.grant)
+	var result opened
+	err = k.whenAtRest(ctx, o.entry, func(m *memory) (err error) {
+		result, err = m.open(ctx, o)
+		return err
+	})
 	if err != nil {
-		return nil, err
-	}
-	defer m.unlock()
-	result, err := m.open(ctx, o)
-	if err != nil {
+		if d := k.dictOf(o.id); d != nil {
+			d.wantedBy.CompareAndSwap(o.grant, nil)
+		}
 		return nil, err
 	}
 	return msgpack.Marshal(result)
@@ -79,7 +81,7 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 		return nil, err
 	}
 	if o.entry != nil {
-		m, err := k.lock(ctx, o.id, o.grant)
+		m, err := k.lock(ctx, o.id)
 		if err != nil {
 			return nil, err
 		}
@@ -87,7 +89,9 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 		if err := m.hold(ctx, o); err != nil {
 			return nil, err
 		}
-		o.entry.SetMemoryAt(o.grant.Member())
+		if !m.dict.Load().isWanted() {
+			o.entry.SetMemoryAt(o.grant.Member())
+		}
 	}
 	return msgpack.Marshal(nil)
 }

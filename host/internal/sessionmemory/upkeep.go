@@ -155,7 +155,7 @@ func (k *Keeper) forget(ctx context.Context, d *dict) {
 
 // Reattached has the worker of an earlier host drop the dicts that no session here names. It doesn't block.
 func (k *Keeper) Reattached(w driver.Worker) {
-	if k.Registry == nil || !IsCapable(w) || len(k.Registry.Rows()) == 0 {
+	if k.Registry == nil || len(k.Registry.Rows()) == 0 {
 		return
 	}
 	k.Go(func() {

@@ -2,7 +2,6 @@ package sessionmemory
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -21,19 +20,13 @@ const (
 	HoldTool = "snakepit.memory.hold"
 	LoadHook = "snakepit.memory.load"
 
-	saveTool   = "snakepit.memory.save"
-	dropTool   = "snakepit.memory.drop"
-	listTool   = "snakepit.memory.list"
-	capability = "session_memory"
+	saveTool = "snakepit.memory.save"
+	dropTool = "snakepit.memory.drop"
+	listTool = "snakepit.memory.list"
 )
 
 // dropWait bounds the wait for a worker to drop a dict. A tool that holds the interpreter's lock delays that.
 const dropWait = 2 * time.Second
-
-// IsCapable reports whether a worker's SDK has the memory of sessions.
-func IsCapable(w driver.Worker) bool {
-	return slices.Contains(w.Description().Capabilities, capability)
-}
 
 // hasEnded reports whether a worker's process is gone. One that is still being reattached isn't.
 func hasEnded(m *pool.Member) bool {

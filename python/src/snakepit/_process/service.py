@@ -20,7 +20,6 @@ from snakepit._lane.attachment import STALE
 from snakepit._lane.carrier import GrpcCarrier
 from snakepit._lane.limits import LaneError, limits_of, report_lane_error
 from snakepit._process.rpc import RpcLink, abort, forward, request_of
-from snakepit._sessions import memorytools
 from snakepit._tools.results.result import knobs_of
 from snakepit._tools.wiretypes import types_of
 from snakepit._values import shared
@@ -242,7 +241,7 @@ def describe(
         runtime=sys.implementation.name,
         slots=toolbox.capacity,
         batch_slots=toolbox.capacity - toolbox.slots,
-        capabilities=[*lanes, *toolbox.capabilities, memorytools.CAPABILITY],
+        capabilities=[*lanes, *toolbox.capabilities],
         buffer_scope=shared.scope(),
         pid=os.getpid(),
         declares_results=True,

@@ -2,8 +2,6 @@
 
 from typing import Final
 
-CAPABILITY: Final = "session_memory"
-
 # A worker calls these.
 OPEN: Final = "snakepit.memory.open"
 HOLD: Final = "snakepit.memory.hold"

@@ -72,7 +72,7 @@ CLOSE: Final = _hook("close", _closed, "moved")
 HOOKS: Final = (OPEN, RESTORE, SAVE, CLOSE)
 STOP: Final = _hook("stop", _bare)
 """Ends a session's resources when the host stops. It's the SDK's own: no adapter has a method."""
-LOAD: Final = Hook("", memorytools.LOAD, memorytools.CAPABILITY, _bare)
+LOAD: Final = Hook("", memorytools.LOAD, "", _bare)
 """Loads a session's memory. Every worker has it."""
 
 
