@@ -59,6 +59,7 @@ func newNetwork(tb testing.TB) (n *network, a, b, c *testNode) {
 func (n *network) add(id string) *testNode {
 	node := &testNode{net: n, member: Member{ID: id, Machine: "machine of " + id}}
 	node.rig = makeRig(n.tb, n.registry, filepath.Join(n.tb.TempDir(), "memory"), func(c *Config) { c.Cluster = node })
+	node.peers.patience = giveUpAfter // A slow machine mustn't change which node is asked.
 	node.serveOnly()
 	var service Server
 	service.Bind(node.Store)
@@ -224,6 +225,7 @@ func TestCopyGoesToTheNextNodeAndSkipsTheFailedOneAfterwards(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, a, b, c := newNetwork(t)
+			a.peers.patience = hedgeAfter
 			spoil(b)
 			a.save("ann", dict("a"))
 			n.wantNodes("ann", "a", "c")
@@ -290,6 +292,7 @@ func TestReadGoesPastANodeThatHangs(t *testing.T) {
 	_, a, _, c := newNetwork(t)
 	a.save("ann", dict("a", "b", "c"))
 	a.setFault(hang)
+	c.peers.patience = hedgeAfter
 	c.wantMemory("ann", "a", "b", "c")
 }
 

@@ -108,7 +108,7 @@ func (h *hedge[T]) checkProgress(ctx context.Context) {
 			a.cancel(errDown())
 		case stalled >= giveUpAfter:
 			a.cancel(errdefs.New(errdefs.HostUnreachable, "nothing has happened for %s", giveUpAfter))
-		case stalled >= hedgeAfter && !a.isLate:
+		case stalled >= h.peers.patience && !a.isLate:
 			a.isLate = true
 			h.peers.shun(a.node.ID)
 			h.askNext(ctx)

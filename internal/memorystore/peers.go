@@ -51,11 +51,15 @@ const (
 type peers struct {
 	Cluster
 
+	patience time.Duration // hedgeAfter, except in tests
+
 	mu       sync.Mutex // guards failedAt
 	failedAt map[string]time.Time
 }
 
-func newPeers(c Cluster) *peers { return &peers{Cluster: c, failedAt: map[string]time.Time{}} }
+func newPeers(c Cluster) *peers {
+	return &peers{Cluster: c, patience: hedgeAfter, failedAt: map[string]time.Time{}}
+}
 
 // members returns this node, the other nodes that can be asked, and a failure for each that is down.
 // self is the zero value while the registry doesn't know this node.
