@@ -1,0 +1,183 @@
+//go:build integration
+
+package integration_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func (p *place) awaitFile(t *testing.T, name string) {
+	t.Helper()
+	eventually(t, "there is no file "+name, func() bool { _, err := os.Stat(filepath.Join(p.dir, name)); return err == nil })
+}
+
+func rewrite(t *testing.T, path string, pairs ...string) {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = os.WriteFile(path, []byte(strings.NewReplacer(pairs...).Replace(string(text))), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestHooksFindTheMemoryOfTheirOwnSession(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	d := diarist{t: t, client: dial(t, p.serve(t, p.adapter(t, "hooked.py"), "--workers", "1")), session: "ann"}
+	d.add(1, 2)
+	if err := d.client.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	p.awaitFile(t, "moved-ann-2")
+	d.add(3)
+	d.want(1, 2, 3)
+	for _, file := range []string{"closed-ann-3", "closed-ann-0"} {
+		if err := d.client.CloseSession(t.Context(), "ann"); err != nil {
+			t.Fatal(err)
+		}
+		p.awaitFile(t, file)
+		d.do("nothing", nil) // The next session with this id uses its memory only in the close hook.
+	}
+}
+
+func TestSessionThatSleptIsRestoredOnAReattachedWorker(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, data := p.adapter(t, "hooked.py"), filepath.Join(p.dir, "data")
+	args := []string{"--workers", "1", "--data-dir", data, "--set", "orphan_grace=1m"}
+	s := p.serve(t, adapter, append(args, "--set", "sleep_after=1ms")...)
+	diarist{t: t, client: dial(t, s), session: "ann"}.add(1)
+	p.awaitFile(t, "moved-ann-1")
+	eventually(t, "the session doesn't sleep", func() bool { return strings.Contains(p.must(t, "sessions", "--data-dir", data), "asleep") })
+	s.stop(t, syscall.SIGKILL)
+	diarist{t: t, client: dial(t, p.serve(t, adapter, args...)), session: "ann"}.want(1)
+}
+
+func TestCheckpointThatNewCodeCannotLoadIsKeptForItsMigration(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "hooked.py")
+	d := diarist{t: t, client: dial(t, p.serve(t, adapter, "--workers", "1")), session: "ann"}
+	d.add(1, 2)
+	change := func(pairs ...string) {
+		rewrite(t, adapter, pairs...)
+		if err := d.client.Reload(t.Context(), "", nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	change("Entry", "Renamed")
+	for range 2 {
+		if err := d.try("add", map[string]any{"entry": 3}); err == nil || !strings.Contains(err.Error(), "Entry") || errdefs.MayHaveRun(err) {
+			t.Fatalf("a call under code that lacks a class: %v", err)
+		}
+	}
+	change("    def setup(", `    def on_memory_migrate(self, session, checkpoint):
+        return checkpoint.load(renamed={"hooked.Entry": Renamed})
+
+    def setup(`)
+	d.want(1, 2)
+}
+
+func TestSessionsSleepBeforeTheirWorkerReachesMaxMemory(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	h := p.diaryHost(t, "pool_size=1", "max_memory=400MiB")
+	const size = 8 << 20
+	first := h.session(t, "s0")
+	first.add(1)
+	pid, sessions := first.read().PID, 1
+	for !strings.Contains(p.must(t, "sessions", "--data-dir", h.dataDir()), "asleep") {
+		h.session(t, fmt.Sprint("s", sessions)).do("fill", map[string]any{"size": size})
+		sessions++
+		if residentBytes(t, pid) > 330<<20 {
+			eventually(t, "the worker stays near its limit", func() bool { return residentBytes(t, pid) < 320<<20 })
+		}
+	}
+	if got := first.want(1); got.PID != pid {
+		t.Errorf("the worker was replaced after %d sessions", sessions)
+	}
+}
+
+func residentBytes(t *testing.T, pid int) int {
+	t.Helper()
+	var all, resident int
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	if err == nil {
+		_, err = fmt.Sscan(string(text), &all, &resident)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resident * os.Getpagesize()
+}
+
+func TestFullStoreFailsSyncCallsAndKeepsTheLastCheckpoint(t *testing.T) {
+	t.Parallel()
+	h := newPlace(t).diaryHost(t, "session_durability=sync", "max_memory_store=4MiB")
+	d := h.session(t, "ann")
+	d.add(1)
+	pid := d.read().PID
+	if err := d.try("fill", map[string]any{"size": 8 << 20}); errdefs.ReasonOf(err) != errdefs.DiskFull || !errdefs.MayHaveRun(err) {
+		t.Errorf("a call beyond the store's limit: %v", err)
+	}
+	killWorker(t, pid)
+	if got := d.read(); !slices.Equal(got.Entries, []int{1}) || got.Loss == nil || got.Loss.Calls != 1 {
+		t.Errorf("%v and %+v", got.Entries, got.Loss)
+	}
+}
+
+func TestUpgradesLoseNoCallOfASessionWithMemory(t *testing.T) {
+	t.Parallel()
+	for _, durability := range []string{"async", "sync"} {
+		t.Run(durability, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			h := p.diaryHost(t, "session_durability="+durability, "checkpoint_interval=300ms")
+			var stop atomic.Bool
+			var load sync.WaitGroup
+			counts := make([]int, 3)
+			for i := range counts {
+				load.Go(func() { counts[i] = countInMemory(h.session(t, fmt.Sprint("s", i)), &stop) })
+			}
+			var pid int
+			for range 2 {
+				pid = decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", h.dataDir(), "-o", "json"))["pid"]
+			}
+			stop.Store(true)
+			load.Wait()
+			if err := h.client.Reload(t.Context(), "", nil); err != nil {
+				t.Error(err)
+			}
+			for i, n := range counts {
+				if got := h.session(t, fmt.Sprint("s", i)).read(); len(got.Entries) != n || got.Loss != nil {
+					t.Errorf("after %d calls: %d entries, and the loss %+v", n, len(got.Entries), got.Loss)
+				}
+			}
+			p.stopHost(t, pid)
+		})
+	}
+}
+
+func TestSyncCallWithAnIDIsStoredBeforeItsAnswer(t *testing.T) {
+	t.Parallel()
+	h := newPlace(t).diaryHost(t, "session_durability=sync")
+	pid := h.session(t, "ann").read().PID
+	named := h.session(t, "ann", snakepit.CallID("first"))
+	named.add(1)
+	killWorker(t, pid)
+	named.add(1)
+	h.session(t, "ann").want(1)
+}
