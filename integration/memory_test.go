@@ -289,6 +289,30 @@ func TestConcurrentCallsShareTheMemory(t *testing.T) {
 	}
 }
 
+func TestLongCallOfAConcurrentSessionDelaysOnlyItsCheckpoint(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	h := p.diaryHost(t, "pool_size=1", "slots=2", "checkpoint_interval=1ms")
+	d := h.session(t, "ann", snakepit.Concurrent())
+	end := filepath.Join(p.dir, "end")
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		if err := d.try("wait", map[string]any{"begun": filepath.Join(p.dir, "begun"), "until": end}); err != nil {
+			t.Error(err) // Its deadline passes if each of the other calls is held back for a checkpoint.
+		}
+	})
+	p.awaitFile(t, "begun")
+	d.add(make([]int, 200)...)
+	if files := storedFiles(h.dataDir()); len(files) > 0 {
+		t.Errorf("a checkpoint was taken during a call: %v", files)
+	}
+	if err := os.WriteFile(end, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	waiting.Wait()
+	eventually(t, "there is no checkpoint", func() bool { return len(storedFiles(h.dataDir())) > 0 })
+}
+
 func TestSleepingSessionWakesWithItsResources(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)

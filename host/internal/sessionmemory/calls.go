@@ -46,11 +46,7 @@ func (k *Keeper) Ended(s *session.Entry, g *pool.Grant, run driver.Running, dead
 		return k.saveForAnswer(s, d, made, deadline)
 	}
 	if d.isDue(now, settings.Interval) && !d.hasJob.Swap(true) {
-		await := s.ReserveTurn()
-		k.Go(func() {
-			defer d.hasJob.Store(false)
-			k.saveWhenDue(k.life, s, d, await)
-		})
+		k.saveInGap(s, d, g)
 	}
 	return nil
 }
@@ -131,25 +127,11 @@ func (k *Keeper) saveUntil(ctx context.Context, s *session.Entry, d *dict, made 
 	}
 }
 
-// saveWhenDue takes a checkpoint that no caller waits for, in a reserved turn.
-func (k *Keeper) saveWhenDue(ctx context.Context, s *session.Entry, d *dict, await func(context.Context) error) {
-	interval := d.settings().Interval
-	patience := d.nextPatience(interval)
-	err := turnWait{await, time.Now().Add(patience)}.take(ctx)
-	if err == nil {
-		k.saveOrPostpone(ctx, s, d)
-		return
-	}
-	d.postpone(interval)
-	if errdefs.ReasonOf(err) == errdefs.Deadline && patience >= interval {
-		k.Log.Error("a session's memory gets no checkpoint, because its concurrent calls leave no gap", "session", d.id, "waited", patience)
-	}
-}
-
-// saveOrPostpone is saveInTurn for a job.
+// saveOrPostpone is saveInTurn for the dict's job.
 func (k *Keeper) saveOrPostpone(ctx context.Context, s *session.Entry, d *dict) {
+	d.gap = gapSearch{}
 	if err := k.saveInTurn(ctx, s, d); err != nil && errdefs.ReasonOf(err) != errdefs.WorkerBusy {
-		d.postpone(retryAfter)
+		d.postpone()
 	}
 }
 

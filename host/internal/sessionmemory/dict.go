@@ -29,16 +29,18 @@ type dict struct {
 	reported    string       // the last trouble that was logged
 
 	awaySince time.Time // when Run first found the session gone from this node; only Run uses it
+	gap       gapSearch // only the holder of hasJob uses it
 
 	mu           sync.Mutex // guards the fields below
 	made         progress
-	saved        progress  // what the last checkpoint has
-	changedAt    time.Time // of the oldest change that no checkpoint has or is getting; zero: there's none
-	notBefore    time.Time // when a failed job is tried again
-	misses       int       // how often in a row the calls of a concurrent session have left no gap for a checkpoint
-	isInherited  bool      // an earlier host may have run calls since the last checkpoint
-	promisesSync bool      // the record may say Sync
-	isTooLarge   bool      // the last checkpoint was refused for its size
+	saved        progress      // what the last checkpoint has
+	changedAt    time.Time     // of the oldest change that no checkpoint has or is getting; zero: there's none
+	notBefore    time.Time     // when a failed job is tried again
+	pause        time.Duration // after the last job, if that has failed
+	isInherited  bool          // an earlier host may have run calls since the last checkpoint
+	promisesSync bool          // the record may say Sync
+	hasFailed    bool          // the last checkpoint has
+	isTooLarge   bool          // the last checkpoint was refused for its size
 	leftOut      []checkpoint.LeftOut
 }
 
@@ -108,7 +110,10 @@ func (d *dict) isClean() bool {
 func (d *dict) isDue(now time.Time, interval time.Duration) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return !d.changedAt.IsZero() && now.Sub(d.changedAt) >= interval-lookEvery && !now.Before(d.notBefore)
+	if d.changedAt.IsZero() || (d.hasFailed && now.Before(d.notBefore)) {
+		return false
+	}
+	return now.Sub(d.changedAt) >= interval-lookEvery
 }
 
 // holdsAnswers reports whether calls wait for their checkpoint, whatever the knob says. After a refusal for
@@ -124,7 +129,6 @@ func (d *dict) beginCheckpoint(isSync bool) progress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.changedAt = time.Time{}
-	d.misses = 0
 	d.promisesSync = d.promisesSync || isSync
 	return d.made
 }
@@ -137,8 +141,8 @@ func (d *dict) endCheckpoint(has progress, isSync bool, leftOut []checkpoint.Lef
 	d.promisesSync = isSync
 	d.leftOut = leftOut
 	d.isInherited = false
-	d.isTooLarge = false
-	d.notBefore = time.Time{}
+	d.hasFailed, d.isTooLarge = false, false
+	d.notBefore, d.pause = time.Time{}, 0
 }
 
 // noteRecord finds out whether the last failed write was made. The caller has the session's lock.
@@ -156,6 +160,7 @@ func (d *dict) failCheckpoint(isTooLarge bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.changedAt = time.Now().Add(-d.settings().Interval)
+	d.hasFailed = true
 	d.isTooLarge = d.isTooLarge || isTooLarge
 }
 
@@ -166,11 +171,14 @@ func (d *dict) setPromisesSync(on bool) {
 	d.promisesSync = on
 }
 
-// postpone lets no job begin for a time.
-func (d *dict) postpone(by time.Duration) {
+// postpone lets no job begin for a time that doubles with each failure, since each try may pickle the whole
+// memory. A checkpoint that is due waits only if the last one has failed.
+func (d *dict) postpone() {
+	const shortest, longest = time.Second, time.Minute
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.notBefore = time.Now().Add(by)
+	d.pause = min(max(2*d.pause, shortest), longest)
+	d.notBefore = time.Now().Add(d.pause)
 }
 
 func (d *dict) isPostponed(now time.Time) bool {
@@ -179,23 +187,15 @@ func (d *dict) isPostponed(now time.Time) bool {
 	return now.Before(d.notBefore)
 }
 
-// nextPatience is how long a checkpoint may hold a concurrent session's calls back, while it waits for those
-// that run. It doubles with each wait in vain, up to most.
-func (d *dict) nextPatience(most time.Duration) time.Duration {
-	const maxDoublings = 16
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	patience := lookEvery << min(d.misses, maxDoublings)
-	d.misses++
-	return min(patience, max(most, lookEvery))
-}
-
 // keysLeftOut lists the keys that the last checkpoint lacks.
 func (d *dict) keysLeftOut() []checkpoint.LeftOut {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.leftOut
 }
+
+// maySleep is false for a dict with keys that can't be pickled, because it would lose them.
+func (d *dict) maySleep() bool { return len(d.keysLeftOut()) == 0 }
 
 // isLost reports whether the dict is gone, mostly with its worker.
 func (d *dict) isLost() bool { return d.isMissing.Load() || hasEnded(d.member) }

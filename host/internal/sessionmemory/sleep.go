@@ -26,10 +26,13 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	if s.Busy() { // A call of an earlier host runs without the turn.
 		return
 	}
-	// The checkpoint comes first, because the hooks can't be taken back if it fails. A session with keys that
-	// can't be pickled stays awake, because it would lose them.
-	if k.saveWithTurnKept(ctx, d) != nil || len(d.keysLeftOut()) > 0 || !k.LeaveHome(ctx, s) || k.unloadAtRest(ctx, d) != nil {
-		d.postpone(retryAfter)
+	err := k.saveWithTurnKept(ctx, d) // This comes first, because the hooks can't be taken back if it fails.
+	switch {
+	case err != nil:
+		d.postpone()
+	case !d.maySleep():
+	case !k.LeaveHome(ctx, s), k.unloadAtRest(ctx, d) != nil:
+		d.postpone()
 	}
 }
 
@@ -81,7 +84,7 @@ func (k *Keeper) longestIdle(dicts []*dict, bytes, guess float64) (picked []*dic
 	var idle []*dict
 	for _, d := range dicts {
 		usedAt[d] = d.entry.Load().Use(now).UsedAt
-		if now.Sub(usedAt[d]) >= minIdle && !d.isPostponed(now) {
+		if now.Sub(usedAt[d]) >= minIdle && !d.isPostponed(now) && d.maySleep() {
 			idle = append(idle, d)
 		}
 	}

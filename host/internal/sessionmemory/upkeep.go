@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// retryAfter is the pause after a job that has failed.
-	retryAfter = 5 * time.Second
 	// awayWait is how long the dict of a session that has left this node is kept, if it may still be of use. The
 	// close hook has 30 s, and a session that was away for want of a lease may come back.
 	awayWait = 35 * time.Second
@@ -55,13 +53,14 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	d.awaySince = time.Time{}
 	use := s.Use(now)
 	isIdle := use.Running+use.Waiting == 0
+	isLost := isDead || d.isMissing.Load()
 	switch {
-	case d.isPostponed(now):
-	case isDead || d.isMissing.Load():
-		return k.noteLoss
-	case isIdle && d.isDue(now, settings.Interval):
+	case !isLost && isIdle && d.isDue(now, settings.Interval):
 		return k.saveIdle
-	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter:
+	case d.isPostponed(now):
+	case isLost:
+		return k.noteLoss
+	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter && d.maySleep():
 		return k.sleep
 	case isIdle && now.Sub(use.UsedAt) >= sealAfter && !d.isSealed.Load() && !settings.Sync && !at.Record.Local():
 		return k.sealIdle
@@ -107,14 +106,14 @@ func (k *Keeper) sealIdle(ctx context.Context, d *dict) {
 	}
 	defer s.PassUnused()
 	if d.isClean() && !s.Busy() && k.Seal(ctx, s) != nil {
-		d.postpone(retryAfter)
+		d.postpone()
 	}
 }
 
 // noteLoss records what is lost with a dict, so that any later host can tell the session.
 func (k *Keeper) noteLoss(ctx context.Context, d *dict) {
 	if k.unloadAtRest(ctx, d) != nil {
-		d.postpone(retryAfter)
+		d.postpone()
 	}
 }
 
@@ -129,7 +128,7 @@ func (k *Keeper) isAbandoned(d *dict, s *session.Entry, now time.Time) bool {
 	row, _ := k.Registry.Row(d.id)
 	var wait time.Duration
 	switch {
-	case row.Stay == d.stay && !d.isClean(), row.Exists() && d.hasHooks():
+	case row.Stay == d.stay && !row.Asleep, row.Exists() && d.hasHooks():
 		wait = awayWait
 	case d.hasHooks():
 		wait = session.CloseHookWait
