@@ -48,10 +48,14 @@ run: setup ## Set everything up and run the digits example
 
 .PHONY: cluster
 cluster: STEPS := 4
-cluster: setup ## Start three hosts as a cluster, kill one, and watch the others take over
+cluster: setup $(VENV)/.cluster ## Start three hosts as a cluster, kill one, and watch a data frame survive that
 	@echo "[4/4] running examples/cluster …"
 	@go build -o bin/cluster ./examples/cluster
 	@bin/cluster -python $(VENV)/bin/python
+
+$(VENV)/.cluster: $(VENV)/.ready examples/cluster/requirements.txt
+	@.ci/step "installing pandas" .ci/python install $(VENV) -r examples/cluster/requirements.txt
+	@touch $@
 
 .PHONY: search
 search: need-go ## Search sentences by meaning with a model from the hub, or from the folder MODEL

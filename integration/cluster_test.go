@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -145,6 +146,10 @@ func TestClustersExampleLosesNothing(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		if err != nil || !strings.HasSuffix(string(out), "\nNo basket has lost anything.\n") {
 			t.Errorf("%v: %v\n%s", more, err, out)
+		}
+		rows := regexp.MustCompile(`\n0 +apples +(\d+)\n1 +bread +(\d+)\n`).FindStringSubmatch(string(out))
+		if rows == nil || rows[1] == rows[2] {
+			t.Errorf("%v: no data frame has rows of two workers:\n%s", more, out)
 		}
 	}
 	if left, err := filepath.Glob(filepath.Join(p.dir, "spc-*")); err != nil || len(left) > 0 {

@@ -48,7 +48,7 @@ func (c *cluster) fill(ctx context.Context, w io.Writer) ([]*basket, error) {
 	for _, n := range c.nodes {
 		say(w, "  %s owns %s\n", n.name, strings.Join(owned(all, n), " and "))
 	}
-	say(w, "\nEach has a basket in its state, with apples in it.\n\n")
+	say(w, "\nEach has a basket in its memory: a pandas data frame, with a row for apples.\n\n")
 	return all, nil
 }
 
@@ -126,6 +126,17 @@ func (c *cluster) fail(ctx context.Context, w io.Writer, victim *node, baskets [
 		b.after = owners[b.session]
 	}
 	return err
+}
+
+// showMoved prints the data frame of a session whose node was killed.
+func (c *cluster) showMoved(ctx context.Context, w io.Writer, victim *node, baskets []*basket) error {
+	session := owned(baskets, victim)[0]
+	table, err := snakepit.Call[string](ctx, c.all, "show", nil, snakepit.Session(session), snakepit.Timeout(patience/2), snakepit.Idempotent())
+	if err != nil {
+		return err
+	}
+	say(w, "The data frame of %s, whose first worker died with %s:\n\n%s\n\n", session, victim.name, table)
+	return nil
 }
 
 // verdict prints the result, and fails if a basket has lost an item.

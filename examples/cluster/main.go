@@ -1,6 +1,6 @@
 // Command cluster shows a failover: it starts three hosts on this machine as one
 // cluster, fills baskets in sessions that they own, kills one of the hosts, and says
-// when each basket could be filled further, and where.
+// when each basket could be filled further, and where. A basket is a pandas data frame.
 //
 //	make cluster
 package main
@@ -20,7 +20,7 @@ import (
 // options are what the flags say.
 type options struct {
 	program string // snakepit
-	python  string // the interpreter of an environment that has the SDK
+	python  string // the interpreter of an environment that has the SDK and pandas
 	adapter string
 	leader  bool // the node that leads is killed, not another one
 }
@@ -73,6 +73,9 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 		return err
 	}
 	if err := c.describe(ctx, w); err != nil {
+		return err
+	}
+	if err := c.showMoved(ctx, w, victim, baskets); err != nil {
 		return err
 	}
 	return verdict(w, baskets)
