@@ -246,6 +246,10 @@ func TestMemorySurvivesReloadsUnderLoad(t *testing.T) {
 					t.Errorf("after %d calls: %d entries, the sum %d, the loss %+v", n, len(got.Entries), got.Sum, got.Loss)
 				}
 			}
+			h.stop(t, syscall.SIGTERM)
+			if strings.Contains(h.stderr.String(), "without the last checkpoints") {
+				t.Errorf("a worker's last checkpoint has failed:\n%s", h.stderr)
+			}
 		})
 	}
 }

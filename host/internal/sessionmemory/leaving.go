@@ -93,12 +93,27 @@ func (k *Keeper) unloadAtRest(ctx context.Context, d *dict) error {
 		case m.dict.Load() != d:
 			return nil
 		case len(d.closeToCalls()) == 0:
-			return m.unload(ctx, d)
+			epoch := d.entry.Load().State().Record.Epoch
+			err := m.unload(ctx, d)
+			if m.isRebound(d, epoch, err) && time.Now().Before(giveUp) {
+				return errInUse
+			}
+			return err
 		case time.Now().After(giveUp):
 			return errdefs.New(errdefs.WorkerBusy, "a call of the session still runs")
 		}
 		return errInUse
 	})
+}
+
+// isRebound reports whether a write under epoch has failed because a call gives the session another home.
+// The write can succeed once the session's entry has the new epoch.
+func (m *memory) isRebound(d *dict, epoch uint64, err error) bool {
+	if errdefs.ReasonOf(err) != errdefs.Fenced {
+		return false
+	}
+	row, ok := m.keeper.Registry.Row(m.id)
+	return ok && row.Epoch != epoch && d.entry.Load().State().Open()
 }
 
 // unload seals a dict that is at rest, and has its worker drop it.
