@@ -10,6 +10,8 @@ TEST_SEED ?= 1
 # How many faults `make chaos` brings about, and from which seed; 0: a new one, which it prints.
 FAULTS ?= 1000
 SEED ?= 0
+# How many faults `make chaos-memory` brings about, from SEED.
+MEMORY_FAULTS ?= 300
 
 # Runs the tests that integration/slices.txt gives the target. The linter has run vet.
 # By default each program with the race detector sleeps for a second at its end.
@@ -158,12 +160,18 @@ releases: need-go dev tools-proto clients ## Each release's own tests, and the d
 ## Beyond both
 
 .PHONY: chaos
-chaos: need-go setup ## With new seeds: property tests, 1,000 clusters, 50 restarts in a row, all failovers, FAULTS faults from SEED
+chaos: need-go setup chaos-memory ## With new seeds: chaos-memory, property tests, 1,000 clusters, 50 restarts in a row, all failovers, FAULTS faults from SEED
 	go test -shuffle=on $$(go list -test -f '{{range .Imports}}{{if eq . "pgregory.net/rapid"}}{{$$.ForTest}}{{end}}{{end}}' ./... | sort -u)
 	SNAKEPIT_TEST_RESTARTS=50 go test -v -count=1 -tags integration -timeout 15m -run '^TestAHostKilledInARow' ./integration
 	SNAKEPIT_TEST_SEEDS=1000 SNAKEPIT_TEST_SEED=$$((RANDOM * 1000)) go test -count=1 -timeout 60m -run '^TestClusterKeepsItsPromisesUnderFaults$$' ./cluster
-	SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m ./integration/failover
+	SNAKEPIT_TEST_SESSIONS=9999 go test -v -count=1 -tags integration -timeout 30m -skip '^TestMemoryKeeps' ./integration/failover
 	go test -v -count=1 -tags integration -timeout 0 ./integration/chaos -seed $(SEED) -faults $(FAULTS) -for 0
+
+.PHONY: chaos-memory
+chaos-memory: need-go setup ## MEMORY_FAULTS faults from SEED on the memory of sessions; needs root
+	@mkdir -p out
+	SNAKEPIT_TEST_ROUNDS=$(MEMORY_FAULTS) SNAKEPIT_TEST_SEED=$(if $(filter 0,$(SEED)),$$((RANDOM + 1)),$(SEED)) \
+	  go test -v -count=1 -tags integration -timeout 0 -artifacts -outputdir $(abspath out) -run '^TestMemoryKeeps' ./integration/failover
 
 .PHONY: bench-times
 bench-times: export SNAKEPIT_TEST_TIMES := 1

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,6 +34,7 @@ type site struct {
 	dir     string // all that it writes
 	book    string // the workers' own record
 	adapter string // FILE:CLASS
+	config  string // a file with pools, in the place of adapter; empty: none
 	lan     *lan
 	detour  *detour // nil: nodes reach each other directly
 	client  string  // the folder of the client's certificate; empty: it isn't made yet
@@ -101,8 +103,13 @@ func (s *site) start() {
 		n.begin("--join", first.addr, "--join-token", strings.TrimSpace(first.tool("cluster", "token")))
 		n.await()
 	}
+	s.awaitVoters()
+}
+
+func (s *site) awaitVoters() {
+	s.t.Helper()
 	s.eventually("three nodes, all of them voters, and a leader", func() bool {
-		st := first.status()
+		st := s.nodes[0].status()
 		voters := 0
 		for _, m := range st.Nodes {
 			if m.Voter && m.Status == "up" {
@@ -143,10 +150,13 @@ func (s *site) clientTLS() string {
 // begin starts the program, and doesn't wait for it.
 func (n *node) begin(flags ...string) {
 	n.site.t.Helper()
-	args := append([]string{
-		"serve", "--data-dir", n.data, "--adapter", n.site.adapter, "--workers", "2",
-		"--cluster-listen", n.site.lan.address(n.name) + ":" + port, "--tls-dir", n.tls,
-	}, flags...)
+	pools := []string{"--adapter", n.site.adapter, "--workers", "2"}
+	if n.site.config != "" {
+		pools = []string{"--config", n.site.config}
+	}
+	args := slices.Concat([]string{
+		"serve", "--data-dir", n.data, "--cluster-listen", n.site.lan.address(n.name) + ":" + port, "--tls-dir", n.tls,
+	}, pools, flags)
 	for _, knob := range append([]string{
 		"node=" + n.name, "python=" + program.Python(n.site.t), "machine_id=" + n.site.machine(n.name), "log_level=info",
 		"env=LEDGER_BOOK=" + n.site.book, // the same for all: else a worker couldn't be adopted
