@@ -8,22 +8,21 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Copy opens the session to with the state and the memory that s has between two of its calls. It copies no
-// chunk. Errors: exists; session_quota; those of a checkpoint, and of a write.
+// Copy records the session to with the state and the memory of s. The caller has the turn of s alone. Copy
+// copies no chunk. Errors: exists; session_quota; those of a checkpoint, and of a write.
 func (k *Keeper) Copy(ctx context.Context, s *session.Entry, to driver.SessionID) (driver.Session, error) {
 	if k.Registry == nil {
 		return driver.Session{}, errdefs.New(errdefs.Unimplemented, "this host's registry can't copy sessions")
 	}
-	if err := s.TakeFirst(ctx); err != nil {
+	if err := k.AwaitResumed(ctx, s.ID()); err != nil {
 		return driver.Session{}, err
 	}
-	defer s.PassUnused()
 	at, err := s.Await(ctx)
 	switch {
 	case err != nil:
 		return driver.Session{}, err
 	case !at.Open():
-		return driver.Session{}, driver.SessionNotFound(s.ID())
+		return driver.Session{}, driver.SessionMoved(s.ID())
 	}
 	m, err := k.lock(ctx, s.ID())
 	if err != nil {

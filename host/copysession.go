@@ -1,0 +1,133 @@
+package host
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+// sessionCopier is an ability of driver.Peers.
+type sessionCopier interface {
+	// CopySession has a node copy a session that it owns.
+	CopySession(ctx context.Context, node string, from, to driver.SessionID) error
+}
+
+// CopySession opens the session to with the settings, the state and the memory of the session from. The owner
+// of from makes the copy, and owns it too. The calls of from that came before are in the copy: CopySession waits
+// for them for at most queue_timeout, and blocks for at most call_timeout in all.
+//
+// Errors: session_not_found; session_expired; exists if to is open; invalid_arguments; session_quota; call_cycle
+// for a host tool that runs for a call of from; unimplemented or version_mismatch while a node runs an earlier
+// version; those of a checkpoint. After an error with may_have_run, the copy may exist.
+func (h *Host) CopySession(ctx context.Context, from, to driver.SessionID) error {
+	if err := checkCopy(ctx, from, to); err != nil {
+		return h.atSession(err, from)
+	}
+	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
+	defer cancel()
+	if h.routes != nil {
+		return h.atSession(h.routes.copySession(ctx, from, to), from)
+	}
+	return h.atSession(h.copyHere(ctx, from, to), from)
+}
+
+// CopyForwarded copies a session of this node on behalf of another node.
+//
+// Errors: session_moved when this node isn't its owner; fenced when it has no lease; those of CopySession.
+func (h *Host) CopyForwarded(ctx context.Context, from, to driver.SessionID) error {
+	if err := checkCopy(ctx, from, to); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
+	defer cancel()
+	err := h.sessions.Admits(ctx, from, 0)
+	if err == nil {
+		err = h.copyHere(ctx, from, to)
+	}
+	return h.atSession(err, from)
+}
+
+// checkCopy refuses a copy that can't succeed, whichever sessions exist.
+func checkCopy(ctx context.Context, from, to driver.SessionID) error {
+	if err := driver.ValidateSessionID(from); err != nil {
+		return err
+	}
+	if err := driver.ValidateSessionID(to); err != nil {
+		return errdefs.New(errdefs.InvalidArguments, "the copy needs another id: %s", errdefs.Of(err).Message)
+	}
+	if from == to {
+		return errdefs.New(errdefs.InvalidArguments, "session %q can't be copied to its own id", names.Cut(string(from)))
+	}
+	if pool.LineageOf(ctx).Has(from) {
+		e := errdefs.New(errdefs.CallCycle, "session %q is copied between its calls, and one of them waits for this copy; nothing was copied", names.Cut(string(from)))
+		e.Hint = "copy the session after that call has returned"
+		return e
+	}
+	return nil
+}
+
+// copyHere copies a session of this node. A stop or an upgrade waits for the copy, as for a call.
+func (h *Host) copyHere(ctx context.Context, from, to driver.SessionID) error {
+	admitted := onlyWhileOpen
+	if pool.LineageOf(ctx) != nil {
+		admitted = alsoWhileDraining
+	}
+	if err := h.gate.enter(admitted); err != nil {
+		return err
+	}
+	defer h.gate.leave()
+	return h.sessions.Copy(ctx, from, to, h.memory.Copy)
+}
+
+// copySession has the owner of a session copy it, and waits while there is no owner. An attempt that may have
+// made the copy is the last, because the next would fail with exists.
+func (r *routes) copySession(ctx context.Context, from, to driver.SessionID) error {
+	if err := r.host.awaitCurrentRegistry(ctx); err != nil {
+		return err
+	}
+	c := &Call{host: r.host, req: driver.Request{Session: from}}
+	for {
+		node, err := r.tryCopy(ctx, from, to)
+		if errdefs.MayHaveRun(err) {
+			e := *errdefs.Of(err)
+			e.Hint = "the copy may exist: copy again, and take the error exists for a success"
+			return &e
+		}
+		if err == nil || !shouldLookAgain(node, err) {
+			return err
+		}
+		if !r.pause(ctx, c) {
+			return r.noNodeError(ctx, c, node, err)
+		}
+	}
+}
+
+// tryCopy has the present owner copy the session. node is empty unless another node was asked.
+func (r *routes) tryCopy(ctx context.Context, from, to driver.SessionID) (node string, err error) {
+	owner, _, err := r.owners.Owner(ctx, from)
+	ownership := r.owners.OfSession(ctx, from, owner)
+	switch {
+	case err != nil, ownership == session.OwnedHere: // a call here may be about to open an unknown session
+		return "", r.host.copyHere(ctx, from, to)
+	case ownership == session.OwnedElsewhere:
+		return owner.Node, located(r.copyAt(ctx, owner.Node, from, to), owner.Node)
+	}
+	return "", ownership.Refuse(from, owner)
+}
+
+// copyAt has another node copy a session.
+func (r *routes) copyAt(ctx context.Context, node string, from, to driver.SessionID) error {
+	peers, ok := r.peers.(sessionCopier)
+	if !ok {
+		return errdefs.New(errdefs.Unimplemented, "sessions of other nodes can't be copied")
+	}
+	if err := peers.CopySession(ctx, node, from, to); err != nil {
+		return err
+	}
+	_ = r.host.awaitCurrentRegistry(ctx) // The caller may name the copy here next. The copy exists even if this fails.
+	return nil
+}
