@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/internal/sessionpage"
 )
 
@@ -16,6 +17,19 @@ type SessionStatus struct {
 	Node      string    // the node that owns it
 	ExpiresAt time.Time // the time when it expires unless it's used before; zero: never, or not known here
 	Away      bool      // another node owns it; only that node knows when it expires
+
+	Memory *SessionMemory // nil: the session has never used ctx.session.memory
+}
+
+// SessionMemory is the state of a session's memory.
+type SessionMemory struct {
+	Size            uint64    // of the last checkpoint, in bytes
+	CheckpointAt    time.Time // when that checkpoint was taken; zero: there's none yet
+	Nodes           []string  // the nodes that have the checkpoint, as in SessionStatus.Node
+	Asleep          bool      // no worker has the memory; the session's next call loads it
+	UnpicklableKeys int       // how many keys the checkpoint lacks, because their values can't be pickled
+	LostCalls       uint64    // the calls that were lost with a worker, until the session's next checkpoint
+	MayHaveLostMore bool      // further calls may be lost, which no host has counted
 }
 
 // SessionStatuses lists the sessions of one pool, or with an empty name of all pools,
@@ -58,5 +72,14 @@ func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {
 	if !s.Away {
 		s.ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
 	}
+	if memory, ok := h.memory.Status(r); ok {
+		s.Memory = new(SessionMemory(memory))
+		if len(memory.Nodes) == 0 && !memory.CheckpointAt.IsZero() { // The record of a host without other nodes names none.
+			s.Memory.Nodes = []string{s.Node}
+		}
+	}
 	return s
 }
+
+// MemoryStats has the figures of this node's sessions that use their memory. It's for the metrics of this module.
+func (h *Host) MemoryStats() sessionmemory.Stats { return h.memory.Stats() }

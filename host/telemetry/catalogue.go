@@ -41,6 +41,7 @@ func Catalogue() []Group {
 		{"Calls", "every host", callMetrics()},
 		{"Pools", "every host", poolMetrics()},
 		{"Host", "every host", hostMetrics()},
+		{"Session memory", "every host", sessionMemoryMetrics()},
 		{"Disk", "a host with a data directory", diskMetrics()},
 		{"Cluster", "a node of a cluster", clusterMetrics()},
 	}

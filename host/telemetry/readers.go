@@ -8,7 +8,7 @@ import (
 // A reader gives the samples of one metric.
 type reader func(s *Snapshot, out samples)
 
-type number interface{ int | uint64 | float64 }
+type number interface{ int | int64 | uint64 | float64 }
 
 func flag(set bool) int {
 	if set {

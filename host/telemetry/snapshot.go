@@ -3,8 +3,10 @@ package telemetry
 import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/memorystore"
 )
 
 // Snapshot is the state of a host that metrics are made of.
@@ -21,6 +23,8 @@ type Snapshot struct {
 	DiskFailing  bool
 	BackupFailed bool
 	Cluster      *members.Cluster // nil: the host is no node
+	Memory       sessionmemory.Stats
+	MemoryStore  memorystore.Usage
 
 	hub *Hub
 }

@@ -53,7 +53,7 @@ func mayImport() map[string][]string {
 		"host/logcategory":     {},
 		"host/events":          {"proto/snakepit/v1"},
 		"host/tracing":         {"proto/errdefs", "proto/names"},
-		"host/telemetry":       {"host", "host/driver", "host/events", "host/logging", "host/members", "host/pool", "host/stats", "host/tracing", "internal/otelenv", "proto/errdefs", "proto/names", "proto/values"},
+		"host/telemetry":       {"host", "host/driver", "host/events", "host/internal/sessionmemory", "host/logging", "host/members", "host/pool", "host/stats", "host/tracing", "internal/memorystore", "internal/otelenv", "proto/errdefs", "proto/names", "proto/values"},
 		"host/web":             {"host/access", "host/internal/arrival", "host/internal/callerloss", "host/internal/edge", "host/internal/oidc", "host/internal/quota", "host/internal/ticket", "host/userfile", "internal/rawtcp", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"host/results":         {"host/driver", "proto/errdefs"},
 		"host/stacks":          {"host/driver", "proto/errdefs", "proto/names", "proto/snakepit/v1"},

@@ -111,6 +111,57 @@ groups:
           description: >-
             `snakepit sessions` shows whether callers leave theirs open. Shorten session_ttl, or raise max_sessions.
 
+      - alert: SnakepitMemoryNotSaved
+        expr: snakepit_memory_unsaved_seconds > 300
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: A session's memory has had no checkpoint for minutes, and a dead worker would lose those calls.
+          description: >-
+            The host's log names the session and the cause: a full disk, max_memory_store, max_session_memory, or
+            concurrent calls that leave no gap. If checkpoint_interval is above five minutes, raise this rule's
+            threshold.
+
+      - alert: SnakepitMemoryCheckpointsFailing
+        expr: increase(snakepit_memory_failed_checkpoints_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Checkpoints of sessions' memory keep failing.
+          description: >-
+            The last good checkpoints are kept, and calls with session_durability sync fail. The host's log names the
+            sessions and the causes.
+
+      - alert: SnakepitMemoryLost
+        expr: increase(snakepit_memory_lost_calls_total[15m]) > 0 or increase(snakepit_memory_uncounted_losses_total[15m]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: Sessions have lost calls, or may have, and go on from their last checkpoints.
+          description: >-
+            The host's log names the sessions, and `snakepit events` shows why their worker or node has ended. A shorter
+            checkpoint_interval loses less, and session_durability sync loses no answered call.
+
+      - alert: SnakepitMemoryUnreplicated
+        expr: snakepit_memory_unreplicated_sessions > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Checkpoints of sessions are on one node alone, and would be lost with its disk.
+          description: >-
+            `snakepit sessions` shows their COPIES. Bring back the nodes that `snakepit cluster status` shows as down,
+            and see whether the others have room on their disks and below max_memory_store.
+
+      - alert: SnakepitMemoryStoreNearLimit
+        expr: snakepit_memory_store_bytes / (snakepit_memory_store_limit_bytes > 0) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The checkpoints on the host have nearly max_memory_store bytes.
+          description: >-
+            At the limit, checkpoints fail. `snakepit sessions` shows each session's SIZE. Close sessions, shorten
+            session_ttl, or raise max_memory_store.
+
       - alert: SnakepitBackupFailing
         expr: snakepit_backup_failing == 1
         for: 15m

@@ -119,3 +119,49 @@ tests:
       - expr: count(ALERTS{alertname="SnakepitTelemetryDropped", alertstate="firing"})
         eval_time: 59m
         exp_samples: [{value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'snakepit_memory_unsaved_seconds', values: 4x30 64+60x30}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 29m, exp_samples: []}
+      - expr: count(ALERTS{alertname="SnakepitMemoryNotSaved", alertstate="firing"})
+        eval_time: 59m
+        exp_samples: [{value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'snakepit_memory_failed_checkpoints_total', values: 0x30 1+1x30}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 29m, exp_samples: []}
+      - expr: count(ALERTS{alertname="SnakepitMemoryCheckpointsFailing", alertstate="firing"})
+        eval_time: 59m
+        exp_samples: [{value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'snakepit_memory_lost_calls_total', values: 0x50 3x10}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 29m, exp_samples: []}
+      - expr: count(ALERTS{alertname="SnakepitMemoryLost", alertstate="firing"})
+        eval_time: 59m
+        exp_samples: [{value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'snakepit_memory_unreplicated_sessions', values: 0x30 2x30}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 29m, exp_samples: []}
+      - expr: count(ALERTS{alertname="SnakepitMemoryUnreplicated", alertstate="firing"})
+        eval_time: 59m
+        exp_samples: [{value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'snakepit_memory_store_bytes', values: 50x30 95x30}
+      - {series: 'snakepit_memory_store_limit_bytes', values: 100x61}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 29m, exp_samples: []}
+      - expr: count(ALERTS{alertname="SnakepitMemoryStoreNearLimit", alertstate="firing"})
+        eval_time: 59m
+        exp_samples: [{value: 1}]

@@ -96,6 +96,7 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 		return err
 	}
 	d.endCheckpoint(has, isSync, leftOut)
+	m.keeper.count.checkpoints.Add(1)
 	m.report(d, "keys of a session's memory can't be pickled, and would be lost with its worker", describeLeftOut(leftOut))
 	return nil
 }
@@ -126,6 +127,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	if err != nil {
 		return nil, err
 	}
+	m.keeper.count.writtenBytes.Add(uint64(max(stored.Written, 0)))
 	next.Manifest, next.Size = stored.Manifest, stored.Size
 	next.LeftOut = uint32(len(stored.LeftOut)) //nolint:gosec // at most 32
 	if reflect.DeepEqual(next, row.Record) && d.failedWrite == nil {
@@ -197,6 +199,7 @@ func (m *memory) reportFailure(ctx context.Context, d *dict, err error) {
 	if mayTryAgain(err) || ctx.Err() != nil || d.isLost() || !d.entry.Load().State().Open() {
 		return
 	}
+	m.keeper.count.failedCheckpoints.Add(1)
 	if reason := string(errdefs.ReasonOf(err)); d.reported != reason {
 		d.reported = reason
 		m.keeper.Log.Error("a session's memory gets no checkpoint, and its last one is kept", "session", m.id, "error", err)

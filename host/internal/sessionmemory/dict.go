@@ -35,6 +35,7 @@ type dict struct {
 	made         progress
 	saved        progress      // what the last checkpoint has
 	changedAt    time.Time     // of the oldest change that no checkpoint has or is getting; zero: there's none
+	unsavedSince time.Time     // of the oldest change that no recorded checkpoint has; only Stats reads it
 	notBefore    time.Time     // when a failed job is tried again
 	pause        time.Duration // after the last job, if that has failed
 	isInherited  bool          // an earlier host may have run calls since the last checkpoint
@@ -71,6 +72,7 @@ func (d *dict) markInherited() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.isInherited = true
+	d.unsavedSince = time.Now()
 	d.made.changes++
 	d.changedAt = time.Now().Add(-d.settings().Interval)
 }
@@ -79,6 +81,9 @@ func (d *dict) markInherited() {
 func (d *dict) noteChange(calls uint64, now time.Time) progress {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.made.changes == d.saved.changes {
+		d.unsavedSince = now
+	}
 	d.made.calls += calls
 	d.made.changes++
 	if d.changedAt.IsZero() {
@@ -138,6 +143,7 @@ func (d *dict) endCheckpoint(has progress, isSync bool, leftOut []checkpoint.Lef
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.saved = has
+	d.unsavedSince = d.changedAt
 	d.promisesSync = isSync
 	d.leftOut = leftOut
 	d.isInherited = false

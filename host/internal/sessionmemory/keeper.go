@@ -57,6 +57,7 @@ type Keeper struct {
 	jobs     chan struct{}    // has an element for each running job
 	woken    chan struct{}    // capacity 1; receives when a worker has got a dict
 	relieved sync.Map         // the *pool.Member whose sessions are being put to sleep
+	count    counters
 
 	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run
 	end  context.CancelFunc

@@ -177,6 +177,7 @@ func (m *memory) recordLoss(ctx context.Context, d *dict) error {
 	if err := m.write(ctx, row, next); err != nil {
 		return err
 	}
+	m.keeper.count.lostCalls.Add(lost.calls)
 	if lost.calls > 0 {
 		m.keeper.Log.Error("a session has lost calls with its worker, and goes on from its last checkpoint", "session", m.id, "worker", d.member.ID(), "calls", lost.calls)
 	}

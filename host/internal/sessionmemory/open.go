@@ -252,11 +252,15 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	if err := m.write(ctx, row, next); err != nil {
 		return err
 	}
+	if row.Exists() {
+		m.keeper.count.wakes.Add(1)
+	}
 	d := newDict(o.entry, member, next)
 	if lost != nil {
 		d.noteChange(0, time.Now()) // The worker keeps the loss in the next checkpoint, until a call has asked.
 	}
 	if lost != nil && !lost.IsExact {
+		m.keeper.count.uncountedLosses.Add(1)
 		m.keeper.Log.Warn("a session goes on from its last checkpoint, and may have lost calls", "session", m.id, "checkpoint", row.TakenAt)
 	}
 	m.setDict(d)
