@@ -25,8 +25,8 @@ func unaryErrors(ctx context.Context, method string, req, reply any, cc *grpc.Cl
 			return refused
 		}
 	}
-	callWasSent := method == snakepitv1.Host_Call_FullMethodName && to.Addr != nil
-	return fromStatus(callWasSent, err)
+	runsOnce := method == snakepitv1.Host_Call_FullMethodName || method == snakepitv1.Host_CopySession_FullMethodName
+	return fromStatus(runsOnce && to.Addr != nil, err)
 }
 
 // streamErrors is unaryErrors for streams.

@@ -98,7 +98,8 @@ func (c *namedConn) Close() error {
 // anyNodeAnswers reports whether a request gets the same answer from each node.
 func anyNodeAnswers(method string) bool {
 	switch method {
-	case snakepitv1.Host_Call_FullMethodName, snakepitv1.Host_Stream_FullMethodName, snakepitv1.Host_CloseSession_FullMethodName, snakepitv1.Host_Serve_FullMethodName:
+	case snakepitv1.Host_Call_FullMethodName, snakepitv1.Host_Stream_FullMethodName, snakepitv1.Host_CloseSession_FullMethodName,
+		snakepitv1.Host_CopySession_FullMethodName, snakepitv1.Host_Serve_FullMethodName:
 		return true
 	}
 	return false

@@ -10,8 +10,9 @@ import (
 )
 
 var (
-	_ snakepit.Caller     = (*Host)(nil)
-	_ snakepit.Withdrawer = (*Host)(nil)
+	_ snakepit.Caller        = (*Host)(nil)
+	_ snakepit.Withdrawer    = (*Host)(nil)
+	_ snakepit.SessionCopier = (*Host)(nil)
 )
 
 // Call implements snakepit.Caller.

@@ -34,7 +34,7 @@ var leastRoles = map[access.Role][]string{
 		"POST /v1/tools/{tool}", "POST /v1/pools/{pool}/tools/{tool}", "GET /v1/results/{id}", "DELETE /v1/sessions/{session}", "/mcp",
 		"GET /v1/tools/{tool}", "GET /v1/pools/{pool}/tools/{tool}", "GET /v1/jobs/{id}", "DELETE /v1/jobs/{id}",
 		"/v1/tools/{tool}", "/v1/pools/{pool}/tools/{tool}",
-		"Host/Call", "Host/Stream", "Host/CloseSession",
+		"Host/Call", "Host/Stream", "Host/CloseSession", "Host/CopySession", "POST /v1/sessions/{session}/copy",
 	},
 	"operate": {
 		"GET /v1/crashes", "PATCH /v1/pools/{pool}", "POST /v1/pools/{pool}/reload", "GET /v1/workers/{worker}/stacks", "POST /v1/workers/{worker}/drain",

@@ -51,6 +51,23 @@ func TestPrivateHostKeepsMemoryInItsRunFolderAndLeavesNone(t *testing.T) {
 	assertEmpty(t, base)
 }
 
+func TestPrivateHostCopiesASessionWithItsMemory(t *testing.T) {
+	t.Parallel()
+	sp, err := embed.Start(t.Context(), embed.Config{Adapter: write(t, remembering) + ":Tools", Workers: 1, Set: []string{"python=" + interpreter(t)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = sp.Close() })
+	wantCount(t, sp, 1)
+	if err := snakepit.CopySession(t.Context(), sp, "ann", "ann-2"); err != nil {
+		t.Fatal(err)
+	}
+	wantCount(t, sp, 2)
+	if got, err := snakepit.Call[int](t.Context(), sp, "count", nil, snakepit.Session("ann-2")); err != nil || got != 2 {
+		t.Errorf("the copy counts %d, %v", got, err)
+	}
+}
+
 // The checkpoint is taken while the cluster has one node, which leaves as soon as there is a second.
 func TestNodeThatLeavesTakesNoLastCopyOfMemoryAlong(t *testing.T) {
 	t.Parallel()

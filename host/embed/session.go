@@ -27,3 +27,8 @@ func (h *Host) TerminateSession(ctx context.Context, id string) error {
 	}
 	return h.engine.TerminateSession(ctx, host.SessionID(id))
 }
+
+// CopySession opens the session to as a copy of the session from, as snakepit.CopySession says.
+func (h *Host) CopySession(ctx context.Context, from, to string) error {
+	return h.caller.CopySession(ctx, from, to)
+}

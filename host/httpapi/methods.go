@@ -30,6 +30,7 @@ func (a API) methodRoutes() (routes []web.Route) {
 		"POST /v1/workers/{worker}/kill":   snakepitv1.Host_KillWorker_FullMethodName,
 		"GET /v1/sessions":                 snakepitv1.Host_ListSessions_FullMethodName,
 		"DELETE /v1/sessions/{session}":    snakepitv1.Host_CloseSession_FullMethodName,
+		"POST /v1/sessions/{session}/copy": snakepitv1.Host_CopySession_FullMethodName,
 		"POST /v1/sessions/{session}/move": snakepitv1.Cluster_MoveSession_FullMethodName,
 	} {
 		routes = append(routes, web.Route{Pattern: pattern, Role: rpc.RoleOf(method), Serve: func(w http.ResponseWriter, r *http.Request) error {

@@ -34,6 +34,14 @@ func (h *Caller) refused() error {
 	return h.Refuse()
 }
 
+// CopySession implements snakepit.SessionCopier.
+func (h *Caller) CopySession(ctx context.Context, from, to string) error {
+	if err := h.refused(); err != nil {
+		return err
+	}
+	return h.Engine.CopySession(ctx, host.SessionID(from), host.SessionID(to))
+}
+
 // Call implements the method of snakepit.Caller.
 func (h *Caller) Call(ctx context.Context, tool string, in, out any, opts ...snakepit.CallOption) error {
 	o := snakepit.Apply(opts)

@@ -23,6 +23,7 @@ type Target struct {
 	Pool    string   `json:"pool,omitempty"`
 	Worker  string   `json:"worker,omitempty"`
 	Session string   `json:"session,omitempty"`
+	To      string   `json:"to,omitempty"` // the id of a session's copy
 	Node    string   `json:"node,omitempty"`
 	Bundle  string   `json:"bundle,omitempty"`  // its hash
 	Version uint64   `json:"version,omitempty"` // of a rollback, or of a rollout that has ended
@@ -58,6 +59,8 @@ func targetOf(req any) (t Target) {
 		t.Knobs = slices.Clone(r.GetKnobs())
 	case *snakepitv1.CloseSessionRequest:
 		t.Force = r.GetTerminate()
+	case *snakepitv1.CopySessionRequest:
+		t.To = r.GetTo()
 	case *snakepitv1.CreateAccessTokenRequest:
 		t.Tokens, t.Role = []string{r.GetToken().GetName()}, r.GetToken().GetRole()
 	case *snakepitv1.RevokeAccessTokenRequest:
@@ -79,8 +82,8 @@ func isAudited(method string) bool {
 }
 
 func (a *api) audit(ctx context.Context, method string, req any, err error) {
-	operatorClosesSession := method == snakepitv1.Host_CloseSession_FullMethodName && a.isOperatorsClose(ctx, req)
-	audited := isAudited(method) || operatorClosesSession
+	closesOrCopies := method == snakepitv1.Host_CloseSession_FullMethodName || method == snakepitv1.Host_CopySession_FullMethodName
+	audited := isAudited(method) || (closesOrCopies && a.isByOperator(ctx, req))
 	if a.cfg.Audit == nil || !audited {
 		return
 	}
@@ -89,6 +92,7 @@ func (a *api) audit(ctx context.Context, method string, req any, err error) {
 		Pool:    names.Cut(t.Pool),
 		Worker:  names.Cut(t.Worker),
 		Session: names.Cut(t.Session),
+		To:      names.Cut(t.To),
 		Node:    names.Cut(t.Node),
 		Bundle:  names.Cut(t.Bundle),
 		Version: t.Version,
@@ -100,10 +104,10 @@ func (a *api) audit(ctx context.Context, method string, req any, err error) {
 	a.cfg.Audit(ctx, path.Base(method), t, err)
 }
 
-// isOperatorsClose reports whether a session is closed with an operator's token, by force, or by the
-// command line. Programs on the socket close their own sessions so often that they would push all else out
-// of the audit log.
-func (a *api) isOperatorsClose(ctx context.Context, req any) bool {
+// isByOperator reports whether a session is closed or copied with an operator's token, by force, or by the
+// command line. Programs on the socket do that to their own sessions so often that they would push all else
+// out of the audit log.
+func (a *api) isByOperator(ctx context.Context, req any) bool {
 	if p := access.Of(ctx); p != nil {
 		return p.Has(access.Operate)
 	}

@@ -22,6 +22,7 @@ func forCallers(method string) bool {
 		snakepitv1.Batch_Calls_FullMethodName,
 		snakepitv1.Host_Stream_FullMethodName,
 		snakepitv1.Host_CloseSession_FullMethodName,
+		snakepitv1.Host_CopySession_FullMethodName,
 		snakepitv1.Host_Ping_FullMethodName,
 		snakepitv1.Host_Status_FullMethodName,
 		snakepitv1.Host_ListTools_FullMethodName,

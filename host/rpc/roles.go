@@ -17,7 +17,8 @@ func RoleOf(method string) access.Role {
 	switch method {
 	case snakepitv1.Host_Ping_FullMethodName, snakepitv1.Host_Status_FullMethodName, snakepitv1.Host_ListTools_FullMethodName:
 		return access.Any
-	case snakepitv1.Host_Call_FullMethodName, snakepitv1.Host_Stream_FullMethodName, snakepitv1.Host_CloseSession_FullMethodName:
+	case snakepitv1.Host_Call_FullMethodName, snakepitv1.Host_Stream_FullMethodName, snakepitv1.Host_CloseSession_FullMethodName,
+		snakepitv1.Host_CopySession_FullMethodName:
 		return access.Call
 	case snakepitv1.Host_ListWorkers_FullMethodName, snakepitv1.Host_ListSessions_FullMethodName, snakepitv1.Cluster_Status_FullMethodName,
 		snakepitv1.Cluster_Events_FullMethodName, snakepitv1.Deploys_ListDeploys_FullMethodName, healthv1.Health_Check_FullMethodName, healthv1.Health_Watch_FullMethodName:

@@ -39,7 +39,17 @@ func sessionDetailsOf(d host.SessionDetails) *snakepitv1.GetSessionResponse {
 func sessionStatusOf(s host.SessionStatus) *snakepitv1.SessionStatus {
 	return &snakepitv1.SessionStatus{
 		Id: string(s.ID), Pool: s.Pool, Node: s.Node, Worker: string(s.Home), Epoch: s.Epoch,
-		ExpiresAt: stamp(s.ExpiresAt), OpenedAt: stamp(s.OpenedAt), Away: s.Away,
+		ExpiresAt: stamp(s.ExpiresAt), OpenedAt: stamp(s.OpenedAt), Away: s.Away, Memory: sessionMemoryOf(s.Memory),
+	}
+}
+
+func sessionMemoryOf(m *host.SessionMemory) *snakepitv1.SessionMemoryStatus {
+	if m == nil {
+		return nil
+	}
+	return &snakepitv1.SessionMemoryStatus{
+		Size: m.Size, CheckpointAt: stamp(m.CheckpointAt), Nodes: m.Nodes, Asleep: m.Asleep,
+		UnpicklableKeys: count(m.UnpicklableKeys), LostCalls: m.LostCalls, MayHaveLostMore: m.MayHaveLostMore,
 	}
 }
 

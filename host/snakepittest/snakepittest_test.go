@@ -273,3 +273,12 @@ func TestHostThatCannotStartSaysWhyAndLeavesNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestSessionsCanBeCopied(t *testing.T) {
+	sp := snakepittest.Start(t, fails("nothing", nil))
+	wantReason(t, snakepit.CopySession(t.Context(), sp, "ann", "ann-2"), errdefs.SessionNotFound)
+	wantReason(t, sp.Call(t.Context(), "nothing", nil, nil, snakepit.Session("ann")), "")
+	wantReason(t, snakepit.CopySession(t.Context(), sp, "ann", "ann-2"), "")
+	wantReason(t, sp.Call(t.Context(), "nothing", nil, nil, snakepit.Session("ann-2"), snakepit.MustExist()), "")
+	wantReason(t, snakepit.CopySession(t.Context(), struct{ snakepit.Caller }{sp}, "ann", "ann-3"), errdefs.Unimplemented)
+}

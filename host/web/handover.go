@@ -115,5 +115,7 @@ func isSubscription(r *http.Request) bool {
 
 // isCall reports whether a request needs the engine only for calls and for its list of tools.
 func isCall(route Route, r *http.Request) bool {
-	return route.Role == access.Call && r.Method != http.MethodDelete && r.URL.Path != snakepitv1.Host_CloseSession_FullMethodName
+	closes := r.Method == http.MethodDelete || r.URL.Path == snakepitv1.Host_CloseSession_FullMethodName
+	copies := route.Pattern == "POST /v1/sessions/{session}/copy" || r.URL.Path == snakepitv1.Host_CopySession_FullMethodName
+	return route.Role == access.Call && !closes && !copies
 }

@@ -145,6 +145,16 @@ def test_sessions_and_ids(client, log):
     assert {t.name: t.input for t in client.tools()}["size"] == "blocks"
 
 
+def test_copy_of_a_session(client):
+    with client.session() as source, client.session() as copy:
+        source.call("visits")
+        client.copy_session(source.session_id, copy.session_id)
+        assert [c.call("visits") for c in (copy, copy, source)] == [2, 3, 2]
+        with pytest.raises(errors.Error) as refused:
+            client.copy_session(source.session_id, copy.session_id)
+        assert (refused.value.reason, refused.value.may_have_run) == ("exists", False)
+
+
 def test_deadlines(client, log):
     with pytest.raises(errors.DeadlineError) as e:
         client.using(timeout=0).call("held", log=log)

@@ -150,6 +150,25 @@ test("a session's button keeps the focus when the number of sessions changes", a
   assert.ok(await hasFocus(role("button", "End b")));
 });
 
+test("the columns of memory come with the first session that has any, and the focus stays", async (t) => {
+  const session = (id, memory) => ({ id, pool: "default", node: "n1", opened_at: null, memory });
+  const host = await open(t, "sessions", { "/v1/sessions": { offset: 0, total: 1, sessions: [session("plain")] } });
+  await role("button", "End plain").focus();
+  assert.equal(await role("columnheader", "Memory").count(), 0);
+  const saved = { size: "3145728", checkpoint_at: new Date().toISOString(), nodes: ["<b>x</b>", "y"], lost_calls: "0", unpicklable_keys: 0 };
+  const sessions = [
+    session("hurt", { ...saved, asleep: true, lost_calls: "2", may_have_lost_more: true, unpicklable_keys: 1 }),
+    session("new", { ...saved, size: "0", checkpoint_at: null, nodes: [] }),
+    session("plain"),
+  ];
+  host.answers["/v1/sessions"] = { offset: 0, total: 3, sessions };
+  await refresh("3 open");
+  const row = async (id) => (await page.locator(`tr[data-key="${id}"]`).innerText()).replace(/\s+/g, " ");
+  assert.match(await row("hurt"), /asleep at least 2 calls lost 1 key can't be pickled 3 MiB, .+ old 2, on <b>x<\/b>, y/);
+  assert.match(await row("new"), /awake – –/);
+  assert.ok(await hasFocus(role("button", "End plain")));
+});
+
 test("the focus stays while the host fails and when it's back", async (t) => {
   const host = await open(t, "overview");
   await role("button", "Drain w2").focus();

@@ -1,8 +1,10 @@
 """What the client sends, and what it does after a failed request."""
 
+import asyncio
+import contextlib
 import io
 from types import SimpleNamespace
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pandas as pd
 import pytest
@@ -14,6 +16,7 @@ from snakepit.client import _inputs, _payloads
 from snakepit.client._address import Address
 from snakepit.client._attempts import Attempts
 from snakepit.client._nodes import Nodes
+from snakepit.client._queries import Query
 from snakepit.v1 import host_pb2
 
 
@@ -76,3 +79,14 @@ def test_an_image_whose_file_is_closed_is_a_wrong_argument(tmp_path):
 def test_the_rows_of_a_database_are_an_input():
     with sqlalchemy.create_engine("sqlite://").connect() as connection:
         assert _inputs.has_chunks(connection.exec_driver_sql("select 1").mappings())
+
+
+@pytest.mark.parametrize(("may_have_run", "requests"), [(True, 1), (False, 2)])
+def test_a_copy_is_sent_again_only_if_it_was_not_made(monkeypatch, may_have_run, requests):
+    lost = errors.UnavailableError(may_have_run=may_have_run)
+    ask_once = AsyncMock(side_effect=[lost, None])
+    monkeypatch.setattr(Query, "_ask_once", ask_once)
+    query = Query(Mock(), AsyncMock(), Mock())
+    with pytest.raises(errors.UnavailableError) if may_have_run else contextlib.nullcontext():
+        asyncio.run(query.copy_session("ann", "ann-2"))
+    assert ask_once.call_count == requests

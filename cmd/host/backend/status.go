@@ -134,11 +134,13 @@ type SessionStatus struct {
 	ID        string    `json:"id" doc:"the session's id"`
 	Pool      string    `json:"pool" doc:"its pool"`
 	Node      string    `json:"node" doc:"name of the node that owns it; its id if two nodes have the same name"`
-	Worker    string    `json:"worker" doc:"the worker that has its memory; empty: none yet"`
+	Worker    string    `json:"worker" doc:"the worker that is its home; empty: none yet"`
 	Epoch     uint64    `json:"epoch" doc:"a counter that grows each time the session gets another worker"`
 	OpenedAt  time.Time `json:"opened_at" doc:"when it was opened"`
 	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"when it expires unless it's used; absent if it never expires, or if another node owns it"`
 	Away      bool      `json:"away,omitzero" doc:"true: another node owns it"`
+
+	Memory *SessionMemory `json:"memory,omitempty" doc:"its memory, ctx.session.memory in Python; absent if it has never used that"`
 }
 
 // ReadyText is "2/3 (1..4), 1 starting".
@@ -196,7 +198,7 @@ func workerOf(w host.WorkerStatus) WorkerStatus {
 func sessionOf(s host.SessionStatus) SessionStatus {
 	return SessionStatus{
 		ID: string(s.ID), Pool: s.Pool, Node: s.Node, Worker: string(s.Home), Epoch: s.Epoch,
-		OpenedAt: s.OpenedAt, ExpiresAt: s.ExpiresAt, Away: s.Away,
+		OpenedAt: s.OpenedAt, ExpiresAt: s.ExpiresAt, Away: s.Away, Memory: sessionMemoryOf(s.Memory),
 	}
 }
 

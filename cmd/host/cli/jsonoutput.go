@@ -46,6 +46,7 @@ func jsonOutputs() map[string][]jsonOutput {
 		"sessions show":    one(backend.SessionDetails{}),
 		"sessions restore": one(restoredSessions{}),
 		"sessions close":   one([]closedSession{}),
+		"sessions copy":    one(copiedSession{}),
 		"sessions move":    one(movedSession{}),
 		"top":              {{value: top.Report{}, lines: true}},
 		"logs":             {{value: logLine{}, lines: true}},

@@ -20,13 +20,17 @@ func (p *program) sessionsCommand() *cobra.Command {
 		Short: "List the open sessions",
 		Long: `List the open sessions, each with its node, its worker, and the time at which it expires unless it's
 used. In a cluster, the list has the sessions of all nodes. Only a session's own node knows when it
-expires, so EXPIRES is "-" for the sessions of other nodes. snakepit sessions show asks that node.`,
+expires, so EXPIRES is "-" for the sessions of other nodes. snakepit sessions show asks that node.
+
+If any session uses ctx.session.memory, the list has further columns. MEMORY says whether the memory is
+awake in a worker or asleep on disk. SIZE and CHECKPOINT are the size and the age of its last checkpoint,
+and COPIES counts the nodes that have it. TROUBLE counts lost calls, and keys that can't be pickled.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, _ []string) error {
 		return p.readRegistry(ctx, func(ctx context.Context, e backend.Host) error { return p.sessions(ctx, e, pool) })
 	})
-	cmd.AddCommand(p.sessionsShowCommand(), p.sessionsCloseCommand(), p.sessionsMoveCommand(), p.sessionsRestoreCommand())
+	cmd.AddCommand(p.sessionsShowCommand(), p.sessionsCloseCommand(), p.sessionsCopyCommand(), p.sessionsMoveCommand(), p.sessionsRestoreCommand())
 	cmd.Flags().StringVar(&pool, "pool", "", "only the sessions of pool `P`")
 	complete(cmd, "pool", p.completePool)
 	return cmd
@@ -49,7 +53,7 @@ func (p *program) sessions(ctx context.Context, e backend.Host, pool string) err
 	return printSessions(p.stdout, list, time.Now())
 }
 
-// byNodeName replaces the id of each session's node by the name that people know.
+// byNodeName replaces the ids of each session's nodes by the names that people know.
 func byNodeName(ctx context.Context, e backend.Host, list []backend.SessionStatus) []backend.SessionStatus {
 	if len(list) == 0 {
 		return list
@@ -62,19 +66,40 @@ func byNodeName(ctx context.Context, e backend.Host, list []backend.SessionStatu
 	if err != nil {
 		return list
 	}
-	list = slices.Clone(list)
-	for i := range list {
-		if n, known := c.Node(list[i].Node); known {
-			list[i].Node = c.Reference(n)
+	nameOf := func(id string) string {
+		if n, known := c.Node(id); known {
+			return c.Reference(n)
 		}
+		return id
+	}
+	list = slices.Clone(list)
+	for i, s := range list {
+		list[i].Node = nameOf(s.Node)
+		if s.Memory == nil {
+			continue
+		}
+		named := *s.Memory
+		named.Nodes = nil
+		for _, id := range s.Memory.Nodes {
+			named.Nodes = append(named.Nodes, nameOf(id))
+		}
+		list[i].Memory = &named
 	}
 	return list
 }
 
 func printSessions(w io.Writer, list []backend.SessionStatus, now time.Time) error {
 	rows := [][]string{{"ID", "POOL", "NODE", "WORKER", "EPOCH", "OPENED", "EXPIRES"}}
+	showsMemory := slices.ContainsFunc(list, func(s backend.SessionStatus) bool { return s.Memory != nil })
+	if showsMemory {
+		rows[0] = append(rows[0], memoryColumns()...)
+	}
 	for _, s := range list {
-		rows = append(rows, []string{s.ID, s.Pool, s.Node, s.Worker, strconv.FormatUint(s.Epoch, 10), output.Ago(s.OpenedAt, now), expiresText(s, now)})
+		row := []string{s.ID, s.Pool, s.Node, s.Worker, strconv.FormatUint(s.Epoch, 10), output.Ago(s.OpenedAt, now), expiresText(s, now)}
+		if showsMemory {
+			row = append(row, memoryCells(s.Memory, now)...)
+		}
+		rows = append(rows, row)
 	}
 	return output.Table(w, rows)
 }

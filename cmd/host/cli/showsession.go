@@ -24,7 +24,10 @@ func (p *program) sessionsShowCommand() *cobra.Command {
 		Short: "Show a session and its state",
 		Long: `Show one session: its node, its worker, when it was last used, when it expires, its calls, and its
 state, which tools see as ctx.session.state. You can ask any node. Long values are cut, but -o json
-has them in full. If you connect with a certificate, it must be an operator's.`,
+has them in full. If you connect with a certificate, it must be an operator's.
+
+For a session that uses ctx.session.memory, it also shows whether the memory is asleep, the size and
+the age of its checkpoint, the nodes that have that, lost calls, and how many keys can't be pickled.`,
 		Example: `  snakepit sessions show user-1
   snakepit sessions show user-1 -o json | jq '.state[] | {key, value}'`,
 		Args:              cobra.ExactArgs(1),
@@ -90,6 +93,7 @@ func printSession(w io.Writer, s backend.SessionDetails, now time.Time) error {
 		{"calls", calls},
 		{"state", output.Count(len(s.State), "key", "s") + ", " + output.Count(s.StateBytes, "byte", "s")},
 	}
+	rows = append(rows, memoryRows(s.Memory, now)...)
 	if err := output.Table(w, rows); err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ type tool struct {
 	results       resultKinds
 }
 
-// Document describes the endpoints, and the routes of jobs. server may be empty.
+// Document describes the endpoints, and the routes for jobs and for copies of sessions. server may be empty.
 func Document(endpoints []Endpoint, version, server string) map[string]any {
 	var classes classes
 	var tools []tool

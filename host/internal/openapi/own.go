@@ -35,7 +35,7 @@ func ownPaths() object {
 	id := object{"name": "id", "in": "path", "required": true, "schema": object{"type": "string", "minLength": 1}}
 	wait := header("Prefer", "With wait=N, the request waits up to N seconds for the job's end.", object{"type": "string"})
 	result := object{"description": "The job's result.", "content": object{typeJSON: object{"schema": object{}}, "*/*": object{"schema": binary()}}}
-	return object{"/v1/jobs/{id}": object{
+	return object{"/v1/sessions/{session}/copy": object{"post": copySession()}, "/v1/jobs/{id}": object{
 		"get": object{
 			"operationId": "snakepit.get_job", "tags": []string{"jobs"}, "summary": "Gives a job's state, and after its end its result or error.",
 			"parameters": []object{id, wait, acceptJSON()},
@@ -46,6 +46,20 @@ func ownPaths() object {
 			"responses": object{"200": jobResponse("The job has ended."), "202": jobResponse("The job is being stopped."), "default": problemResponse()},
 		},
 	}}
+}
+
+func copySession() object {
+	id := object{"type": "string", "minLength": 1}
+	body := object{"type": "object", "title": "SnakepitCopy", "properties": object{"to": id}, "required": []string{"to"}}
+	return object{
+		"operationId": "snakepit.copy_session", "tags": []string{"sessions"}, "summary": "Opens the session `to` with the state and the memory of this one.",
+		"parameters":  []object{{"name": "session", "in": "path", "required": true, "schema": id}},
+		"requestBody": object{"required": true, "content": object{typeJSON: object{"schema": body}}},
+		"responses": object{
+			"200":     object{"description": "The copy is open.", "content": object{typeJSON: object{"schema": object{}}}},
+			"default": problemResponse(),
+		},
+	}
 }
 
 func ownSchemas() object {

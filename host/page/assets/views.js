@@ -58,7 +58,7 @@ function workerActions({ id, node }) {
   return h("div", { class: "row" },
     button("Stack", id, () => showStacks(id, workers)),
     action("Drain", id, "The worker is recycled: a new one starts, and this one ends after its calls. No call fails.", `POST ${workers}/*/drain`),
-    action("Kill", id, "Its running calls fail, and what its sessions have in memory is lost.", `POST ${workers}/*/kill`));
+    action("Kill", id, "Its running calls fail, and its sessions lose what they keep in it, unless a checkpoint has that.", `POST ${workers}/*/kill`));
 }
 
 /** @param {{id: string, name: string}[]} members @param {string} id */
@@ -121,6 +121,23 @@ function sessionControls(list) {
   return h("div", { class: "row spread" }, searchBox("sessions", list.search, onSearch), pager("sessions", list, turn));
 }
 
+/** Says what a session's checkpoint lacks. @param {Record<string, any>} memory */
+function memoryTroubles(memory) {
+  const [calls, keys] = [Number(memory.lost_calls), memory.unpicklable_keys];
+  const lost = `${memory.may_have_lost_more ? "at least " : ""}${count(calls)} ${calls === 1 ? "call" : "calls"} lost`;
+  return [
+    calls > 0 ? lost : memory.may_have_lost_more && "calls may be lost",
+    keys > 0 && `${keys} ${keys === 1 ? "key" : "keys"} can't be pickled`,
+  ].filter(Boolean);
+}
+
+/** The columns for a page on which a session has memory. @param {Record<string, any>[]} members */
+const memoryColumns = (members) => ({
+  Memory: ({ memory: m }) => (m ? h("div", { class: "row" }, h("span", {}, m.asleep ? "asleep" : "awake"), memoryTroubles(m).map((text) => badge(text, false))) : "–"),
+  Checkpoint: ({ memory: m }) => (m?.checkpoint_at ? `${bytes(m.size)}, ${age(m.checkpoint_at)} old` : "–"),
+  Copies: ({ memory: m }) => (m?.nodes.length ? `${m.nodes.length}, on ${m.nodes.map((id) => nameOf(members, id)).join(", ")}` : "–"),
+});
+
 /** @param {boolean} operates */
 export async function sessions(operates) {
   const [list, { nodes: members }] = await Promise.all([sessionPage(sessionQuery), get("/v1/nodes")]);
@@ -131,9 +148,10 @@ export async function sessions(operates) {
     Node: (s) => nameOf(members, s.node),
     Worker: (s) => s.worker || "–",
     Age: (s) => age(s.opened_at),
+    ...(list.sessions.some((s) => s.memory) && memoryColumns(members)),
     Actions: operates && ((s) => h("div", { class: "row" },
       members.length > 1 && action("Move", s.id, choice(), "POST /v1/sessions/*/move"),
-      action("End", s.id, "The session ends after its calls, and its state is lost.", "DELETE /v1/sessions/*"))),
+      action("End", s.id, "The session ends after its calls, and its state and memory are lost.", "DELETE /v1/sessions/*"))),
   }, list.search ? "Nothing fits the search." : "A call that names a session opens it."))];
 }
 

@@ -2771,7 +2771,9 @@ type SessionStatus struct {
 	// When it was opened.
 	OpenedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=opened_at,json=openedAt,proto3" json:"opened_at,omitempty"`
 	// It's another node's, which alone knows when it expires.
-	Away          bool `protobuf:"varint,8,opt,name=away,proto3" json:"away,omitempty"`
+	Away bool `protobuf:"varint,8,opt,name=away,proto3" json:"away,omitempty"`
+	// Its memory; unset when it has never used that.
+	Memory        *SessionMemoryStatus `protobuf:"bytes,9,opt,name=memory,proto3,oneof" json:"memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2862,6 +2864,113 @@ func (x *SessionStatus) GetAway() bool {
 	return false
 }
 
+func (x *SessionStatus) GetMemory() *SessionMemoryStatus {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
+// SessionMemoryStatus is how a session's memory is.
+type SessionMemoryStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The size of its last checkpoint, in bytes.
+	Size uint64 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
+	// When that checkpoint was taken; unset when there is none yet.
+	CheckpointAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=checkpoint_at,json=checkpointAt,proto3" json:"checkpoint_at,omitempty"`
+	// The ids of the nodes that have the checkpoint.
+	Nodes []string `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// No worker has the memory. The session's next call loads it.
+	Asleep bool `protobuf:"varint,4,opt,name=asleep,proto3" json:"asleep,omitempty"`
+	// How many keys the checkpoint lacks, because their values can't be pickled.
+	UnpicklableKeys uint32 `protobuf:"varint,5,opt,name=unpicklable_keys,json=unpicklableKeys,proto3" json:"unpicklable_keys,omitempty"`
+	// The calls that were lost with a worker, until the session's next checkpoint.
+	LostCalls uint64 `protobuf:"varint,6,opt,name=lost_calls,json=lostCalls,proto3" json:"lost_calls,omitempty"`
+	// Further calls may be lost, which no host has counted.
+	MayHaveLostMore bool `protobuf:"varint,7,opt,name=may_have_lost_more,json=mayHaveLostMore,proto3" json:"may_have_lost_more,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *SessionMemoryStatus) Reset() {
+	*x = SessionMemoryStatus{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SessionMemoryStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SessionMemoryStatus) ProtoMessage() {}
+
+func (x *SessionMemoryStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SessionMemoryStatus.ProtoReflect.Descriptor instead.
+func (*SessionMemoryStatus) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *SessionMemoryStatus) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *SessionMemoryStatus) GetCheckpointAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CheckpointAt
+	}
+	return nil
+}
+
+func (x *SessionMemoryStatus) GetNodes() []string {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *SessionMemoryStatus) GetAsleep() bool {
+	if x != nil {
+		return x.Asleep
+	}
+	return false
+}
+
+func (x *SessionMemoryStatus) GetUnpicklableKeys() uint32 {
+	if x != nil {
+		return x.UnpicklableKeys
+	}
+	return 0
+}
+
+func (x *SessionMemoryStatus) GetLostCalls() uint64 {
+	if x != nil {
+		return x.LostCalls
+	}
+	return 0
+}
+
+func (x *SessionMemoryStatus) GetMayHaveLostMore() bool {
+	if x != nil {
+		return x.MayHaveLostMore
+	}
+	return false
+}
+
 // GetSessionRequest asks for one session.
 type GetSessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2873,7 +2982,7 @@ type GetSessionRequest struct {
 
 func (x *GetSessionRequest) Reset() {
 	*x = GetSessionRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[30]
+	mi := &file_snakepit_v1_host_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2885,7 +2994,7 @@ func (x *GetSessionRequest) String() string {
 func (*GetSessionRequest) ProtoMessage() {}
 
 func (x *GetSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[30]
+	mi := &file_snakepit_v1_host_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2898,7 +3007,7 @@ func (x *GetSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSessionRequest.ProtoReflect.Descriptor instead.
 func (*GetSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{30}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetSessionRequest) GetSession() string {
@@ -2931,7 +3040,7 @@ type GetSessionResponse struct {
 
 func (x *GetSessionResponse) Reset() {
 	*x = GetSessionResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[31]
+	mi := &file_snakepit_v1_host_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2943,7 +3052,7 @@ func (x *GetSessionResponse) String() string {
 func (*GetSessionResponse) ProtoMessage() {}
 
 func (x *GetSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[31]
+	mi := &file_snakepit_v1_host_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2956,7 +3065,7 @@ func (x *GetSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSessionResponse.ProtoReflect.Descriptor instead.
 func (*GetSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{31}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GetSessionResponse) GetStatus() *SessionStatus {
@@ -3025,7 +3134,7 @@ type SessionUse struct {
 
 func (x *SessionUse) Reset() {
 	*x = SessionUse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[32]
+	mi := &file_snakepit_v1_host_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3037,7 +3146,7 @@ func (x *SessionUse) String() string {
 func (*SessionUse) ProtoMessage() {}
 
 func (x *SessionUse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[32]
+	mi := &file_snakepit_v1_host_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3050,7 +3159,7 @@ func (x *SessionUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionUse.ProtoReflect.Descriptor instead.
 func (*SessionUse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{32}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SessionUse) GetUsedAt() *timestamppb.Timestamp {
@@ -3096,7 +3205,7 @@ type SessionValue struct {
 
 func (x *SessionValue) Reset() {
 	*x = SessionValue{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[33]
+	mi := &file_snakepit_v1_host_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3108,7 +3217,7 @@ func (x *SessionValue) String() string {
 func (*SessionValue) ProtoMessage() {}
 
 func (x *SessionValue) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[33]
+	mi := &file_snakepit_v1_host_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3121,7 +3230,7 @@ func (x *SessionValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionValue.ProtoReflect.Descriptor instead.
 func (*SessionValue) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{33}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SessionValue) GetKey() string {
@@ -3160,7 +3269,7 @@ type CloseSessionRequest struct {
 
 func (x *CloseSessionRequest) Reset() {
 	*x = CloseSessionRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[34]
+	mi := &file_snakepit_v1_host_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3172,7 +3281,7 @@ func (x *CloseSessionRequest) String() string {
 func (*CloseSessionRequest) ProtoMessage() {}
 
 func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[34]
+	mi := &file_snakepit_v1_host_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3185,7 +3294,7 @@ func (x *CloseSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSessionRequest.ProtoReflect.Descriptor instead.
 func (*CloseSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{34}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CloseSessionRequest) GetSession() string {
@@ -3218,7 +3327,7 @@ type CloseSessionResponse struct {
 
 func (x *CloseSessionResponse) Reset() {
 	*x = CloseSessionResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[35]
+	mi := &file_snakepit_v1_host_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3230,7 +3339,7 @@ func (x *CloseSessionResponse) String() string {
 func (*CloseSessionResponse) ProtoMessage() {}
 
 func (x *CloseSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[35]
+	mi := &file_snakepit_v1_host_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3243,7 +3352,108 @@ func (x *CloseSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseSessionResponse.ProtoReflect.Descriptor instead.
 func (*CloseSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{35}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{36}
+}
+
+// CopySessionRequest copies a session.
+type CopySessionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of the session to copy.
+	Session string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	// The copy's id, which no open session may have.
+	To string `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	// As in Invocation: a call that would wait for itself fails with call_cycle.
+	Parent        string `protobuf:"bytes,3,opt,name=parent,proto3" json:"parent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopySessionRequest) Reset() {
+	*x = CopySessionRequest{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopySessionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopySessionRequest) ProtoMessage() {}
+
+func (x *CopySessionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopySessionRequest.ProtoReflect.Descriptor instead.
+func (*CopySessionRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *CopySessionRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *CopySessionRequest) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *CopySessionRequest) GetParent() string {
+	if x != nil {
+		return x.Parent
+	}
+	return ""
+}
+
+// CopySessionResponse says that the copy is open.
+type CopySessionResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopySessionResponse) Reset() {
+	*x = CopySessionResponse{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopySessionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopySessionResponse) ProtoMessage() {}
+
+func (x *CopySessionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopySessionResponse.ProtoReflect.Descriptor instead.
+func (*CopySessionResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{38}
 }
 
 // UpgradeRequest asks a host to let a new process take over.
@@ -3255,7 +3465,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[36]
+	mi := &file_snakepit_v1_host_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3267,7 +3477,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[36]
+	mi := &file_snakepit_v1_host_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3280,7 +3490,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{36}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{39}
 }
 
 // UpgradeResponse says who takes over.
@@ -3294,7 +3504,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	mi := &file_snakepit_v1_host_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3306,7 +3516,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[37]
+	mi := &file_snakepit_v1_host_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3319,7 +3529,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{37}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UpgradeResponse) GetPid() int32 {
@@ -3340,7 +3550,7 @@ type ReloadRequest struct {
 
 func (x *ReloadRequest) Reset() {
 	*x = ReloadRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	mi := &file_snakepit_v1_host_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3352,7 +3562,7 @@ func (x *ReloadRequest) String() string {
 func (*ReloadRequest) ProtoMessage() {}
 
 func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[38]
+	mi := &file_snakepit_v1_host_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3365,7 +3575,7 @@ func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadRequest.ProtoReflect.Descriptor instead.
 func (*ReloadRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{38}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ReloadRequest) GetPool() string {
@@ -3392,7 +3602,7 @@ type ReloadResponse struct {
 
 func (x *ReloadResponse) Reset() {
 	*x = ReloadResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	mi := &file_snakepit_v1_host_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3404,7 +3614,7 @@ func (x *ReloadResponse) String() string {
 func (*ReloadResponse) ProtoMessage() {}
 
 func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	mi := &file_snakepit_v1_host_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3417,7 +3627,7 @@ func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadResponse.ProtoReflect.Descriptor instead.
 func (*ReloadResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{39}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ReloadResponse) GetPool() string {
@@ -3459,7 +3669,7 @@ type DrainWorkerRequest struct {
 
 func (x *DrainWorkerRequest) Reset() {
 	*x = DrainWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3471,7 +3681,7 @@ func (x *DrainWorkerRequest) String() string {
 func (*DrainWorkerRequest) ProtoMessage() {}
 
 func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3484,7 +3694,7 @@ func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerRequest.ProtoReflect.Descriptor instead.
 func (*DrainWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{40}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DrainWorkerRequest) GetWorker() string {
@@ -3503,7 +3713,7 @@ type DrainWorkerResponse struct {
 
 func (x *DrainWorkerResponse) Reset() {
 	*x = DrainWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[41]
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3515,7 +3725,7 @@ func (x *DrainWorkerResponse) String() string {
 func (*DrainWorkerResponse) ProtoMessage() {}
 
 func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[41]
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3528,7 +3738,7 @@ func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerResponse.ProtoReflect.Descriptor instead.
 func (*DrainWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{41}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
 }
 
 // KillWorkerRequest says which worker is to go.
@@ -3542,7 +3752,7 @@ type KillWorkerRequest struct {
 
 func (x *KillWorkerRequest) Reset() {
 	*x = KillWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[42]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3554,7 +3764,7 @@ func (x *KillWorkerRequest) String() string {
 func (*KillWorkerRequest) ProtoMessage() {}
 
 func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[42]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3567,7 +3777,7 @@ func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerRequest.ProtoReflect.Descriptor instead.
 func (*KillWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{42}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *KillWorkerRequest) GetWorker() string {
@@ -3586,7 +3796,7 @@ type KillWorkerResponse struct {
 
 func (x *KillWorkerResponse) Reset() {
 	*x = KillWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3598,7 +3808,7 @@ func (x *KillWorkerResponse) String() string {
 func (*KillWorkerResponse) ProtoMessage() {}
 
 func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3611,7 +3821,7 @@ func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerResponse.ProtoReflect.Descriptor instead.
 func (*KillWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
 }
 
 // ReloadConfigRequest asks a host to read its configuration again.
@@ -3623,7 +3833,7 @@ type ReloadConfigRequest struct {
 
 func (x *ReloadConfigRequest) Reset() {
 	*x = ReloadConfigRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3635,7 +3845,7 @@ func (x *ReloadConfigRequest) String() string {
 func (*ReloadConfigRequest) ProtoMessage() {}
 
 func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3648,7 +3858,7 @@ func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigRequest.ProtoReflect.Descriptor instead.
 func (*ReloadConfigRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
 }
 
 // ReloadConfigResponse says what came of it.
@@ -3666,7 +3876,7 @@ type ReloadConfigResponse struct {
 
 func (x *ReloadConfigResponse) Reset() {
 	*x = ReloadConfigResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3678,7 +3888,7 @@ func (x *ReloadConfigResponse) String() string {
 func (*ReloadConfigResponse) ProtoMessage() {}
 
 func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3691,7 +3901,7 @@ func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigResponse.ProtoReflect.Descriptor instead.
 func (*ReloadConfigResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ReloadConfigResponse) GetChanges() []*ConfigChange {
@@ -3735,7 +3945,7 @@ type ConfigChange struct {
 
 func (x *ConfigChange) Reset() {
 	*x = ConfigChange{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3747,7 +3957,7 @@ func (x *ConfigChange) String() string {
 func (*ConfigChange) ProtoMessage() {}
 
 func (x *ConfigChange) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3760,7 +3970,7 @@ func (x *ConfigChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigChange.ProtoReflect.Descriptor instead.
 func (*ConfigChange) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ConfigChange) GetPool() string {
@@ -3811,7 +4021,7 @@ type SetPoolOverridesRequest struct {
 
 func (x *SetPoolOverridesRequest) Reset() {
 	*x = SetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3823,7 +4033,7 @@ func (x *SetPoolOverridesRequest) String() string {
 func (*SetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3836,7 +4046,7 @@ func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SetPoolOverridesRequest) GetPool() string {
@@ -3866,7 +4076,7 @@ type SetPoolOverridesResponse struct {
 
 func (x *SetPoolOverridesResponse) Reset() {
 	*x = SetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3878,7 +4088,7 @@ func (x *SetPoolOverridesResponse) String() string {
 func (*SetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3891,7 +4101,7 @@ func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SetPoolOverridesResponse) GetKnobs() map[string]string {
@@ -3921,7 +4131,7 @@ type UnsetPoolOverridesRequest struct {
 
 func (x *UnsetPoolOverridesRequest) Reset() {
 	*x = UnsetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3933,7 +4143,7 @@ func (x *UnsetPoolOverridesRequest) String() string {
 func (*UnsetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3946,7 +4156,7 @@ func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *UnsetPoolOverridesRequest) GetPool() string {
@@ -3974,7 +4184,7 @@ type UnsetPoolOverridesResponse struct {
 
 func (x *UnsetPoolOverridesResponse) Reset() {
 	*x = UnsetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +4196,7 @@ func (x *UnsetPoolOverridesResponse) String() string {
 func (*UnsetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +4209,7 @@ func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *UnsetPoolOverridesResponse) GetKnobs() []string {
@@ -4018,7 +4228,7 @@ type ListPoolOverridesRequest struct {
 
 func (x *ListPoolOverridesRequest) Reset() {
 	*x = ListPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4030,7 +4240,7 @@ func (x *ListPoolOverridesRequest) String() string {
 func (*ListPoolOverridesRequest) ProtoMessage() {}
 
 func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4043,7 +4253,7 @@ func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{54}
 }
 
 // ListPoolOverridesResponse lists it.
@@ -4057,7 +4267,7 @@ type ListPoolOverridesResponse struct {
 
 func (x *ListPoolOverridesResponse) Reset() {
 	*x = ListPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4069,7 +4279,7 @@ func (x *ListPoolOverridesResponse) String() string {
 func (*ListPoolOverridesResponse) ProtoMessage() {}
 
 func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4082,7 +4292,7 @@ func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ListPoolOverridesResponse) GetOverrides() []*PoolOverride {
@@ -4115,7 +4325,7 @@ type PoolOverride struct {
 
 func (x *PoolOverride) Reset() {
 	*x = PoolOverride{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4127,7 +4337,7 @@ func (x *PoolOverride) String() string {
 func (*PoolOverride) ProtoMessage() {}
 
 func (x *PoolOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4140,7 +4350,7 @@ func (x *PoolOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolOverride.ProtoReflect.Descriptor instead.
 func (*PoolOverride) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PoolOverride) GetPool() string {
@@ -4438,7 +4648,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x05total\x18\x02 \x01(\rH\x00R\x05total\x88\x01\x01\x12\x1b\n" +
 	"\x06offset\x18\x03 \x01(\rH\x01R\x06offset\x88\x01\x01B\b\n" +
 	"\x06_totalB\t\n" +
-	"\a_offset\"\xfd\x01\n" +
+	"\a_offset\"\xc7\x02\n" +
 	"\rSessionStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -4448,7 +4658,18 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x127\n" +
 	"\topened_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\bopenedAt\x12\x12\n" +
-	"\x04away\x18\b \x01(\bR\x04away\"-\n" +
+	"\x04away\x18\b \x01(\bR\x04away\x12=\n" +
+	"\x06memory\x18\t \x01(\v2 .snakepit.v1.SessionMemoryStatusH\x00R\x06memory\x88\x01\x01B\t\n" +
+	"\a_memory\"\x8f\x02\n" +
+	"\x13SessionMemoryStatus\x12\x12\n" +
+	"\x04size\x18\x01 \x01(\x04R\x04size\x12?\n" +
+	"\rcheckpoint_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\fcheckpointAt\x12\x14\n" +
+	"\x05nodes\x18\x03 \x03(\tR\x05nodes\x12\x16\n" +
+	"\x06asleep\x18\x04 \x01(\bR\x06asleep\x12)\n" +
+	"\x10unpicklable_keys\x18\x05 \x01(\rR\x0funpicklableKeys\x12\x1d\n" +
+	"\n" +
+	"lost_calls\x18\x06 \x01(\x04R\tlostCalls\x12+\n" +
+	"\x12may_have_lost_more\x18\a \x01(\bR\x0fmayHaveLostMore\"-\n" +
 	"\x11GetSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\"\x9b\x02\n" +
 	"\x12GetSessionResponse\x122\n" +
@@ -4476,7 +4697,12 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1c\n" +
 	"\tterminate\x18\x02 \x01(\bR\tterminate\x12\x16\n" +
 	"\x06parent\x18\x03 \x01(\tR\x06parent\"\x16\n" +
-	"\x14CloseSessionResponse\"\x10\n" +
+	"\x14CloseSessionResponse\"V\n" +
+	"\x12CopySessionRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\x12\x16\n" +
+	"\x06parent\x18\x03 \x01(\tR\x06parent\"\x15\n" +
+	"\x13CopySessionResponse\"\x10\n" +
 	"\x0eUpgradeRequest\"#\n" +
 	"\x0fUpgradeResponse\x12\x10\n" +
 	"\x03pid\x18\x01 \x01(\x05R\x03pid\"#\n" +
@@ -4533,7 +4759,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x03own\x18\x04 \x01(\tR\x03own\x12\x19\n" +
 	"\bown_from\x18\x05 \x01(\tR\aownFrom\x12\x14\n" +
 	"\x05holds\x18\x06 \x01(\bR\x05holds\x12\x12\n" +
-	"\x04note\x18\a \x01(\tR\x04note2\xaa\v\n" +
+	"\x04note\x18\a \x01(\tR\x04note2\xfc\v\n" +
 	"\x04Host\x12C\n" +
 	"\x04Call\x12\x1c.snakepit.v1.HostCallRequest\x1a\x1d.snakepit.v1.HostCallResponse\x12M\n" +
 	"\x06Stream\x12\x1e.snakepit.v1.HostStreamRequest\x1a\x1f.snakepit.v1.HostStreamResponse(\x010\x01\x12B\n" +
@@ -4545,7 +4771,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\fListSessions\x12 .snakepit.v1.ListSessionsRequest\x1a!.snakepit.v1.ListSessionsResponse\x12M\n" +
 	"\n" +
 	"GetSession\x12\x1e.snakepit.v1.GetSessionRequest\x1a\x1f.snakepit.v1.GetSessionResponse\x12S\n" +
-	"\fCloseSession\x12 .snakepit.v1.CloseSessionRequest\x1a!.snakepit.v1.CloseSessionResponse\x12D\n" +
+	"\fCloseSession\x12 .snakepit.v1.CloseSessionRequest\x1a!.snakepit.v1.CloseSessionResponse\x12P\n" +
+	"\vCopySession\x12\x1f.snakepit.v1.CopySessionRequest\x1a .snakepit.v1.CopySessionResponse\x12D\n" +
 	"\aUpgrade\x12\x1b.snakepit.v1.UpgradeRequest\x1a\x1c.snakepit.v1.UpgradeResponse\x12S\n" +
 	"\fReloadConfig\x12 .snakepit.v1.ReloadConfigRequest\x1a!.snakepit.v1.ReloadConfigResponse\x12_\n" +
 	"\x10SetPoolOverrides\x12$.snakepit.v1.SetPoolOverridesRequest\x1a%.snakepit.v1.SetPoolOverridesResponse\x12e\n" +
@@ -4568,7 +4795,7 @@ func file_snakepit_v1_host_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_host_proto_rawDescData
 }
 
-var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_snakepit_v1_host_proto_goTypes = []any{
 	(*Invocation)(nil),                 // 0: snakepit.v1.Invocation
 	(*HostCallRequest)(nil),            // 1: snakepit.v1.HostCallRequest
@@ -4600,130 +4827,137 @@ var file_snakepit_v1_host_proto_goTypes = []any{
 	(*ListSessionsRequest)(nil),        // 27: snakepit.v1.ListSessionsRequest
 	(*ListSessionsResponse)(nil),       // 28: snakepit.v1.ListSessionsResponse
 	(*SessionStatus)(nil),              // 29: snakepit.v1.SessionStatus
-	(*GetSessionRequest)(nil),          // 30: snakepit.v1.GetSessionRequest
-	(*GetSessionResponse)(nil),         // 31: snakepit.v1.GetSessionResponse
-	(*SessionUse)(nil),                 // 32: snakepit.v1.SessionUse
-	(*SessionValue)(nil),               // 33: snakepit.v1.SessionValue
-	(*CloseSessionRequest)(nil),        // 34: snakepit.v1.CloseSessionRequest
-	(*CloseSessionResponse)(nil),       // 35: snakepit.v1.CloseSessionResponse
-	(*UpgradeRequest)(nil),             // 36: snakepit.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),            // 37: snakepit.v1.UpgradeResponse
-	(*ReloadRequest)(nil),              // 38: snakepit.v1.ReloadRequest
-	(*ReloadResponse)(nil),             // 39: snakepit.v1.ReloadResponse
-	(*DrainWorkerRequest)(nil),         // 40: snakepit.v1.DrainWorkerRequest
-	(*DrainWorkerResponse)(nil),        // 41: snakepit.v1.DrainWorkerResponse
-	(*KillWorkerRequest)(nil),          // 42: snakepit.v1.KillWorkerRequest
-	(*KillWorkerResponse)(nil),         // 43: snakepit.v1.KillWorkerResponse
-	(*ReloadConfigRequest)(nil),        // 44: snakepit.v1.ReloadConfigRequest
-	(*ReloadConfigResponse)(nil),       // 45: snakepit.v1.ReloadConfigResponse
-	(*ConfigChange)(nil),               // 46: snakepit.v1.ConfigChange
-	(*SetPoolOverridesRequest)(nil),    // 47: snakepit.v1.SetPoolOverridesRequest
-	(*SetPoolOverridesResponse)(nil),   // 48: snakepit.v1.SetPoolOverridesResponse
-	(*UnsetPoolOverridesRequest)(nil),  // 49: snakepit.v1.UnsetPoolOverridesRequest
-	(*UnsetPoolOverridesResponse)(nil), // 50: snakepit.v1.UnsetPoolOverridesResponse
-	(*ListPoolOverridesRequest)(nil),   // 51: snakepit.v1.ListPoolOverridesRequest
-	(*ListPoolOverridesResponse)(nil),  // 52: snakepit.v1.ListPoolOverridesResponse
-	(*PoolOverride)(nil),               // 53: snakepit.v1.PoolOverride
-	nil,                                // 54: snakepit.v1.Invocation.MetadataEntry
-	nil,                                // 55: snakepit.v1.ServeCall.MetadataEntry
-	nil,                                // 56: snakepit.v1.StatusResponse.RefusedEntry
-	nil,                                // 57: snakepit.v1.PoolStatus.ErrorsEntry
-	nil,                                // 58: snakepit.v1.PoolStatus.RecycledEntry
-	nil,                                // 59: snakepit.v1.PoolStatus.OverridesEntry
-	nil,                                // 60: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	nil,                                // 61: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	(*Progress)(nil),                   // 62: snakepit.v1.Progress
-	(*Tool)(nil),                       // 63: snakepit.v1.Tool
-	(*Error)(nil),                      // 64: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 65: google.protobuf.Timestamp
-	(*DeployState)(nil),                // 66: snakepit.v1.DeployState
+	(*SessionMemoryStatus)(nil),        // 30: snakepit.v1.SessionMemoryStatus
+	(*GetSessionRequest)(nil),          // 31: snakepit.v1.GetSessionRequest
+	(*GetSessionResponse)(nil),         // 32: snakepit.v1.GetSessionResponse
+	(*SessionUse)(nil),                 // 33: snakepit.v1.SessionUse
+	(*SessionValue)(nil),               // 34: snakepit.v1.SessionValue
+	(*CloseSessionRequest)(nil),        // 35: snakepit.v1.CloseSessionRequest
+	(*CloseSessionResponse)(nil),       // 36: snakepit.v1.CloseSessionResponse
+	(*CopySessionRequest)(nil),         // 37: snakepit.v1.CopySessionRequest
+	(*CopySessionResponse)(nil),        // 38: snakepit.v1.CopySessionResponse
+	(*UpgradeRequest)(nil),             // 39: snakepit.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),            // 40: snakepit.v1.UpgradeResponse
+	(*ReloadRequest)(nil),              // 41: snakepit.v1.ReloadRequest
+	(*ReloadResponse)(nil),             // 42: snakepit.v1.ReloadResponse
+	(*DrainWorkerRequest)(nil),         // 43: snakepit.v1.DrainWorkerRequest
+	(*DrainWorkerResponse)(nil),        // 44: snakepit.v1.DrainWorkerResponse
+	(*KillWorkerRequest)(nil),          // 45: snakepit.v1.KillWorkerRequest
+	(*KillWorkerResponse)(nil),         // 46: snakepit.v1.KillWorkerResponse
+	(*ReloadConfigRequest)(nil),        // 47: snakepit.v1.ReloadConfigRequest
+	(*ReloadConfigResponse)(nil),       // 48: snakepit.v1.ReloadConfigResponse
+	(*ConfigChange)(nil),               // 49: snakepit.v1.ConfigChange
+	(*SetPoolOverridesRequest)(nil),    // 50: snakepit.v1.SetPoolOverridesRequest
+	(*SetPoolOverridesResponse)(nil),   // 51: snakepit.v1.SetPoolOverridesResponse
+	(*UnsetPoolOverridesRequest)(nil),  // 52: snakepit.v1.UnsetPoolOverridesRequest
+	(*UnsetPoolOverridesResponse)(nil), // 53: snakepit.v1.UnsetPoolOverridesResponse
+	(*ListPoolOverridesRequest)(nil),   // 54: snakepit.v1.ListPoolOverridesRequest
+	(*ListPoolOverridesResponse)(nil),  // 55: snakepit.v1.ListPoolOverridesResponse
+	(*PoolOverride)(nil),               // 56: snakepit.v1.PoolOverride
+	nil,                                // 57: snakepit.v1.Invocation.MetadataEntry
+	nil,                                // 58: snakepit.v1.ServeCall.MetadataEntry
+	nil,                                // 59: snakepit.v1.StatusResponse.RefusedEntry
+	nil,                                // 60: snakepit.v1.PoolStatus.ErrorsEntry
+	nil,                                // 61: snakepit.v1.PoolStatus.RecycledEntry
+	nil,                                // 62: snakepit.v1.PoolStatus.OverridesEntry
+	nil,                                // 63: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	nil,                                // 64: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	(*Progress)(nil),                   // 65: snakepit.v1.Progress
+	(*Tool)(nil),                       // 66: snakepit.v1.Tool
+	(*Error)(nil),                      // 67: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 68: google.protobuf.Timestamp
+	(*DeployState)(nil),                // 69: snakepit.v1.DeployState
 }
 var file_snakepit_v1_host_proto_depIdxs = []int32{
-	54, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
+	57, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
 	0,  // 1: snakepit.v1.HostCallRequest.invocation:type_name -> snakepit.v1.Invocation
 	4,  // 2: snakepit.v1.HostStreamRequest.open:type_name -> snakepit.v1.HostStreamOpen
 	0,  // 3: snakepit.v1.HostStreamOpen.invocation:type_name -> snakepit.v1.Invocation
-	62, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
+	65, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
 	7,  // 5: snakepit.v1.ServeRequest.offer:type_name -> snakepit.v1.HostTool
 	8,  // 6: snakepit.v1.ServeRequest.result:type_name -> snakepit.v1.ServeResult
-	63, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
-	64, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
+	66, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
+	67, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
 	11, // 9: snakepit.v1.ServeResponse.call:type_name -> snakepit.v1.ServeCall
 	10, // 10: snakepit.v1.ServeResponse.refused:type_name -> snakepit.v1.OfferRefused
-	64, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
-	55, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
-	65, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
+	67, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
+	58, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
+	68, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
 	16, // 14: snakepit.v1.StatusResponse.pools:type_name -> snakepit.v1.PoolStatus
-	56, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
-	66, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
-	57, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
+	59, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
+	69, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
+	60, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
 	17, // 18: snakepit.v1.PoolStatus.queue_time:type_name -> snakepit.v1.Histogram
 	17, // 19: snakepit.v1.PoolStatus.run_time:type_name -> snakepit.v1.Histogram
 	19, // 20: snakepit.v1.PoolStatus.breaker:type_name -> snakepit.v1.Breaker
-	58, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
+	61, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
 	20, // 22: snakepit.v1.PoolStatus.events:type_name -> snakepit.v1.Event
-	59, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
+	62, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
 	18, // 24: snakepit.v1.Histogram.buckets:type_name -> snakepit.v1.HistogramBucket
-	65, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
-	65, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
+	68, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
+	68, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
 	23, // 27: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
-	63, // 28: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
+	66, // 28: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
 	26, // 29: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
-	65, // 30: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
+	68, // 30: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
 	29, // 31: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
-	65, // 32: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
-	65, // 33: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
-	29, // 34: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
-	32, // 35: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
-	33, // 36: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
-	65, // 37: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
-	65, // 38: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
-	46, // 39: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
-	64, // 40: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
-	60, // 41: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	61, // 42: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	53, // 43: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
-	1,  // 44: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
-	3,  // 45: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
-	6,  // 46: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
-	12, // 47: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
-	14, // 48: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
-	21, // 49: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
-	24, // 50: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
-	27, // 51: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
-	30, // 52: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
-	34, // 53: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
-	36, // 54: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
-	44, // 55: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
-	47, // 56: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
-	49, // 57: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
-	51, // 58: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
-	38, // 59: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
-	40, // 60: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
-	42, // 61: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
-	2,  // 62: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
-	5,  // 63: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
-	9,  // 64: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
-	13, // 65: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
-	15, // 66: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
-	22, // 67: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
-	25, // 68: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
-	28, // 69: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
-	31, // 70: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
-	35, // 71: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
-	37, // 72: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
-	45, // 73: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
-	48, // 74: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
-	50, // 75: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
-	52, // 76: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
-	39, // 77: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
-	41, // 78: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
-	43, // 79: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
-	62, // [62:80] is the sub-list for method output_type
-	44, // [44:62] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	68, // 32: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
+	68, // 33: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
+	30, // 34: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
+	68, // 35: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
+	29, // 36: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
+	33, // 37: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
+	34, // 38: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
+	68, // 39: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
+	68, // 40: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
+	49, // 41: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
+	67, // 42: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
+	63, // 43: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	64, // 44: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	56, // 45: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
+	1,  // 46: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
+	3,  // 47: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
+	6,  // 48: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
+	12, // 49: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
+	14, // 50: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
+	21, // 51: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
+	24, // 52: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
+	27, // 53: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
+	31, // 54: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
+	35, // 55: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
+	37, // 56: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
+	39, // 57: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
+	47, // 58: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
+	50, // 59: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
+	52, // 60: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
+	54, // 61: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
+	41, // 62: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
+	43, // 63: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
+	45, // 64: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
+	2,  // 65: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
+	5,  // 66: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
+	9,  // 67: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
+	13, // 68: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
+	15, // 69: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
+	22, // 70: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
+	25, // 71: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
+	28, // 72: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
+	32, // 73: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
+	36, // 74: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
+	38, // 75: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
+	40, // 76: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
+	48, // 77: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
+	51, // 78: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
+	53, // 79: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
+	55, // 80: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
+	42, // 81: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
+	44, // 82: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
+	46, // 83: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
+	65, // [65:84] is the sub-list for method output_type
+	46, // [46:65] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_host_proto_init() }
@@ -4757,13 +4991,14 @@ func file_snakepit_v1_host_proto_init() {
 		(*ServeResponse_Withdrawn)(nil),
 	}
 	file_snakepit_v1_host_proto_msgTypes[28].OneofWrappers = []any{}
+	file_snakepit_v1_host_proto_msgTypes[29].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_host_proto_rawDesc), len(file_snakepit_v1_host_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   62,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

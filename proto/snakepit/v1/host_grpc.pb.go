@@ -29,6 +29,7 @@ const (
 	Host_ListSessions_FullMethodName       = "/snakepit.v1.Host/ListSessions"
 	Host_GetSession_FullMethodName         = "/snakepit.v1.Host/GetSession"
 	Host_CloseSession_FullMethodName       = "/snakepit.v1.Host/CloseSession"
+	Host_CopySession_FullMethodName        = "/snakepit.v1.Host/CopySession"
 	Host_Upgrade_FullMethodName            = "/snakepit.v1.Host/Upgrade"
 	Host_ReloadConfig_FullMethodName       = "/snakepit.v1.Host/ReloadConfig"
 	Host_SetPoolOverrides_FullMethodName   = "/snakepit.v1.Host/SetPoolOverrides"
@@ -69,6 +70,10 @@ type HostClient interface {
 	GetSession(ctx context.Context, in *GetSessionRequest, opts ...grpc.CallOption) (*GetSessionResponse, error)
 	// CloseSession ends a session and lets its worker forget it.
 	CloseSession(ctx context.Context, in *CloseSessionRequest, opts ...grpc.CallOption) (*CloseSessionResponse, error)
+	// CopySession opens a session with the state and the memory of another, once that
+	// session's earlier calls have ended. It must not be repeated after an error with
+	// may_have_run. Errors: session_not_found; session_expired; exists; session_quota.
+	CopySession(ctx context.Context, in *CopySessionRequest, opts ...grpc.CallOption) (*CopySessionResponse, error)
 	// Upgrade starts the host's program anew, which takes over: the listener at
 	// once, workers and sessions when the running calls have ended. It returns when
 	// the new process is ready to, and fails when it isn't: then nothing has changed.
@@ -213,6 +218,16 @@ func (c *hostClient) CloseSession(ctx context.Context, in *CloseSessionRequest, 
 	return out, nil
 }
 
+func (c *hostClient) CopySession(ctx context.Context, in *CopySessionRequest, opts ...grpc.CallOption) (*CopySessionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CopySessionResponse)
+	err := c.cc.Invoke(ctx, Host_CopySession_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *hostClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpgradeResponse)
@@ -332,6 +347,10 @@ type HostServer interface {
 	GetSession(context.Context, *GetSessionRequest) (*GetSessionResponse, error)
 	// CloseSession ends a session and lets its worker forget it.
 	CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionResponse, error)
+	// CopySession opens a session with the state and the memory of another, once that
+	// session's earlier calls have ended. It must not be repeated after an error with
+	// may_have_run. Errors: session_not_found; session_expired; exists; session_quota.
+	CopySession(context.Context, *CopySessionRequest) (*CopySessionResponse, error)
 	// Upgrade starts the host's program anew, which takes over: the listener at
 	// once, workers and sessions when the running calls have ended. It returns when
 	// the new process is ready to, and fails when it isn't: then nothing has changed.
@@ -399,6 +418,9 @@ func (UnimplementedHostServer) GetSession(context.Context, *GetSessionRequest) (
 }
 func (UnimplementedHostServer) CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseSession not implemented")
+}
+func (UnimplementedHostServer) CopySession(context.Context, *CopySessionRequest) (*CopySessionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CopySession not implemented")
 }
 func (UnimplementedHostServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
@@ -603,6 +625,24 @@ func _Host_CloseSession_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Host_CopySession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CopySessionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServer).CopySession(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Host_CopySession_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServer).CopySession(ctx, req.(*CopySessionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Host_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpgradeRequest)
 	if err := dec(in); err != nil {
@@ -778,6 +818,10 @@ var Host_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CloseSession",
 			Handler:    _Host_CloseSession_Handler,
+		},
+		{
+			MethodName: "CopySession",
+			Handler:    _Host_CopySession_Handler,
 		},
 		{
 			MethodName: "Upgrade",

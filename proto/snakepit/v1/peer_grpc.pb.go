@@ -22,6 +22,7 @@ const (
 	Peer_Open_FullMethodName          = "/snakepit.v1.Peer/Open"
 	Peer_ServeTool_FullMethodName     = "/snakepit.v1.Peer/ServeTool"
 	Peer_CloseSession_FullMethodName  = "/snakepit.v1.Peer/CloseSession"
+	Peer_CopySession_FullMethodName   = "/snakepit.v1.Peer/CopySession"
 	Peer_GetSessionUse_FullMethodName = "/snakepit.v1.Peer/GetSessionUse"
 	Peer_HandOver_FullMethodName      = "/snakepit.v1.Peer/HandOver"
 	Peer_MoveSession_FullMethodName   = "/snakepit.v1.Peer/MoveSession"
@@ -49,6 +50,8 @@ type PeerClient interface {
 	ServeTool(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PeerServeToolRequest, PeerServeToolResponse], error)
 	// CloseSession ends a session that the node owns. One that isn't there is no error.
 	CloseSession(ctx context.Context, in *PeerCloseSessionRequest, opts ...grpc.CallOption) (*PeerCloseSessionResponse, error)
+	// CopySession copies a session that the node owns. It's never handed on.
+	CopySession(ctx context.Context, in *PeerCopySessionRequest, opts ...grpc.CallOption) (*PeerCopySessionResponse, error)
 	// GetSessionUse says how a session that the node owns is used. It's never handed on.
 	// Errors: session_not_found.
 	GetSessionUse(ctx context.Context, in *PeerGetSessionUseRequest, opts ...grpc.CallOption) (*PeerGetSessionUseResponse, error)
@@ -99,6 +102,16 @@ func (c *peerClient) CloseSession(ctx context.Context, in *PeerCloseSessionReque
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PeerCloseSessionResponse)
 	err := c.cc.Invoke(ctx, Peer_CloseSession_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peerClient) CopySession(ctx context.Context, in *PeerCopySessionRequest, opts ...grpc.CallOption) (*PeerCopySessionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PeerCopySessionResponse)
+	err := c.cc.Invoke(ctx, Peer_CopySession_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -169,6 +182,8 @@ type PeerServer interface {
 	ServeTool(grpc.BidiStreamingServer[PeerServeToolRequest, PeerServeToolResponse]) error
 	// CloseSession ends a session that the node owns. One that isn't there is no error.
 	CloseSession(context.Context, *PeerCloseSessionRequest) (*PeerCloseSessionResponse, error)
+	// CopySession copies a session that the node owns. It's never handed on.
+	CopySession(context.Context, *PeerCopySessionRequest) (*PeerCopySessionResponse, error)
 	// GetSessionUse says how a session that the node owns is used. It's never handed on.
 	// Errors: session_not_found.
 	GetSessionUse(context.Context, *PeerGetSessionUseRequest) (*PeerGetSessionUseResponse, error)
@@ -197,6 +212,9 @@ func (UnimplementedPeerServer) ServeTool(grpc.BidiStreamingServer[PeerServeToolR
 }
 func (UnimplementedPeerServer) CloseSession(context.Context, *PeerCloseSessionRequest) (*PeerCloseSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseSession not implemented")
+}
+func (UnimplementedPeerServer) CopySession(context.Context, *PeerCopySessionRequest) (*PeerCopySessionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CopySession not implemented")
 }
 func (UnimplementedPeerServer) GetSessionUse(context.Context, *PeerGetSessionUseRequest) (*PeerGetSessionUseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetSessionUse not implemented")
@@ -259,6 +277,24 @@ func _Peer_CloseSession_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(PeerServer).CloseSession(ctx, req.(*PeerCloseSessionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Peer_CopySession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PeerCopySessionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).CopySession(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_CopySession_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).CopySession(ctx, req.(*PeerCopySessionRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -334,6 +370,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CloseSession",
 			Handler:    _Peer_CloseSession_Handler,
+		},
+		{
+			MethodName: "CopySession",
+			Handler:    _Peer_CopySession_Handler,
 		},
 		{
 			MethodName: "GetSessionUse",

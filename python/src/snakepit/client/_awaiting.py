@@ -69,6 +69,14 @@ class AsyncClient(Configured):
         """Ends a session, by default that of this client's calls."""
         await self._close_session(session)
 
+    async def copy_session(self, source: str, to: str) -> None:
+        """Opens the session ``to`` with the state and the memory of the session ``source``.
+
+        The earlier calls of ``source`` end first. After an error with ``may_have_run``, the copy
+        may exist.
+        """
+        await self._query().copy_session(source, to)
+
     async def aclose(self) -> None:
         """Ends the connections and their calls. It does nothing on a client made by ``using``."""
         self._close()

@@ -1,4 +1,4 @@
-"""The requests that run no tool, and so may be sent twice."""
+"""The requests that run no tool. All but the copy of a session may be sent twice."""
 
 from __future__ import annotations
 
@@ -64,26 +64,30 @@ class Query:
     async def close_session(self, session: str) -> None:
         await self._ask("CloseSession", host_pb2.CloseSessionRequest(session=session))
 
+    async def copy_session(self, source: str, to: str) -> None:
+        request = host_pb2.CopySessionRequest(session=source, to=to)
+        await self._ask("CopySession", request, may_repeat=False)
+
     async def _listed_input(self, tool: str, pool: str) -> str | None:
         answer = await self._ask("ListTools", host_pb2.ListToolsRequest(pool=pool))
         return next((t.tool.input_stream for t in answer.tools if t.tool.name == tool), None)
 
-    async def _ask(self, method: str, request: object) -> Any:
+    async def _ask(self, method: str, request: object, *, may_repeat: bool = True) -> Any:
         while True:
             self.patience.check()
             try:
-                return await self._ask_once(method, request)
+                return await self._ask_once(method, request, may_repeat=may_repeat)
             except errors.Error as e:
                 pause = self.patience.pause_after(e)
-                if pause is None:
+                if pause is None or (e.may_have_run and not may_repeat):
                     raise
             await self.waiter.sleep(pause)
 
-    async def _ask_once(self, method: str, request: object) -> Any:
+    async def _ask_once(self, method: str, request: object, *, may_repeat: bool) -> Any:
         connection = await self.nodes.connect(self.waiter, self.patience.check)
         try:
             metadata, timeout = connection.address.metadata(), self.patience.request_timeout()
-            with connection.translating(runs=False):
+            with connection.translating(runs=not may_repeat):
                 send = getattr(connection.stub, method)
                 return await self.waiter.request(send, request, timeout=timeout, metadata=metadata)
         except errors.Error as e:

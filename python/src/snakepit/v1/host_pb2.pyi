@@ -498,7 +498,7 @@ class ListSessionsResponse(_message.Message):
     def __init__(self, sessions: _Optional[_Iterable[_Union[SessionStatus, _Mapping]]] = ..., total: _Optional[int] = ..., offset: _Optional[int] = ...) -> None: ...
 
 class SessionStatus(_message.Message):
-    __slots__ = ("id", "pool", "node", "worker", "epoch", "expires_at", "opened_at", "away")
+    __slots__ = ("id", "pool", "node", "worker", "epoch", "expires_at", "opened_at", "away", "memory")
     ID_FIELD_NUMBER: _ClassVar[int]
     POOL_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
@@ -507,6 +507,7 @@ class SessionStatus(_message.Message):
     EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
     OPENED_AT_FIELD_NUMBER: _ClassVar[int]
     AWAY_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
     id: str
     pool: str
     node: str
@@ -515,7 +516,26 @@ class SessionStatus(_message.Message):
     expires_at: _timestamp_pb2.Timestamp
     opened_at: _timestamp_pb2.Timestamp
     away: bool
-    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., away: _Optional[bool] = ...) -> None: ...
+    memory: SessionMemoryStatus
+    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., away: _Optional[bool] = ..., memory: _Optional[_Union[SessionMemoryStatus, _Mapping]] = ...) -> None: ...
+
+class SessionMemoryStatus(_message.Message):
+    __slots__ = ("size", "checkpoint_at", "nodes", "asleep", "unpicklable_keys", "lost_calls", "may_have_lost_more")
+    SIZE_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINT_AT_FIELD_NUMBER: _ClassVar[int]
+    NODES_FIELD_NUMBER: _ClassVar[int]
+    ASLEEP_FIELD_NUMBER: _ClassVar[int]
+    UNPICKLABLE_KEYS_FIELD_NUMBER: _ClassVar[int]
+    LOST_CALLS_FIELD_NUMBER: _ClassVar[int]
+    MAY_HAVE_LOST_MORE_FIELD_NUMBER: _ClassVar[int]
+    size: int
+    checkpoint_at: _timestamp_pb2.Timestamp
+    nodes: _containers.RepeatedScalarFieldContainer[str]
+    asleep: bool
+    unpicklable_keys: int
+    lost_calls: int
+    may_have_lost_more: bool
+    def __init__(self, size: _Optional[int] = ..., checkpoint_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., asleep: _Optional[bool] = ..., unpicklable_keys: _Optional[int] = ..., lost_calls: _Optional[int] = ..., may_have_lost_more: _Optional[bool] = ...) -> None: ...
 
 class GetSessionRequest(_message.Message):
     __slots__ = ("session",)
@@ -574,6 +594,20 @@ class CloseSessionRequest(_message.Message):
     def __init__(self, session: _Optional[str] = ..., terminate: _Optional[bool] = ..., parent: _Optional[str] = ...) -> None: ...
 
 class CloseSessionResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class CopySessionRequest(_message.Message):
+    __slots__ = ("session", "to", "parent")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    TO_FIELD_NUMBER: _ClassVar[int]
+    PARENT_FIELD_NUMBER: _ClassVar[int]
+    session: str
+    to: str
+    parent: str
+    def __init__(self, session: _Optional[str] = ..., to: _Optional[str] = ..., parent: _Optional[str] = ...) -> None: ...
+
+class CopySessionResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 

@@ -86,6 +86,11 @@ class HostStub:
                 request_serializer=snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_host__pb2.CloseSessionResponse.FromString,
                 _registered_method=True)
+        self.CopySession = channel.unary_unary(
+                '/snakepit.v1.Host/CopySession',
+                request_serializer=snakepit_dot_v1_dot_host__pb2.CopySessionRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_host__pb2.CopySessionResponse.FromString,
+                _registered_method=True)
         self.Upgrade = channel.unary_unary(
                 '/snakepit.v1.Host/Upgrade',
                 request_serializer=snakepit_dot_v1_dot_host__pb2.UpgradeRequest.SerializeToString,
@@ -201,6 +206,15 @@ class HostServicer:
 
     def CloseSession(self, request, context):
         """CloseSession ends a session and lets its worker forget it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CopySession(self, request, context):
+        """CopySession opens a session with the state and the memory of another, once that
+        session's earlier calls have ended. It must not be repeated after an error with
+        may_have_run. Errors: session_not_found; session_expired; exists; session_quota.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -326,6 +340,11 @@ def add_HostServicer_to_server(servicer, server):
                     servicer.CloseSession,
                     request_deserializer=snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_host__pb2.CloseSessionResponse.SerializeToString,
+            ),
+            'CopySession': grpc.unary_unary_rpc_method_handler(
+                    servicer.CopySession,
+                    request_deserializer=snakepit_dot_v1_dot_host__pb2.CopySessionRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_host__pb2.CopySessionResponse.SerializeToString,
             ),
             'Upgrade': grpc.unary_unary_rpc_method_handler(
                     servicer.Upgrade,
@@ -640,6 +659,33 @@ class Host:
             '/snakepit.v1.Host/CloseSession',
             snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.SerializeToString,
             snakepit_dot_v1_dot_host__pb2.CloseSessionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CopySession(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Host/CopySession',
+            snakepit_dot_v1_dot_host__pb2.CopySessionRequest.SerializeToString,
+            snakepit_dot_v1_dot_host__pb2.CopySessionResponse.FromString,
             options,
             channel_credentials,
             insecure,

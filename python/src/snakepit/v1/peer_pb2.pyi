@@ -150,6 +150,18 @@ class PeerCloseSessionResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class PeerCopySessionRequest(_message.Message):
+    __slots__ = ("session", "to")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    TO_FIELD_NUMBER: _ClassVar[int]
+    session: str
+    to: str
+    def __init__(self, session: _Optional[str] = ..., to: _Optional[str] = ...) -> None: ...
+
+class PeerCopySessionResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
 class PeerGetSessionUseRequest(_message.Message):
     __slots__ = ("session",)
     SESSION_FIELD_NUMBER: _ClassVar[int]

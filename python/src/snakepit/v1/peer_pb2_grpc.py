@@ -55,6 +55,11 @@ class PeerStub:
                 request_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionResponse.FromString,
                 _registered_method=True)
+        self.CopySession = channel.unary_unary(
+                '/snakepit.v1.Peer/CopySession',
+                request_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCopySessionRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCopySessionResponse.FromString,
+                _registered_method=True)
         self.GetSessionUse = channel.unary_unary(
                 '/snakepit.v1.Peer/GetSessionUse',
                 request_serializer=snakepit_dot_v1_dot_peer__pb2.PeerGetSessionUseRequest.SerializeToString,
@@ -111,6 +116,13 @@ class PeerServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def CopySession(self, request, context):
+        """CopySession copies a session that the node owns. It's never handed on.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetSessionUse(self, request, context):
         """GetSessionUse says how a session that the node owns is used. It's never handed on.
         Errors: session_not_found.
@@ -158,6 +170,11 @@ def add_PeerServicer_to_server(servicer, server):
                     servicer.CloseSession,
                     request_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionResponse.SerializeToString,
+            ),
+            'CopySession': grpc.unary_unary_rpc_method_handler(
+                    servicer.CopySession,
+                    request_deserializer=snakepit_dot_v1_dot_peer__pb2.PeerCopySessionRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_peer__pb2.PeerCopySessionResponse.SerializeToString,
             ),
             'GetSessionUse': grpc.unary_unary_rpc_method_handler(
                     servicer.GetSessionUse,
@@ -267,6 +284,33 @@ class Peer:
             '/snakepit.v1.Peer/CloseSession',
             snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionRequest.SerializeToString,
             snakepit_dot_v1_dot_peer__pb2.PeerCloseSessionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CopySession(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Peer/CopySession',
+            snakepit_dot_v1_dot_peer__pb2.PeerCopySessionRequest.SerializeToString,
+            snakepit_dot_v1_dot_peer__pb2.PeerCopySessionResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/cmd/host/backend"
+	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func (p *program) sessionsCopyCommand() *cobra.Command {
+	return p.command(&cobra.Command{
+		Use:   "copy FROM TO",
+		Short: "Open a session as a copy of another",
+		Long: `Open the session TO with the settings, the state and the memory of the session FROM. From then on the
+two are independent. The copy shares the stored chunks of FROM, so it takes no further room until it
+changes. You can ask any node.
+
+The earlier calls of FROM finish first, and are in the copy. If they take longer than the pool's
+queue_timeout, nothing is copied, and the command fails. It also fails if TO is open.`,
+		Example:           `  snakepit sessions copy ann ann-2`,
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: p.completeSession,
+	}, func(ctx context.Context, ids []string) error {
+		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.copySession(ctx, e, ids[0], ids[1]) })
+	})
+}
+
+// copiedSession is what `sessions copy` has done.
+type copiedSession struct {
+	Session string `json:"session" doc:"the id of the session that was copied"`
+	To      string `json:"to" doc:"the copy's id"`
+}
+
+func (p *program) copySession(ctx context.Context, e backend.Host, from, to string) error {
+	h, ok := e.(snakepit.SessionCopier)
+	if !ok {
+		return errdefs.New(errdefs.Unimplemented, "this host can't copy sessions")
+	}
+	audited := metadata.AppendToOutgoingContext(ctx, "snakepit-command", "sessions copy")
+	err := h.CopySession(audited, from, to)
+	switch {
+	case errdefs.ReasonOf(err) == errdefs.SessionNotFound:
+		return notAmongSessions(ctx, e, from, err)
+	case err != nil:
+		return asCancelled(ctx, err)
+	case p.json():
+		return output.JSON(p.stdout, copiedSession{Session: from, To: to})
+	}
+	_, err = fmt.Fprintf(p.stdout, "copied session=%s to=%s\n", output.Cell(from), output.Cell(to))
+	return err
+}

@@ -1,0 +1,69 @@
+package rpc
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// CopySession implements snakepitv1.HostServer. Both ids are in the caller's own namespace.
+func (a *api) CopySession(ctx context.Context, req *snakepitv1.CopySessionRequest) (*snakepitv1.CopySessionResponse, error) {
+	p := access.Of(ctx)
+	from, to := host.SessionID(p.Own(req.GetSession())), host.SessionID(p.Own(req.GetTo()))
+	if err := a.checkPoolOfSession(ctx, p, from); err != nil {
+		return nil, err
+	}
+	if err := a.engine.CopySession(a.nesting.within(ctx, req.GetParent()), from, to); err != nil {
+		return nil, err
+	}
+	return &snakepitv1.CopySessionResponse{}, nil
+}
+
+// checkPoolOfSession refuses a session that is beyond the principal's pools. A token that reuses a revoked
+// token's name may have inherited such a session.
+func (a *api) checkPoolOfSession(ctx context.Context, p *access.Principal, id host.SessionID) error {
+	if p.HasPool("") {
+		return nil
+	}
+	if _, err := a.engine.SessionOwner(ctx, id); err != nil { // It waits until this node knows all sessions.
+		return err
+	}
+	if !p.HasPool(a.poolOf(ctx, Target{Session: string(id)})) {
+		return errdefs.New(errdefs.PermissionDenied, "token %s is narrowed to other pools", p.Name)
+	}
+	return nil
+}
+
+// CopySession has a node copy a session that it owns.
+func (p *peers) CopySession(ctx context.Context, node string, from, to host.SessionID) error {
+	conn, err := p.conn(ctx, node)
+	if err != nil {
+		return err
+	}
+	_, err = snakepitv1.NewPeerClient(conn).CopySession(ctx, &snakepitv1.PeerCopySessionRequest{Session: string(from), To: string(to)})
+	err = peerError(ctx, node, err, mayHaveRun)
+	if errdefs.ReasonOf(err) == errdefs.Unimplemented {
+		e := errdefs.Wrap(errdefs.Unimplemented, err, "the session's node can't copy sessions, so nothing was copied")
+		e.Hint = "upgrade all nodes; `snakepit cluster status` shows each node's version"
+		return e
+	}
+	return err
+}
+
+// CopySession implements [snakepitv1.PeerServer].
+func (s *PeerServer) CopySession(ctx context.Context, req *snakepitv1.PeerCopySessionRequest) (_ *snakepitv1.PeerCopySessionResponse, err error) {
+	defer func() { err = peerOutcome(s.log, "Peer.CopySession", recover(), err) }()
+	engine, err := s.boundEngine()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := beforeDeadline(ctx)
+	defer cancel()
+	if err := engine.CopyForwarded(ctx, host.SessionID(req.GetSession()), host.SessionID(req.GetTo())); err != nil {
+		return nil, err
+	}
+	return &snakepitv1.PeerCopySessionResponse{}, nil
+}
