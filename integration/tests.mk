@@ -12,6 +12,8 @@ FAULTS ?= 1000
 SEED ?= 0
 # How many faults `make chaos-memory` brings about, from SEED.
 MEMORY_FAULTS ?= 300
+# The part of a benchmark's name that follows BenchmarkMemory, for `make bench-memory`; empty: all.
+ONLY ?=
 
 # Runs the tests that integration/slices.txt gives the target. The linter has run vet.
 # By default each program with the race detector sleeps for a second at its end.
@@ -172,6 +174,10 @@ chaos-memory: need-go setup ## MEMORY_FAULTS faults from SEED on the memory of s
 	@mkdir -p out
 	SNAKEPIT_TEST_ROUNDS=$(MEMORY_FAULTS) SNAKEPIT_TEST_SEED=$(if $(filter 0,$(SEED)),$$((RANDOM + 1)),$(SEED)) \
 	  go test -v -count=1 -tags integration -timeout 0 -artifacts -outputdir $(abspath out) -run '^TestMemoryKeeps' ./integration/failover
+
+.PHONY: bench-memory
+bench-memory: need-go setup ## Measure the memory of sessions beside its limits; ONLY=Wake picks some; needs a quiet machine
+	go test -v -p 1 -tags integration -timeout 30m -run '^$$' -bench '^BenchmarkMemory($(ONLY))' -benchtime 1x ./integration/memorybench ./integration/failover
 
 .PHONY: bench-times
 bench-times: export SNAKEPIT_TEST_TIMES := 1

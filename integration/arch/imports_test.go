@@ -216,6 +216,7 @@ func mayImport() map[string][]string {
 		"integration/failover":  {"", "cluster/link", "host/client", "proto/errdefs"},
 		"integration":           {},
 
+		"integration/memorybench":      {},
 		"integration/internal/release": {},
 		"integration/internal/testrun": {},
 		"internal/timed":               {},

@@ -1,0 +1,208 @@
+//go:build integration && linux
+
+package memorybench_test
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/integration/program"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// patience ends what hangs.
+const patience = 3 * time.Minute
+
+// host is a `snakepit serve` with a data directory, two workers of arrays.py, and a client.
+type host struct {
+	*client.Client
+
+	b     *testing.B
+	dir   string
+	knobs []string
+	cmd   *exec.Cmd // nil: it doesn't run
+}
+
+// newHost starts a host, if the disk has room for so many bytes of checkpoints and plain pickles.
+func newHost(b *testing.B, room int, knobs ...string) *host {
+	b.Helper()
+	dir, err := os.MkdirTemp("", "sp-") //nolint:usetesting // b.TempDir is too long for the sockets below it
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _ = os.RemoveAll(dir) })
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(dir, &disk); err != nil {
+		b.Fatal(err)
+	}
+	free, needed := int(disk.Bavail)*int(disk.Bsize), room+gib
+	if free < needed {
+		b.Fatalf("%s has %d MiB free, and this needs %d MiB; set TMPDIR to a larger disk", dir, free/mib, needed/mib)
+	}
+	h := &host{b: b, dir: dir, knobs: knobs}
+	b.Cleanup(h.stop)
+	h.start()
+	return h
+}
+
+func (h *host) start() {
+	h.b.Helper()
+	args := []string{"serve", "testdata/arrays.py", "--workers", "2", "--data-dir", filepath.Join(h.dir, "data"), "-o", "json"}
+	for _, knob := range append([]string{"python=" + program.Python(h.b)}, h.knobs...) {
+		args = append(args, "--set", knob)
+	}
+	cmd := exec.Command(filepath.Join(program.Root(h.b), "bin", "snakepit"), args...)
+	cmd.Env = append(os.Environ(), "HOME="+h.dir, "XDG_RUNTIME_DIR="+h.dir)
+	cmd.Stderr = os.Stderr
+	stdout, err := cmd.StdoutPipe()
+	h.must(err)
+	h.must(cmd.Start())
+	h.cmd = cmd
+	line, err := bufio.NewReader(stdout).ReadBytes('\n')
+	h.must(err)
+	var ready struct{ Socket string }
+	h.must(json.Unmarshal(line, &ready))
+	h.Client, err = client.Dial(h.b.Context(), ready.Socket)
+	h.must(err)
+}
+
+func (h *host) stop() {
+	if h.Client != nil {
+		_ = h.Close() // Its host ends next.
+		h.Client = nil
+	}
+	if h.cmd == nil {
+		return
+	}
+	cmd := h.cmd
+	h.cmd = nil
+	_ = cmd.Process.Signal(syscall.SIGTERM) // It may have ended.
+	defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
+	if err := cmd.Wait(); err != nil {
+		h.b.Errorf("the host ended with %v", err)
+	}
+}
+
+func (h *host) must(err error) {
+	h.b.Helper()
+	if err != nil {
+		h.b.Fatal(err)
+	}
+}
+
+func (h *host) call(session, tool string, args map[string]any, result any) error {
+	return h.Call(h.b.Context(), tool, args, result, snakepit.Session(session), snakepit.Timeout(patience))
+}
+
+func (h *host) fill(session string, size int) {
+	h.b.Helper()
+	h.must(h.call(session, "fill", map[string]any{"size": size}, nil))
+}
+
+// touch makes a small call, and returns its time.
+func (h *host) touch(session string) time.Duration {
+	h.b.Helper()
+	began := time.Now()
+	h.must(h.call(session, "touch", nil, nil))
+	return time.Since(began)
+}
+
+// plainDump returns the median time of a pickle.dump with fsync of the session's objects.
+func (h *host) plainDump(session string) time.Duration {
+	h.b.Helper()
+	var times []time.Duration
+	for range 3 {
+		var seconds float64
+		h.must(h.call(session, "dump", map[string]any{"path": filepath.Join(h.dir, "plain.pickle")}, &seconds))
+		times = append(times, time.Duration(seconds*float64(time.Second)))
+	}
+	return median(times)
+}
+
+func (h *host) memoryOf(session string) *snakepitv1.SessionMemoryStatus {
+	h.b.Helper()
+	details, err := h.SessionDetails(h.b.Context(), session)
+	h.must(err)
+	return details.GetStatus().GetMemory()
+}
+
+// hasCheckpoint reports whether the session has a checkpoint that was taken after a moment.
+func (h *host) hasCheckpoint(session string, after time.Time) bool {
+	h.b.Helper()
+	return h.memoryOf(session).GetCheckpointAt().AsTime().After(after)
+}
+
+func (h *host) awaitSleep(session string) {
+	h.b.Helper()
+	h.await("the sleep of "+session, func() bool { return h.memoryOf(session).GetAsleep() })
+}
+
+func (h *host) await(what string, isThere func() bool) {
+	h.b.Helper()
+	deadline := time.After(patience)
+	for !isThere() {
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-deadline:
+			h.b.Fatalf("after %s: no sign of %s", patience, what)
+		}
+	}
+}
+
+// stored returns the size of each file in some folders of the store.
+func (h *host) stored(folders ...string) map[string]int {
+	h.b.Helper()
+	sizes := map[string]int{}
+	for _, folder := range folders {
+		files, err := os.ReadDir(filepath.Join(h.dir, "data", "memory", folder))
+		h.must(err)
+		for _, file := range files {
+			if info, err := file.Info(); err == nil { // A collection may remove it meanwhile.
+				sizes[file.Name()] = int(info.Size())
+			}
+		}
+	}
+	return sizes
+}
+
+// addedBytes sums the files that only after has.
+func addedBytes(before, after map[string]int) (sum int) {
+	for file, size := range after {
+		if _, isOld := before[file]; !isOld {
+			sum += size
+		}
+	}
+	return sum
+}
+
+// resident returns the anonymous memory of the host and that of its workers, in bytes.
+func (h *host) resident() (own, workers int) {
+	h.b.Helper()
+	all, err := h.Workers(h.b.Context(), "")
+	h.must(err)
+	for _, w := range all {
+		workers += h.anonymous(int(w.GetPid()))
+	}
+	return h.anonymous(h.cmd.Process.Pid), workers
+}
+
+func (h *host) anonymous(pid int) int {
+	h.b.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
+	h.must(err)
+	_, rest, _ := strings.Cut(string(text), "\nAnonymous:")
+	var amount int
+	_, err = fmt.Sscan(rest, &amount)
+	h.must(err)
+	return amount * kib
+}

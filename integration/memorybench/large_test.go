@@ -1,0 +1,102 @@
+//go:build integration && linux
+
+package memorybench_test
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit"
+)
+
+func BenchmarkMemoryWake64MiB(b *testing.B) { measureWake(b, shrunk(64*mib), 200*time.Millisecond) }
+
+func BenchmarkMemoryWake1GiB(b *testing.B) { measureWake(b, shrunk(gib), 2*time.Second) }
+
+// measureWake times the call that wakes a session. The chunks are in the page cache.
+func measureWake(b *testing.B, size int, limit time.Duration) {
+	b.Helper()
+	h := newHost(b, 2*size, "sleep_after=1s")
+	h.fill("ann", size)
+	plain := h.plainDump("ann")
+	var times []time.Duration
+	for range rounds {
+		h.awaitSleep("ann")
+		times = append(times, h.touch("ann"))
+	}
+	showTimes("waking "+inMiB(size), times, limit, plain)
+}
+
+// BenchmarkMemoryCheckpoint calls a session without a break while its checkpoints are taken. The longest
+// call of each checkpoint is the time for which that checkpoint has held calls up.
+func BenchmarkMemoryCheckpoint(b *testing.B) {
+	size, changed := shrunk(gib), shrunk(8*mib)
+	h := newHost(b, 2*size, "checkpoint_interval=1s")
+	h.fill("ann", size)
+	first := h.longestCallOfCheckpoint("ann")
+	var pauses []time.Duration
+	var written []int
+	for range rounds {
+		before := h.stored("chunks", "manifests")
+		h.must(h.call("ann", "change", map[string]any{"size": changed}, nil))
+		pauses = append(pauses, h.longestCallOfCheckpoint("ann"))
+		written = append(written, addedBytes(before, h.stored("chunks", "manifests")))
+	}
+	plain := h.plainDump("ann")
+	showTimes("calls wait for the first checkpoint of "+inMiB(size), []time.Duration{first}, 30*time.Millisecond, plain)
+	showTimes("calls wait for a later checkpoint", pauses, 30*time.Millisecond, plain)
+	most := slices.Max(written)
+	show("written after a change of "+inMiB(changed), inMiB(most), "16 MiB", most <= 16*mib, fmt.Sprint("the most of ", rounds))
+}
+
+// longestCallOfCheckpoint makes small calls until a checkpoint that begins after now is recorded. It asks
+// for that beside the calls, so that no pause falls between two of them.
+func (h *host) longestCallOfCheckpoint(session string) (longest time.Duration) {
+	h.b.Helper()
+	began := time.Now()
+	var isDone atomic.Bool
+	ended := make(chan error, 1)
+	go func() {
+		var err error
+		for err == nil && !isDone.Load() {
+			sent := time.Now()
+			err = h.call(session, "touch", nil, nil)
+			longest = max(longest, time.Since(sent))
+		}
+		ended <- err
+	}()
+	h.await("a checkpoint", func() bool { return len(ended) > 0 || h.hasCheckpoint(session, began) })
+	isDone.Store(true)
+	h.must(<-ended)
+	return longest
+}
+
+func BenchmarkMemoryCopies(b *testing.B) {
+	const copies = 100
+	size := shrunk(gib)
+	h := newHost(b, 2*size, "checkpoint_interval=1s")
+	h.fill("ann", size)
+	plain := h.plainDump("ann")
+	h.touch("ann")
+	touched := time.Now()
+	h.await("a checkpoint", func() bool { return h.hasCheckpoint("ann", touched) })
+	before := h.stored("chunks")
+
+	began := time.Now()
+	for i := range copies {
+		h.must(snakepit.CopySession(b.Context(), h.Client, "ann", fmt.Sprint("copy-", i)))
+	}
+	took := time.Since(began)
+
+	added := addedBytes(before, h.stored("chunks"))
+	var calls int
+	h.must(h.call(fmt.Sprint("copy-", copies-1), "touch", nil, &calls))
+	if calls != 2 {
+		b.Errorf("the last copy counts %d calls, want 2", calls)
+	}
+	showTimes(fmt.Sprintf("%d copies of %s, one after the other", copies, inMiB(size)), []time.Duration{took}, 2*time.Second, plain)
+	show("chunks that the copies add", fmt.Sprint(added, " B"), "0 B", added == 0, "")
+}

@@ -1,0 +1,118 @@
+//go:build integration && linux
+
+package memorybench_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// turn has two checkpoints of each session, at the default interval of 5 s.
+const turn = 10500 * time.Millisecond
+
+// BenchmarkMemoryThroughput compares small calls on the memory with the same calls on a dict of the adapter.
+func BenchmarkMemoryThroughput(b *testing.B) {
+	const sessions = 64
+	h := newHost(b, 4*sessions*mib, "affinity=strict_queue")
+	kept, plain := names("kept", sessions), names("plain", sessions)
+	h.each(kept, func(id string) error { return h.call(id, "fill", map[string]any{"size": mib}, nil) })
+	h.each(plain, func(id string) error { return h.call(id, "fill_plain", map[string]any{"size": mib}, nil) })
+	var ours, theirs, ratios []float64
+	for i := range shrunk(3) {
+		h.awaitRest(kept) // No checkpoint may slow the plain turn down.
+		theirs = append(theirs, h.callsPerSecond(plain, "touch_plain"))
+		ours = append(ours, h.callsPerSecond(kept, "touch"))
+		ratios = append(ratios, ours[i]/theirs[i])
+	}
+	ratio := median(ratios)
+	show("throughput of 64 sessions of 1 MiB, to a plain dict", fmt.Sprintf("%.2f", ratio), "0.9", ratio >= 0.9,
+		fmt.Sprintf("%.0f to %.0f calls a second; the turns: %.2f", median(ours), median(theirs), ratios))
+}
+
+// awaitRest waits until no checkpoint of these sessions is due.
+func (h *host) awaitRest(sessions []string) {
+	h.b.Helper()
+	began := time.Now()
+	h.each(sessions, func(id string) error { return h.call(id, "touch", nil, nil) })
+	for _, id := range sessions {
+		h.await("a checkpoint of "+id, func() bool { return h.hasCheckpoint(id, began) })
+	}
+}
+
+func (h *host) callsPerSecond(sessions []string, tool string) float64 {
+	h.b.Helper()
+	var calls atomic.Int64
+	began := time.Now()
+	h.each(sessions, func(id string) error {
+		for time.Since(began) < turn {
+			if err := h.call(id, tool, nil, nil); err != nil {
+				return err
+			}
+			calls.Add(1)
+		}
+		return nil
+	})
+	return float64(calls.Load()) / time.Since(began).Seconds()
+}
+
+// BenchmarkMemorySleepers takes its growths from the first tenth of the sessions to all of them.
+func BenchmarkMemorySleepers(b *testing.B) {
+	all := names("s", shrunk(10_000))
+	few := len(all) / 10
+	h := newHost(b, len(all)*(mib+8*kib), "sleep_after=100ms")
+	h.putToSleep(all[:few])
+	hostBefore, workersBefore := h.resident()
+	h.putToSleep(all[few:])
+	hostAfter, workersAfter := h.resident()
+
+	h.stop()
+	began := time.Now()
+	h.start()
+	ready := time.Since(began)
+	h.touch(all[0])
+	answered := time.Since(began)
+	hostAgain, _ := h.resident()
+
+	factor := float64(workersAfter) / float64(workersBefore)
+	show(fmt.Sprintf("workers' memory, from %d to %d sleeping sessions", few, len(all)), fmt.Sprintf("%.2f x", factor), "1.1 x", factor <= 1.1,
+		inMiB(workersBefore)+" to "+inMiB(workersAfter))
+	each := float64(hostAfter-hostBefore) / float64(len(all)-few) / kib
+	show("host's memory for each sleeping session", fmt.Sprintf("%.1f KiB", each), "4 KiB", each <= 4,
+		fmt.Sprintf("%s to %s; %s after a start", inMiB(hostBefore), inMiB(hostAfter), inMiB(hostAgain)))
+	show("a start, until a sleeping session has answered", short(answered), "5s", answered <= 5*time.Second, "ready after "+short(ready))
+}
+
+// putToSleep gives each session 1 MiB of its own. At most 100 are awake at a time.
+func (h *host) putToSleep(sessions []string) {
+	h.b.Helper()
+	for batch := range slices.Chunk(sessions, 100) {
+		h.each(batch, func(id string) error { return h.call(id, "fill", map[string]any{"size": mib}, nil) })
+		for _, id := range batch {
+			h.awaitSleep(id)
+		}
+	}
+}
+
+// each runs f for all sessions at once.
+func (h *host) each(sessions []string, f func(id string) error) {
+	h.b.Helper()
+	errs := make([]error, len(sessions))
+	var calling sync.WaitGroup
+	for i, id := range sessions {
+		calling.Go(func() { errs[i] = f(id) })
+	}
+	calling.Wait()
+	h.must(errors.Join(errs...))
+}
+
+func names(prefix string, count int) (all []string) {
+	for i := range count {
+		all = append(all, fmt.Sprint(prefix, "-", i))
+	}
+	return all
+}
