@@ -13,7 +13,7 @@ import (
 // session_expired, and version_mismatch while a node runs an older program.
 //
 // A manifest that no row names is never named again, unless by the write of its own Origin. The store
-// relies on that when it removes checkpoints.
+// relies on that when it removes checkpoints. A restore names only manifests that Archiver.Import has just made.
 type Registry interface {
 	// Row finds a session, whether it uses its memory or not.
 	Row(id driver.SessionID) (Row, bool)

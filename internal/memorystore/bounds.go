@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// maxTransfers bounds each of these: uploads, reads of workers, and copies to and from other nodes.
+	// maxTransfers bounds each of these: uploads, reads of workers, copies to and from other nodes, and their backups.
 	// Each kind has its own bound, so that two nodes that copy to each other can't block each other.
 	maxTransfers = 64
 	// maxHelpers bounds the goroutines that work on one chunk each, beside the transfers' own goroutines.

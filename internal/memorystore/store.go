@@ -35,7 +35,7 @@ type Store struct {
 	repair  *repair // likewise
 
 	uploads, reads, copiesIn, copiesOut slots
-	helpers, largeBlocks                slots
+	helpers, largeBlocks, pinStreams    slots
 
 	opening   sync.Mutex    // held while the folder is opened
 	opened    chan struct{} // closed when the folder is open
@@ -55,7 +55,7 @@ func New(cfg Config) *Store {
 		cfg: cfg, log: cfg.Logger, disk: newDisk(cfg.Dir, cfg.NoSync), socket: newSocket(cfg.Socket), tickets: newTickets(),
 		uploads: make(slots, maxTransfers), reads: make(slots, maxTransfers),
 		copiesIn: make(slots, maxTransfers), copiesOut: make(slots, maxTransfers),
-		helpers: make(slots, maxHelpers), largeBlocks: make(slots, maxLargeBlocks),
+		helpers: make(slots, maxHelpers), largeBlocks: make(slots, maxLargeBlocks), pinStreams: make(slots, maxTransfers),
 		readers: readerCount{bySession: map[driver.SessionID]int{}},
 		opened:  make(chan struct{}), loaded: make(chan struct{}),
 		collecting: make(slots, 1), changed: make(chan struct{}, 1),

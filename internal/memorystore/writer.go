@@ -15,7 +15,7 @@ import (
 // those of the two folders.
 type writer struct {
 	s *Store
-	m *manifest
+	m *manifest // nil: the caller writes its manifests itself
 
 	own     slots // the helpers that this writer has
 	running sync.WaitGroup

@@ -425,6 +425,98 @@ func (x *MemoryCheckResponse) GetComplete() bool {
 	return false
 }
 
+// MemoryPinRequest names a checkpoint to keep.
+type MemoryPinRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The hash of its manifest.
+	Manifest      []byte `protobuf:"bytes,1,opt,name=manifest,proto3" json:"manifest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryPinRequest) Reset() {
+	*x = MemoryPinRequest{}
+	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryPinRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryPinRequest) ProtoMessage() {}
+
+func (x *MemoryPinRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_memory_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryPinRequest.ProtoReflect.Descriptor instead.
+func (*MemoryPinRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *MemoryPinRequest) GetManifest() []byte {
+	if x != nil {
+		return x.Manifest
+	}
+	return nil
+}
+
+// MemoryPinResponse says whether the node keeps it.
+type MemoryPinResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Why the node can't give the whole checkpoint. Empty: it's pinned.
+	Refusal       string `protobuf:"bytes,1,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryPinResponse) Reset() {
+	*x = MemoryPinResponse{}
+	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryPinResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryPinResponse) ProtoMessage() {}
+
+func (x *MemoryPinResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_memory_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryPinResponse.ProtoReflect.Descriptor instead.
+func (*MemoryPinResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_memory_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *MemoryPinResponse) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
+}
+
 var File_snakepit_v1_memory_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_memory_proto_rawDesc = "" +
@@ -449,12 +541,17 @@ const file_snakepit_v1_memory_proto_rawDesc = "" +
 	"\x12MemoryCheckRequest\x12\x1a\n" +
 	"\bmanifest\x18\x01 \x01(\fR\bmanifest\"1\n" +
 	"\x13MemoryCheckResponse\x12\x1a\n" +
-	"\bcomplete\x18\x01 \x01(\bR\bcomplete2\xd7\x02\n" +
+	"\bcomplete\x18\x01 \x01(\bR\bcomplete\".\n" +
+	"\x10MemoryPinRequest\x12\x1a\n" +
+	"\bmanifest\x18\x01 \x01(\fR\bmanifest\"-\n" +
+	"\x11MemoryPinResponse\x12\x18\n" +
+	"\arefusal\x18\x01 \x01(\tR\arefusal2\xa1\x03\n" +
 	"\x06Memory\x12H\n" +
 	"\x03Put\x12\x1d.snakepit.v1.MemoryPutRequest\x1a\x1e.snakepit.v1.MemoryPutResponse(\x010\x01\x12_\n" +
 	"\fReadManifest\x12&.snakepit.v1.MemoryReadManifestRequest\x1a'.snakepit.v1.MemoryReadManifestResponse\x12V\n" +
 	"\tReadChunk\x12#.snakepit.v1.MemoryReadChunkRequest\x1a$.snakepit.v1.MemoryReadChunkResponse\x12J\n" +
-	"\x05Check\x12\x1f.snakepit.v1.MemoryCheckRequest\x1a .snakepit.v1.MemoryCheckResponseB>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
+	"\x05Check\x12\x1f.snakepit.v1.MemoryCheckRequest\x1a .snakepit.v1.MemoryCheckResponse\x12H\n" +
+	"\x03Pin\x12\x1d.snakepit.v1.MemoryPinRequest\x1a\x1e.snakepit.v1.MemoryPinResponse(\x010\x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
 
 var (
 	file_snakepit_v1_memory_proto_rawDescOnce sync.Once
@@ -468,7 +565,7 @@ func file_snakepit_v1_memory_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_memory_proto_rawDescData
 }
 
-var file_snakepit_v1_memory_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_snakepit_v1_memory_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_snakepit_v1_memory_proto_goTypes = []any{
 	(*MemoryPutRequest)(nil),           // 0: snakepit.v1.MemoryPutRequest
 	(*MemoryPutResponse)(nil),          // 1: snakepit.v1.MemoryPutResponse
@@ -478,18 +575,22 @@ var file_snakepit_v1_memory_proto_goTypes = []any{
 	(*MemoryReadChunkResponse)(nil),    // 5: snakepit.v1.MemoryReadChunkResponse
 	(*MemoryCheckRequest)(nil),         // 6: snakepit.v1.MemoryCheckRequest
 	(*MemoryCheckResponse)(nil),        // 7: snakepit.v1.MemoryCheckResponse
+	(*MemoryPinRequest)(nil),           // 8: snakepit.v1.MemoryPinRequest
+	(*MemoryPinResponse)(nil),          // 9: snakepit.v1.MemoryPinResponse
 }
 var file_snakepit_v1_memory_proto_depIdxs = []int32{
 	0, // 0: snakepit.v1.Memory.Put:input_type -> snakepit.v1.MemoryPutRequest
 	2, // 1: snakepit.v1.Memory.ReadManifest:input_type -> snakepit.v1.MemoryReadManifestRequest
 	4, // 2: snakepit.v1.Memory.ReadChunk:input_type -> snakepit.v1.MemoryReadChunkRequest
 	6, // 3: snakepit.v1.Memory.Check:input_type -> snakepit.v1.MemoryCheckRequest
-	1, // 4: snakepit.v1.Memory.Put:output_type -> snakepit.v1.MemoryPutResponse
-	3, // 5: snakepit.v1.Memory.ReadManifest:output_type -> snakepit.v1.MemoryReadManifestResponse
-	5, // 6: snakepit.v1.Memory.ReadChunk:output_type -> snakepit.v1.MemoryReadChunkResponse
-	7, // 7: snakepit.v1.Memory.Check:output_type -> snakepit.v1.MemoryCheckResponse
-	4, // [4:8] is the sub-list for method output_type
-	0, // [0:4] is the sub-list for method input_type
+	8, // 4: snakepit.v1.Memory.Pin:input_type -> snakepit.v1.MemoryPinRequest
+	1, // 5: snakepit.v1.Memory.Put:output_type -> snakepit.v1.MemoryPutResponse
+	3, // 6: snakepit.v1.Memory.ReadManifest:output_type -> snakepit.v1.MemoryReadManifestResponse
+	5, // 7: snakepit.v1.Memory.ReadChunk:output_type -> snakepit.v1.MemoryReadChunkResponse
+	7, // 8: snakepit.v1.Memory.Check:output_type -> snakepit.v1.MemoryCheckResponse
+	9, // 9: snakepit.v1.Memory.Pin:output_type -> snakepit.v1.MemoryPinResponse
+	5, // [5:10] is the sub-list for method output_type
+	0, // [0:5] is the sub-list for method input_type
 	0, // [0:0] is the sub-list for extension type_name
 	0, // [0:0] is the sub-list for extension extendee
 	0, // [0:0] is the sub-list for field type_name
@@ -506,7 +607,7 @@ func file_snakepit_v1_memory_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_memory_proto_rawDesc), len(file_snakepit_v1_memory_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -23,6 +23,7 @@ const (
 	Memory_ReadManifest_FullMethodName = "/snakepit.v1.Memory/ReadManifest"
 	Memory_ReadChunk_FullMethodName    = "/snakepit.v1.Memory/ReadChunk"
 	Memory_Check_FullMethodName        = "/snakepit.v1.Memory/Check"
+	Memory_Pin_FullMethodName          = "/snakepit.v1.Memory/Pin"
 )
 
 // MemoryClient is the client API for Memory service.
@@ -40,6 +41,9 @@ type MemoryClient interface {
 	ReadChunk(ctx context.Context, in *MemoryReadChunkRequest, opts ...grpc.CallOption) (*MemoryReadChunkResponse, error)
 	// Check says whether the node has a manifest and all of its chunks.
 	Check(ctx context.Context, in *MemoryCheckRequest, opts ...grpc.CallOption) (*MemoryCheckResponse, error)
+	// Pin keeps checkpoints from being removed until the stream ends, for a backup. Each request
+	// gets one response.
+	Pin(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[MemoryPinRequest, MemoryPinResponse], error)
 }
 
 type memoryClient struct {
@@ -93,6 +97,19 @@ func (c *memoryClient) Check(ctx context.Context, in *MemoryCheckRequest, opts .
 	return out, nil
 }
 
+func (c *memoryClient) Pin(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[MemoryPinRequest, MemoryPinResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Memory_ServiceDesc.Streams[1], Memory_Pin_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[MemoryPinRequest, MemoryPinResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Memory_PinClient = grpc.BidiStreamingClient[MemoryPinRequest, MemoryPinResponse]
+
 // MemoryServer is the server API for Memory service.
 // All implementations must embed UnimplementedMemoryServer
 // for forward compatibility.
@@ -108,6 +125,9 @@ type MemoryServer interface {
 	ReadChunk(context.Context, *MemoryReadChunkRequest) (*MemoryReadChunkResponse, error)
 	// Check says whether the node has a manifest and all of its chunks.
 	Check(context.Context, *MemoryCheckRequest) (*MemoryCheckResponse, error)
+	// Pin keeps checkpoints from being removed until the stream ends, for a backup. Each request
+	// gets one response.
+	Pin(grpc.BidiStreamingServer[MemoryPinRequest, MemoryPinResponse]) error
 	mustEmbedUnimplementedMemoryServer()
 }
 
@@ -129,6 +149,9 @@ func (UnimplementedMemoryServer) ReadChunk(context.Context, *MemoryReadChunkRequ
 }
 func (UnimplementedMemoryServer) Check(context.Context, *MemoryCheckRequest) (*MemoryCheckResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Check not implemented")
+}
+func (UnimplementedMemoryServer) Pin(grpc.BidiStreamingServer[MemoryPinRequest, MemoryPinResponse]) error {
+	return status.Error(codes.Unimplemented, "method Pin not implemented")
 }
 func (UnimplementedMemoryServer) mustEmbedUnimplementedMemoryServer() {}
 func (UnimplementedMemoryServer) testEmbeddedByValue()                {}
@@ -212,6 +235,13 @@ func _Memory_Check_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Memory_Pin_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(MemoryServer).Pin(&grpc.GenericServerStream[MemoryPinRequest, MemoryPinResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Memory_PinServer = grpc.BidiStreamingServer[MemoryPinRequest, MemoryPinResponse]
+
 // Memory_ServiceDesc is the grpc.ServiceDesc for Memory service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -236,6 +266,12 @@ var Memory_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "Put",
 			Handler:       _Memory_Put_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
+		{
+			StreamName:    "Pin",
+			Handler:       _Memory_Pin_Handler,
 			ServerStreams: true,
 			ClientStreams: true,
 		},

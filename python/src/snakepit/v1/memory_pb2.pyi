@@ -59,3 +59,15 @@ class MemoryCheckResponse(_message.Message):
     COMPLETE_FIELD_NUMBER: _ClassVar[int]
     complete: bool
     def __init__(self, complete: _Optional[bool] = ...) -> None: ...
+
+class MemoryPinRequest(_message.Message):
+    __slots__ = ("manifest",)
+    MANIFEST_FIELD_NUMBER: _ClassVar[int]
+    manifest: bytes
+    def __init__(self, manifest: _Optional[bytes] = ...) -> None: ...
+
+class MemoryPinResponse(_message.Message):
+    __slots__ = ("refusal",)
+    REFUSAL_FIELD_NUMBER: _ClassVar[int]
+    refusal: str
+    def __init__(self, refusal: _Optional[str] = ...) -> None: ...

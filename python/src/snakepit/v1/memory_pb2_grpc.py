@@ -55,6 +55,11 @@ class MemoryStub:
                 request_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryCheckRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryCheckResponse.FromString,
                 _registered_method=True)
+        self.Pin = channel.stream_stream(
+                '/snakepit.v1.Memory/Pin',
+                request_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryPinRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryPinResponse.FromString,
+                _registered_method=True)
 
 
 class MemoryServicer:
@@ -90,6 +95,14 @@ class MemoryServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def Pin(self, request_iterator, context):
+        """Pin keeps checkpoints from being removed until the stream ends, for a backup. Each request
+        gets one response.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_MemoryServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -112,6 +125,11 @@ def add_MemoryServicer_to_server(servicer, server):
                     servicer.Check,
                     request_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryCheckRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryCheckResponse.SerializeToString,
+            ),
+            'Pin': grpc.stream_stream_rpc_method_handler(
+                    servicer.Pin,
+                    request_deserializer=snakepit_dot_v1_dot_memory__pb2.MemoryPinRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_memory__pb2.MemoryPinResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -223,6 +241,33 @@ class Memory:
             '/snakepit.v1.Memory/Check',
             snakepit_dot_v1_dot_memory__pb2.MemoryCheckRequest.SerializeToString,
             snakepit_dot_v1_dot_memory__pb2.MemoryCheckResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Pin(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/snakepit.v1.Memory/Pin',
+            snakepit_dot_v1_dot_memory__pb2.MemoryPinRequest.SerializeToString,
+            snakepit_dot_v1_dot_memory__pb2.MemoryPinResponse.FromString,
             options,
             channel_credentials,
             insecure,
