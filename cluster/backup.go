@@ -21,6 +21,8 @@ const (
 	// backupFormat is the version of what follows backupMagic: a line of JSON, and the records of a
 	// snapshot.
 	backupFormat = 1
+	// formatWithMemory is backupFormat, followed by the archive of a checkpoint.Archiver.
+	formatWithMemory = 2
 	// maxBackupHeader bounds the line of JSON, in bytes.
 	maxBackupHeader = 4096
 )
@@ -44,28 +46,30 @@ type backupHeader struct {
 // wait. A backup has the state of sessions, and needs the same protection as the registry's own files.
 // Errors: no_quorum, deadline, cancelled, those of w.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
+	_, err := n.BackupWith(ctx, w, nil)
+	return err
+}
+
+// currentSnapshot returns the registry with all that any node has acknowledged.
+func (n *Node) currentSnapshot(ctx context.Context) (*fsm.Snapshot, error) {
 	if err := n.check(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	if err := n.Consistent(ctx); err != nil {
-		return err
+		return nil, err
 	}
-	s, err := n.machine.Copy()
-	if err != nil {
-		return err
-	}
-	return writeBackup(ctx, w, s, n.ID())
+	return n.machine.Copy()
 }
 
 // writeBackup writes the records twice: the first time only for their size and hash, which
 // the header has.
-func writeBackup(ctx context.Context, w io.Writer, s *fsm.Snapshot, node string) error {
+func writeBackup(ctx context.Context, w io.Writer, s *fsm.Snapshot, node string, format int) error {
 	sum := newHashingStream(nil)
 	if err := s.Write(contextWriter{ctx, sum}); err != nil {
 		return err
 	}
 	line, err := json.Marshal(backupHeader{
-		Format: backupFormat, Cluster: s.Cluster(), Node: node, Generation: s.Generation(), Index: s.Index(), Rules: s.Rules(),
+		Format: format, Cluster: s.Cluster(), Node: node, Generation: s.Generation(), Index: s.Index(), Rules: s.Rules(),
 		Sessions: s.Sessions(), Size: sum.size, SHA256: sum.text(),
 	})
 	if err != nil {
@@ -90,36 +94,46 @@ func (w contextWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-// readBackup reads a registry, and makes sure that the backup is whole. It refuses a backup whose
-// records have more than limit bytes.
-func readBackup(from io.Reader, limit int64) (*fsm.Snapshot, backupHeader, error) {
+// backup is a backup whose registry has been read.
+type backup struct {
+	header   backupHeader
+	snapshot *fsm.Snapshot
+	archive  io.Reader // the checkpoints, which are yet to be read and checked; nil: the backup has none
+}
+
+// readBackup reads a registry, and makes sure that it's whole. It refuses a backup whose records have
+// more than limit bytes.
+func readBackup(from io.Reader, limit int64) (*backup, error) {
 	r := bufio.NewReaderSize(from, 64<<10)
 	header, err := readBackupHeader(r)
 	if err != nil {
-		return nil, header, err
+		return nil, err
 	}
 	if header.Size > limit {
 		e := errdefs.New(errdefs.PayloadTooLarge, "the backup has %d bytes, and this registry holds at most %d", header.Size, limit)
 		e.Hint = "nothing was changed: raise max_sessions"
-		return nil, header, e
+		return nil, e
 	}
 	sum := newHashingStream(io.LimitReader(r, header.Size))
 	s, err := fsm.ReadSnapshot(sum)
 	if _, readErr := io.Copy(io.Discard, sum); readErr != nil {
-		return nil, header, errdefs.Wrap(errdefs.Internal, readErr, "the backup can't be read")
+		return nil, errdefs.Wrap(errdefs.Internal, readErr, "the backup can't be read")
 	}
 	switch {
 	case sum.size < header.Size:
-		return nil, header, badBackup("it ends after %d of %d bytes", sum.size, header.Size)
+		return nil, badBackup("it ends after %d of %d bytes", sum.size, header.Size)
 	case sum.text() != header.SHA256:
-		return nil, header, badBackup("its content isn't what was written")
+		return nil, badBackup("its content isn't what was written")
 	case err != nil:
-		return nil, header, err
+		return nil, err
+	}
+	if header.Format == formatWithMemory {
+		return &backup{header: header, snapshot: s, archive: r}, nil
 	}
 	if _, err := r.ReadByte(); !errors.Is(err, io.EOF) {
-		return nil, header, badBackup("something follows its end")
+		return nil, badBackup("something follows its end")
 	}
-	return s, header, nil
+	return &backup{header: header, snapshot: s}, nil
 }
 
 func readBackupHeader(r *bufio.Reader) (header backupHeader, err error) {
@@ -134,8 +148,8 @@ func readBackupHeader(r *bufio.Reader) (header backupHeader, err error) {
 	if err := json.Unmarshal(line, &header); err != nil || header.Size < 0 {
 		return header, badBackup("its header says nothing of use")
 	}
-	if header.Format > backupFormat {
-		e := errdefs.New(errdefs.VersionMismatch, "the backup has format %d, and this program knows %d", header.Format, backupFormat)
+	if header.Format > formatWithMemory {
+		e := errdefs.New(errdefs.VersionMismatch, "the backup has format %d, and this program knows %d", header.Format, formatWithMemory)
 		e.Hint = "restore it with the program that wrote it, or a newer one"
 		return header, e
 	}

@@ -153,7 +153,7 @@ func TestWhatIsNoWholeBackupIsRefusedAndChangesNothing(t *testing.T) {
 		refused(fmt.Sprint("flipped at ", i), string(flipped), errdefs.InvalidArguments)
 	}
 	refused("more behind it", good+"x", errdefs.InvalidArguments)
-	refused("a newer format", with(func(h *backupHeader) { h.Format++ }), errdefs.VersionMismatch)
+	refused("a newer format", with(func(h *backupHeader) { h.Format = formatWithMemory + 1 }), errdefs.VersionMismatch)
 	refused("newer rules", with(func(h *backupHeader) { h.Rules = ruleset.Latest + 1 }), errdefs.VersionMismatch)
 	_, err := Restore(dir, io.MultiReader(strings.NewReader(good[:len(good)-5]), iotest.ErrReader(errors.New("no"))), 0)
 	wantReason(t, err, errdefs.Internal)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -12,8 +13,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
+
+// restoredTerm is the term of a restored snapshot.
+const restoredTerm = 1
 
 // Restored says what came of a backup.
 type Restored struct {
@@ -22,14 +29,16 @@ type Restored struct {
 	Generation uint64 // its epochs are greater than any epoch of a lower generation
 	From       string // the id of the cluster that was backed up
 	Sessions   int
+	// WithoutMemory counts the sessions that had a checkpoint which the backup lacks.
+	WithoutMemory int
 }
 
 // Restore makes the directory of a node that is a cluster of its own, with the sessions and
 // all else that a backup has. The directory must be empty, or not be there; it's made whole
 // or not at all. The cluster has a new id, so that no node of the old cluster takes it for
 // its own. It has no nodes, no processes, and no owners: the sessions are given to the
-// nodes that come, and begin with their state. A backup has no checkpoints, so a session's
-// memory is empty, and its next call is told.
+// nodes that come, and begin with their state. A session's memory is empty, and its next
+// call is told. A backup that includes memory needs [RestoreWith].
 //
 // The new cluster's epochs are greater than any epoch in the backup, and than any epoch of the
 // generation past. If the cluster was restored or recovered since the backup, or its log was lost,
@@ -46,6 +55,12 @@ func Restore(dir string, backup io.Reader, past uint64) (Restored, error) {
 // now. The node keeps its id, since its certificate names it, and its epochs are greater than its
 // former epochs. If no former identity can be read, the node gets a new id.
 func RestoreOver(former, dir string, backup io.Reader, past uint64) (Restored, error) {
+	return RestoreWith(former, dir, backup, past, nil)
+}
+
+// RestoreWith is [RestoreOver] that also takes a backup with memory, whose checkpoints go into store. That
+// store must remove nothing until the node runs.
+func RestoreWith(former, dir string, backup io.Reader, past uint64, store checkpoint.Archiver) (Restored, error) {
 	dir = filepath.Clean(dir) // with a slash at its end it would be its own parent
 	was := identity{ID: newUUID()}
 	if former != "" {
@@ -54,19 +69,52 @@ func RestoreOver(former, dir string, backup io.Reader, past uint64) (Restored, e
 		}
 	}
 	past = max(past, was.Generation)
-	s, header, err := readBackup(backup, math.MaxInt64)
+	b, err := readBackup(backup, math.MaxInt64)
 	if err != nil {
 		return Restored{}, err
 	}
+	s := b.snapshot
 	if max(s.Generation(), past) >= fsm.MaxGeneration {
 		return Restored{}, errdefs.New(errdefs.InvalidArguments, "generation %d is the last one", uint64(fsm.MaxGeneration))
 	}
+	memory, err := importMemory(context.Background(), b, store, withCheckpoints(s))
+	if err != nil {
+		return Restored{}, err
+	}
+	defer memory.release()
 	id := identity{ID: was.ID, Generation: max(s.Generation(), past) + 1, Cluster: newUUID()}
-	s.BeginAnew(id.Cluster, id.Generation)
-	if err := writeAtomically(dir, func(to string) error { return writeRestored(to, s, id) }); err != nil {
+	lacking := beginAnew(s, id, memory)
+	write := func(to string) error {
+		if err := writeRestored(to, s, id); err != nil || !memory.isInBackup {
+			return err
+		}
+		return beginLog(to)
+	}
+	if err := writeAtomically(dir, write); err != nil {
 		return Restored{}, openError(dir, err)
 	}
-	return Restored{Node: id.ID, Cluster: id.Cluster, Generation: id.Generation, From: header.Cluster, Sessions: s.Sessions()}, nil
+	return Restored{Node: id.ID, Cluster: id.Cluster, Generation: id.Generation, From: b.header.Cluster, Sessions: s.Sessions(), WithoutMemory: lacking}, nil
+}
+
+// beginAnew makes a backup's snapshot the registry of the cluster id, with the memory that was restored. It
+// returns how many sessions have lost their checkpoint.
+func beginAnew(s *fsm.Snapshot, id identity, memory restoredMemory) (lacking int) {
+	kept := map[driver.SessionID]checkpoint.Record{}
+	for _, session := range s.SessionIDs() {
+		row := s.Session(session)
+		if record := memory.recordOf(row); record != nil {
+			kept[session] = *record
+		} else if hasCheckpoint(row) {
+			lacking++
+		}
+	}
+	s.BeginAnew(id.Cluster, id.Generation)
+	for session, record := range kept {
+		row := *s.Session(session)
+		row.Memory = memoryrecord.FromBackupWithMemory(record, checkpoint.Record{})
+		s.ReplaceSession(session, &row)
+	}
+	return lacking
 }
 
 // writeRestored writes the files of a node that is the only voter. The node finds its own
@@ -81,7 +129,7 @@ func writeRestored(dir string, s *fsm.Snapshot, id identity) error {
 	}
 	address, trans := raft.NewInmemTransport(raft.ServerAddress(id.ID))
 	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(id.ID), Address: address}}}
-	sink, err := snapshots.Create(raft.SnapshotVersionMax, s.Index(), 1, alone, 1, trans)
+	sink, err := snapshots.Create(raft.SnapshotVersionMax, s.Index(), restoredTerm, alone, 1, trans)
 	if err != nil {
 		return err
 	}
@@ -89,6 +137,16 @@ func writeRestored(dir string, s *fsm.Snapshot, id identity) error {
 		return err
 	}
 	return id.write(dir)
+}
+
+// beginLog makes a log without entries beside a restored snapshot. A node that finds no log takes its last
+// writes for lost, and would tell each session that its checkpoint may lack calls.
+func beginLog(dir string) error {
+	d := &disk{dir: dir}
+	if err := d.openBolt(); err != nil {
+		return err
+	}
+	return errors.Join(d.bolt.bolt.SetUint64([]byte(currentTerm), restoredTerm), d.close(), syncDir(dir))
 }
 
 // writeAtomically has a directory written beside its place, and moves it there.

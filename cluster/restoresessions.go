@@ -10,7 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/ruleset"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -30,7 +32,8 @@ const (
 // RestoreSessions takes sessions with their state from a backup, while the cluster runs. Nodes, tokens,
 // overrides and the sessions that the backup lacks stay as they are. The leader finds owners for
 // restored sessions that weren't open. Each restored session gets an epoch above every epoch in the
-// backup. A backup has no checkpoints, so a restored session's memory is empty, and its next call is told.
+// backup. A restored session's memory is empty, and its next call is told. A backup that includes memory
+// needs [Node.RestoreSessionsWith].
 //
 // Nothing changes unless the backup is whole. After that each session is one write. After an error, the
 // sessions that the counts report are restored, and perhaps also the sessions whose writes were under
@@ -40,16 +43,22 @@ const (
 // for an id that the backup lacks; session_quota; version_mismatch when a newer program wrote
 // the backup, or a node runs an earlier one; those of a write.
 func (n *Node) RestoreSessions(ctx context.Context, backup io.Reader, how driver.SessionRestore) (driver.RestoreCounts, error) {
+	return n.RestoreSessionsWith(ctx, backup, how, nil)
+}
+
+// RestoreSessionsWith is [Node.RestoreSessions] that also takes a backup with memory. The checkpoints of the
+// chosen sessions are in store before the first session is written. A further error is disk_full.
+func (n *Node) RestoreSessionsWith(ctx context.Context, backup io.Reader, how driver.SessionRestore, store checkpoint.Archiver) (driver.RestoreCounts, error) {
 	const keepOpenSessions = false
 	sample := fsm.RestoreSession(&fsm.Session{}, 0, keepOpenSessions) // only for checkRules; it is never proposed
 	if err := firstOf(n.check(ctx), n.checkRules(sample)); err != nil {
 		return driver.RestoreCounts{}, err
 	}
-	s, _, err := readBackup(backup, backupBytesBesides+int64(n.cfg.MaxSessions)*backupBytesPerSession)
+	b, err := readBackup(backup, backupBytesBesides+int64(n.cfg.MaxSessions)*backupBytesPerSession)
 	if err != nil {
 		return driver.RestoreCounts{}, err
 	}
-	rows, err := chooseSessions(s, how.Only)
+	rows, err := chooseSessions(b.snapshot, how.Only)
 	if err != nil {
 		return driver.RestoreCounts{}, err
 	}
@@ -58,10 +67,14 @@ func (n *Node) RestoreSessions(ctx context.Context, backup io.Reader, how driver
 			return driver.RestoreCounts{}, err
 		}
 	}
-	if err := n.exceedEpochsOf(ctx, s); err != nil {
+	r := &sessionRestore{node: n, how: how, counts: driver.RestoreCounts{Total: uint64(len(rows))}}
+	if err := r.importMemory(ctx, b, store, rows); err != nil {
 		return driver.RestoreCounts{}, err
 	}
-	r := &sessionRestore{node: n, how: how, counts: driver.RestoreCounts{Total: uint64(len(rows))}}
+	defer r.memory.release()
+	if err := n.exceedEpochsOf(ctx, b.snapshot); err != nil {
+		return driver.RestoreCounts{}, err
+	}
 	err = r.run(ctx, rows)
 	return r.counts, err
 }
@@ -112,11 +125,30 @@ func (n *Node) exceedEpochsOf(ctx context.Context, s *fsm.Snapshot) error {
 
 // sessionRestore is one run of RestoreSessions.
 type sessionRestore struct {
-	node *Node
-	how  driver.SessionRestore
+	node      *Node
+	how       driver.SessionRestore
+	memory    restoredMemory
+	staysOpen map[driver.SessionID]bool // their checkpoints weren't stored, so they aren't written
 
 	mu     sync.Mutex // guards counts, and orders the calls of OnSession
 	counts driver.RestoreCounts
+}
+
+// importMemory stores the checkpoints of rows, but for those of open sessions that aren't to be replaced.
+func (r *sessionRestore) importMemory(ctx context.Context, b *backup, store checkpoint.Archiver, rows []*fsm.Session) (err error) {
+	r.staysOpen = map[driver.SessionID]bool{}
+	if b.archive != nil && !r.how.Replace {
+		if err := r.node.Consistent(ctx); err != nil {
+			return err
+		}
+		for _, row := range rows {
+			_, missing := r.node.machine.Session(row.ID)
+			r.staysOpen[row.ID] = missing == nil
+		}
+	}
+	wanted := slices.DeleteFunc(slices.Clone(rows), func(row *fsm.Session) bool { return r.staysOpen[row.ID] })
+	r.memory, err = importMemory(ctx, b, store, wanted)
+	return err
 }
 
 // run writes the sessions, and begins no further write after an error or the end of ctx. Writes that
@@ -137,18 +169,20 @@ func (r *sessionRestore) run(ctx context.Context, rows []*fsm.Session) error {
 }
 
 func (r *sessionRestore) write(ctx context.Context, row *fsm.Session) error {
-	ctx, cancel := context.WithTimeout(ctx, r.node.timing.scale(restoreWait))
-	defer cancel()
-	o, err := r.node.propose(ctx, fsm.RestoreSession(row, r.node.cfg.MaxSessions, r.how.Replace))
-	if err != nil && errdefs.ReasonOf(err) != errdefs.Exists {
+	written, err := r.propose(ctx, row)
+	if err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var restored *driver.Session
-	if err == nil {
-		restored = new(r.node.callerCopy(o.Session))
+	if written != nil {
+		restored = new(r.node.callerCopy(written))
 		r.counts.Restored++
+		hasMemory := r.memory.recordOf(row) != nil && written.Pool == row.Pool // Another node's answer has no record.
+		if hasCheckpoint(row) && !hasMemory {
+			r.counts.WithoutMemory++
+		}
 	} else {
 		r.counts.Kept++
 	}
@@ -156,4 +190,23 @@ func (r *sessionRestore) write(ctx context.Context, row *fsm.Session) error {
 		r.how.OnSession(restored, r.counts)
 	}
 	return nil
+}
+
+// propose returns the session as it's restored, or nil if it's open and stays as it is.
+func (r *sessionRestore) propose(ctx context.Context, row *fsm.Session) (*fsm.Session, error) {
+	if r.staysOpen[row.ID] {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.node.timing.scale(restoreWait))
+	defer cancel()
+	command := fsm.RestoreSession(row, r.node.cfg.MaxSessions, r.how.Replace)
+	if record := r.memory.recordOf(row); record != nil {
+		command.GetRestoreSession().Session.Memory = memoryrecord.ToWire(record)
+		command.GetRestoreSession().WithMemory = true
+	}
+	o, err := r.node.propose(ctx, command)
+	if errdefs.ReasonOf(err) == errdefs.Exists {
+		return nil, nil
+	}
+	return o.Session, err
 }

@@ -38,7 +38,12 @@ func (s *state) restoreSession(c *snakepitv1.RestoreSession, epoch uint64) Outco
 	session.Home = ""
 	delete(s.lastHomes, session.ID)
 	s.expired.Remove(session.ID)
-	return s.put(Session{Session: session, Values: values, Memory: memoryrecord.FromBackup(saved, replaced)}, epoch)
+	memory := memoryrecord.FromBackup(saved, replaced)
+	isSamePool := session.Pool == c.GetSession().GetPool() // A checkpoint is code, which only its own pool loads.
+	if c.GetWithMemory() && isSamePool {
+		memory = memoryrecord.FromBackupWithMemory(saved, replaced)
+	}
+	return s.put(Session{Session: session, Values: values, Memory: memory}, epoch)
 }
 
 // restoredValues holds a backup's state to the limits, and gives all its keys a new version.

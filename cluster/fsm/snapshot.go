@@ -63,6 +63,15 @@ func (s *Snapshot) SessionIDs() []driver.SessionID { return slices.Sorted(maps.K
 // Session returns the session with that id, or nil if the snapshot has none.
 func (s *Snapshot) Session(id driver.SessionID) *Session { return s.state.sessions[id] }
 
+// ReplaceSession gives the snapshot another row for a session. With nil it removes the session.
+func (s *Snapshot) ReplaceSession(id driver.SessionID, row *Session) {
+	if row == nil {
+		delete(s.state.sessions, id)
+		return
+	}
+	s.state.sessions[id] = row
+}
+
 // BeginAnew makes the snapshot the registry of a new cluster without nodes.
 func (s *Snapshot) BeginAnew(cluster string, generation uint64) {
 	s.state.beginAnew(cluster, generation)

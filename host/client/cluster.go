@@ -111,20 +111,31 @@ func (c *Client) Rebalance(ctx context.Context, r *snakepitv1.ClusterRebalanceRe
 // Backup writes a backup of the registry: sessions with their state, nodes and
 // processes. The backup is complete only if Backup returns no error.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
-	stream, err := c.cluster().Backup(ctx, &snakepitv1.ClusterBackupRequest{})
+	_, err := c.BackupWith(ctx, w, &snakepitv1.ClusterBackupRequest{})
+	return err
+}
+
+// BackupWith is [Client.Backup] that can include the memory of sessions, and says what the
+// backup has of that. The result is nil if no session has a checkpoint. A checkpoint that
+// can't be read is no error, so look at Lacking.
+func (c *Client) BackupWith(ctx context.Context, w io.Writer, r *snakepitv1.ClusterBackupRequest) (memory *snakepitv1.ClusterBackupMemory, err error) {
+	ctx, cancel := context.WithCancel(ctx) // After an error of w, the host must let go of the checkpoints.
+	defer cancel()
+	stream, err := c.cluster().Backup(ctx, r)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for {
 		piece, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
-			return nil
+			return memory, nil
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
+		memory = piece.GetMemory()
 		if _, err := w.Write(piece.GetData()); err != nil {
-			return err
+			return nil, err
 		}
 	}
 }

@@ -23,12 +23,13 @@ type RestoreOptions struct {
 }
 
 // RestoreSessions takes sessions with their state from what [Client.Backup] wrote, while the
-// host or its cluster goes on. It blocks until the sessions are on disk; ctx bounds that. Nothing
+// host or its cluster goes on. They get their memory too if the backup includes it.
+// It blocks until the sessions are on disk; ctx bounds that. Nothing
 // changes unless the backup is whole. After an error, the restore has come at least as far as the
 // counts say, and it can be repeated.
 //
 // Errors: invalid_arguments for what isn't a whole backup; session_not_found for an id that the
-// backup lacks; session_quota; version_mismatch and unimplemented while a node runs an earlier
+// backup lacks; session_quota; disk_full; version_mismatch and unimplemented while a node runs an earlier
 // version; those of a write; those of the reader backup.
 func (c *Client) RestoreSessions(ctx context.Context, backup io.Reader, o RestoreOptions) (counts *snakepitv1.ClusterRestoreResponse, err error) {
 	ctx, cancel := context.WithCancel(ctx)

@@ -99,6 +99,7 @@ type Settings struct {
 	BackupDir      string // empty: none are written
 	BackupInterval time.Duration
 	BackupKeep     int
+	BackupMemory   bool
 
 	// Of a pool: what its workers are.
 	Adapter               string

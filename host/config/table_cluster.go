@@ -84,5 +84,10 @@ func clusterKnobs() []Knob {
 			Text: "How many of its own backups this host keeps in `backup_dir`. It deletes the oldest.",
 			slot: in(func(s *Settings) *int { return &s.BackupKeep }),
 		},
+		{
+			Name: "backup_memory", Kind: Bool, Default: "false", Scope: OfHost, Layer: layer, Effect: ByRestart,
+			Text: "Whether the backups in `backup_dir` include the checkpoints of `ctx.session.memory`. Each backup is then as large as all checkpoints of the cluster.",
+			slot: in(func(s *Settings) *bool { return &s.BackupMemory }),
+		},
 	}
 }

@@ -15,4 +15,6 @@ type RestoreCounts struct {
 	Total    uint64 // sessions to look at
 	Restored uint64 // sessions that have the backup's state now
 	Kept     uint64 // sessions that were open, and stay as they are
+	// WithoutMemory counts the restored sessions that had a checkpoint, and begin with an empty memory.
+	WithoutMemory uint64
 }

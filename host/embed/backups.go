@@ -2,6 +2,7 @@ package embed
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"strings"
 
@@ -9,6 +10,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // scheduleBackups returns the schedule that the knob backup_dir asks for; nil: none. A host
@@ -29,8 +32,33 @@ func (h *Host) scheduleBackups() *backups.Schedule {
 	node, _, _ := strings.Cut(h.registry.ID(), "-")
 	return &backups.Schedule{
 		Dir: dir, Node: node, Interval: h.set.host.BackupInterval, Keep: h.set.host.BackupKeep,
-		Write: h.registry.Backup, Log: h.logger.Named("backups"),
+		Write: h.writeScheduledBackup, Log: h.logger.Named("backups"),
 	}
+}
+
+// writeScheduledBackup keeps a warning for as long as the latest backup lacks memory that it was to include.
+func (h *Host) writeScheduledBackup(ctx context.Context, w io.Writer) error {
+	report, err := h.writeBackup(ctx, w, h.set.host.BackupMemory)
+	if err != nil {
+		return err
+	}
+	var warning *string
+	if len(report.Reasons) > 0 {
+		warning = new(fmt.Sprintf("the latest backup for backup_dir lacks the memory of %d sessions; %s", report.Lacking, report.Reasons[0]))
+	}
+	h.memory.backupWarning.Store(warning)
+	return nil
+}
+
+func (h *Host) writeBackup(ctx context.Context, w io.Writer, withMemory bool) (checkpoint.BackupReport, error) {
+	if !withMemory {
+		return h.registry.BackupWith(ctx, w, nil)
+	}
+	report, err := h.registry.BackupWith(ctx, w, h.memory.store)
+	if report.Lacking > 0 {
+		h.logger.Named("backups").Error("a backup lacks the memory of sessions", "sessions", report.Lacking, "reasons", strings.Join(report.Reasons, "; "))
+	}
+	return report, err
 }
 
 // registryBackups writes and reads backups for the API.
@@ -41,6 +69,12 @@ var _ rpc.ClusterRestore = registryBackups{}
 // Backup implements rpc.ClusterBackup.
 func (b registryBackups) Backup(ctx context.Context, w io.Writer) error {
 	return b.h.registry.Backup(ctx, w)
+}
+
+// BackupWith is Backup for a request that may ask for the memory of sessions. Package rpc finds it.
+func (b registryBackups) BackupWith(ctx context.Context, w io.Writer, request *snakepitv1.ClusterBackupRequest) (*snakepitv1.ClusterBackupMemory, error) {
+	r, err := b.h.writeBackup(ctx, w, request.GetMemory())
+	return &snakepitv1.ClusterBackupMemory{Included: uint64(r.Included), Lacking: uint64(r.Lacking), Reasons: r.Reasons}, err //nolint:gosec // counts aren't negative
 }
 
 // RestoreSessions implements rpc.ClusterRestore. The registry tells the nodes of a cluster of
@@ -55,7 +89,7 @@ func (b registryBackups) RestoreSessions(ctx context.Context, backup io.Reader, 
 			progress(restored, counts)
 		}
 	}
-	counts, err := b.h.registry.RestoreSessions(ctx, backup, how)
+	counts, err := b.h.registry.RestoreSessionsWith(ctx, backup, how, b.h.memory.store)
 	if counts.Restored > 0 { // Only the level Error is logged by default.
 		b.h.logger.Error("an operator has restored sessions from a backup", "restored", counts.Restored, "kept", counts.Kept, "of", counts.Total, "replace", how.Replace)
 	}

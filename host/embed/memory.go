@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
@@ -22,6 +23,8 @@ type hostMemory struct {
 	store  *memorystore.Store // nil until openMemory
 	server memorystore.Server // answers other nodes
 	local  *checkpoint.Local  // the registry of a private host; nil: the host has a data directory
+
+	backupWarning atomic.Pointer[string] // nil: the latest scheduled backup has all that it was to include
 }
 
 // openMemory makes the store, and gives it to the engine. The store touches nothing before it's used.

@@ -18,6 +18,9 @@ func (h *Host) Warnings() []string {
 	if err := h.backups.Err(); err != nil {
 		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
 	}
+	if warning := h.memory.backupWarning.Load(); warning != nil {
+		all = append(all, *warning)
+	}
 	for _, p := range h.Status().Pools {
 		if time.Now().Before(p.Breaker.RetryAt) {
 			all = append(all, "the circuit breaker of pool "+p.Name+" is open: `snakepit pools --events` says why")

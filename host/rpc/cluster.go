@@ -182,13 +182,29 @@ func (m *clusterServer) Transfer(ctx context.Context, r *snakepitv1.ClusterTrans
 }
 
 // Backup implements snakepitv1.ClusterServer.
-func (m *clusterServer) Backup(_ *snakepitv1.ClusterBackupRequest, stream grpc.ServerStreamingServer[snakepitv1.ClusterBackupResponse]) error {
+func (m *clusterServer) Backup(request *snakepitv1.ClusterBackupRequest, stream grpc.ServerStreamingServer[snakepitv1.ClusterBackupResponse]) error {
 	if m.cluster.Backup == nil {
 		e := errdefs.New(errdefs.Conflict, "this host keeps its sessions in memory: there is nothing to back up")
 		e.Hint = "start it with a data directory: --data-dir DIR"
 		return e
 	}
-	return m.cluster.Backup.Backup(stream.Context(), backupWriter{stream})
+	b, ok := m.cluster.Backup.(memoryBackup)
+	if !ok && request.GetMemory() {
+		return errdefs.New(errdefs.Unimplemented, "this host can't include the memory of sessions in a backup")
+	}
+	if !ok {
+		return m.cluster.Backup.Backup(stream.Context(), backupWriter{stream})
+	}
+	memory, err := b.BackupWith(stream.Context(), backupWriter{stream}, request)
+	if err != nil || memory.GetIncluded()+memory.GetLacking() == 0 {
+		return err
+	}
+	return stream.Send(&snakepitv1.ClusterBackupResponse{Memory: memory})
+}
+
+// memoryBackup is a ClusterBackup that can include the memory of sessions.
+type memoryBackup interface {
+	BackupWith(ctx context.Context, w io.Writer, request *snakepitv1.ClusterBackupRequest) (*snakepitv1.ClusterBackupMemory, error)
 }
 
 // backupWriter sends what is written to it, in messages of at most maxBackupPart.

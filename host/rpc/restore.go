@@ -56,7 +56,7 @@ func (m *clusterServer) Restore(stream restoreStream) error {
 }
 
 func reportRestore(to restoreStream, c driver.RestoreCounts) {
-	_ = to.Send(&snakepitv1.ClusterRestoreResponse{Total: c.Total, Restored: c.Restored, Kept: c.Kept}) // fails only when the client is gone
+	_ = to.Send(&snakepitv1.ClusterRestoreResponse{Total: c.Total, Restored: c.Restored, Kept: c.Kept, WithoutMemory: c.WithoutMemory}) // fails only when the client is gone
 }
 
 // backupReader reads the pieces of a backup that a client sends.

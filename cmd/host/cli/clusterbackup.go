@@ -5,62 +5,123 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/backups"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func (p *program) clusterBackupCommand() *cobra.Command {
-	return p.command(&cobra.Command{
-		Use:   "backup FILE|-",
+	var withMemory bool
+	cmd := p.command(&cobra.Command{
+		Use:   "backup FILE|- [--memory]",
 		Short: "Save the registry to a file",
 		Long: `Save the registry to a file or to stdout, while the host keeps running. The registry has the
 sessions with their state, the nodes and the records of processes. The backup includes every write
-that was acknowledged before it began, but not what Python has in memory. This also works for a host
-that isn't in a cluster.
+that was acknowledged before it began. This also works for a host that isn't in a cluster.
+
+With --memory, the backup also has the last checkpoint of each session's ctx.session.memory, from
+whichever node has it. If a checkpoint can't be read, the backup is written without it, and the
+command names the session and fails.
 
 An existing file is replaced only once the new backup is complete and on disk. The backup contains
 the state of sessions, so protect it accordingly. With the knob backup_dir, a host writes backups on
 a schedule.`,
 		Example: `  snakepit cluster backup /var/backups/snakepit-$(date +%F)
-  snakepit cluster backup - | ssh vault 'cat > snakepit.backup'`,
+  snakepit cluster backup - --memory | ssh vault 'cat > snakepit.backup'`,
 		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, args []string) error {
 		if args[0] == "-" && output.IsTerminal(p.stdout) {
 			return output.Usagef("a backup is binary data: redirect stdout to a file, or name one")
 		}
 		return p.withNode(ctx, func(ctx context.Context, h backend.Node) error {
-			if args[0] == "-" {
-				return h.Backup(ctx, p.stdout)
-			}
-			path, err := p.file(args[0])
-			if err != nil {
+			b := &backupRun{host: h, withMemory: withMemory}
+			if err := p.clusterBackup(ctx, b, args[0]); err != nil {
 				return err
 			}
-			return p.clusterBackup(ctx, h, path)
+			return b.reportLacking(p.stderr)
 		})
 	})
+	cmd.Flags().BoolVar(&withMemory, "memory", false, "include the checkpoints of the sessions' memory")
+	return cmd
 }
 
 // backupResult is what `cluster backup` has written.
 type backupResult struct {
 	Bytes int64  `json:"bytes" doc:"size of the backup"`
 	File  string `json:"file" doc:"the file that was written"`
+
+	WithMemory    uint64 `json:"with_memory,omitempty" doc:"sessions whose checkpoint is in the backup"`
+	WithoutMemory uint64 `json:"without_memory,omitempty" doc:"sessions that have a checkpoint, which isn't in the backup"`
 }
 
-func (p *program) clusterBackup(ctx context.Context, h backend.ClusterReader, path string) error {
-	size, err := backups.WriteFile(path, func(w io.Writer) error { return h.Backup(ctx, w) })
+// clusterBackup writes a backup to the file name; "-" is standard output.
+func (p *program) clusterBackup(ctx context.Context, b *backupRun, name string) error {
+	if name == "-" {
+		return b.write(ctx, p.stdout)
+	}
+	path, err := p.file(name)
+	if err != nil {
+		return err
+	}
+	size, err := backups.WriteFile(path, func(w io.Writer) error { return b.write(ctx, w) })
 	if err != nil {
 		return err
 	}
 	if p.json() {
-		return output.JSON(p.stdout, backupResult{size, path})
+		return output.JSON(p.stdout, backupResult{size, path, b.memory.GetIncluded(), b.memory.GetLacking()})
 	}
-	_, err = fmt.Fprintf(p.stdout, "backed up file=%s bytes=%d\n", output.Cell(path), size)
+	line := fmt.Sprintf("backed up file=%s bytes=%d", output.Cell(path), size)
+	if b.withMemory {
+		line += fmt.Sprintf(" with_memory=%d", b.memory.GetIncluded())
+	}
+	_, err = fmt.Fprintln(p.stdout, line)
 	return err
+}
+
+// memoryBackups is a host that can include the memory of sessions in a backup. A running one can.
+type memoryBackups interface {
+	BackupWith(ctx context.Context, w io.Writer, r *snakepitv1.ClusterBackupRequest) (*snakepitv1.ClusterBackupMemory, error)
+}
+
+// backupRun is one backup of a host.
+type backupRun struct {
+	host       backend.ClusterReader
+	withMemory bool
+	memory     *snakepitv1.ClusterBackupMemory // set by write; nil: no session has a checkpoint
+}
+
+func (b *backupRun) write(ctx context.Context, w io.Writer) (err error) {
+	h, ok := b.host.(memoryBackups)
+	switch {
+	case ok:
+		b.memory, err = h.BackupWith(ctx, w, &snakepitv1.ClusterBackupRequest{Memory: b.withMemory})
+		return err
+	case b.withMemory:
+		return errdefs.New(errdefs.Unimplemented, "this host can't include the memory of sessions in a backup")
+	}
+	return b.host.Backup(ctx, w)
+}
+
+// reportLacking tells of the checkpoints that the backup lacks. They're an error if it was to include them.
+func (b *backupRun) reportLacking(stderr io.Writer) error {
+	lacking := b.memory.GetLacking()
+	if lacking == 0 {
+		return nil
+	}
+	if !b.withMemory {
+		_, _ = fmt.Fprintf(stderr, "snakepit: sessions whose ctx.session.memory isn't in this backup: %d; --memory includes it\n", lacking)
+		return nil
+	}
+	e := errdefs.New(errdefs.NotFound, "the backup is written, but lacks the memory of %d of %d sessions: %s",
+		lacking, lacking+b.memory.GetIncluded(), strings.Join(b.memory.GetReasons(), "; "))
+	e.Hint = "it has their state, and all else; back up again when their nodes or disks are back, or close those sessions"
+	return e
 }
 
 // openBackup opens the file that a command names; "-" is standard input.

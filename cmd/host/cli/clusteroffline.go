@@ -21,6 +21,9 @@ state of a backup. Other nodes then join it with empty data directories. FILE ma
 If the directory already has a registry, that is renamed and not deleted. To take sessions from a
 backup while the cluster keeps running, use snakepit sessions restore.
 
+Sessions get their ctx.session.memory back if the backup was made with --memory. Checkpoints that the
+directory already has are renamed too.
+
 The backup has the cluster's access tokens. In an empty data directory, those that were revoked after
 the backup are valid again, so check snakepit token list.
 
@@ -50,6 +53,7 @@ func (p *program) clusterRestore(name string, past uint64) error {
 	if err != nil {
 		return err
 	}
+	p.noteEmptyMemories(uint64(r.WithoutMemory)) //nolint:gosec // a count isn't negative
 	return p.printOffline("restored", r)
 }
 
@@ -110,6 +114,9 @@ func (p *program) printOffline(done string, r embed.RegistryReport) error {
 	}
 	if r.SetAside != "" {
 		_, _ = fmt.Fprintf(p.stderr, "snakepit: the registry that was there is kept as %s\n", output.Clean(r.SetAside))
+	}
+	if r.MemorySetAside != "" {
+		_, _ = fmt.Fprintf(p.stderr, "snakepit: the checkpoints that were there are kept as %s\n", output.Clean(r.MemorySetAside))
 	}
 	_, err := fmt.Fprintf(p.stdout, "%s data_dir=%s sessions=%d\n", done, output.Cell(r.DataDir), r.Sessions)
 	return err

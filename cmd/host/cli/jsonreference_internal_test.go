@@ -310,6 +310,9 @@ func foreignFields() map[reflect.Type]map[string]string {
 			"sessions":   "sessions in it",
 			"gone":       "ids of the nodes that can't come back",
 			"set_aside":  "new path of the registry that was there; empty: there was none",
+
+			"memory_set_aside": "new path of the checkpoints that were there",
+			"without_memory":   "sessions that had a checkpoint, and begin with an empty memory",
 		},
 		reflect.TypeFor[hardware.Identity](): {
 			"platform":     "operating system and architecture, as linux/amd64",

@@ -23,6 +23,9 @@ no session, all are restored. FILE may be "-" for stdin. The nodes and all other
 they are. If the backup is damaged, nothing changes. After any other error, you can repeat the
 command.
 
+Sessions get their ctx.session.memory back if the backup was made with --memory. Such a backup is
+code that workers run, so restore only a file that you trust.
+
 A session that is already open stays as it is, unless you pass --replace. With that flag, it gets
 the backup's state and a new fencing token, and loses what it has in a worker's memory. A worker
 that is running one of its calls at that moment is killed.`,
@@ -47,6 +50,8 @@ that is running one of its calls at that moment is killed.`,
 type restoredSessions struct {
 	Restored uint64 `json:"restored" doc:"sessions that have the backup's state now"`
 	Kept     uint64 `json:"kept" doc:"sessions that were open, and stay as they are"`
+
+	WithoutMemory uint64 `json:"without_memory,omitempty" doc:"restored sessions that had a checkpoint, and begin with an empty memory"`
 }
 
 func (p *program) restoreSessions(ctx context.Context, h backend.SessionRestorer, backup io.Reader, o backend.RestoreOptions) error {
@@ -64,12 +69,20 @@ func (p *program) restoreSessions(ctx context.Context, h backend.SessionRestorer
 		}
 		return err
 	}
+	p.noteEmptyMemories(counts.GetWithoutMemory())
 	if p.json() {
-		return output.JSON(p.stdout, restoredSessions{counts.GetRestored(), counts.GetKept()})
+		return output.JSON(p.stdout, restoredSessions{counts.GetRestored(), counts.GetKept(), counts.GetWithoutMemory()})
 	}
 	if counts.GetKept() > 0 {
 		_, _ = fmt.Fprintln(p.stderr, "snakepit: sessions that are open were kept; --replace gives them the backup's state")
 	}
 	_, err = fmt.Fprintf(p.stdout, "restored sessions=%d kept=%d\n", counts.GetRestored(), counts.GetKept())
 	return err
+}
+
+// noteEmptyMemories says how many sessions a restore has left without their checkpoint.
+func (p *program) noteEmptyMemories(sessions uint64) {
+	if sessions > 0 {
+		_, _ = fmt.Fprintf(p.stderr, "snakepit: sessions whose ctx.session.memory wasn't restored, and is empty: %d\n", sessions)
+	}
 }

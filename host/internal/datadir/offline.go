@@ -34,6 +34,19 @@ func ReplaceRegistry(dataDir string, build func(aside, registry string) error) e
 	})
 }
 
+// ReplaceFolder renames a folder of a locked data directory, and calls build with the new name; empty:
+// there was none. If build fails, what it has made at path is removed, and the old folder is put back.
+func ReplaceFolder(path string, build func(aside string) error) error {
+	aside, err := setAside(path)
+	if err != nil {
+		return err
+	}
+	if err := build(aside); err != nil {
+		return errors.Join(err, os.RemoveAll(path), putBack(aside, path))
+	}
+	return nil
+}
+
 // setAside renames a folder to a free name, if it exists.
 func setAside(path string) (aside string, err error) {
 	for n := 1; ; n++ {

@@ -1143,7 +1143,9 @@ func (*ClusterTransferResponse) Descriptor() ([]byte, []int) {
 
 // ClusterBackupRequest asks for the registry.
 type ClusterBackupRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Include the checkpoints of the sessions' memory.
+	Memory        bool `protobuf:"varint,1,opt,name=memory,proto3" json:"memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1178,11 +1180,20 @@ func (*ClusterBackupRequest) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
+func (x *ClusterBackupRequest) GetMemory() bool {
+	if x != nil {
+		return x.Memory
+	}
+	return false
+}
+
 // ClusterBackupResponse has a piece of it.
 type ClusterBackupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The next bytes.
-	Data          []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	// Only in the last message, and only if any session has a checkpoint.
+	Memory        *ClusterBackupMemory `protobuf:"bytes,2,opt,name=memory,proto3" json:"memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1224,6 +1235,77 @@ func (x *ClusterBackupResponse) GetData() []byte {
 	return nil
 }
 
+func (x *ClusterBackupResponse) GetMemory() *ClusterBackupMemory {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
+// ClusterBackupMemory says what a backup has of the sessions' memory.
+type ClusterBackupMemory struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Sessions whose checkpoint is in the backup.
+	Included uint64 `protobuf:"varint,1,opt,name=included,proto3" json:"included,omitempty"`
+	// Sessions that have a checkpoint, which isn't in the backup.
+	Lacking uint64 `protobuf:"varint,2,opt,name=lacking,proto3" json:"lacking,omitempty"`
+	// Why, for the first ten of those, if the request asked for memory.
+	Reasons       []string `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClusterBackupMemory) Reset() {
+	*x = ClusterBackupMemory{}
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClusterBackupMemory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClusterBackupMemory) ProtoMessage() {}
+
+func (x *ClusterBackupMemory) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClusterBackupMemory.ProtoReflect.Descriptor instead.
+func (*ClusterBackupMemory) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ClusterBackupMemory) GetIncluded() uint64 {
+	if x != nil {
+		return x.Included
+	}
+	return 0
+}
+
+func (x *ClusterBackupMemory) GetLacking() uint64 {
+	if x != nil {
+		return x.Lacking
+	}
+	return 0
+}
+
+func (x *ClusterBackupMemory) GetReasons() []string {
+	if x != nil {
+		return x.Reasons
+	}
+	return nil
+}
+
 // ClusterRestoreRequest has a piece of a backup.
 type ClusterRestoreRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1239,7 +1321,7 @@ type ClusterRestoreRequest struct {
 
 func (x *ClusterRestoreRequest) Reset() {
 	*x = ClusterRestoreRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1251,7 +1333,7 @@ func (x *ClusterRestoreRequest) String() string {
 func (*ClusterRestoreRequest) ProtoMessage() {}
 
 func (x *ClusterRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[18]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1264,7 +1346,7 @@ func (x *ClusterRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRestoreRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ClusterRestoreRequest) GetData() []byte {
@@ -1296,14 +1378,16 @@ type ClusterRestoreResponse struct {
 	// How many have the backup's state now.
 	Restored uint64 `protobuf:"varint,2,opt,name=restored,proto3" json:"restored,omitempty"`
 	// How many were open, and stay as they are.
-	Kept          uint64 `protobuf:"varint,3,opt,name=kept,proto3" json:"kept,omitempty"`
+	Kept uint64 `protobuf:"varint,3,opt,name=kept,proto3" json:"kept,omitempty"`
+	// Restored sessions that had a checkpoint, and begin with an empty memory.
+	WithoutMemory uint64 `protobuf:"varint,4,opt,name=without_memory,json=withoutMemory,proto3" json:"without_memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterRestoreResponse) Reset() {
 	*x = ClusterRestoreResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1315,7 +1399,7 @@ func (x *ClusterRestoreResponse) String() string {
 func (*ClusterRestoreResponse) ProtoMessage() {}
 
 func (x *ClusterRestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[19]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1328,7 +1412,7 @@ func (x *ClusterRestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRestoreResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRestoreResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ClusterRestoreResponse) GetTotal() uint64 {
@@ -1352,6 +1436,13 @@ func (x *ClusterRestoreResponse) GetKept() uint64 {
 	return 0
 }
 
+func (x *ClusterRestoreResponse) GetWithoutMemory() uint64 {
+	if x != nil {
+		return x.WithoutMemory
+	}
+	return 0
+}
+
 // ClusterMoveSessionRequest says which session is to go where.
 type ClusterMoveSessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1365,7 +1456,7 @@ type ClusterMoveSessionRequest struct {
 
 func (x *ClusterMoveSessionRequest) Reset() {
 	*x = ClusterMoveSessionRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1377,7 +1468,7 @@ func (x *ClusterMoveSessionRequest) String() string {
 func (*ClusterMoveSessionRequest) ProtoMessage() {}
 
 func (x *ClusterMoveSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[20]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1390,7 +1481,7 @@ func (x *ClusterMoveSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMoveSessionRequest.ProtoReflect.Descriptor instead.
 func (*ClusterMoveSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ClusterMoveSessionRequest) GetSession() string {
@@ -1418,7 +1509,7 @@ type ClusterMoveSessionResponse struct {
 
 func (x *ClusterMoveSessionResponse) Reset() {
 	*x = ClusterMoveSessionResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1521,7 @@ func (x *ClusterMoveSessionResponse) String() string {
 func (*ClusterMoveSessionResponse) ProtoMessage() {}
 
 func (x *ClusterMoveSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[21]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,7 +1534,7 @@ func (x *ClusterMoveSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterMoveSessionResponse.ProtoReflect.Descriptor instead.
 func (*ClusterMoveSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ClusterMoveSessionResponse) GetFrom() string {
@@ -1468,7 +1559,7 @@ type ClusterRebalanceRequest struct {
 
 func (x *ClusterRebalanceRequest) Reset() {
 	*x = ClusterRebalanceRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1480,7 +1571,7 @@ func (x *ClusterRebalanceRequest) String() string {
 func (*ClusterRebalanceRequest) ProtoMessage() {}
 
 func (x *ClusterRebalanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[22]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1493,7 +1584,7 @@ func (x *ClusterRebalanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRebalanceRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRebalanceRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ClusterRebalanceRequest) GetPool() string {
@@ -1533,7 +1624,7 @@ type ClusterRebalanceResponse struct {
 
 func (x *ClusterRebalanceResponse) Reset() {
 	*x = ClusterRebalanceResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1545,7 +1636,7 @@ func (x *ClusterRebalanceResponse) String() string {
 func (*ClusterRebalanceResponse) ProtoMessage() {}
 
 func (x *ClusterRebalanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[23]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1558,7 +1649,7 @@ func (x *ClusterRebalanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRebalanceResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRebalanceResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ClusterRebalanceResponse) GetKind() isClusterRebalanceResponse_Kind {
@@ -1619,7 +1710,7 @@ type ClusterBalance struct {
 
 func (x *ClusterBalance) Reset() {
 	*x = ClusterBalance{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1631,7 +1722,7 @@ func (x *ClusterBalance) String() string {
 func (*ClusterBalance) ProtoMessage() {}
 
 func (x *ClusterBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[24]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1644,7 +1735,7 @@ func (x *ClusterBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterBalance.ProtoReflect.Descriptor instead.
 func (*ClusterBalance) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ClusterBalance) GetMoves() uint64 {
@@ -1685,7 +1776,7 @@ type ClusterKept struct {
 
 func (x *ClusterKept) Reset() {
 	*x = ClusterKept{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1697,7 +1788,7 @@ func (x *ClusterKept) String() string {
 func (*ClusterKept) ProtoMessage() {}
 
 func (x *ClusterKept) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[25]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1710,7 +1801,7 @@ func (x *ClusterKept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterKept.ProtoReflect.Descriptor instead.
 func (*ClusterKept) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ClusterKept) GetPool() string {
@@ -1754,7 +1845,7 @@ type ClusterLeftOut struct {
 
 func (x *ClusterLeftOut) Reset() {
 	*x = ClusterLeftOut{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1766,7 +1857,7 @@ func (x *ClusterLeftOut) String() string {
 func (*ClusterLeftOut) ProtoMessage() {}
 
 func (x *ClusterLeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[26]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1779,7 +1870,7 @@ func (x *ClusterLeftOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterLeftOut.ProtoReflect.Descriptor instead.
 func (*ClusterLeftOut) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ClusterLeftOut) GetNode() string {
@@ -1815,7 +1906,7 @@ type ClusterShift struct {
 
 func (x *ClusterShift) Reset() {
 	*x = ClusterShift{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1827,7 +1918,7 @@ func (x *ClusterShift) String() string {
 func (*ClusterShift) ProtoMessage() {}
 
 func (x *ClusterShift) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[27]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1840,7 +1931,7 @@ func (x *ClusterShift) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterShift.ProtoReflect.Descriptor instead.
 func (*ClusterShift) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ClusterShift) GetSession() string {
@@ -1887,7 +1978,7 @@ type ClusterEventsRequest struct {
 
 func (x *ClusterEventsRequest) Reset() {
 	*x = ClusterEventsRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1899,7 +1990,7 @@ func (x *ClusterEventsRequest) String() string {
 func (*ClusterEventsRequest) ProtoMessage() {}
 
 func (x *ClusterEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[28]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1912,7 +2003,7 @@ func (x *ClusterEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterEventsRequest.ProtoReflect.Descriptor instead.
 func (*ClusterEventsRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 // ClusterEventsResponse is what has happened.
@@ -1926,7 +2017,7 @@ type ClusterEventsResponse struct {
 
 func (x *ClusterEventsResponse) Reset() {
 	*x = ClusterEventsResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1938,7 +2029,7 @@ func (x *ClusterEventsResponse) String() string {
 func (*ClusterEventsResponse) ProtoMessage() {}
 
 func (x *ClusterEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[29]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1951,7 +2042,7 @@ func (x *ClusterEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterEventsResponse.ProtoReflect.Descriptor instead.
 func (*ClusterEventsResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ClusterEventsResponse) GetEvents() []*ClusterEvent {
@@ -1986,7 +2077,7 @@ type ClusterEvent struct {
 
 func (x *ClusterEvent) Reset() {
 	*x = ClusterEvent{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1998,7 +2089,7 @@ func (x *ClusterEvent) String() string {
 func (*ClusterEvent) ProtoMessage() {}
 
 func (x *ClusterEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[30]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2011,7 +2102,7 @@ func (x *ClusterEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterEvent.ProtoReflect.Descriptor instead.
 func (*ClusterEvent) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ClusterEvent) GetAt() *timestamppb.Timestamp {
@@ -2079,7 +2170,7 @@ type ClusterListTokensRequest struct {
 
 func (x *ClusterListTokensRequest) Reset() {
 	*x = ClusterListTokensRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2182,7 @@ func (x *ClusterListTokensRequest) String() string {
 func (*ClusterListTokensRequest) ProtoMessage() {}
 
 func (x *ClusterListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[31]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2195,7 @@ func (x *ClusterListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ClusterListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 // ClusterListTokensResponse lists the tokens.
@@ -2118,7 +2209,7 @@ type ClusterListTokensResponse struct {
 
 func (x *ClusterListTokensResponse) Reset() {
 	*x = ClusterListTokensResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2130,7 +2221,7 @@ func (x *ClusterListTokensResponse) String() string {
 func (*ClusterListTokensResponse) ProtoMessage() {}
 
 func (x *ClusterListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[32]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2143,7 +2234,7 @@ func (x *ClusterListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ClusterListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ClusterListTokensResponse) GetTokens() []*ClusterToken {
@@ -2172,7 +2263,7 @@ type ClusterToken struct {
 
 func (x *ClusterToken) Reset() {
 	*x = ClusterToken{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2275,7 @@ func (x *ClusterToken) String() string {
 func (*ClusterToken) ProtoMessage() {}
 
 func (x *ClusterToken) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[33]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2288,7 @@ func (x *ClusterToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterToken.ProtoReflect.Descriptor instead.
 func (*ClusterToken) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ClusterToken) GetId() string {
@@ -2246,7 +2337,7 @@ type ClusterRevokeTokenRequest struct {
 
 func (x *ClusterRevokeTokenRequest) Reset() {
 	*x = ClusterRevokeTokenRequest{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2349,7 @@ func (x *ClusterRevokeTokenRequest) String() string {
 func (*ClusterRevokeTokenRequest) ProtoMessage() {}
 
 func (x *ClusterRevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[34]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2362,7 @@ func (x *ClusterRevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ClusterRevokeTokenRequest) GetId() string {
@@ -2292,7 +2383,7 @@ type ClusterRevokeTokenResponse struct {
 
 func (x *ClusterRevokeTokenResponse) Reset() {
 	*x = ClusterRevokeTokenResponse{}
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2395,7 @@ func (x *ClusterRevokeTokenResponse) String() string {
 func (*ClusterRevokeTokenResponse) ProtoMessage() {}
 
 func (x *ClusterRevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_cluster_proto_msgTypes[35]
+	mi := &file_snakepit_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2408,7 @@ func (x *ClusterRevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*ClusterRevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_snakepit_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ClusterRevokeTokenResponse) GetToken() *ClusterToken {
@@ -2417,18 +2508,25 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x15ClusterForgetResponse\",\n" +
 	"\x16ClusterTransferRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\"\x19\n" +
-	"\x17ClusterTransferResponse\"\x16\n" +
-	"\x14ClusterBackupRequest\"+\n" +
+	"\x17ClusterTransferResponse\".\n" +
+	"\x14ClusterBackupRequest\x12\x16\n" +
+	"\x06memory\x18\x01 \x01(\bR\x06memory\"e\n" +
 	"\x15ClusterBackupResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"a\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\x128\n" +
+	"\x06memory\x18\x02 \x01(\v2 .snakepit.v1.ClusterBackupMemoryR\x06memory\"e\n" +
+	"\x13ClusterBackupMemory\x12\x1a\n" +
+	"\bincluded\x18\x01 \x01(\x04R\bincluded\x12\x18\n" +
+	"\alacking\x18\x02 \x01(\x04R\alacking\x12\x18\n" +
+	"\areasons\x18\x03 \x03(\tR\areasons\"a\n" +
 	"\x15ClusterRestoreRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1a\n" +
 	"\bsessions\x18\x02 \x03(\tR\bsessions\x12\x18\n" +
-	"\areplace\x18\x03 \x01(\bR\areplace\"^\n" +
+	"\areplace\x18\x03 \x01(\bR\areplace\"\x85\x01\n" +
 	"\x16ClusterRestoreResponse\x12\x14\n" +
 	"\x05total\x18\x01 \x01(\x04R\x05total\x12\x1a\n" +
 	"\brestored\x18\x02 \x01(\x04R\brestored\x12\x12\n" +
-	"\x04kept\x18\x03 \x01(\x04R\x04kept\"I\n" +
+	"\x04kept\x18\x03 \x01(\x04R\x04kept\x12%\n" +
+	"\x0ewithout_memory\x18\x04 \x01(\x04R\rwithoutMemory\"I\n" +
 	"\x19ClusterMoveSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\"0\n" +
@@ -2513,7 +2611,7 @@ func file_snakepit_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_cluster_proto_rawDescData
 }
 
-var file_snakepit_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_snakepit_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_snakepit_v1_cluster_proto_goTypes = []any{
 	(*ClusterStatusRequest)(nil),       // 0: snakepit.v1.ClusterStatusRequest
 	(*ClusterStatusResponse)(nil),      // 1: snakepit.v1.ClusterStatusResponse
@@ -2533,72 +2631,74 @@ var file_snakepit_v1_cluster_proto_goTypes = []any{
 	(*ClusterTransferResponse)(nil),    // 15: snakepit.v1.ClusterTransferResponse
 	(*ClusterBackupRequest)(nil),       // 16: snakepit.v1.ClusterBackupRequest
 	(*ClusterBackupResponse)(nil),      // 17: snakepit.v1.ClusterBackupResponse
-	(*ClusterRestoreRequest)(nil),      // 18: snakepit.v1.ClusterRestoreRequest
-	(*ClusterRestoreResponse)(nil),     // 19: snakepit.v1.ClusterRestoreResponse
-	(*ClusterMoveSessionRequest)(nil),  // 20: snakepit.v1.ClusterMoveSessionRequest
-	(*ClusterMoveSessionResponse)(nil), // 21: snakepit.v1.ClusterMoveSessionResponse
-	(*ClusterRebalanceRequest)(nil),    // 22: snakepit.v1.ClusterRebalanceRequest
-	(*ClusterRebalanceResponse)(nil),   // 23: snakepit.v1.ClusterRebalanceResponse
-	(*ClusterBalance)(nil),             // 24: snakepit.v1.ClusterBalance
-	(*ClusterKept)(nil),                // 25: snakepit.v1.ClusterKept
-	(*ClusterLeftOut)(nil),             // 26: snakepit.v1.ClusterLeftOut
-	(*ClusterShift)(nil),               // 27: snakepit.v1.ClusterShift
-	(*ClusterEventsRequest)(nil),       // 28: snakepit.v1.ClusterEventsRequest
-	(*ClusterEventsResponse)(nil),      // 29: snakepit.v1.ClusterEventsResponse
-	(*ClusterEvent)(nil),               // 30: snakepit.v1.ClusterEvent
-	(*ClusterListTokensRequest)(nil),   // 31: snakepit.v1.ClusterListTokensRequest
-	(*ClusterListTokensResponse)(nil),  // 32: snakepit.v1.ClusterListTokensResponse
-	(*ClusterToken)(nil),               // 33: snakepit.v1.ClusterToken
-	(*ClusterRevokeTokenRequest)(nil),  // 34: snakepit.v1.ClusterRevokeTokenRequest
-	(*ClusterRevokeTokenResponse)(nil), // 35: snakepit.v1.ClusterRevokeTokenResponse
-	(*Error)(nil),                      // 36: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 37: google.protobuf.Timestamp
+	(*ClusterBackupMemory)(nil),        // 18: snakepit.v1.ClusterBackupMemory
+	(*ClusterRestoreRequest)(nil),      // 19: snakepit.v1.ClusterRestoreRequest
+	(*ClusterRestoreResponse)(nil),     // 20: snakepit.v1.ClusterRestoreResponse
+	(*ClusterMoveSessionRequest)(nil),  // 21: snakepit.v1.ClusterMoveSessionRequest
+	(*ClusterMoveSessionResponse)(nil), // 22: snakepit.v1.ClusterMoveSessionResponse
+	(*ClusterRebalanceRequest)(nil),    // 23: snakepit.v1.ClusterRebalanceRequest
+	(*ClusterRebalanceResponse)(nil),   // 24: snakepit.v1.ClusterRebalanceResponse
+	(*ClusterBalance)(nil),             // 25: snakepit.v1.ClusterBalance
+	(*ClusterKept)(nil),                // 26: snakepit.v1.ClusterKept
+	(*ClusterLeftOut)(nil),             // 27: snakepit.v1.ClusterLeftOut
+	(*ClusterShift)(nil),               // 28: snakepit.v1.ClusterShift
+	(*ClusterEventsRequest)(nil),       // 29: snakepit.v1.ClusterEventsRequest
+	(*ClusterEventsResponse)(nil),      // 30: snakepit.v1.ClusterEventsResponse
+	(*ClusterEvent)(nil),               // 31: snakepit.v1.ClusterEvent
+	(*ClusterListTokensRequest)(nil),   // 32: snakepit.v1.ClusterListTokensRequest
+	(*ClusterListTokensResponse)(nil),  // 33: snakepit.v1.ClusterListTokensResponse
+	(*ClusterToken)(nil),               // 34: snakepit.v1.ClusterToken
+	(*ClusterRevokeTokenRequest)(nil),  // 35: snakepit.v1.ClusterRevokeTokenRequest
+	(*ClusterRevokeTokenResponse)(nil), // 36: snakepit.v1.ClusterRevokeTokenResponse
+	(*Error)(nil),                      // 37: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 38: google.protobuf.Timestamp
 }
 var file_snakepit_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: snakepit.v1.ClusterStatusResponse.lease:type_name -> snakepit.v1.ClusterLease
 	3,  // 1: snakepit.v1.ClusterStatusResponse.nodes:type_name -> snakepit.v1.ClusterNode
 	5,  // 2: snakepit.v1.ClusterStatusResponse.warnings:type_name -> snakepit.v1.ClusterWarning
 	4,  // 3: snakepit.v1.ClusterNode.disk:type_name -> snakepit.v1.ClusterDisk
-	24, // 4: snakepit.v1.ClusterRebalanceResponse.plan:type_name -> snakepit.v1.ClusterBalance
-	27, // 5: snakepit.v1.ClusterRebalanceResponse.shift:type_name -> snakepit.v1.ClusterShift
-	25, // 6: snakepit.v1.ClusterBalance.kept:type_name -> snakepit.v1.ClusterKept
-	26, // 7: snakepit.v1.ClusterBalance.left_out:type_name -> snakepit.v1.ClusterLeftOut
-	36, // 8: snakepit.v1.ClusterShift.error:type_name -> snakepit.v1.Error
-	30, // 9: snakepit.v1.ClusterEventsResponse.events:type_name -> snakepit.v1.ClusterEvent
-	37, // 10: snakepit.v1.ClusterEvent.at:type_name -> google.protobuf.Timestamp
-	33, // 11: snakepit.v1.ClusterListTokensResponse.tokens:type_name -> snakepit.v1.ClusterToken
-	33, // 12: snakepit.v1.ClusterRevokeTokenResponse.token:type_name -> snakepit.v1.ClusterToken
-	0,  // 13: snakepit.v1.Cluster.Status:input_type -> snakepit.v1.ClusterStatusRequest
-	6,  // 14: snakepit.v1.Cluster.NewToken:input_type -> snakepit.v1.ClusterNewTokenRequest
-	8,  // 15: snakepit.v1.Cluster.Leave:input_type -> snakepit.v1.ClusterLeaveRequest
-	10, // 16: snakepit.v1.Cluster.Remove:input_type -> snakepit.v1.ClusterRemoveRequest
-	12, // 17: snakepit.v1.Cluster.Forget:input_type -> snakepit.v1.ClusterForgetRequest
-	14, // 18: snakepit.v1.Cluster.Transfer:input_type -> snakepit.v1.ClusterTransferRequest
-	16, // 19: snakepit.v1.Cluster.Backup:input_type -> snakepit.v1.ClusterBackupRequest
-	20, // 20: snakepit.v1.Cluster.MoveSession:input_type -> snakepit.v1.ClusterMoveSessionRequest
-	22, // 21: snakepit.v1.Cluster.Rebalance:input_type -> snakepit.v1.ClusterRebalanceRequest
-	28, // 22: snakepit.v1.Cluster.Events:input_type -> snakepit.v1.ClusterEventsRequest
-	31, // 23: snakepit.v1.Cluster.ListTokens:input_type -> snakepit.v1.ClusterListTokensRequest
-	34, // 24: snakepit.v1.Cluster.RevokeToken:input_type -> snakepit.v1.ClusterRevokeTokenRequest
-	18, // 25: snakepit.v1.Cluster.Restore:input_type -> snakepit.v1.ClusterRestoreRequest
-	1,  // 26: snakepit.v1.Cluster.Status:output_type -> snakepit.v1.ClusterStatusResponse
-	7,  // 27: snakepit.v1.Cluster.NewToken:output_type -> snakepit.v1.ClusterNewTokenResponse
-	9,  // 28: snakepit.v1.Cluster.Leave:output_type -> snakepit.v1.ClusterLeaveResponse
-	11, // 29: snakepit.v1.Cluster.Remove:output_type -> snakepit.v1.ClusterRemoveResponse
-	13, // 30: snakepit.v1.Cluster.Forget:output_type -> snakepit.v1.ClusterForgetResponse
-	15, // 31: snakepit.v1.Cluster.Transfer:output_type -> snakepit.v1.ClusterTransferResponse
-	17, // 32: snakepit.v1.Cluster.Backup:output_type -> snakepit.v1.ClusterBackupResponse
-	21, // 33: snakepit.v1.Cluster.MoveSession:output_type -> snakepit.v1.ClusterMoveSessionResponse
-	23, // 34: snakepit.v1.Cluster.Rebalance:output_type -> snakepit.v1.ClusterRebalanceResponse
-	29, // 35: snakepit.v1.Cluster.Events:output_type -> snakepit.v1.ClusterEventsResponse
-	32, // 36: snakepit.v1.Cluster.ListTokens:output_type -> snakepit.v1.ClusterListTokensResponse
-	35, // 37: snakepit.v1.Cluster.RevokeToken:output_type -> snakepit.v1.ClusterRevokeTokenResponse
-	19, // 38: snakepit.v1.Cluster.Restore:output_type -> snakepit.v1.ClusterRestoreResponse
-	26, // [26:39] is the sub-list for method output_type
-	13, // [13:26] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	18, // 4: snakepit.v1.ClusterBackupResponse.memory:type_name -> snakepit.v1.ClusterBackupMemory
+	25, // 5: snakepit.v1.ClusterRebalanceResponse.plan:type_name -> snakepit.v1.ClusterBalance
+	28, // 6: snakepit.v1.ClusterRebalanceResponse.shift:type_name -> snakepit.v1.ClusterShift
+	26, // 7: snakepit.v1.ClusterBalance.kept:type_name -> snakepit.v1.ClusterKept
+	27, // 8: snakepit.v1.ClusterBalance.left_out:type_name -> snakepit.v1.ClusterLeftOut
+	37, // 9: snakepit.v1.ClusterShift.error:type_name -> snakepit.v1.Error
+	31, // 10: snakepit.v1.ClusterEventsResponse.events:type_name -> snakepit.v1.ClusterEvent
+	38, // 11: snakepit.v1.ClusterEvent.at:type_name -> google.protobuf.Timestamp
+	34, // 12: snakepit.v1.ClusterListTokensResponse.tokens:type_name -> snakepit.v1.ClusterToken
+	34, // 13: snakepit.v1.ClusterRevokeTokenResponse.token:type_name -> snakepit.v1.ClusterToken
+	0,  // 14: snakepit.v1.Cluster.Status:input_type -> snakepit.v1.ClusterStatusRequest
+	6,  // 15: snakepit.v1.Cluster.NewToken:input_type -> snakepit.v1.ClusterNewTokenRequest
+	8,  // 16: snakepit.v1.Cluster.Leave:input_type -> snakepit.v1.ClusterLeaveRequest
+	10, // 17: snakepit.v1.Cluster.Remove:input_type -> snakepit.v1.ClusterRemoveRequest
+	12, // 18: snakepit.v1.Cluster.Forget:input_type -> snakepit.v1.ClusterForgetRequest
+	14, // 19: snakepit.v1.Cluster.Transfer:input_type -> snakepit.v1.ClusterTransferRequest
+	16, // 20: snakepit.v1.Cluster.Backup:input_type -> snakepit.v1.ClusterBackupRequest
+	21, // 21: snakepit.v1.Cluster.MoveSession:input_type -> snakepit.v1.ClusterMoveSessionRequest
+	23, // 22: snakepit.v1.Cluster.Rebalance:input_type -> snakepit.v1.ClusterRebalanceRequest
+	29, // 23: snakepit.v1.Cluster.Events:input_type -> snakepit.v1.ClusterEventsRequest
+	32, // 24: snakepit.v1.Cluster.ListTokens:input_type -> snakepit.v1.ClusterListTokensRequest
+	35, // 25: snakepit.v1.Cluster.RevokeToken:input_type -> snakepit.v1.ClusterRevokeTokenRequest
+	19, // 26: snakepit.v1.Cluster.Restore:input_type -> snakepit.v1.ClusterRestoreRequest
+	1,  // 27: snakepit.v1.Cluster.Status:output_type -> snakepit.v1.ClusterStatusResponse
+	7,  // 28: snakepit.v1.Cluster.NewToken:output_type -> snakepit.v1.ClusterNewTokenResponse
+	9,  // 29: snakepit.v1.Cluster.Leave:output_type -> snakepit.v1.ClusterLeaveResponse
+	11, // 30: snakepit.v1.Cluster.Remove:output_type -> snakepit.v1.ClusterRemoveResponse
+	13, // 31: snakepit.v1.Cluster.Forget:output_type -> snakepit.v1.ClusterForgetResponse
+	15, // 32: snakepit.v1.Cluster.Transfer:output_type -> snakepit.v1.ClusterTransferResponse
+	17, // 33: snakepit.v1.Cluster.Backup:output_type -> snakepit.v1.ClusterBackupResponse
+	22, // 34: snakepit.v1.Cluster.MoveSession:output_type -> snakepit.v1.ClusterMoveSessionResponse
+	24, // 35: snakepit.v1.Cluster.Rebalance:output_type -> snakepit.v1.ClusterRebalanceResponse
+	30, // 36: snakepit.v1.Cluster.Events:output_type -> snakepit.v1.ClusterEventsResponse
+	33, // 37: snakepit.v1.Cluster.ListTokens:output_type -> snakepit.v1.ClusterListTokensResponse
+	36, // 38: snakepit.v1.Cluster.RevokeToken:output_type -> snakepit.v1.ClusterRevokeTokenResponse
+	20, // 39: snakepit.v1.Cluster.Restore:output_type -> snakepit.v1.ClusterRestoreResponse
+	27, // [27:40] is the sub-list for method output_type
+	14, // [14:27] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_cluster_proto_init() }
@@ -2608,7 +2708,7 @@ func file_snakepit_v1_cluster_proto_init() {
 	}
 	file_snakepit_v1_error_proto_init()
 	file_snakepit_v1_cluster_proto_msgTypes[3].OneofWrappers = []any{}
-	file_snakepit_v1_cluster_proto_msgTypes[23].OneofWrappers = []any{
+	file_snakepit_v1_cluster_proto_msgTypes[24].OneofWrappers = []any{
 		(*ClusterRebalanceResponse_Plan)(nil),
 		(*ClusterRebalanceResponse_Shift)(nil),
 	}
@@ -2618,7 +2718,7 @@ func file_snakepit_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_cluster_proto_rawDesc), len(file_snakepit_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   36,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

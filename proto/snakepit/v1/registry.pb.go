@@ -1762,13 +1762,16 @@ func (x *SetLeaseLength) GetTerm() uint64 {
 type RestoreSession struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The session, with its state. Its owner, home, epoch and versions are ignored. Its
-	// memory becomes empty, and gets lost_unknown.
+	// memory becomes empty, and gets lost_unknown, unless with_memory is set.
 	Session *SessionRecord `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
 	// How many sessions there may be.
 	Limit uint64 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// An open session of that id gets the state, and keeps its owner and settings.
 	// Otherwise such a session stays as it is.
-	Replace       bool `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"`
+	Replace bool `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"`
+	// The checkpoint of the session's memory is in the proposer's store, and the session keeps
+	// it. That doesn't hold for an open session of another pool. From level 6.
+	WithMemory    bool `protobuf:"varint,4,opt,name=with_memory,json=withMemory,proto3" json:"with_memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1820,6 +1823,13 @@ func (x *RestoreSession) GetLimit() uint64 {
 func (x *RestoreSession) GetReplace() bool {
 	if x != nil {
 		return x.Replace
+	}
+	return false
+}
+
+func (x *RestoreSession) GetWithMemory() bool {
+	if x != nil {
+		return x.WithMemory
 	}
 	return false
 }
@@ -4904,11 +4914,13 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x121\n" +
 	"\x06length\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06length\x12\x12\n" +
-	"\x04term\x18\x04 \x01(\x04R\x04term\"v\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\"\x97\x01\n" +
 	"\x0eRestoreSession\x124\n" +
 	"\asession\x18\x01 \x01(\v2\x1a.snakepit.v1.SessionRecordR\asession\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x04R\x05limit\x12\x18\n" +
-	"\areplace\x18\x03 \x01(\bR\areplace\"X\n" +
+	"\areplace\x18\x03 \x01(\bR\areplace\x12\x1f\n" +
+	"\vwith_memory\x18\x04 \x01(\bR\n" +
+	"withMemory\"X\n" +
 	"\n" +
 	"StoreTools\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +

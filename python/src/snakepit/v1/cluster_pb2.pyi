@@ -191,14 +191,28 @@ class ClusterTransferResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class ClusterBackupRequest(_message.Message):
-    __slots__ = ()
-    def __init__(self) -> None: ...
+    __slots__ = ("memory",)
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
+    memory: bool
+    def __init__(self, memory: _Optional[bool] = ...) -> None: ...
 
 class ClusterBackupResponse(_message.Message):
-    __slots__ = ("data",)
+    __slots__ = ("data", "memory")
     DATA_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_FIELD_NUMBER: _ClassVar[int]
     data: bytes
-    def __init__(self, data: _Optional[bytes] = ...) -> None: ...
+    memory: ClusterBackupMemory
+    def __init__(self, data: _Optional[bytes] = ..., memory: _Optional[_Union[ClusterBackupMemory, _Mapping]] = ...) -> None: ...
+
+class ClusterBackupMemory(_message.Message):
+    __slots__ = ("included", "lacking", "reasons")
+    INCLUDED_FIELD_NUMBER: _ClassVar[int]
+    LACKING_FIELD_NUMBER: _ClassVar[int]
+    REASONS_FIELD_NUMBER: _ClassVar[int]
+    included: int
+    lacking: int
+    reasons: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, included: _Optional[int] = ..., lacking: _Optional[int] = ..., reasons: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ClusterRestoreRequest(_message.Message):
     __slots__ = ("data", "sessions", "replace")
@@ -211,14 +225,16 @@ class ClusterRestoreRequest(_message.Message):
     def __init__(self, data: _Optional[bytes] = ..., sessions: _Optional[_Iterable[str]] = ..., replace: _Optional[bool] = ...) -> None: ...
 
 class ClusterRestoreResponse(_message.Message):
-    __slots__ = ("total", "restored", "kept")
+    __slots__ = ("total", "restored", "kept", "without_memory")
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     RESTORED_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
+    WITHOUT_MEMORY_FIELD_NUMBER: _ClassVar[int]
     total: int
     restored: int
     kept: int
-    def __init__(self, total: _Optional[int] = ..., restored: _Optional[int] = ..., kept: _Optional[int] = ...) -> None: ...
+    without_memory: int
+    def __init__(self, total: _Optional[int] = ..., restored: _Optional[int] = ..., kept: _Optional[int] = ..., without_memory: _Optional[int] = ...) -> None: ...
 
 class ClusterMoveSessionRequest(_message.Message):
     __slots__ = ("session", "node")

@@ -262,14 +262,16 @@ class SetLeaseLength(_message.Message):
     def __init__(self, id: _Optional[str] = ..., incarnation: _Optional[int] = ..., length: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., term: _Optional[int] = ...) -> None: ...
 
 class RestoreSession(_message.Message):
-    __slots__ = ("session", "limit", "replace")
+    __slots__ = ("session", "limit", "replace", "with_memory")
     SESSION_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     REPLACE_FIELD_NUMBER: _ClassVar[int]
+    WITH_MEMORY_FIELD_NUMBER: _ClassVar[int]
     session: SessionRecord
     limit: int
     replace: bool
-    def __init__(self, session: _Optional[_Union[SessionRecord, _Mapping]] = ..., limit: _Optional[int] = ..., replace: _Optional[bool] = ...) -> None: ...
+    with_memory: bool
+    def __init__(self, session: _Optional[_Union[SessionRecord, _Mapping]] = ..., limit: _Optional[int] = ..., replace: _Optional[bool] = ..., with_memory: _Optional[bool] = ...) -> None: ...
 
 class StoreTools(_message.Message):
     __slots__ = ("id", "incarnation", "content")

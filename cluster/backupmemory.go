@@ -1,0 +1,115 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/cluster/internal/memoryrecord"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+const (
+	// maxPinTries is how many checkpoints of one session a backup tries, each newer than the last.
+	maxPinTries = 16
+	// maxReasons bounds BackupReport.Reasons.
+	maxReasons = 10
+)
+
+// BackupWith is [Node.Backup] that includes the checkpoints of the sessions' memory, unless store is nil.
+//
+// It pins all checkpoints before it writes. If a session's checkpoint is gone by then, the backup has the
+// session as it is a moment later, with its newer state and checkpoint, or not at all if it was closed. A
+// checkpoint that can't be read is no error: the backup has the session's state, and the report says why.
+func (n *Node) BackupWith(ctx context.Context, w io.Writer, store checkpoint.Archiver) (checkpoint.BackupReport, error) {
+	s, err := n.currentSnapshot(ctx)
+	if err != nil {
+		return checkpoint.BackupReport{}, err
+	}
+	if store == nil {
+		return checkpoint.BackupReport{Lacking: len(withCheckpoints(s))}, writeBackup(ctx, w, s, n.ID(), backupFormat)
+	}
+	b := &memoryBackup{node: n, snapshot: s, export: store.Export(ctx), unpinned: map[driver.SessionID]error{}}
+	defer b.export.Close()
+	return b.write(ctx, w)
+}
+
+// memoryBackup is one run of BackupWith.
+type memoryBackup struct {
+	node     *Node
+	snapshot *fsm.Snapshot
+	export   checkpoint.Export
+	unpinned map[driver.SessionID]error
+}
+
+func (b *memoryBackup) write(ctx context.Context, w io.Writer) (checkpoint.BackupReport, error) {
+	for _, row := range withCheckpoints(b.snapshot) {
+		if err := b.pin(ctx, row); err != nil {
+			return checkpoint.BackupReport{}, err
+		}
+	}
+	if err := writeBackup(ctx, w, b.snapshot, b.node.ID(), formatWithMemory); err != nil {
+		return checkpoint.BackupReport{}, err
+	}
+	unread, err := b.export.Write(ctx, w)
+	if err != nil {
+		return checkpoint.BackupReport{}, err
+	}
+	return b.report(unread), nil
+}
+
+// pin pins a session's checkpoint, or else a newer one, whose row it puts into the snapshot.
+func (b *memoryBackup) pin(ctx context.Context, row *fsm.Session) error {
+	for try := 1; hasCheckpoint(row); try++ {
+		pinErr := b.export.Pin(ctx, memoryRegistry{b.node}.rowOf(row))
+		if errdefs.ReasonOf(pinErr) != errdefs.NotFound {
+			return pinErr
+		}
+		if err := b.node.Consistent(ctx); err != nil {
+			return err
+		}
+		newer, missing := b.node.machine.Session(row.ID)
+		if missing != nil {
+			b.snapshot.ReplaceSession(row.ID, nil)
+			return nil
+		}
+		if try == maxPinTries || memoryrecord.OrZero(newer.Memory).Manifest == row.Memory.Manifest {
+			b.unpinned[row.ID] = pinErr
+			return nil
+		}
+		b.snapshot.ReplaceSession(row.ID, newer)
+		row = newer
+	}
+	return nil
+}
+
+func (b *memoryBackup) report(unread map[checkpoint.Hash]error) (r checkpoint.BackupReport) {
+	for _, row := range withCheckpoints(b.snapshot) {
+		err := firstOf(b.unpinned[row.ID], unread[row.Memory.Manifest])
+		if err == nil {
+			r.Included++
+			continue
+		}
+		r.Lacking++
+		if len(r.Reasons) < maxReasons {
+			r.Reasons = append(r.Reasons, fmt.Sprintf("session %q: %s", names.Cut(string(row.ID)), errdefs.Of(err).Message))
+		}
+	}
+	return r
+}
+
+// withCheckpoints lists the sessions that have a checkpoint, by their ids.
+func withCheckpoints(s *fsm.Snapshot) (rows []*fsm.Session) {
+	for _, id := range s.SessionIDs() {
+		if row := s.Session(id); hasCheckpoint(row) {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+func hasCheckpoint(row *fsm.Session) bool { return row.Memory != nil && !row.Memory.Manifest.IsZero() }
