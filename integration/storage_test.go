@@ -22,15 +22,7 @@ import (
 func TestDataOfFormat1OpensWhole(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	data := filepath.Join(p.dir, "data")
-	archive, err := zip.OpenReader(filepath.Join("testdata", "format1.zip"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer archive.Close()
-	if err := os.CopyFS(data, archive); err != nil {
-		t.Fatal(err)
-	}
+	data := p.unpackData(t, "format1.zip")
 	s := p.serve(t, p.adapter(t, "node.py"), "--workers", "1", "--data-dir", data)
 	for session, want := range map[string][]string{"a": {"first", "second"}, "b": {"other"}} {
 		got := decode[struct {
@@ -47,4 +39,35 @@ func TestDataOfFormat1OpensWhole(t *testing.T) {
 	if code := s.stop(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit %d\n%s", code, s.stderr)
 	}
+}
+
+// TestDataOfFormat4OpensWhole wakes a session from a stored checkpoint, and then from a stored backup with memory.
+//
+// testdata/format4.zip was made so: `serve --adapter diary.py --workers 1 --set session_durability=sync`,
+// `call add entry=1 --session ann`, `call add_with_state entry=2 --session ann`, `cluster backup --memory`
+// into the file `backup` of the data directory, SIGTERM. It has that file, and the folders `registry` and `memory`.
+func TestDataOfFormat4OpensWhole(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	data := p.unpackData(t, "format4.zip")
+	ann := p.diaryHost(t, "pool_size=1").session(t, "ann")
+	ann.want(1, 2)
+	ann.add(3)
+	p.must(t, "sessions", "restore", "--data-dir", data, filepath.Join(data, "backup"), "--replace")
+	ann.want(1, 2)
+}
+
+// unpackData makes the place's data directory from an archive in testdata, and returns its path.
+func (p *place) unpackData(t *testing.T, name string) string {
+	t.Helper()
+	archive, err := zip.OpenReader(filepath.Join("testdata", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer archive.Close()
+	data := filepath.Join(p.dir, "data")
+	if err := os.CopyFS(data, archive); err != nil {
+		t.Fatal(err)
+	}
+	return data
 }
