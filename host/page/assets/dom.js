@@ -54,7 +54,7 @@ export function table(items, columns, empty) {
   if (!items.length) return h("p", { class: "quiet" }, empty);
   const shown = Object.entries(columns).filter(([, cell]) => cell);
   const [[, nameOf]] = shown;
-  const row = (item) => h("tr", { "data-key": nameOf(item) }, shown.map(([, cell], i) => h(i ? "td" : "th", { scope: !i && "row" }, cell(item))));
+  const row = (item) => h("tr", { "data-key": nameOf(item) }, shown.map(([name, cell], i) => h(i ? "td" : "th", { scope: !i && "row", "data-key": name }, cell(item))));
   const head = h("thead", {}, h("tr", {}, shown.map(([name]) => h("th", { scope: "col" }, name))));
   return h("div", { class: "wide", tabindex: 0, "data-key": "table" }, h("table", {}, head, h("tbody", {}, items.map(row))));
 }
