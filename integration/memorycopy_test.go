@@ -3,10 +3,12 @@
 package integration_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
@@ -104,4 +106,27 @@ func TestAnyNodeCopiesASessionAndShowsItsMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	copied.want(1, 2, 3)
+}
+
+func TestCopiesOfABusyConcurrentSessionAreOfOneMoment(t *testing.T) {
+	t.Parallel()
+	busy := newPlace(t).diaryHost(t, "slots=4").session(t, "busy", snakepit.Concurrent())
+	busy.do("add_twice", map[string]any{"entry": 1})
+	var callers sync.WaitGroup
+	defer callers.Wait()
+	for range 3 {
+		callers.Go(func() {
+			for range 30 {
+				if err := busy.try("add_twice", map[string]any{"entry": 1}); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	for i := range 10 {
+		before := len(busy.read().Entries)
+		if got := busy.copyTo(fmt.Sprint("copy-", i)).read(); len(got.Entries)%2 != 0 || len(got.Entries) < before || got.Loss != nil {
+			t.Errorf("copy %d has %d entries and the loss %+v, after %d entries", i, len(got.Entries), got.Loss, before)
+		}
+	}
 }
