@@ -58,7 +58,7 @@ func newHost(b *testing.B, room int, knobs ...string) *host {
 func (h *host) start() {
 	h.b.Helper()
 	args := []string{"serve", "testdata/arrays.py", "--workers", "2", "--data-dir", filepath.Join(h.dir, "data"), "-o", "json"}
-	for _, knob := range append([]string{"python=" + program.Python(h.b)}, h.knobs...) {
+	for _, knob := range append([]string{"python=" + program.Python(h.b), "queue_timeout=" + patience.String()}, h.knobs...) {
 		args = append(args, "--set", knob)
 	}
 	cmd := exec.Command(filepath.Join(program.Root(h.b), "bin", "snakepit"), args...)

@@ -60,10 +60,11 @@ func (h *host) callsPerSecond(sessions []string, tool string) float64 {
 	return float64(calls.Load()) / time.Since(began).Seconds()
 }
 
-// BenchmarkMemorySleepers takes its growths from the first tenth of the sessions to all of them.
+// BenchmarkMemorySleepers takes its growths from the first fifth of the sessions to all of them. Until then the
+// host also grows by its buffers, and by the room that it leaves to its garbage collector.
 func BenchmarkMemorySleepers(b *testing.B) {
 	all := names("s", shrunk(10_000))
-	few := len(all) / 10
+	few := len(all) / 5
 	h := newHost(b, len(all)*(mib+8*kib), "sleep_after=100ms")
 	h.putToSleep(all[:few])
 	hostBefore, workersBefore := h.resident()
