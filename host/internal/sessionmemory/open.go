@@ -261,7 +261,7 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	}
 	if lost != nil && !lost.IsExact {
 		m.keeper.count.uncountedLosses.Add(1)
-		m.keeper.Log.Warn("a session goes on from its last checkpoint, and may have lost calls", "session", m.id, "checkpoint", row.TakenAt)
+		m.keeper.Log.Warn("a session goes on from its last checkpoint, and may have lost calls", "session", m.id)
 	}
 	m.setDict(d)
 	return nil
