@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,7 +13,9 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -163,4 +166,41 @@ func TestClusterBacksUpAndRestoresMemoryBesideCalls(t *testing.T) {
 			t.Errorf("the backup of node %d has %v of %v, and the loss %+v", i+1, got.Entries, all, got.Loss)
 		}
 	}
+}
+
+func TestLargeBackupPassesThroughTheHostWithoutFillingItsMemory(t *testing.T) {
+	t.Parallel()
+	const size = 384 << 20
+	p := newPlace(t)
+	h := p.diaryHost(t, "pool_size=1", "session_durability=sync")
+	data, file := "--data-dir="+h.dataDir(), filepath.Join(p.dir, "backup")
+	h.session(t, "ann").add(1)
+	h.session(t, "ann", snakepit.Timeout(5*time.Minute)).do("fill", map[string]any{"size": size})
+	p.must(t, "sessions", "copy", data, "ann", "copy")
+	before := peakMemory(t, h.cmd.Process.Pid)
+
+	p.must(t, "cluster", "backup", data, file, "--memory")
+	if st, err := os.Stat(file); err != nil || st.Size() < size || st.Size() > size+size/100 {
+		t.Fatalf("the backup of two sessions that share %d bytes: %+v, %v", size, st, err)
+	}
+	p.must(t, "sessions", "close", data, "ann")
+	p.must(t, "sessions", "close", data, "copy")
+	eventually(t, "files of closed sessions stay", func() bool { return len(storedFiles(h.dataDir())) == 0 })
+	p.must(t, "sessions", "restore", data, file, "copy")
+	if growth := peakMemory(t, h.cmd.Process.Pid) - before; growth > size/2 {
+		t.Errorf("the host's memory has grown by %d MiB", growth>>20)
+	}
+	h.session(t, "copy").want(1)
+}
+
+// peakMemory returns the most bytes that a process has had resident.
+func peakMemory(t *testing.T, pid int) int {
+	t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, line, _ := strings.Cut(string(status), "VmHWM:")
+	var kibibytes int
+	if _, scanErr := fmt.Sscan(line, &kibibytes); err != nil || scanErr != nil {
+		t.Fatal(err, scanErr)
+	}
+	return kibibytes << 10
 }
