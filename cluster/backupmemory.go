@@ -33,7 +33,7 @@ func (n *Node) BackupWith(ctx context.Context, w io.Writer, store checkpoint.Arc
 	if store == nil {
 		return checkpoint.BackupReport{Lacking: len(withCheckpoints(s))}, writeBackup(ctx, w, s, n.ID(), backupFormat)
 	}
-	b := &memoryBackup{node: n, snapshot: s, export: store.Export(ctx), unpinned: map[driver.SessionID]error{}}
+	b := &memoryBackup{node: n, snapshot: s, export: store.Export(), unpinned: map[driver.SessionID]error{}}
 	defer b.export.Close()
 	return b.write(ctx, w)
 }
@@ -75,7 +75,7 @@ func (b *memoryBackup) pin(ctx context.Context, row *fsm.Session) error {
 		newer, missing := b.node.machine.Session(row.ID)
 		if missing != nil {
 			b.snapshot.ReplaceSession(row.ID, nil)
-			return nil
+			return nil //nolint:nilerr // the session was closed, which is no failure of the backup
 		}
 		if try == maxPinTries || memoryrecord.OrZero(newer.Memory).Manifest == row.Memory.Manifest {
 			b.unpinned[row.ID] = pinErr

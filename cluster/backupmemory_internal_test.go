@@ -19,7 +19,7 @@ type scriptedStore struct {
 	wanted []checkpoint.Hash
 }
 
-func (s *scriptedStore) Export(context.Context) checkpoint.Export       { return s }
+func (s *scriptedStore) Export() checkpoint.Export                      { return s }
 func (s *scriptedStore) Pin(_ context.Context, of checkpoint.Row) error { return s.pin(of) }
 func (*scriptedStore) Close()                                           {}
 

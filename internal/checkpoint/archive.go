@@ -7,8 +7,8 @@ import (
 
 // Archiver writes checkpoints into a backup, and takes them from one. Its part of a backup is an archive.
 type Archiver interface {
-	// Export begins an archive. ctx bounds the whole export.
-	Export(ctx context.Context) Export
+	// Export begins an archive. It doesn't block.
+	Export() Export
 	// Import reads an archive to its end, checks all of it, and stores the wanted checkpoints on this
 	// node's disk. After an error it has kept nothing.
 	//
@@ -19,7 +19,8 @@ type Archiver interface {
 // Export is an archive that is being written. It's for one goroutine.
 type Export interface {
 	// Pin adds a row's checkpoint, and keeps it from being removed until Close, on whichever node has it.
-	// It fails with not_found if no node that answers has the whole checkpoint.
+	// It fails with not_found if no node that answers has the whole checkpoint. The pins on other nodes
+	// end with ctx, so ctx must last until Close.
 	Pin(ctx context.Context, of Row) error
 	// Write writes the pinned checkpoints. It goes on after a checkpoint that can't be read, and returns
 	// the reason in unread. err is that of w or of ctx.

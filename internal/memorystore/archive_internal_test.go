@@ -18,7 +18,7 @@ import (
 // pinned begins an export of sessions.
 func (r *rig) pinned(ids ...driver.SessionID) checkpoint.Export {
 	r.tb.Helper()
-	e := r.Export(r.tb.Context())
+	e := r.Export()
 	for _, id := range ids {
 		must(r.tb, e.Pin(r.tb.Context(), r.registry.row(r.tb, id)))
 	}
@@ -102,7 +102,7 @@ func TestPinSaysWhereTheCheckpointIsMissing(t *testing.T) {
 	for _, node := range []*testNode{a, b, c} {
 		must(t, ignoreMissing(os.Remove(node.pathOf("one"))))
 	}
-	e := a.Export(t.Context())
+	e := a.Export()
 	defer e.Close()
 	err := e.Pin(t.Context(), a.registry.row(t, "ann"))
 	if errdefs.ReasonOf(err) != errdefs.NotFound || strings.Count(err.Error(), "missing") != 3 {

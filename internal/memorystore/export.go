@@ -23,10 +23,10 @@ type export struct {
 }
 
 // Export implements [checkpoint.Archiver].
-func (s *Store) Export(ctx context.Context) checkpoint.Export {
+func (s *Store) Export() checkpoint.Export {
 	e := &export{s: s, holders: map[hash][]string{}}
 	if s.peers != nil {
-		e.remote = newRemotePins(ctx, s.peers)
+		e.remote = newRemotePins(s.peers)
 	}
 	return e
 }
@@ -46,7 +46,7 @@ func (e *export) Pin(ctx context.Context, of checkpoint.Row) error {
 		return errdefs.New(errdefs.NotFound, "in %s, %s", e.s.cfg.Dir, errdefs.Of(localErr).Message)
 	default:
 		var failed failures
-		holders, failed = e.remote.pin(h, of.Nodes)
+		holders, failed = e.remote.pin(ctx, h, of.Nodes)
 		if ctx.Err() != nil {
 			return errdefs.Ended(ctx, "while the checkpoints for a backup were looked for")
 		}

@@ -88,7 +88,6 @@ func (s *Store) servePins(stream snakepitv1.Memory_PinServer) error {
 
 // remotePins keeps checkpoints on other nodes, by one stream to each node. It's for one goroutine.
 type remotePins struct {
-	life    context.Context //nolint:containedctx // the streams outlive the calls that open them
 	peers   *peers
 	streams map[string]*pinStream
 }
@@ -100,20 +99,20 @@ type pinStream struct {
 	err    error
 }
 
-func newRemotePins(life context.Context, p *peers) *remotePins {
-	return &remotePins{life: life, peers: p, streams: map[string]*pinStream{}}
+func newRemotePins(p *peers) *remotePins {
+	return &remotePins{peers: p, streams: map[string]*pinStream{}}
 }
 
 // pin pins a checkpoint on each of the recorded nodes, so that one of them may fail later. If none of them
 // has it, pin asks the other nodes.
-func (p *remotePins) pin(h hash, recorded []string) (holders []string, failed failures) {
+func (p *remotePins) pin(ctx context.Context, h hash, recorded []string) (holders []string, failed failures) {
 	_, others, failed := p.peers.members()
 	sortBy(others, func(m Member) []bool { return []bool{slices.Contains(recorded, m.ID)} })
 	for _, m := range others {
 		if len(holders) > 0 && !slices.Contains(recorded, m.ID) {
 			break
 		}
-		if err := p.streamTo(m.ID).pin(h); err != nil {
+		if err := p.streamTo(ctx, m.ID).pin(h); err != nil {
 			failed = append(failed, failure{m, err})
 		} else {
 			holders = append(holders, m.ID)
@@ -128,11 +127,11 @@ func (p *remotePins) close() {
 	}
 }
 
-func (p *remotePins) streamTo(node string) *pinStream {
+func (p *remotePins) streamTo(ctx context.Context, node string) *pinStream {
 	if s := p.streams[node]; s != nil {
 		return s
 	}
-	ctx, cancel := context.WithCancel(p.life)
+	ctx, cancel := context.WithCancel(ctx)
 	defer time.AfterFunc(pinWait, cancel).Stop()
 	s := &pinStream{cancel: cancel}
 	p.streams[node] = s
