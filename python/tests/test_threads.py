@@ -80,6 +80,40 @@ def test_thread_has_ended_when_its_cancelled_call_has(name, room):
         assert is_locked_out or __file__ not in [code.co_filename for code in stack]
 
 
+class SlowToFinalize:
+    def __init__(self, inside):
+        self.inside = inside
+
+    def __del__(self):
+        self.inside.set()
+        while True:
+            pass
+
+
+@pytest.mark.parametrize("in_thread", [False, True])
+def test_interrupt_that_a_finalizer_swallows_is_repeated(in_thread):
+    inside = threading.Event()
+
+    def work():
+        SlowToFinalize(inside)
+        while True:
+            pass
+
+    @tool
+    def spins(ctx: Context) -> None:
+        if in_thread:
+            ctx.thread(work).join()
+        else:
+            work()
+
+    with Harness(spins) as tools:
+        call = tools.start("spins")
+        inside.wait()
+        call.cancel()
+        with pytest.raises(errors.CallCancelledError):
+            call.result()
+
+
 class Failing(Adapter):
     @tool
     def waits(self, ctx: Context, n: int) -> int:

@@ -11,14 +11,16 @@ example, in the middle of its own bookkeeping. Tools that can't allow that set
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import functools
 import operator
 import signal
 import sys
 import threading
+import time
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
 
 from typing_extensions import override
 
@@ -30,6 +32,8 @@ if TYPE_CHECKING:
 
 # SIGURG is ignored by default, so it doesn't kill a process without our handler.
 SIGNAL: Final = getattr(signal, "SIGURG", None)
+# The pause before an interrupt is sent again, in seconds.
+_REPEAT: Final = 0.005
 
 
 class _Helper(threading.local):
@@ -83,6 +87,7 @@ class Token:
         with self._lock:
             if self.reason is not None:
                 return
+            _LostInterrupts.watch(self)
             self.reason = reason
             if self.armed and not self._masked and not self.raised:
                 self.sent = self._send()
@@ -100,6 +105,14 @@ class Token:
             if not self._masked:
                 self.sent = self._send()
             return not self.sent
+
+    def repeat(self) -> None:
+        """Sends an interrupt again that never reached the tool. It blocks until that is sent."""
+        time.sleep(_REPEAT)  # the thread leaves the finalizer meanwhile
+        with self._lock:
+            self.sent = self.raised = False
+        while self.resend():
+            time.sleep(_REPEAT)
 
     def raise_here(self) -> None:
         """Raises Cancelled if that's allowed now. The signal's handler calls it."""
@@ -157,6 +170,34 @@ class Token:
             self._masked -= 1
         if self.reason is not None and raised is None and not self.sent:
             self.raise_here()
+
+
+class _LostInterrupts:
+    """Repeats an interrupt that was raised in a finalizer or a weak reference's callback.
+
+    The garbage collector runs those in any thread. Python hands their exceptions to
+    sys.unraisablehook, and the tool would go on.
+    """
+
+    tokens: ClassVar[dict[int, Token]] = {}
+    """The token that was last asked to interrupt each thread."""
+
+    def __init__(self, earlier: Callable[[Any], object]) -> None:
+        self._earlier = earlier
+
+    @classmethod
+    def watch(cls, token: Token) -> None:
+        """Prepares for the token's interrupt."""
+        cls.tokens[token.thread] = token
+        if not isinstance(sys.unraisablehook, cls):
+            sys.unraisablehook = cls(sys.unraisablehook)
+
+    def __call__(self, unraisable: Any) -> None:
+        token = self.tokens.get(threading.get_ident())
+        if unraisable.exc_type is Cancelled and token is not None and token.armed:
+            _thread.start_new_thread(token.repeat, ())  # it takes no lock that this thread may hold
+        else:
+            self._earlier(unraisable)
 
 
 NO_TOOL: Final = Token(lambda: False)
