@@ -111,6 +111,7 @@ func (h *diaryHost) start(t *testing.T) {
 func (h *diaryHost) dataDir() string { return filepath.Join(h.place.dir, "data") }
 
 func (h *diaryHost) session(t *testing.T, id string, options ...snakepit.CallOption) diarist {
+	t.Helper()
 	return diarist{t: t, client: h.client, session: id, options: options}
 }
 
