@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // perNode is how many sessions each host opens.
@@ -48,7 +49,7 @@ func (c *cluster) fill(ctx context.Context, w io.Writer) ([]*basket, error) {
 	for _, n := range c.nodes {
 		say(w, "  %s owns %s\n", n.name, strings.Join(owned(all, n), " and "))
 	}
-	say(w, "\nEach has a basket in its memory: a pandas data frame, with a row for apples.\n\n")
+	say(w, "\nEach has a basket with apples in it.\n\n")
 	return all, nil
 }
 
@@ -132,6 +133,9 @@ func (c *cluster) fail(ctx context.Context, w io.Writer, victim *node, baskets [
 func (c *cluster) showMoved(ctx context.Context, w io.Writer, victim *node, baskets []*basket) error {
 	session := owned(baskets, victim)[0]
 	table, err := snakepit.Call[string](ctx, c.all, "show", nil, snakepit.Session(session), snakepit.Timeout(patience/2), snakepit.Idempotent())
+	if errdefs.ReasonOf(err) == errdefs.ToolNotFound { // The adapter has no data frames.
+		return nil
+	}
 	if err != nil {
 		return err
 	}

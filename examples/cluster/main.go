@@ -32,7 +32,7 @@ func main() {
 	var o options
 	flag.StringVar(&o.program, "program", "bin/snakepit", "the `program` whose hosts are started")
 	flag.StringVar(&o.python, "python", ".venv/bin/python", "the `interpreter` that the workers run on")
-	flag.StringVar(&o.adapter, "adapter", "examples/cluster/baskets.py", "the adapter's `file`")
+	flag.StringVar(&o.adapter, "adapter", "examples/cluster/frames.py", "the adapter's `file`")
 	flag.BoolVar(&o.leader, "leader", false, "kill the node that leads")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -193,7 +193,7 @@ func mayImport() map[string][]string {
 		"cmd/snakepit":                 {"cmd/host/cli"},
 		"cmd/host/cli":                 {"", "adapters/python/venv", "cluster/link", "cmd/host/arguments", "cmd/host/backend", "cmd/host/doctor", "cmd/host/flamegraph", "cmd/host/internal/deploying", "cmd/host/internal/headroom", "cmd/host/loadgen", "cmd/host/output", "cmd/host/sdk", "cmd/host/top", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/embed", "host/events", "host/mcpserver", "host/members", "host/nearest", "host/stacks", "host/userfile", "host/web", "internal/buildwatch", "internal/envbuilder", "internal/gengo", "internal/joining", "internal/rollout", "internal/tokens", "plugin/hardware", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 
-		"examples/cluster":      {"", "host/client"},
+		"examples/cluster":      {"", "host/client", "proto/errdefs"},
 		"examples/digits":       {"", "host/embed"},
 		"examples/goworker":     {"plugin/worker", "proto/errdefs"},
 		"examples/kv":           {"examples/kv/kvpb", "examples/kv/kvplugin"},
