@@ -208,8 +208,10 @@ func TestSoleMemberNeedsNoCopy(t *testing.T) {
 func TestCopyPrefersAnotherMachineAndThenTheNodesOfTheRow(t *testing.T) {
 	n, a, b, _ := newNetwork(t)
 	b.member.Machine = a.member.Machine
+	a.peers.shun("c") // A stall a moment ago is no reason to keep both copies on one machine.
 	a.save("ann", dict("a"))
 	n.wantNodes("ann", "a", "c")
+	a.peers.shun("b")
 	n.change(func() { b.member.Machine = "another" })
 	a.save("ann", dict("b"))
 	n.wantNodes("ann", "a", "c")

@@ -169,3 +169,17 @@ func TestLeavingNodeHandsOverItsLastCopies(t *testing.T) {
 	b.leave()
 	c.wantMemory("ann", "a")
 }
+
+func TestNodesThatLeaveTogetherDoNotCountOnEachOther(t *testing.T) {
+	_, a, b, c := newNetwork(t)
+	c.setState(Down)
+	a.save("ann", dict("a"))
+	c.setState(Up)
+	a.setState(Stopping)
+	b.setState(Stopping)
+	must(t, a.Evacuate(t.Context()))
+	must(t, b.Evacuate(t.Context()))
+	a.leave()
+	b.leave()
+	c.wantMemory("ann", "a")
+}
