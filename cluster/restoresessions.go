@@ -71,11 +71,16 @@ func (n *Node) RestoreSessionsWith(ctx context.Context, backup io.Reader, how dr
 	if err := r.importMemory(ctx, b, store, rows); err != nil {
 		return driver.RestoreCounts{}, err
 	}
-	defer r.memory.release()
 	if err := n.exceedEpochsOf(ctx, b.snapshot); err != nil {
+		r.memory.release()
 		return driver.RestoreCounts{}, err
 	}
 	err = r.run(ctx, rows)
+	if errdefs.MayHaveRun(err) { // The write may still be made, and only its pin keeps the checkpoint until then.
+		time.AfterFunc(n.timing.scale(restoreWait), r.memory.release)
+	} else {
+		r.memory.release()
+	}
 	return r.counts, err
 }
 
