@@ -115,9 +115,9 @@ def test_kept_session_gives_the_current_dict_and_is_never_cached(notes):
     with pytest.raises(errors.CallCancelledError, match="use it during its calls"):
         _ = notes.adapter.kept.memory
     assert notes.call("count") == 1
-    assert notes.adapter.kept.memory is notes.memory()
+    with pytest.raises(errors.CallCancelledError):  # the id could be a later session's by now
+        _ = notes.adapter.kept.memory
     notes.session = "bob"
-    assert notes.call("count") == 1  # ann's, which the Session is
     with pytest.raises(errors.ToolFailedError, match="a batch serves several callers"):
         notes.call("batched", n=1)
 

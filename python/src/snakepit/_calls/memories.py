@@ -88,8 +88,8 @@ class Memories:
             _keep_from_cache(now)
         call = now if now.request.session == session and not now.ended else own
         stay = self.stays.get(session)
-        epoch = None if stay is None else stay.epoch
-        if stay is not None and epoch is not None and (call.ended or epoch == call.request.epoch):
+        # Under another epoch, the id may be that of a later session.
+        if stay is not None and stay.epoch == call.request.epoch:
             return stay
         if call.in_child():
             raise RuntimeError(IN_CHILD)
