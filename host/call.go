@@ -70,6 +70,8 @@ type attempt struct {
 	checkpoint *sessionmemory.Pending // what the answer waits for; set by release; nil: nothing
 	span       *tracing.Span          // of a run on a worker; nil: none
 
+	readsSession driver.SessionID // of the call whose result it reads, which its own request may not name
+
 	whole       context.Context          //nolint:containedctx // the call's, for a watch that starts late
 	unwatchedAt *atomic.Pointer[attempt] // its place in Host.unwatched; nil: add was never called for it
 }

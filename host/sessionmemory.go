@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -21,7 +22,8 @@ func (h *Host) UseMemoryStore(store checkpoint.Store) { h.memory.UseStore(store)
 // newMemoryKeeper makes the keeper of sessions' memory, and adds the built-in tools by which workers reach it.
 func (h *Host) newMemoryKeeper() *sessionmemory.Keeper {
 	engine := sessionmemory.Engine{
-		Sessions: h.sessions, Log: h.log, Go: h.work.Go, AsCall: h.background, AwaitResumed: h.callIDs.AwaitResumed, LeaveHome: h.leaveHomeToSleep,
+		Sessions: h.sessions, Log: h.log, Go: h.work.Go, AsCall: h.background, LeaveHome: h.leaveHomeToSleep,
+		AwaitResumed: h.callIDs.AwaitAllResumed, RunsResumed: h.callIDs.RunsResumed,
 		Member: func(id driver.WorkerID) *pool.Member {
 			_, m := h.worker(id)
 			return m
@@ -64,10 +66,11 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 
 // session is the attempt's session on this node, or nil.
 func (a *attempt) session() *session.Entry {
-	if a.turn != nil || a.call.req.Session == "" {
+	id := cmp.Or(a.call.req.Session, a.readsSession)
+	if a.turn != nil || id == "" {
 		return a.turn.Entry()
 	}
-	return a.call.host.sessions.Find(a.call.req.Session) // The call is one of an earlier host, or reads such a call.
+	return a.call.host.sessions.Find(id) // The call is one of an earlier host, or reads such a call.
 }
 
 // awaitCheckpoint holds the end of a call back until its session's memory is stored, if the session asks for
@@ -101,6 +104,17 @@ func (h *Host) leaveHomeToSleep(ctx context.Context, s *session.Entry) bool {
 	l := &leavingHome{host: h, member: home}
 	defer l.all.Wait()
 	return l.leave(ctx, s)
+}
+
+// evacuatePool takes the sessions' memory out of the workers of a pool that is removed.
+func (h *Host) evacuatePool(ctx context.Context, p *pool.Pool) {
+	ctx, cancel := context.WithTimeout(ctx, max(h.cfg.ShutdownTimeout, minSealTime))
+	defer cancel()
+	for _, w := range p.Workers() {
+		if m := p.Find(w.ID); m != nil {
+			h.memory.Evacuate(ctx, m)
+		}
+	}
 }
 
 // sealMemory takes the last checkpoints of a host that stops.

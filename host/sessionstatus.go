@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -25,7 +26,7 @@ type SessionStatus struct {
 type SessionMemory struct {
 	Size            uint64    // of the last checkpoint, in bytes
 	CheckpointAt    time.Time // when that checkpoint was taken; zero: there's none yet
-	Nodes           []string  // the nodes that have the checkpoint, as in SessionStatus.Node
+	Nodes           []string  // the nodes that are up and have the checkpoint, as in SessionStatus.Node
 	Asleep          bool      // no worker has the memory; the session's next call loads it
 	UnpicklableKeys int       // how many keys the checkpoint lacks, because their values can't be pickled
 	LostCalls       uint64    // the calls that were lost with a worker, until the session's next checkpoint
@@ -76,6 +77,8 @@ func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {
 		s.Memory = new(SessionMemory(memory))
 		if len(memory.Nodes) == 0 && !memory.CheckpointAt.IsZero() { // The record of a host without other nodes names none.
 			s.Memory.Nodes = []string{s.Node}
+		} else if nodes, ok := h.cfg.Registry.(driver.NodeRegistry); ok && h.routes != nil {
+			s.Memory.Nodes = slices.DeleteFunc(s.Memory.Nodes, func(node string) bool { return !nodes.Serves(node) })
 		}
 	}
 	return s

@@ -118,12 +118,18 @@ type server struct {
 // serve starts a host and returns once it's ready. It's stopped with the test.
 func (p *place) serve(t *testing.T, adapter string, args ...string) *server {
 	t.Helper()
+	return p.servePools(t, append([]string{"--adapter", adapter}, args...)...)
+}
+
+// servePools is serve for a host whose pools are in a file.
+func (p *place) servePools(t *testing.T, args ...string) *server {
+	t.Helper()
 	// The host outlives t.Context, which ends before the clean-up that stops it. Only its start
 	// and its end are limited: parallel subtests may wait long for their turn.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	t.Cleanup(cancel)
 	defer time.AfterFunc(commandTimeout, cancel).Stop()
-	cmd := p.command(ctx, append([]string{"serve", "--adapter", adapter, "--set", "python=" + program.Python(t)}, args...)...)
+	cmd := p.command(ctx, append([]string{"serve", "--set", "python=" + program.Python(t)}, args...)...)
 	s := &server{cmd: cmd, kill: cancel, stderr: new(bytes.Buffer)}
 	cmd.Stderr = s.stderr
 	stdout, err := cmd.StdoutPipe()

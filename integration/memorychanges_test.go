@@ -181,3 +181,27 @@ func TestSyncCallWithAnIDIsStoredBeforeItsAnswer(t *testing.T) {
 	named.add(1)
 	h.session(t, "ann").want(1)
 }
+
+func TestMemoryOutlivesTheRemovalOfItsPool(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	file := filepath.Join(p.dir, "host.yaml")
+	const both = "reload_pools: true\ncheckpoint_interval: 1h\npool_size: 1\npools:\n  other: {adapter: diary.py}\n  diary: {adapter: diary.py}\n"
+	p.adapter(t, "diary.py")
+	configure := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	configure(both)
+	c := dial(t, p.servePools(t, "--config", file))
+	d := diarist{t: t, client: c, session: "ann", options: []snakepit.CallOption{snakepit.Pool("diary")}}
+	d.add(1, 2)
+	for _, text := range []string{both[:strings.Index(both, "  diary")], both} {
+		configure(text)
+		if _, err := c.ReloadConfig(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d.want(1, 2)
+}

@@ -62,6 +62,9 @@ func troubleText(m *backend.SessionMemory) string {
 	case m.MayHaveLostMore:
 		all = append(all, "calls may be lost")
 	}
+	if len(m.Nodes) == 0 && !m.CheckpointAt.IsZero() {
+		all = append(all, "no node that is up has the checkpoint")
+	}
 	if m.UnpicklableKeys > 0 {
 		all = append(all, output.Count(m.UnpicklableKeys, "key", "s")+" can't be pickled")
 	}

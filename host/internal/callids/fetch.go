@@ -31,6 +31,7 @@ func (t *Table) collect(ctx context.Context, call results.Call, expiry time.Time
 	if err != nil && !keptresults.IsMissing(t.kept.Find(key)) {
 		return // two workers may have run an idempotent call, and a result counts before an error
 	}
+	t.noteCollected(key, call.Session)
 	whole := call
 	if kept != nil {
 		kept.Chunks = slices.Concat(t.inherit(&whole), kept.GetChunks())
@@ -44,6 +45,21 @@ func (t *Table) collect(ctx context.Context, call results.Call, expiry time.Time
 	if !isOwnEnd || !add(key, kept, time.Until(expiry)) {
 		t.addEnded(call, expiry, worker) //nolint:contextcheck // a later reader fetches it
 	}
+}
+
+// noteCollected remembers the session of a collected call for a while, since a kept result has only its hash. A
+// reader may have to wait for that session's checkpoint.
+func (t *Table) noteCollected(key claims.Key, id driver.SessionID) {
+	if id != "" {
+		t.collected.Store(key, id)
+		time.AfterFunc(resumedTTL, func() { t.collected.Delete(key) })
+	}
+}
+
+func (t *Table) collectedSession(key claims.Key) driver.SessionID {
+	v, _ := t.collected.Load(key)
+	id, _ := v.(driver.SessionID)
+	return id
 }
 
 // readEnded returns what an ended call gave, and its error.

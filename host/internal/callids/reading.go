@@ -18,8 +18,9 @@ import (
 type Reading struct {
 	driver.Running
 
-	Tool  string // of that call, also if the caller has only asked for a result
-	Place driver.Place
+	Tool    string // of that call, also if the caller has only asked for a result
+	Place   driver.Place
+	Session driver.SessionID // of that call, if it runs here or has lately come from an earlier host
 
 	patientUntil time.Time // set for the caller that has started the call
 }
@@ -54,7 +55,7 @@ func (l *lookup) readHere() (Reading, error) {
 			return l.actOnEntry(e), nil
 		}
 		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.Request.Skip, l.owns()))
-		reading.Place.Run = e.Run
+		reading.Place.Run, reading.Session = e.Run, e.Session
 	} else if kept := l.kept.Find(l.key); kept != nil && !l.isReplaced(kept.GetRun()) {
 		if l.Request.Job == jobs.Delivered && kept.GetCopy() { // The room is that of the result's own node.
 			return reading, nil
@@ -66,7 +67,7 @@ func (l *lookup) readHere() (Reading, error) {
 			return l.actOnKept(kept), nil
 		}
 		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.Request.Skip)
-		reading.Place.Run = kept.GetRun()
+		reading.Place.Run, reading.Session = kept.GetRun(), l.collectedSession(l.key)
 	}
 	return reading, nil
 }

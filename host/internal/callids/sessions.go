@@ -64,6 +64,16 @@ func (t *Table) AwaitResumed(ctx context.Context, id driver.SessionID) error {
 	if t.running.count.Load() == 0 || t.sessions.Concurrent(id) {
 		return nil
 	}
+	return t.AwaitAllResumed(ctx, id)
+}
+
+// RunsResumed reports whether a resumed call of a session still runs.
+func (t *Table) RunsResumed(id driver.SessionID) bool {
+	return t.running.count.Load() > 0 && len(t.running.of(id)) > 0
+}
+
+// AwaitAllResumed waits for the resumed calls that a session is known to have, also if it's concurrent.
+func (t *Table) AwaitAllResumed(ctx context.Context, id driver.SessionID) error {
 	for _, ended := range t.running.of(id) {
 		select {
 		case <-ended:

@@ -57,7 +57,8 @@ type Table struct {
 	// unannounced has a channel for each session that moves without an announcement of jobs. It's closed after the move.
 	unannounced sync.Map
 
-	hasCarriers bool // the last host has handed over, and still has its HTTP connections
+	hasCarriers bool     // the last host has handed over, and still has its HTTP connections
+	collected   sync.Map // claims.Key to driver.SessionID; see noteCollected
 
 	allClaimSince atomic.Pointer[time.Time] // from then on all nodes claim their ids; nil: not known
 

@@ -49,6 +49,9 @@ func (f fate) of(r checkpoint.Record) checkpoint.Record {
 func (k *Keeper) saveInTurn(ctx context.Context, s *session.Entry, d *dict) error {
 	pass := sync.OnceFunc(s.PassUnused)
 	defer pass()
+	if err := k.awaitInherited(ctx, d); err != nil {
+		return err
+	}
 	m, err := k.lockDict(ctx, d)
 	if m == nil {
 		return err
@@ -58,6 +61,16 @@ func (k *Keeper) saveInTurn(ctx context.Context, s *session.Entry, d *dict) erro
 		return nil
 	}
 	return m.save(ctx, d, staysInWorker, pass)
+}
+
+// awaitInherited waits for the calls that an earlier host has started on a dict, since they hold no turn. The
+// caller doesn't have the session's lock, which those calls may need.
+func (k *Keeper) awaitInherited(ctx context.Context, d *dict) error {
+	if !d.member.Reattached() {
+		return nil
+	}
+	d.member.Pool().AwaitStart(ctx, d.member) // A worker lists its calls before it's ready.
+	return k.AwaitResumed(ctx, d.id)
 }
 
 // saveAtRest takes a checkpoint of a dict that no call uses until it returns.
@@ -81,9 +94,6 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	ctx, cancel := context.WithTimeout(ctx, writeWait)
 	defer cancel()
 	w, err := d.worker(ctx)
-	if err == nil {
-		err = m.keeper.AwaitResumed(ctx, m.id)
-	}
 	if err != nil {
 		return err
 	}
@@ -110,7 +120,7 @@ type upload struct {
 }
 
 func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker, u upload) ([]checkpoint.LeftOut, error) {
-	row, err := m.row(d)
+	row, err := m.settledRow(ctx, d)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +140,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	m.keeper.count.writtenBytes.Add(uint64(max(stored.Written, 0)))
 	next.Manifest, next.Size = stored.Manifest, stored.Size
 	next.LeftOut = uint32(len(stored.LeftOut)) //nolint:gosec // at most 32
-	if reflect.DeepEqual(next, row.Record) && d.failedWrite == nil {
+	if reflect.DeepEqual(next, row.Record) {
 		return stored.LeftOut, nil
 	}
 	next.Number, next.TakenAt = origin.Number, takenAt
@@ -145,6 +155,20 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	d.failedWrite = nil
 	return stored.LeftOut, nil
+}
+
+// settledRow is row after a write that rules out the last failed one. The store keeps the checkpoint of a write
+// that may still be made, so each further try would take room until the store is full.
+func (m *memory) settledRow(ctx context.Context, d *dict) (checkpoint.Row, error) {
+	row, err := m.row(d)
+	if err != nil || d.failedWrite == nil {
+		return row, err
+	}
+	if err := m.write(ctx, row, row.Record); err != nil {
+		return row, err
+	}
+	d.failedWrite = nil
+	return m.row(d)
 }
 
 // receive has the worker send a checkpoint to the store. It has called u.Taken when it returns.
@@ -172,7 +196,7 @@ func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkp
 // than none, and the store makes the copy later.
 func (m *memory) replicate(ctx context.Context, row checkpoint.Row, next checkpoint.Record) ([]string, error) {
 	nodes, err := m.keeper.store.Replicate(ctx, next.Manifest, row)
-	if err != nil && next.Sync && !next.Asleep {
+	if err != nil && next.Sync {
 		m.keeper.store.Discard(next.Manifest)
 		return nil, err
 	}

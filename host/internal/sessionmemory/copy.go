@@ -14,10 +14,13 @@ func (k *Keeper) Copy(ctx context.Context, s *session.Entry, to driver.SessionID
 	if k.Registry == nil {
 		return driver.Session{}, errdefs.New(errdefs.Unimplemented, "this host's registry can't copy sessions")
 	}
-	if err := k.AwaitResumed(ctx, s.ID()); err != nil {
-		return driver.Session{}, err
-	}
 	at, err := s.Await(ctx)
+	if d := k.dictOf(s.ID()); d != nil && err == nil {
+		err = k.awaitInherited(ctx, d)
+	}
+	if err == nil {
+		err = k.AwaitResumed(ctx, s.ID()) // Such a call may write the state of a session without memory too.
+	}
 	switch {
 	case err != nil:
 		return driver.Session{}, err

@@ -28,7 +28,7 @@ type dict struct {
 	failedWrite *failedWrite // nil: the last checkpoint was recorded
 	reported    string       // the last trouble that was logged
 
-	awaySince time.Time // when Run first found the session gone from this node; only Run uses it
+	awaySince time.Time // when lookAt first found the session gone from this node; only lookAt uses it
 	gap       gapSearch // only the holder of hasJob uses it
 
 	mu           sync.Mutex // guards the fields below
@@ -200,8 +200,11 @@ func (d *dict) keysLeftOut() []checkpoint.LeftOut {
 	return d.leftOut
 }
 
-// maySleep is false for a dict with keys that can't be pickled, because it would lose them.
-func (d *dict) maySleep() bool { return len(d.keysLeftOut()) == 0 }
+// maySleep is false if the session would lose something: keys that can't be pickled, or the result of its save
+// hook, which only this host's memory would have.
+func (d *dict) maySleep() bool {
+	return len(d.keysLeftOut()) == 0 && !d.member.Pool().Hooked(d.member, driver.HookSave)
+}
 
 // isLost reports whether the dict is gone, mostly with its worker.
 func (d *dict) isLost() bool { return d.isMissing.Load() || hasEnded(d.member) }

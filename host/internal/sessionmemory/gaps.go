@@ -33,9 +33,15 @@ func (k *Keeper) saveInGap(s *session.Entry, d *dict, ended *pool.Grant) {
 		d.hasJob.Store(false)
 		return
 	}
+	done, ok := k.admitCheckpoint(d)
+	if !ok {
+		d.hasJob.Store(false)
+		return
+	}
 	turn := turnWait{s.ReserveTurn(), time.Now().Add(d.gap.nextPatience(d.member.Pool().Config()))}
 	k.Go(func() {
 		defer d.hasJob.Store(false)
+		defer done()
 		k.awaitGap(k.life, s, d, turn)
 	})
 }

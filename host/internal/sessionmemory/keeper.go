@@ -21,12 +21,8 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
-const (
-	// lookEvery is how often Run looks at the sessions that are awake.
-	lookEvery = 250 * time.Millisecond
-	// maxJobs bounds the checkpoints and sleeps of idle sessions that run at once.
-	maxJobs = 32
-)
+// lookEvery is how often Run looks at the sessions that are awake.
+const lookEvery = 250 * time.Millisecond
 
 // Engine is what a Keeper needs of the engine that runs the calls.
 type Engine struct {
@@ -43,6 +39,8 @@ type Engine struct {
 	AsCall func(func()) bool
 	// AwaitResumed blocks while a call that an earlier host has started in the session still runs.
 	AwaitResumed func(context.Context, driver.SessionID) error
+	// RunsResumed reports whether AwaitResumed would block.
+	RunsResumed func(driver.SessionID) bool
 	// LeaveHome takes a session off its home, with the adapter's hooks. The caller has the session's turn
 	// alone. It reports false if that has to be tried later.
 	LeaveHome func(context.Context, *session.Entry) bool
@@ -54,9 +52,9 @@ type Keeper struct {
 
 	store    checkpoint.Store // nil: there is none; set before Run
 	memories sync.Map         // SessionID to *memory
-	jobs     chan struct{}    // has an element for each running job
-	woken    chan struct{}    // capacity 1; receives when a worker has got a dict
-	relieved sync.Map         // the *pool.Member whose sessions are being put to sleep
+	woken    chan struct{}    // capacity 1; see wake
+	workers  sync.Map         // *pool.Member to *workerJobs
+	offers   sync.Map         // the set of open offers
 	count    counters
 
 	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run
@@ -65,7 +63,7 @@ type Keeper struct {
 
 // New makes a Keeper. It refuses all use of memory until it has a store.
 func New(e Engine) *Keeper {
-	k := &Keeper{Engine: e, jobs: make(chan struct{}, maxJobs), woken: make(chan struct{}, 1)}
+	k := &Keeper{Engine: e, woken: make(chan struct{}, 1)}
 	k.life, k.end = context.WithCancel(context.Background())
 	return k
 }
@@ -85,11 +83,19 @@ func (k *Keeper) Run(ctx context.Context) {
 		}
 		for pool.Sleep(ctx, lookEvery) {
 			awake := k.dicts()
-			if len(awake) == 0 {
+			k.look(ctx, awake)
+			if hasOffers := k.dropUnclaimed(ctx); !hasOffers && len(awake) == 0 {
 				break
 			}
-			k.look(ctx, awake)
 		}
+	}
+}
+
+// wake has Run look again, if it has found nothing the last time.
+func (k *Keeper) wake() {
+	select {
+	case k.woken <- struct{}{}:
+	default:
 	}
 }
 

@@ -28,6 +28,9 @@ func (k *Keeper) Seal(ctx context.Context, s *session.Entry) error {
 	if d == nil || d.entry.Load() != s {
 		return nil
 	}
+	if err := k.awaitInherited(ctx, d); err != nil {
+		return err
+	}
 	m, err := k.lockDict(ctx, d)
 	if m == nil {
 		return err

@@ -81,10 +81,7 @@ func (m *memory) unlock() {
 // setDict records that a worker has the session's dict.
 func (m *memory) setDict(d *dict) {
 	m.dict.Store(d)
-	select {
-	case m.keeper.woken <- struct{}{}:
-	default:
-	}
+	m.keeper.wake()
 }
 
 // inherit takes over the dict that the record names, if an earlier host has left its worker here. That

@@ -71,6 +71,9 @@ func (k *Keeper) Open(ctx context.Context, args []byte) ([]byte, error) {
 		}
 		return nil, err
 	}
+	if result.Stay != o.Stay {
+		k.noteOffer(offer{id: o.id, member: o.grant.Member(), stay: result.Stay})
+	}
 	return msgpack.Marshal(result)
 }
 
@@ -89,6 +92,7 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 		if err := m.hold(ctx, o); err != nil {
 			return nil, err
 		}
+		k.offers.Delete(offer{id: o.id, member: o.grant.Member(), stay: o.Stay})
 		if !m.dict.Load().isWanted() {
 			o.entry.SetMemoryAt(o.grant.Member())
 		}

@@ -23,7 +23,7 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 		return
 	}
 	defer s.PassUnused()
-	if s.Busy() { // A call of an earlier host runs without the turn.
+	if s.Busy() || k.RunsResumed(d.id) { // A call of an earlier host runs without the turn.
 		return
 	}
 	err := k.saveWithTurnKept(ctx, d) // This comes first, because the hooks can't be taken back if it fails.
@@ -63,11 +63,12 @@ func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict
 	if used < nearLimit*limit {
 		return
 	}
-	if _, isBegun := k.relieved.LoadOrStore(member, struct{}{}); isBegun {
+	isRelieving := &k.jobsOf(member).isRelieving
+	if isRelieving.Swap(true) {
 		return
 	}
 	k.Go(func() {
-		defer k.relieved.Delete(member)
+		defer isRelieving.Store(false)
 		guess := used / float64(len(dicts))
 		_ = forEach(k.longestIdle(dicts, used-wellBelow*limit, guess), func(d *dict) error {
 			d.runAlone(ctx, k.sleep)

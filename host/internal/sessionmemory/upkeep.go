@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 )
@@ -18,10 +17,7 @@ const (
 	sealAfter = 30 * time.Second
 )
 
-// A job is work on a dict that no caller waits for.
-type job func(context.Context, *dict)
-
-// look begins the jobs that are due. It blocks while maxJobs of them run.
+// look begins the jobs that are due. It doesn't block.
 func (k *Keeper) look(ctx context.Context, awake []*dict) {
 	byWorker := map[*pool.Member][]*dict{}
 	for _, d := range awake {
@@ -29,13 +25,26 @@ func (k *Keeper) look(ctx context.Context, awake []*dict) {
 	}
 	for member, dicts := range byWorker {
 		k.relieve(ctx, member, dicts)
+		if isLooking := &k.jobsOf(member).isLooking; !isLooking.Swap(true) {
+			k.Go(func() {
+				defer isLooking.Store(false)
+				k.lookAt(ctx, member, dicts)
+			})
+		}
 	}
-	for member, dicts := range byWorker {
-		isDead, now := hasEnded(member), time.Now()
-		for _, d := range dicts {
-			if work := k.jobFor(d, now, isDead); work != nil {
-				k.runJob(ctx, d, work)
-			}
+	k.workers.Range(func(key, _ any) bool {
+		if member, _ := key.(*pool.Member); byWorker[member] == nil {
+			k.workers.Delete(member)
+		}
+		return true
+	})
+}
+
+func (k *Keeper) lookAt(ctx context.Context, member *pool.Member, dicts []*dict) {
+	isDead := hasEnded(member)
+	for _, d := range dicts {
+		if work := k.jobFor(d, time.Now(), isDead); work != nil {
+			k.runJob(ctx, d, work)
 		}
 	}
 }
@@ -60,39 +69,22 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	case d.isPostponed(now):
 	case isLost:
 		return k.noteLoss
+	case at.Record.Local(): // Its next call must not need the registry.
 	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter && d.maySleep():
 		return k.sleep
-	case isIdle && now.Sub(use.UsedAt) >= sealAfter && !d.isSealed.Load() && !settings.Sync && !at.Record.Local():
+	case isIdle && now.Sub(use.UsedAt) >= sealAfter && !d.isSealed.Load() && !settings.Sync:
 		return k.sealIdle
 	}
 	return nil
 }
 
-func (k *Keeper) runJob(ctx context.Context, d *dict, work job) {
-	if d.hasJob.Load() {
-		return
-	}
-	select {
-	case k.jobs <- struct{}{}:
-	case <-ctx.Done():
-		return
-	}
-	k.Go(func() {
-		defer func() { <-k.jobs }()
-		d.runAlone(ctx, work)
-	})
-}
-
-// runAlone runs a job, unless the dict has one.
-func (d *dict) runAlone(ctx context.Context, work job) {
-	if !d.hasJob.Swap(true) {
-		defer d.hasJob.Store(false)
-		work(ctx, d)
-	}
-}
-
 // saveIdle takes the checkpoint of a session that runs no call. For any other, Ended does that.
 func (k *Keeper) saveIdle(ctx context.Context, d *dict) {
+	done, ok := k.admitCheckpoint(d)
+	if !ok {
+		return
+	}
+	defer done()
 	if s := d.entry.Load(); s.TakeIfFree() {
 		k.saveOrPostpone(ctx, s, d)
 	}
@@ -150,24 +142,4 @@ func (k *Keeper) forget(ctx context.Context, d *dict) {
 	if !isBack {
 		d.drop(ctx)
 	}
-}
-
-// Reattached has the worker of an earlier host drop the dicts that no session here names. It doesn't block.
-func (k *Keeper) Reattached(w driver.Worker) {
-	if k.Registry == nil || len(k.Registry.Rows()) == 0 {
-		return
-	}
-	k.Go(func() {
-		stays, err := list(k.life, w)
-		// A dict that is being loaded isn't recorded yet, and a session may still come to this node.
-		if err != nil || len(stays) == 0 || !pool.Sleep(k.life, awayWait) || k.Registry.Consistent(k.life) != nil {
-			return
-		}
-		for id, stay := range stays {
-			row, _ := k.Registry.Row(id)
-			if d := k.dictOf(id); (d == nil || d.stay != stay) && (row.Stay != stay || k.Sessions.Find(id) == nil) {
-				drop(k.life, w, id, stay)
-			}
-		}
-	})
 }
