@@ -434,3 +434,44 @@ def test_hook_that_returns_nothing_loses_nothing(monkeypatch):
         sleep_with_a_lost_class(harness, monkeypatch)
         with pytest.raises(errors.ToolFailedError, match="as a dict, not NoneType"):
             harness.call("add", text="a")
+
+
+@pytest.mark.parametrize(
+    "derive",
+    [
+        lambda f: f.dropna(),
+        lambda f: f.assign(other=1),
+        lambda f: f.reset_index(drop=True),
+        lambda f: f.copy(deep=False),
+        lambda f: f[list(f.columns)],
+        lambda f: f["when"].copy(deep=False),
+    ],
+)
+def test_frames_that_share_arrays_stay_independent(notes, derive):
+    pd = pytest.importorskip("pandas", minversion="3")
+
+    def make():
+        columns = {
+            "when": pd.to_datetime(["2020", "2021"]),
+            "kind": pd.Categorical(["a", "b"]),
+            "text": pd.array(["a", "b"], dtype="string[python]"),
+            "arrow": pd.array(["a", "b"], dtype="str"),
+            "count": pd.array([1, 2], dtype="Int64"),
+        }
+        frame = pd.DataFrame(columns, index=pd.date_range("2020", periods=2, name="day"))
+        frame.attrs["unit"] = "m"
+        return frame
+
+    raw = make()
+    run(notes, lambda ctx: ctx.session.memory.update(raw=raw, same=raw, work=derive(raw)))
+    notes.sleep()
+    memory = run(notes, lambda ctx: ctx.session.memory)
+    work = memory["work"]
+    if work.ndim == 1:
+        work.iloc[0] = work.iloc[1]
+    else:
+        for column in range(work.shape[1]):
+            work.iloc[0, column] = work.iloc[1, column]
+    pd.testing.assert_frame_equal(memory["raw"], make())
+    assert memory["raw"].attrs == {"unit": "m"}
+    assert memory["same"] is memory["raw"]

@@ -8,6 +8,7 @@ import functools
 import io
 import pickle
 import reprlib
+import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
@@ -58,6 +59,10 @@ def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink]
         return (type(memory), ()) if found is memory else found.__reduce_ex__(5)
 
     reducers[type(memory)] = reduce_memory
+    pandas = sys.modules.get("pandas")
+    for name in ("DataFrame", "Series"):
+        if hasattr(pandas, name):  # another thread may be importing it
+            reducers.setdefault(getattr(pandas, name), _reduce_frame)
 
     def dump(items: dict[Any, Any], sink: Sink) -> None:
         pickler = base(sink, protocol=5, buffer_callback=sink.take_buffer)
@@ -65,6 +70,16 @@ def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink]
         pickler.dump((memory, items))
 
     return dump
+
+
+def _reduce_frame(frame: Any) -> Any:
+    """Pickles a frame or a series so that it shares no array with another.
+
+    pandas lets frames share an array until one of them is written to. A pickle would keep the array
+    shared, but not the record of that, so a write to one frame would change the other. A slice has
+    new objects for the same bytes.
+    """
+    return frame._slice(slice(0, None)).__reduce_ex__(5)  # noqa: SLF001  iloc may skip the slicing
 
 
 def is_passing(failure: Exception) -> bool:
