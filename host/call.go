@@ -70,6 +70,7 @@ type attempt struct {
 	checkpoint *sessionmemory.Pending // what the answer waits for; set by release; nil: nothing
 	span       *tracing.Span          // of a run on a worker; nil: none
 
+	goesOnUntil  time.Time        // set for a hook that its call's end doesn't cancel
 	readsSession driver.SessionID // of the call whose result it reads, which its own request may not name
 
 	whole       context.Context          //nolint:containedctx // the call's, for a watch that starts late
@@ -341,6 +342,11 @@ func (a *attempt) startWatch() { a.call.host.work.Go(func() { a.watch(a.whole) }
 // worker.
 func (a *attempt) watch(ctx context.Context) {
 	defer a.release()
+	if !a.goesOnUntil.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), a.goesOnUntil)
+		defer cancel()
+	}
 	cause := a.awaitEnd(ctx)
 	if cause == nil {
 		return

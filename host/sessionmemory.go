@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/internal/callread"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -48,6 +49,9 @@ func (h *Host) resumeWorker(kept pool.Kept) {
 }
 
 // loadMemory has the call's worker load the session's memory if that is due, as runOpenHook runs a hook.
+//
+// The load outlasts its call. A cancel could leave an import half done or get the worker killed, and a caller
+// with a short deadline would never wake a large session.
 func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant) (*attempt, error) {
 	if !turn.MemoryDue() {
 		return nil, nil
@@ -57,11 +61,25 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 	}
 	hook := session.Hook{Name: sessionmemory.LoadHook, Session: turn.Entry().ID()}
 	hook.Epoch, hook.Local = turn.Terms()
-	a, err := c.hook(ctx, turn, g, hook)
-	if a == nil && errdefs.ReasonOf(err) == errdefs.ToolNotFound { // The worker's SDK has no memory, so its tools use none.
+	inv := hook.Call(ctx, c.id)
+	inv.Deadline = time.Now().Add(g.Pool().Config().StartTimeout)
+	run, err := g.Worker().Start(ctx, inv)
+	if err != nil {
+		return nil, c.notStarted(ctx, g, err)
+	}
+	_, err = callread.Result(ctx, run, nil)
+	if err == nil || errdefs.ReasonOf(err) == errdefs.ToolNotFound { // That worker's SDK has no memory, so its tools use none.
 		return nil, nil
 	}
-	return a, err
+	if ctx.Err() != nil {
+		err = errdefs.Ended(ctx, "while its session's memory was loaded, which goes on")
+	}
+	g.NoteCrash(err)
+	err = hookFailed(hook.Name, g.Pool(), g.Member(), err)
+	if pool.IsDone(run.Done()) {
+		return nil, err
+	}
+	return &attempt{call: c, run: run, grant: g, turn: turn, began: c.host.clock(), isHook: true, goesOnUntil: inv.Deadline}, err
 }
 
 // session is the attempt's session on this node, or nil.

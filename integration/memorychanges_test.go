@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -204,4 +205,37 @@ func TestMemoryOutlivesTheRemovalOfItsPool(t *testing.T) {
 		}
 	}
 	d.want(1, 2)
+}
+
+func TestWakeOutlastsTheCallThatHasBegunIt(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	h := p.diaryHost(t, "pool_size=1", "slots=2", "cancel_grace=1ms", "queue_timeout=1m")
+	d, end := h.session(t, "ann"), filepath.Join(p.dir, "end")
+	d.add(1)
+	d.do("keep_slow", map[string]any{"begun": filepath.Join(p.dir, "begun"), "until": end})
+	if err := h.client.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	pid := h.session(t, "bob").read().PID
+	ctx, cancel := context.WithCancel(t.Context())
+	var calling sync.WaitGroup
+	calling.Go(func() {
+		if err := h.client.Call(ctx, "read", nil, nil, snakepit.Session("ann")); errdefs.ReasonOf(err) != errdefs.Cancelled {
+			t.Errorf("the cancelled call: %v", err)
+		}
+	})
+	p.awaitFile(t, "begun")
+	cancel()
+	calling.Wait()
+	h.session(t, "bob").add(make([]int, 50)...) // The host sees the cancel meanwhile.
+	if err := os.WriteFile(end, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := d.want(1); got.PID != pid {
+		t.Errorf("worker %d was replaced", pid)
+	}
+	if loads, err := os.ReadFile(filepath.Join(p.dir, "begun")); err != nil || len(loads) != 1 {
+		t.Errorf("the checkpoint was unpickled %d times: %v", len(loads), err)
+	}
 }

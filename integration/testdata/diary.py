@@ -35,6 +35,21 @@ def note(ctx, entry):
     return len(memory["entries"])
 
 
+def wait_for(begun, until):
+    with Path(begun).open("a") as marks:
+        marks.write(".")
+    while not Path(until).exists():
+        time.sleep(0.005)
+
+
+class SlowToLoad:
+    def __init__(self, *files):
+        self.files = files
+
+    def __reduce__(self):
+        return wait_for, self.files
+
+
 class Diary(Adapter):
     @tool
     def add(self, ctx: Context, entry: int) -> int:
@@ -75,6 +90,8 @@ class Diary(Adapter):
 
     @tool
     def wait(self, begun: str, until: str) -> None:
-        Path(begun).touch()
-        while not Path(until).exists():
-            time.sleep(0.005)
+        wait_for(begun, until)
+
+    @tool
+    def keep_slow(self, ctx: Context, begun: str, until: str) -> None:
+        ctx.session.memory["slow"] = SlowToLoad(begun, until)
