@@ -20,7 +20,7 @@ type sessionCopier interface {
 // of from makes the copy, and owns it too. The calls of from that came before are in the copy: CopySession waits
 // for them for at most queue_timeout, and blocks for at most call_timeout in all.
 //
-// Errors: session_not_found; session_expired; exists if to is open; invalid_arguments; session_quota; call_cycle
+// Errors: session_not_found; session_expired; exists if to is open; conflict for equal ids; invalid_arguments; session_quota; call_cycle
 // for a host tool that runs for a call of from; unimplemented or version_mismatch while a node runs an earlier
 // version; those of a checkpoint. After an error with may_have_run, the copy may exist.
 func (h *Host) CopySession(ctx context.Context, from, to driver.SessionID) error {
@@ -60,7 +60,7 @@ func checkCopy(ctx context.Context, from, to driver.SessionID) error {
 		return errdefs.New(errdefs.InvalidArguments, "the copy needs another id: %s", errdefs.Of(err).Message)
 	}
 	if from == to {
-		return errdefs.New(errdefs.InvalidArguments, "session %q can't be copied to its own id", names.Cut(string(from)))
+		return errdefs.New(errdefs.Conflict, "session %q can't be copied to its own id", names.Cut(string(from)))
 	}
 	if pool.LineageOf(ctx).Has(from) {
 		e := errdefs.New(errdefs.CallCycle, "session %q is copied between its calls, and one of them waits for this copy; nothing was copied", names.Cut(string(from)))

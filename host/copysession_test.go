@@ -89,7 +89,7 @@ func TestRefusedCopyNamesTheCauseAndOpensNothing(t *testing.T) {
 		}{
 			{"a", "b", errdefs.Exists, `"b" is open`},
 			{"absent", "c", errdefs.SessionNotFound, `"absent"`},
-			{"a", "a", errdefs.InvalidArguments, "its own id"},
+			{"a", "a", errdefs.Conflict, "its own id"},
 			{"a", "", errdefs.InvalidArguments, "the copy needs another id"},
 			{"", "c", errdefs.InvalidArguments, "session id"},
 			{"a", "c", errdefs.SessionQuota, "2"},
