@@ -50,7 +50,7 @@ func ownPaths() object {
 
 func copySession() object {
 	id := object{"type": "string", "minLength": 1}
-	body := object{"type": "object", "title": "SnakepitCopy", "properties": object{"to": id}, "required": []string{"to"}}
+	body := object{"type": "object", "title": "SnakepitCopy", "properties": object{"to": id}, "required": []string{"to"}, "additionalProperties": false}
 	return object{
 		"operationId": "snakepit.copy_session", "tags": []string{"sessions"}, "summary": "Opens the session `to` with the state and the memory of this one.",
 		"parameters":  []object{{"name": "session", "in": "path", "required": true, "schema": id}},
