@@ -1,4 +1,4 @@
-"""Shopping baskets as data frames, which outlive the worker, and the host, that they were filled on."""
+"""Shopping baskets as data frames, which outlive their worker and their host."""
 
 import os
 
