@@ -112,7 +112,8 @@ func (t *Table) takeAlone(ctx context.Context, r *driver.Request, p *pool.Pool) 
 			return nil, err
 		}
 		if x := t.expire(ctx, s, time.Now()); x != nil {
-			if err = x.await(ctx, r, p, tk); err != nil {
+			err = x.await(ctx, r, p, tk)
+			if err != nil {
 				return nil, err
 			}
 			continue

@@ -143,7 +143,8 @@ func (d *disk) stage(data []byte) (string, error) {
 	if err == nil {
 		err = d.fsync(f)
 	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if err != nil {
 		return "", errors.Join(err, os.Remove(f.Name()))
 	}
 	return f.Name(), nil

@@ -51,10 +51,12 @@ func (up *upload) readManifest(ctx context.Context, w wire) error {
 	if err != nil {
 		return err
 	}
-	if up.leftOut, err = w.readLeftOut(); err != nil {
+	up.leftOut, err = w.readLeftOut()
+	if err != nil {
 		return err
 	}
-	if up.m, err = newManifest(up.Origin, layout, list); err != nil {
+	up.m, err = newManifest(up.Origin, layout, list)
+	if err != nil {
 		return errdefs.Wrap(errdefs.Protocol, err, "the worker's checkpoint")
 	}
 	if up.m.size > up.Limit {

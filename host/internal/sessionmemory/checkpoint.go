@@ -128,7 +128,8 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	next.Lost, next.LostUnknown = 0, false // The worker has been told, and keeps that in the checkpoint.
 	next.Sync = u.isSync
 	next.Asleep = d.isSealed.Load()
-	if next.StateDigest, err = m.keeper.stateDigest(ctx, m.id); err != nil {
+	next.StateDigest, err = m.keeper.stateDigest(ctx, m.id)
+	if err != nil {
 		return nil, err
 	}
 	origin := checkpoint.Origin{Session: m.id, Epoch: row.Epoch, Number: m.nextNumber(row)}
@@ -145,7 +146,8 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	next.Number, next.TakenAt = origin.Number, takenAt
 	if next.Manifest != row.Manifest {
-		if next.Nodes, err = m.replicate(ctx, row, next); err != nil {
+		next.Nodes, err = m.replicate(ctx, row, next)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -160,12 +160,14 @@ func (m *memory) open(ctx context.Context, o opening) (opened, error) {
 		if err := m.takeFrom(ctx, d, o); err != nil {
 			return opened{}, err
 		}
-		if row, err = m.rowFor(o); err != nil {
+		row, err = m.rowFor(o)
+		if err != nil {
 			return opened{}, err
 		}
 	}
 	result := opened{Stay: 1 + rand.Uint64N(math.MaxInt64), Manifest: basisOf(row)} //nolint:gosec // tells dicts apart, protects nothing
-	if result.Loss, err = m.lossOf(ctx, row); err != nil || row.Manifest.IsZero() {
+	result.Loss, err = m.lossOf(ctx, row)
+	if err != nil || row.Manifest.IsZero() {
 		return result, err
 	}
 	ticket, err := m.keeper.store.Offer(row)
