@@ -16,7 +16,7 @@ type SessionCopier interface {
 // on the two sessions are independent. It blocks until the earlier calls of from have ended, and the copy is
 // recorded. A copy shares the stored chunks of its source, so it takes no further room until it changes.
 //
-// Errors: session_not_found and session_expired for from; exists if to is open; invalid_arguments if the ids
+// Errors: session_not_found and session_expired for from; exists if to is open; conflict if the ids
 // are the same; session_quota; call_cycle in a host tool that runs for a call of from; unimplemented for a
 // Caller that isn't a [SessionCopier], and for a host of an earlier version. After an error with may_have_run,
 // the copy may exist.

@@ -70,8 +70,9 @@ type attempt struct {
 	checkpoint *sessionmemory.Pending // what the answer waits for; set by release; nil: nothing
 	span       *tracing.Span          // of a run on a worker; nil: none
 
-	goesOnUntil  time.Time        // set for a hook that its call's end doesn't cancel
-	readsSession driver.SessionID // of the call whose result it reads, which its own request may not name
+	goesOnUntil    time.Time        // set for a hook that its call's end doesn't cancel
+	readsSession   driver.SessionID // of the call whose result it reads, which its own request may not name
+	readsInherited bool             // that call has ended under an earlier host
 
 	whole       context.Context          //nolint:containedctx // the call's, for a watch that starts late
 	unwatchedAt *atomic.Pointer[attempt] // its place in Host.unwatched; nil: add was never called for it
@@ -138,7 +139,7 @@ func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
 				continue
 			}
 		}
-		if s := a.session(); s.UsesMemory() {
+		if s := a.session(); s.UsesMemory() || a.mayBeUnstored() {
 			m, err = a.awaitCheckpoint(ctx, s, m, err)
 		}
 		c.countOutput(m)

@@ -89,7 +89,7 @@ func (h *Host) openByID(o opening, c *Call) error {
 		return err
 	}
 	a := &attempt{call: c, run: reading.Running, place: &reading.Place, atHome: reading.Place.Home, resumable: resumable}
-	a.readsSession = reading.Session
+	a.readsSession, a.readsInherited = reading.Session, reading.IsInherited
 	a.isReader = c.req.Tool == driver.Result
 	watched := make(chan struct{})
 	hasJoined := !a.isReader && c.poolOfRun.Load() == nil

@@ -105,7 +105,7 @@ func (h *Host) stopPool(ctx context.Context, p *pool.Pool) error {
 	defer endDraining()
 	poolset.AwaitIdle(draining, p)
 	h.runStopHooks(ctx, p.Workers(), h.cfg.ShutdownTimeout)
-	h.evacuatePool(ctx, p)
+	h.evacuate(ctx, p.Workers())
 	h.log.Info("pool removed", "pool", p.Name())
 	return h.pools.Stop(p)
 }

@@ -30,6 +30,28 @@ func (h *Host) findHome(ctx context.Context, s *session.Entry) {
 	h.gate.leave()
 }
 
+// restoreForEnd is session.Engine.Restore. It waits for a worker as a call does.
+func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn) error {
+	if err := h.gate.enter(alsoWhileDraining); err != nil {
+		return err
+	}
+	s := turn.Entry()
+	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
+	defer cancel()
+	c := h.hookCall(ctx, s.Pool(), driver.Request{Tool: driver.HookRestore, Session: s.ID(), MustExist: true})
+	t := pool.NewTicket(s.Pool(), c.id, c.req, nil)
+	defer t.Close()
+	a, err := c.restoreAt(ctx, turn, t)
+	if a != nil {
+		cancel()
+		h.watchHook(ctx, a) // It passes the turn, and leaves the gate.
+		return err
+	}
+	turn.Pass()
+	h.gate.leave()
+	return err
+}
+
 // bindSession binds the session to a worker and runs the hook that is due there. An attempt
 // along with an error is a hook that hasn't stopped yet.
 func (c *Call) bindSession(ctx context.Context, s *session.Entry) (a *attempt, err error) {

@@ -114,6 +114,7 @@ func New(cfg Config) (*Host, error) {
 	h.sessions = session.New(session.Engine{
 		Pool: func(name string) *pool.Pool { return h.pools.Named(name) },
 		Kill: h.killFor, NotifyMoved: h.notifyMoved, NotifyClosed: h.notifyClosed, NotifyExpired: h.notifyExpired, Rejoin: h.rejoinInBackground,
+		Restore: h.restoreForEnd, Background: h.background,
 		Memory: func(s *session.Entry) checkpoint.Record { return h.memory.Adopt(s) },
 	}, h.endedStates, o, cfg.MaxSessions, cfg.MaxSaved, h.log)
 	h.callIDs = h.newCallIDs()
@@ -206,6 +207,7 @@ func (h *Host) shutDown(ctx context.Context, endPools func() error) error {
 	}
 	if pool.IsDone(h.callsLeft) {
 		defer close(h.stopping)
+		h.evacuateDraining(context.WithoutCancel(ctx))
 	} else {
 		h.drain(ctx)
 	}

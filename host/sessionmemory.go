@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -13,9 +14,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// minSealTime is what the last checkpoints of a host that stops may take, unless ShutdownTimeout is longer.
-const minSealTime = 30 * time.Second
 
 // UseMemoryStore gives the host the store for the memory of sessions. Package embed calls it before Run.
 func (h *Host) UseMemoryStore(store checkpoint.Store) { h.memory.UseStore(store) }
@@ -44,8 +42,8 @@ func (h *Host) newMemoryKeeper() *sessionmemory.Keeper {
 
 // resumeWorker takes over what a reattached worker has kept.
 func (h *Host) resumeWorker(kept pool.Kept) {
+	h.memory.Reattached(kept.ID, kept.Worker)
 	h.callIDs.Resume(kept)
-	h.memory.Reattached(kept.Worker)
 }
 
 // loadMemory has the call's worker load the session's memory if that is due, as runOpenHook runs a hook.
@@ -77,9 +75,19 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 	g.NoteCrash(err)
 	err = hookFailed(hook.Name, g.Pool(), g.Member(), err)
 	if pool.IsDone(run.Done()) {
-		return nil, err
+		return nil, c.followMemory(ctx, turn, g, err)
 	}
 	return &attempt{call: c, run: run, grant: g, turn: turn, began: c.host.clock(), isHook: true, goesOnUntil: inv.Deadline}, err
+}
+
+// followMemory gives a session whose load has failed with err the worker that has its dict as its home, if the
+// dict can't leave that worker. The session's calls can then run, and make the memory smaller.
+func (c *Call) followMemory(ctx context.Context, turn *session.Turn, g *pool.Grant, err error) error {
+	m := c.host.memory.StuckAt(turn.Entry(), g)
+	if m == nil || g.IsAway() || turn.MoveHome(ctx, m) != nil {
+		return err
+	}
+	return session.ErrHomeChanged
 }
 
 // session is the attempt's session on this node, or nil.
@@ -91,19 +99,23 @@ func (a *attempt) session() *session.Entry {
 	return a.call.host.sessions.Find(id) // The call is one of an earlier host, or reads such a call.
 }
 
+// mayBeUnstored reports whether the attempt reads the result of an earlier host's call, which its session's memory may lack.
+func (a *attempt) mayBeUnstored() bool {
+	return a.readsInherited && a.call.host.memory.MayLackCalls(a.readsSession)
+}
+
 // awaitCheckpoint holds the end of a call back until its session's memory is stored, if the session asks for
 // that. A tool's own error goes before that of the checkpoint.
 func (a *attempt) awaitCheckpoint(ctx context.Context, s *session.Entry, m driver.Message, ended error) (driver.Message, error) {
 	c := a.call
-	var pending *sessionmemory.Pending
+	var err error
 	switch {
 	case a.grant != nil && pool.IsDone(a.run.Done()):
 		a.release()
-		pending = a.checkpoint
+		err = a.checkpoint.Wait(ctx)
 	case a.place != nil && ended == nil:
-		pending = c.host.memory.Inherited(s, c.ctx.deadline) //nolint:contextcheck // the checkpoint outlives its caller
+		err = a.awaitInherited(ctx, s)
 	}
-	err := pending.Wait(ctx)
 	if err == nil || ended != nil {
 		return m, ended
 	}
@@ -111,6 +123,25 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, s *session.Entry, m drive
 		m.Release()
 	}
 	return driver.Message{}, c.locate(err)
+}
+
+// awaitInherited waits until the memory of s has the call whose result the attempt reads, if an earlier host has run
+// that call. s is nil if this node hasn't got the session.
+func (a *attempt) awaitInherited(ctx context.Context, s *session.Entry) error {
+	h := a.call.host
+	if a.mayBeUnstored() {
+		s = h.callIDs.AwaitSession(ctx, a.readsSession, func() bool { return h.runsElsewhere(ctx, a.readsSession) })
+	}
+	if s != nil {
+		pending := h.memory.Inherited(s, a.call.ctx.deadline) //nolint:contextcheck // the checkpoint outlives its caller
+		if err := pending.Wait(ctx); err != nil {
+			return err
+		}
+	}
+	if a.mayBeUnstored() {
+		return sessionmemory.ErrLacksCall()
+	}
+	return nil
 }
 
 // leaveHomeToSleep is sessionmemory.Engine.LeaveHome.
@@ -124,12 +155,17 @@ func (h *Host) leaveHomeToSleep(ctx context.Context, s *session.Entry) bool {
 	return l.leave(ctx, s)
 }
 
-// evacuatePool takes the sessions' memory out of the workers of a pool that is removed.
-func (h *Host) evacuatePool(ctx context.Context, p *pool.Pool) {
-	ctx, cancel := context.WithTimeout(ctx, max(h.cfg.ShutdownTimeout, minSealTime))
+// evacuateDraining takes the sessions' memory out of the workers that a host can't leave with their calls.
+func (h *Host) evacuateDraining(ctx context.Context) {
+	h.evacuate(ctx, slices.DeleteFunc(h.Workers(""), func(w pool.WorkerStatus) bool { return w.State != pool.WorkerDraining }))
+}
+
+// evacuate takes the sessions' memory out of workers that get no more calls.
+func (h *Host) evacuate(ctx context.Context, workers []pool.WorkerStatus) {
+	ctx, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
 	defer cancel()
-	for _, w := range p.Workers() {
-		if m := p.Find(w.ID); m != nil {
+	for _, w := range workers {
+		if _, m := h.worker(w.ID); m != nil {
 			h.memory.Evacuate(ctx, m)
 		}
 	}
@@ -137,7 +173,7 @@ func (h *Host) evacuatePool(ctx context.Context, p *pool.Pool) {
 
 // sealMemory takes the last checkpoints of a host that stops.
 func (h *Host) sealMemory(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, max(h.cfg.ShutdownTimeout, minSealTime))
+	ctx, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
 	defer cancel()
 	h.memory.SealAll(ctx)
 }

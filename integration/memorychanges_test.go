@@ -239,3 +239,80 @@ func TestWakeOutlastsTheCallThatHasBegunIt(t *testing.T) {
 		t.Errorf("the checkpoint was unpickled %d times: %v", len(loads), err)
 	}
 }
+
+func TestSyncResultOfAKilledHostIsAnsweredOnlyWithItsCheckpoint(t *testing.T) {
+	t.Parallel()
+	for name, losesWorker := range map[string]bool{"the worker lives": false, "the worker dies": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			h := p.diaryHost(t, "pool_size=1", "session_durability=sync", "orphan_grace=1m")
+			h.session(t, "ann").add(1)
+			pid := h.session(t, "ann").read().PID
+			begun, end := filepath.Join(p.dir, "begun"), filepath.Join(p.dir, "end")
+			args := map[string]any{"entry": 2, "begun": begun, "until": end}
+			var calling sync.WaitGroup
+			first := h.session(t, "ann", snakepit.CallID("second"))
+			calling.Go(func() { _ = first.try("add_slow_to_save", args) }) // It ends with its client.
+			p.awaitFile(t, "begun")
+			h.stop(t, syscall.SIGKILL)
+			_ = h.client.Close()
+			calling.Wait()
+			h.start(t)
+			eventually(t, "the next host begins no checkpoint", func() bool { marks, _ := os.ReadFile(begun); return len(marks) > 1 })
+			if losesWorker {
+				killWorker(t, pid)
+				h.session(t, "ann").read()
+			} else if err := os.WriteFile(end, nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			err := h.session(t, "ann", snakepit.CallID("second")).try("add_slow_to_save", args)
+			if losesWorker && (errdefs.ReasonOf(err) != errdefs.OutcomeUnknown || !strings.Contains(err.Error(), "memory may lack")) {
+				t.Errorf("the repeated call gives %v, and the session has %v", err, h.session(t, "ann").read().Entries)
+			}
+			if !losesWorker {
+				killWorker(t, pid)
+				h.session(t, "ann").want(1, 2)
+				if err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+}
+
+func TestMemoryThatCannotLeaveItsWorkerTakesItsSessionThere(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	h := p.diaryHost(t, "pool_size=2", "slots=1", "max_session_memory=1MiB", "checkpoint_interval=1h")
+	d, end := h.session(t, "ann", snakepit.Concurrent()), filepath.Join(p.dir, "end")
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		if err := d.try("wait", map[string]any{"begun": filepath.Join(p.dir, "begun"), "until": end}); err != nil {
+			t.Error(err)
+		}
+	})
+	p.awaitFile(t, "begun")
+	d.do("fill", map[string]any{"size": 2 << 20}) // The home is busy, so this runs on the other worker.
+	if err := os.WriteFile(end, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	waiting.Wait()
+	d.do("remove", map[string]any{"key": "filling"})
+	d.want()
+}
+
+func TestKeyThatCannotBePickledKeepsItsSessionAwakeAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	h := p.diaryHost(t, "pool_size=1", "sleep_after=1ms")
+	d := h.session(t, "ann")
+	d.do("hide_lock", nil)
+	pid := decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", h.dataDir(), "-o", "json"))["pid"]
+	defer p.stopHost(t, pid)
+	for range 2 { // Two further sessions fall asleep meanwhile.
+		h.session(t, "bob").add(1)
+		p.awaitSleep(t, h.dataDir(), "bob")
+	}
+	d.do("remove", map[string]any{"key": "box"})
+}

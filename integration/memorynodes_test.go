@@ -3,8 +3,11 @@
 package integration_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -77,4 +80,29 @@ func TestAsyncMemoryLosesNothingWhenItsNodeStops(t *testing.T) {
 	diaristOn(t, nodes[0], "ann").add(1, 2)
 	nodes[0].stop(t, syscall.SIGTERM)
 	diaristOn(t, nodes[1], "ann").want(1, 2)
+}
+
+func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "diary.py")
+	var nodes []*member
+	for i, room := range []string{"1GiB", "2MiB", "2MiB"} {
+		at := seat{address: freeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter}
+		at.more = []string{"--set", "checkpoint_interval=1ms", "--set", "max_memory_store=" + room}
+		nodes = append(nodes, p.memberOn(t, fmt.Sprint("n", i+1), at, nodes[:min(i, 1)]...))
+	}
+	p.awaitThreeVoters(t)
+	d := diaristOn(t, nodes[0], "ann")
+	d.add(1)
+	eventually(t, "there is no second copy", func() bool {
+		return strings.Contains(p.must(t, "sessions", "show", "ann", "--data-dir", filepath.Join(p.dir, "n1")), "2, on ")
+	})
+	d.do("fill", map[string]any{"size": 4 << 20})
+	eventually(t, "no checkpoint fails", func() bool { return strings.Contains(nodes[0].stderr.String(), "its last one is kept") })
+	nodes[0].stop(t, syscall.SIGKILL)
+	d = diaristOn(t, nodes[1], "ann")
+	if got := d.read(); !slices.Equal(got.Entries, []int{1}) || got.Loss == nil {
+		t.Errorf("%v and %+v", got.Entries, got.Loss)
+	}
 }

@@ -8,6 +8,7 @@ import (
 
 // Kept are the calls that a reattached worker has from earlier hosts.
 type Kept struct {
+	ID      driver.WorkerID
 	Worker  driver.Worker
 	Calls   []driver.KeptCall
 	Grants  []*Grant  // of each call that runs; nil for the others
@@ -22,7 +23,7 @@ func (p *Pool) takeKept(m *Member, worker driver.Worker) {
 	if !ok || !keeper.Keeps() || p.env.Resume == nil {
 		return
 	}
-	k := Kept{Worker: worker, Adopted: m.adopted && !m.retiring}
+	k := Kept{ID: m.id, Worker: worker, Adopted: m.adopted && !m.retiring}
 	slots := worker.Description().Slots
 	k.Calls, k.Since = keeper.TakeKept()
 	k.Grants = make([]*Grant, len(k.Calls))

@@ -14,6 +14,7 @@ type Toolset struct {
 	byName   map[string]*driver.Tool
 	affinity driver.Affinity // what the adapter asks for; empty: nothing
 	takesAny bool            // the adapter decides about names that it hasn't listed
+	closes   bool            // the adapter has a close hook of its own
 }
 
 func newToolset(d driver.Description) *Toolset {
@@ -22,6 +23,7 @@ func newToolset(d driver.Description) *Toolset {
 		byName:   make(map[string]*driver.Tool, len(tools)),
 		affinity: driver.AffinityOf(d.Capabilities),
 		takesAny: slices.Contains(d.Capabilities, "any_tool"),
+		closes:   slices.Contains(driver.HooksOf(d.Capabilities), driver.HookClose) && !slices.Contains(d.Capabilities, "session_close_implied"),
 	}
 	for i := range tools {
 		if !driver.IsReserved(tools[i].Name) {
@@ -30,6 +32,9 @@ func newToolset(d driver.Description) *Toolset {
 	}
 	return s
 }
+
+// HasOwnCloseHook reports whether the adapter's close hook does more than end a session's resources.
+func (s *Toolset) HasOwnCloseHook() bool { return s.closes }
 
 // Find gives a tool by its name; nil: there is none.
 func (s *Toolset) Find(name string) *driver.Tool { return s.byName[name] }

@@ -22,6 +22,10 @@ func (t *Table) Close(ctx context.Context, id driver.SessionID) error {
 	if err := s.take(ctx, tk, forItself); err != nil {
 		return unlessEnded(err)
 	}
+	if err := t.wakeForEnd(ctx, s); err != nil {
+		s.PassUnused()
+		return err
+	}
 	return t.closeAlone(ctx, s)
 }
 

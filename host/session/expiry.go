@@ -25,6 +25,7 @@ type expiry struct {
 	err      error         // why the session hasn't ended; set before answered is closed
 	over     chan struct{} // closed when the entry is out of use too, after its close hook
 	giveUp   func()        // ends the wait for the close hook; set before answered is closed
+	wakes    bool          // the session is restored first, and stays open with its turn taken until then
 }
 
 func newExpiry() *expiry {
@@ -38,14 +39,17 @@ func (s *Entry) beginExpiry(now time.Time, own func(driver.Session) error) (x *e
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	unused := s.phase == phaseOpen && s.holders == 0 && s.pending == nil
-	if unused && s.record.TTL > 0 && now.Sub(s.lastUse) > s.record.TTL && own(s.record) == nil {
-		s.phase = phaseExpired
-	}
-	if s.phase != phaseExpired || s.expiry != nil {
+	isDue := unused && s.record.TTL > 0 && now.Sub(s.lastUse) > s.record.TTL && own(s.record) == nil
+	if s.expiry != nil || (!isDue && s.phase != phaseExpired) {
 		return s.expiry, false
 	}
 	s.expiry = newExpiry()
-	s.ending = true
+	s.expiry.wakes = s.needsLastWake()
+	if s.expiry.wakes {
+		s.holdTurn(exclusively)
+	} else {
+		s.phase, s.ending = phaseExpired, true
+	}
 	return s.expiry, true
 }
 
@@ -73,9 +77,17 @@ func (s *Entry) endExpiry(x *expiry, err error) {
 // doesn't wait for the session's home, which is told in the background.
 func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
 	x, first := s.beginExpiry(now, t.mayExpire)
-	if !first {
-		return x
+	switch {
+	case first && x.wakes:
+		t.expireAfterWake(ctx, s, x)
+	case first:
+		t.endExpired(ctx, s, x)
 	}
+	return x
+}
+
+// endExpired makes the attempt x for a session that is marked as expired.
+func (t *Table) endExpired(ctx context.Context, s *Entry, x *expiry) {
 	dropState := t.keepState(ctx, s)
 	err := t.tellExpired(ctx, s)
 	switch {
@@ -89,13 +101,12 @@ func (t *Table) expire(ctx context.Context, s *Entry, now time.Time) *expiry {
 			t.remove(s)
 			s.endExpiry(x, nil)
 		})
-		return x
+		return
 	case errdefs.ReasonOf(err) == errdefs.Conflict:
 		t.Disown(s, hasMoved) // another node owns it by now
 	}
 	dropState()
 	s.endExpiry(x, err)
-	return x
 }
 
 // tellExpired tells the registry that a session has expired. Among several nodes it does so
@@ -171,6 +182,9 @@ func (t *Table) sweepOnce(ctx context.Context, now time.Time) {
 			return true
 		}
 		left--
+		if x.wakes { // One at a time, since each needs room in a worker.
+			x.awaitAnswer(ctx)
+		}
 		if err := x.failure(); err != nil {
 			last = err
 			failed++
@@ -179,6 +193,13 @@ func (t *Table) sweepOnce(ctx context.Context, now time.Time) {
 	})
 	if failed > 0 && ctx.Err() == nil {
 		t.log.Warn("expired sessions couldn't be closed, which is tried again", "sessions", failed, "error", last)
+	}
+}
+
+func (x *expiry) awaitAnswer(ctx context.Context) {
+	select {
+	case <-x.answered:
+	case <-ctx.Done():
 	}
 }
 

@@ -85,7 +85,7 @@ func (t *Turn) runDue(ctx context.Context, g *pool.Grant, done func(), run func(
 func (s *Entry) SaveHook(at State) (h Hook, home *pool.Member, kept []byte) {
 	switch {
 	case at.dueHook != "":
-		return h, nil, s.savedBytes()
+		return h, nil, s.Saved()
 	case !s.pool.Hooked(at.home, driver.HookSave):
 		return h, nil, nil
 	}
@@ -129,7 +129,7 @@ func (t *Turn) hookPayload(ctx context.Context) ([]byte, error) {
 	in := struct {
 		State map[string][]byte `msgpack:"state"`
 		Saved []byte            `msgpack:"saved"` // nil: nothing was saved
-	}{map[string][]byte{}, t.entry.savedBytes()}
+	}{map[string][]byte{}, t.entry.Saved()}
 	if r, ok := t.table.registry.(driver.StateRegistry); ok {
 		state, err := r.State(ctx, t.entry.id)
 		if err != nil {
@@ -183,7 +183,15 @@ func (s *Entry) dropSaved() {
 	s.saved = nil
 }
 
-func (s *Entry) savedBytes() []byte {
+// ForgetSaved forgets the saved bytes, once a checkpoint of the session's memory has them.
+func (s *Entry) ForgetSaved() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dropSaved()
+}
+
+// Saved is what the save hook gave at an earlier home, until the restore hook has run; nil: nothing.
+func (s *Entry) Saved() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.saved

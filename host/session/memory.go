@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -62,3 +63,21 @@ func (t *Turn) Entry() *Entry {
 
 // MemoryDue reports whether the call's worker must load the session's memory before the call.
 func (t *Turn) MemoryDue() bool { return t != nil && t.memoryDue }
+
+// MoveHome makes m the session's home in the place of a live one that holds nothing of the session.
+func (t *Turn) MoveHome(ctx context.Context, m *pool.Member) error {
+	done, _ := t.entry.lockHome(nil)
+	if done == nil { // Another call changes the home.
+		return nil
+	}
+	defer done()
+	at := t.entry.State()
+	if at.home == m {
+		return nil
+	}
+	record, err := t.table.registry.BindSession(ctx, t.entry.id, m.ID(), at.Record.Epoch)
+	if err != nil {
+		return err
+	}
+	return t.takeOver(record, m, true)
+}

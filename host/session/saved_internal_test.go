@@ -12,7 +12,7 @@ func TestWhatAllSessionsKeepForTheirNextHomesIsBounded(t *testing.T) {
 			t.Fatal("there's room for two halves, and what a session kept before doesn't count")
 		}
 	}
-	if b.setSaved(more) || b.savedBytes() != nil {
+	if b.setSaved(more) || b.Saved() != nil {
 		t.Error("more than the limit is kept")
 	}
 	if !b.setSaved(half) {

@@ -64,6 +64,11 @@ type Engine struct {
 	// Rejoin binds a session that was moved here to its last home, in the background, if it
 	// can. It calls settled once that is done, or known to be impossible.
 	Rejoin func(s *Entry, record driver.Session, left driver.Left, settled func())
+	// Restore gives the turn's session a live home, with its memory and the restore hook. It passes the turn.
+	Restore func(ctx context.Context, turn *Turn) error
+	// Background runs a function in a goroutine that the host waits for. It returns false, and runs nothing,
+	// once the host takes no more work.
+	Background func(func()) bool
 	// Memory returns the record of a session's memory when an entry takes the session over. It doesn't block. May be nil.
 	Memory func(s *Entry) checkpoint.Record
 }

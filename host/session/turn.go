@@ -25,6 +25,7 @@ type Turn struct {
 	dueHook    string          // the hook that must run on the worker before the call; empty: none
 	memoryDue  bool            // the worker must load the session's memory before that
 	leaseOver  <-chan struct{} // closed when other nodes may own the session; nil: they never do
+	isBorrowed bool            // the entry's turn stays with its holder when this one is passed
 
 	parked atomic.Pointer[time.Timer] // passes on a turn that PassAfter has kept
 }
@@ -270,7 +271,11 @@ func (t *Turn) CurrentEpoch() uint64 { return t.entry.State().Record.Epoch }
 
 // Pass ends the turn and hands it to the next call in the queue.
 func (t *Turn) Pass() {
-	if t != nil {
+	switch {
+	case t == nil:
+	case t.isBorrowed:
+		t.LeaveWorker()
+	default:
 		t.entry.passFrom(t.grant, time.Now())
 	}
 }

@@ -50,6 +50,12 @@ class SlowToLoad:
         return wait_for, self.files
 
 
+class SlowToSave(SlowToLoad):
+    def __reduce__(self):
+        wait_for(*self.files)
+        return tuple, ()
+
+
 class Diary(Adapter):
     @tool
     def add(self, ctx: Context, entry: int) -> int:
@@ -95,3 +101,8 @@ class Diary(Adapter):
     @tool
     def keep_slow(self, ctx: Context, begun: str, until: str) -> None:
         ctx.session.memory["slow"] = SlowToLoad(begun, until)
+
+    @tool
+    def add_slow_to_save(self, ctx: Context, entry: int, begun: str, until: str) -> int:
+        ctx.session.memory.setdefault("box", []).append(SlowToSave(begun, until))
+        return note(ctx, entry)

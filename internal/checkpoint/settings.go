@@ -20,3 +20,8 @@ func (s Settings) WithDefaults() Settings {
 	s.Limit = cmp.Or(s.Limit, 4<<30)
 	return s
 }
+
+// SealTime is what the last checkpoints of a host that stops may take.
+func SealTime(shutdownTimeout time.Duration) time.Duration {
+	return max(shutdownTimeout, 30*time.Second)
+}

@@ -3,6 +3,7 @@
 import asyncio
 import copy
 import datetime
+import functools
 import io
 import pickle
 import socket
@@ -19,7 +20,7 @@ import pytest
 
 import snakepit
 from snakepit import Adapter, Context, MemoryLoss, Session, errors, tool
-from snakepit._sessions.memory import layout, picklers, snapshot
+from snakepit._sessions.memory import exceptions, layout, picklers, snapshot
 from snakepit._sessions.memory.stay import Stay
 from snakepit.testing import Harness
 
@@ -241,6 +242,7 @@ def test_shift_before_large_values_rewrites_one_chunk():
 def test_stored_names_stay_and_a_later_format_is_refused(notes):
     """The pickle names the class of the memory, so stored ones need it to keep its place."""
     assert b"snakepit._sessions.memory.memory\x94\x8c\x06Memory" in chunks_of()[1][0]
+    assert b"snakepit._sessions.memory.exceptions\nrebuild" in pickle.dumps(exceptions.rebuild, 0)
     assert b"snakepit\nMemoryLoss" in pickle.dumps(MemoryLoss, 0)
     notes.memory()["a"] = 1
     notes.sleep()
@@ -475,3 +477,74 @@ def test_frames_that_share_arrays_stay_independent(notes, derive):
     pd.testing.assert_frame_equal(memory["raw"], make())
     assert memory["raw"].attrs == {"unit": "m"}
     assert memory["same"] is memory["raw"]
+
+
+class Table(pd.DataFrame):
+    @property
+    def _constructor(self):
+        return Table
+
+
+class BareTable(pd.DataFrame):
+    pass
+
+
+@pytest.mark.parametrize("kind", [Table, BareTable])
+def test_frames_of_a_subclass_stay_independent_and_keep_their_class(notes, kind):
+    first = kind({"text": ["a", "b"], "group": pd.Categorical(["a", "z"]), "n": [1, 2]})
+    notes.memory().update(first=first, second=kind(first))
+    notes.sleep()
+    memory = notes.memory()
+    memory["second"].iloc[0] = ["z", "z", 9]
+    assert type(memory["first"]) is type(memory["second"]) is kind
+    assert memory["first"].iloc[0].tolist() == ["a", "a", 1]
+
+
+class StatusError(Exception):
+    def __init__(self, *, code):
+        super().__init__(f"status {code}")
+        self.code = code
+
+
+class PrefixedError(ValueError):
+    __slots__ = ("code",)
+
+    def __init__(self, code):
+        super().__init__(f"status {code}")
+        self.code = code
+
+
+class MissingError(FileNotFoundError):
+    def __init__(self, code):
+        super().__init__(2, "not there", "a.txt")
+        self.code = code
+
+
+class OwnError(StatusError):
+    def __reduce__(self):
+        return functools.partial(OwnError, code=self.code), ()
+
+
+@pytest.mark.parametrize("kind", [StatusError, PrefixedError, MissingError, OwnError])
+def test_exception_with_its_own_parameters_comes_back_as_it_was(notes, kind):
+    error = kind(code=5)
+    notes.memory()["errors"] = [error, KeyError("plain"), kind]
+    notes.sleep()
+    back, plain, same = notes.memory()["errors"]
+    assert back is not error
+    assert (type(back), str(back), back.args, back.code) == (kind, str(error), error.args, 5)
+    assert (repr(plain), same) == ("KeyError('plain')", kind)
+
+
+def test_session_that_is_closed_asleep_is_restored_for_its_close_hook():
+    closed = []
+
+    class Closing(Notes):
+        def on_session_close(self, session, moved):
+            closed.append((moved, list(session.memory["notes"])))
+
+    with Harness(Closing, session="ann") as harness:
+        harness.call("add", text="a")
+        harness.sleep()
+        harness.close_session()
+    assert closed == [(True, ["a"]), (False, ["a"])]

@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/buildwatch"
 )
 
@@ -109,7 +110,9 @@ func extension(d time.Duration) string {
 const stopMargin = 15 * time.Second
 
 // stopTime is how long a host may take to stop.
-func stopTime(c *config.Config) time.Duration { return c.ShutdownTimeout + cancelGrace(c) + stopMargin }
+func stopTime(c *config.Config) time.Duration {
+	return c.ShutdownTimeout + cancelGrace(c) + checkpoint.SealTime(c.ShutdownTimeout) + stopMargin
+}
 
 // startTime is how long a host may take to start, if its workers start one after the other.
 func startTime(c *config.Config) time.Duration {

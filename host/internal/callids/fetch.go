@@ -31,7 +31,7 @@ func (t *Table) collect(ctx context.Context, call results.Call, expiry time.Time
 	if err != nil && !keptresults.IsMissing(t.kept.Find(key)) {
 		return // two workers may have run an idempotent call, and a result counts before an error
 	}
-	t.noteCollected(key, call.Session)
+	t.noteCollected(key, call.Session, expiry)
 	whole := call
 	if kept != nil {
 		kept.Chunks = slices.Concat(t.inherit(&whole), kept.GetChunks())
@@ -47,12 +47,12 @@ func (t *Table) collect(ctx context.Context, call results.Call, expiry time.Time
 	}
 }
 
-// noteCollected remembers the session of a collected call for a while, since a kept result has only its hash. A
+// noteCollected remembers the session of a collected call until its expiry, since a kept result has only its hash. A
 // reader may have to wait for that session's checkpoint.
-func (t *Table) noteCollected(key claims.Key, id driver.SessionID) {
+func (t *Table) noteCollected(key claims.Key, id driver.SessionID, expiry time.Time) {
 	if id != "" {
 		t.collected.Store(key, id)
-		time.AfterFunc(resumedTTL, func() { t.collected.Delete(key) })
+		time.AfterFunc(time.Until(expiry), func() { t.collected.Delete(key) })
 	}
 }
 

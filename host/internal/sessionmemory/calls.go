@@ -67,19 +67,6 @@ func mayHaveChanged(run driver.Running) bool {
 	return !errors.Is(err, driver.ErrRevoked) && !outcome.NeverReached(err) && !errdefs.Of(err).NotBegun
 }
 
-// Inherited returns what the result of a call that an earlier host has run must wait for, or nil. That
-// host may have ended between the tool's end and its checkpoint.
-func (k *Keeper) Inherited(s *session.Entry, deadline time.Time) *Pending {
-	d := k.dictOf(s.ID())
-	if d == nil || !d.holdsAnswers() {
-		return nil
-	}
-	if _, isExact := d.unsaved(); isExact {
-		return nil
-	}
-	return k.saveForAnswer(s, d, progress{changes: 1}, deadline) // markInherited has counted the first change.
-}
-
 // saveForAnswer begins a checkpoint that has made.
 func (k *Keeper) saveForAnswer(s *session.Entry, d *dict, made progress, deadline time.Time) *Pending {
 	p := &Pending{done: make(chan struct{})}

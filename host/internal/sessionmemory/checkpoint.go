@@ -24,6 +24,8 @@ const (
 	takeWait = 2 * time.Minute
 	// writeWait bounds a whole checkpoint.
 	writeWait = 30 * time.Minute
+	// secondCopyWait is how long an async checkpoint is tried again for want of a second node.
+	secondCopyWait = 30 * time.Second
 	// maxTries is how often a checkpoint is tried in a row, for the reasons of mayTryAgain.
 	maxTries = 3
 )
@@ -49,10 +51,7 @@ func (f fate) of(r checkpoint.Record) checkpoint.Record {
 func (k *Keeper) saveInTurn(ctx context.Context, s *session.Entry, d *dict) error {
 	pass := sync.OnceFunc(s.PassUnused)
 	defer pass()
-	if err := k.awaitInherited(ctx, d); err != nil {
-		return err
-	}
-	m, err := k.lockDict(ctx, d)
+	m, err := k.lockAfterInherited(ctx, d)
 	if m == nil {
 		return err
 	}
@@ -61,16 +60,6 @@ func (k *Keeper) saveInTurn(ctx context.Context, s *session.Entry, d *dict) erro
 		return nil
 	}
 	return m.save(ctx, d, staysInWorker, pass)
-}
-
-// awaitInherited waits for the calls that an earlier host has started on a dict, since they hold no turn. The
-// caller doesn't have the session's lock, which those calls may need.
-func (k *Keeper) awaitInherited(ctx context.Context, d *dict) error {
-	if !d.member.Reattached() {
-		return nil
-	}
-	d.member.Pool().AwaitStart(ctx, d.member) // A worker lists its calls before it's ready.
-	return k.AwaitResumed(ctx, d.id)
 }
 
 // saveAtRest takes a checkpoint of a dict that no call uses until it returns.
@@ -105,6 +94,7 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 		m.reportFailure(ctx, d, err)
 		return err
 	}
+	m.keeper.unstored.CompareAndDelete(d.id, d.stay)
 	d.endCheckpoint(has, isSync, leftOut)
 	m.keeper.count.checkpoints.Add(1)
 	m.report(d, "keys of a session's memory can't be pickled, and would be lost with its worker", describeLeftOut(leftOut))
@@ -146,7 +136,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	next.Number, next.TakenAt = origin.Number, takenAt
 	if next.Manifest != row.Manifest {
-		next.Nodes, err = m.replicate(ctx, row, next)
+		next.Nodes, err = m.replicate(ctx, d, row, next)
 		if err != nil {
 			return nil, err
 		}
@@ -194,11 +184,13 @@ func (m *memory) receive(ctx context.Context, d *dict, w driver.Worker, u checkp
 	return stored, err
 }
 
-// replicate copies a new checkpoint to a second node. Without Sync a checkpoint on one node is better
-// than none, and the store makes the copy later.
-func (m *memory) replicate(ctx context.Context, row checkpoint.Row, next checkpoint.Record) ([]string, error) {
+// replicate copies a new checkpoint to a second node. If that fails without Sync, a last checkpoint that two nodes
+// have is kept for a while, since the loss of this machine would otherwise take the whole memory. After that, or
+// when the dict may be dropped, a checkpoint on one node is better than none. The store makes the copy later.
+func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, next checkpoint.Record) ([]string, error) {
 	nodes, err := m.keeper.store.Replicate(ctx, next.Manifest, row)
-	if err != nil && next.Sync {
+	keepsLast := len(row.Nodes) > 1 && !next.Asleep && d.unsavedFor() < d.settings().Interval+secondCopyWait
+	if err != nil && (next.Sync || keepsLast) {
 		m.keeper.store.Discard(next.Manifest)
 		return nil, err
 	}

@@ -170,6 +170,12 @@ func (d *dict) failCheckpoint(isTooLarge bool) {
 	d.isTooLarge = d.isTooLarge || isTooLarge
 }
 
+func (d *dict) lastHasFailed() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.hasFailed
+}
+
 // setPromisesSync records whether the record may say Sync.
 func (d *dict) setPromisesSync(on bool) {
 	d.mu.Lock()
@@ -200,11 +206,8 @@ func (d *dict) keysLeftOut() []checkpoint.LeftOut {
 	return d.leftOut
 }
 
-// maySleep is false if the session would lose something: keys that can't be pickled, or the result of its save
-// hook, which only this host's memory would have.
-func (d *dict) maySleep() bool {
-	return len(d.keysLeftOut()) == 0 && !d.member.Pool().Hooked(d.member, driver.HookSave)
-}
+// maySleep is false if the session would lose keys that can't be pickled.
+func (d *dict) maySleep() bool { return len(d.keysLeftOut()) == 0 }
 
 // isLost reports whether the dict is gone, mostly with its worker.
 func (d *dict) isLost() bool { return d.isMissing.Load() || hasEnded(d.member) }

@@ -55,6 +55,7 @@ type Keeper struct {
 	woken    chan struct{}    // capacity 1; see wake
 	workers  sync.Map         // *pool.Member to *workerJobs
 	offers   sync.Map         // the set of open offers
+	unstored sync.Map         // SessionID to the stay of a dict; see MayLackCalls
 	count    counters
 
 	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run

@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -28,10 +29,7 @@ func (k *Keeper) Seal(ctx context.Context, s *session.Entry) error {
 	if d == nil || d.entry.Load() != s {
 		return nil
 	}
-	if err := k.awaitInherited(ctx, d); err != nil {
-		return err
-	}
-	m, err := k.lockDict(ctx, d)
+	m, err := k.lockAfterInherited(ctx, d)
 	if m == nil {
 		return err
 	}
@@ -161,6 +159,22 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 	if !d.isClean() || d.hasHooks() {
 		return m.saveAtRest(ctx, d, f)
 	}
+	return m.recordAsleep(ctx, row, f)
+}
+
+// sealClean is seal without a checkpoint, for a dict that stays and whose last checkpoint has all its calls.
+// What a hook has changed since is made again by the next home's restore hook.
+func (m *memory) sealClean(ctx context.Context, d *dict) error {
+	row, err := m.row(d)
+	if err != nil {
+		return err
+	}
+	d.entry.Load().SetMemoryAt(nil)
+	d.isSealed.Store(true)
+	return m.recordAsleep(ctx, row, staysInWorker)
+}
+
+func (m *memory) recordAsleep(ctx context.Context, row checkpoint.Row, f fate) error {
 	next := f.of(row.Record)
 	next.Asleep = true
 	return m.write(ctx, row, next)

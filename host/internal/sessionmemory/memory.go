@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -82,23 +81,6 @@ func (m *memory) unlock() {
 func (m *memory) setDict(d *dict) {
 	m.dict.Store(d)
 	m.keeper.wake()
-}
-
-// inherit takes over the dict that the record names, if an earlier host has left its worker here. That
-// host's count of calls is lost with it.
-func (m *memory) inherit(s *session.Entry, row checkpoint.Row) {
-	if m.dict.Load() != nil || row.Worker == "" {
-		return
-	}
-	member := m.keeper.Member(row.Worker)
-	if member == nil || !member.Reattached() {
-		return
-	}
-	d := newDict(s, member, row.Record)
-	if !row.Asleep {
-		d.markInherited()
-	}
-	m.setDict(d)
 }
 
 // row reads the session's record for work on d. It fails unless the record names d, and this node may

@@ -93,3 +93,13 @@ func (k *Keeper) AwaitMove(ctx context.Context, s *session.Entry, g *pool.Grant)
 	}
 	return nil
 }
+
+// StuckAt returns the worker that has a session's dict, if that dict can't go to the worker of g because its
+// checkpoint has failed. Otherwise it returns nil. The home of an adapter with hooks isn't changed for that.
+func (k *Keeper) StuckAt(s *session.Entry, g *pool.Grant) *pool.Member {
+	d := k.dictOf(s.ID())
+	if d == nil || d.member == g.Member() || d.hasHooks() || !g.Pool().Alive(d.member) || !d.lastHasFailed() {
+		return nil
+	}
+	return d.member
+}

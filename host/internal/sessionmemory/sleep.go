@@ -33,6 +33,8 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	case !d.maySleep():
 	case !k.LeaveHome(ctx, s), k.unloadAtRest(ctx, d) != nil:
 		d.postpone()
+	case !d.isLost():
+		s.ForgetSaved()
 	}
 }
 

@@ -56,11 +56,17 @@ func (k *Keeper) noteOffer(o offer) {
 	k.wake()
 }
 
-// Reattached has the worker of an earlier host drop the dicts that no session here names. It doesn't block.
-func (k *Keeper) Reattached(w driver.Worker) {
-	if k.Registry == nil || len(k.Registry.Rows()) == 0 {
+// Reattached has the worker of an earlier host drop the dicts that no session here names. It's called before
+// the results of that worker's calls can be read, and doesn't block.
+func (k *Keeper) Reattached(id driver.WorkerID, w driver.Worker) {
+	if k.Registry == nil {
 		return
 	}
+	rows := k.Registry.Rows()
+	if len(rows) == 0 {
+		return
+	}
+	k.noteUnstored(id, rows)
 	k.Go(func() {
 		stays, err := list(k.life, w)
 		// A dict that is being loaded isn't recorded yet, and a session may still come to this node.

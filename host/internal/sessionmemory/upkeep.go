@@ -97,7 +97,15 @@ func (k *Keeper) sealIdle(ctx context.Context, d *dict) {
 		return
 	}
 	defer s.PassUnused()
-	if d.isClean() && !s.Busy() && k.Seal(ctx, s) != nil {
+	if s.Busy() || k.RunsResumed(d.id) {
+		return
+	}
+	m, _ := k.lockDict(ctx, d)
+	if m == nil {
+		return
+	}
+	defer m.unlock()
+	if d.isClean() && m.sealClean(ctx, d) != nil {
 		d.postpone()
 	}
 }

@@ -42,6 +42,7 @@ type dictRequest struct {
 	Stay    uint64           `msgpack:"stay"`
 	Socket  string           `msgpack:"socket,omitempty"`
 	Ticket  []byte           `msgpack:"ticket,omitempty"`
+	Saved   []byte           `msgpack:"saved"`
 }
 
 // worker waits until the dict's worker takes requests.
@@ -61,7 +62,7 @@ func (d *dict) worker(ctx context.Context) (driver.Worker, error) {
 
 // save has the worker send a checkpoint to the store.
 func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) error {
-	_, err := ask(ctx, w, saveTool, dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret})
+	_, err := ask(ctx, w, saveTool, dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: d.entry.Load().Saved()})
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.isMissing.Store(true)
 	}

@@ -72,7 +72,8 @@ class Adapter:
         """Gives bytes for on_session_restore at the session's next home.
 
         It runs before the session leaves this worker in order: because the worker is replaced, or
-        the session moves to another node. It doesn't run after the death of a worker or a node.
+        the session sleeps or moves to another node. It doesn't run after the death of a worker or
+        a node.
         """
 
     def on_session_close(self, session: Session, moved: bool) -> Awaitable[None] | None:

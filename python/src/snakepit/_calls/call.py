@@ -189,6 +189,8 @@ class Call:
 
     find_stay: Callable[[Call], Stay]
     """Gives the memory of a call's session; the dispatcher sets it."""
+    stays: Mapping[str, Stay]
+    """The dicts that the worker has now; the dispatcher sets it."""
     last_stay: Stay | None = None
     """The empty memory of a close hook whose worker doesn't have the session's."""
 

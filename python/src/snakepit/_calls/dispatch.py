@@ -110,7 +110,7 @@ class Dispatcher:
     def new_call(self, request: Request, tool: Tool, link: Link) -> Call:
         """Makes a call with the pool's knobs for results."""
         call = Call(request, tool, link, strict=self.strict, knobs=self.knobs)
-        call.find_stay = self._find_stay
+        call.find_stay, call.stays = self._find_stay, self.stays
         return call
 
     def memories(self) -> Memories:

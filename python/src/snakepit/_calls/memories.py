@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from snakepit import errors
+from snakepit._api.adapter import Adapter
 from snakepit._api.context import Context, running
 from snakepit._calls.batchport import BatchPort
 from snakepit._calls.call import IN_CHILD, Call
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._sessions.memory.image import Image
+    from snakepit._sessions.memory.layout import Saved
     from snakepit._tools.toolloop import ToolLoop
 
 # How often a call begins again after another worker was quicker.
@@ -76,6 +78,7 @@ class Memories:
         self.read: Callable[[str, bytes, Callable[[], None]], Image] = _read_from_store
         """Reads a checkpoint by a socket and a ticket. The harness replaces it."""
         self._migration = Migration(adapter, loop)
+        self._has_restore_hook = hooks.own_method(adapter, hooks.RESTORE, Adapter) is not None
         self._reclaimer = Reclaimer()
         self._lock = threading.Lock()  # for changes of stays
         self._turns: dict[str, _Turn] = {}
@@ -108,6 +111,11 @@ class Memories:
         size = stay.size if stay.memory else 0
         del stay
         self._reclaimer.note(size)
+
+    def keep_saved(self, stay: Stay, saved: Saved) -> None:
+        """Keeps a result of on_session_save with a dict, if a hook will take it from there."""
+        if self._has_restore_hook:
+            stay.saved = saved
 
     def _run_load_hook(self, ctx: Context, **_more: Any) -> None:
         call = _running_call()
@@ -180,7 +188,12 @@ class Memories:
         variables = contextvars.copy_context()
         variables.run(_loading.set, call.request.session)
         memory = variables.run(self._migration.unpickle, image, call)
-        return Stay(opened.stay, memory, combined(image.layout.loss, loss), image.layout.size())
+        stay = Stay(
+            opened.stay, memory, combined(image.layout.loss, loss), size=image.layout.size()
+        )
+        if image.saved is not None and image.saved.session == call.request.session:
+            self.keep_saved(stay, image.saved)
+        return stay
 
 
 def _running_call() -> Call | None:

@@ -14,6 +14,7 @@ from snakepit import errors
 from snakepit._calls import wire
 from snakepit._calls.call import Call, stopped
 from snakepit._sessions import memorytools
+from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.save import save
 from snakepit._sessions.memory.store import Connection
 
@@ -33,6 +34,7 @@ class _Arguments(msgspec.Struct):
     stay: int
     socket: str = ""
     ticket: bytes = b""
+    saved: bytes | None = None
 
 
 class MemoryRequests:
@@ -64,6 +66,8 @@ class MemoryRequests:
         if stay is None or stay.number != arguments.stay:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
+        if arguments.saved is not None:
+            self._memories.keep_saved(stay, Saved(arguments.session, arguments.saved))
         with Connection(partial(_check, call)) as store:
             store.open(arguments.socket, arguments.ticket)
             save(stay, store)

@@ -26,6 +26,7 @@ from snakepit._tools.lastingsession import LastingSession
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from snakepit._sessions.memory.stay import Stay
     from snakepit._sessions.session import Session
     from snakepit._tools.signature import Signature
 
@@ -91,14 +92,20 @@ def find(adapter: object, base: type) -> Iterator[tuple[Hook, Callable[..., Any]
     """
     _refuse_misspelt(type(adapter))
     for hook in HOOKS:
-        method: Any = getattr(adapter, hook.attribute, None)
-        if method is None or _plain(method) is getattr(base, hook.attribute):
+        method = own_method(adapter, hook, base)
+        if method is None:
             continue
         _check(hook, method, type(adapter))
         if inspect.iscoroutinefunction(method):
             yield hook, _run_async(hook, method), True
         else:
             yield hook, _run(hook, method), False
+
+
+def own_method(adapter: object, hook: Hook, base: type) -> Any:
+    """Gives the adapter's method for a hook; None if it has only that of base, or none."""
+    method = getattr(adapter, hook.attribute, None)
+    return None if _plain(method) is getattr(base, hook.attribute) else method
 
 
 def _plain(method: Any) -> Any:
@@ -152,18 +159,35 @@ def signature_of(hook: Hook, *, is_async: bool) -> Signature:
 
 def _run(hook: Hook, method: Callable[..., Any]) -> Callable[..., Any]:
     def run(ctx: Context, **given: Any) -> Any:
-        value = method(_session_of(ctx, given), *(given[name] for name in hook.more))
-        return value if inspect.iscoroutine(value) else _result(hook, value)
+        session = _session_of(ctx, given)
+        stay = _add_saved(ctx, given)
+        value = method(session, *(given[name] for name in hook.more))
+        return value if inspect.iscoroutine(value) else _result(hook, value, stay)
 
     return run
 
 
 def _run_async(hook: Hook, method: Callable[..., Any]) -> Callable[..., Any]:
     async def run(ctx: Context, **given: Any) -> Any:
-        value = await method(_session_of(ctx, given), *(given[name] for name in hook.more))
-        return _result(hook, value)
+        session = _session_of(ctx, given)
+        stay = _add_saved(ctx, given)
+        value = await method(session, *(given[name] for name in hook.more))
+        return _result(hook, value, stay)
 
     return run
+
+
+def _add_saved(ctx: Context, given: dict[str, Any]) -> Stay | None:
+    """Gives the restore hook what has slept in the session's checkpoint, and returns its holder."""
+    if "saved" not in given:
+        return None
+    call: Any = ctx._port  # noqa: SLF001  the SDK's own
+    stay: Stay | None = call.stays.get(call.request.session)
+    if stay is None or stay.saved is None or stay.epoch != call.request.epoch:
+        return None
+    if given["saved"] is None:
+        given["saved"] = stay.saved.data
+    return stay
 
 
 def _session_of(ctx: Context, given: dict[str, Any]) -> Session:
@@ -175,7 +199,9 @@ def _session_of(ctx: Context, given: dict[str, Any]) -> Session:
     return LastingSession.of(ctx.session, shares_state=True)
 
 
-def _result(hook: Hook, value: Any) -> bytes | None:
+def _result(hook: Hook, value: Any, stay: Stay | None) -> bytes | None:
+    if stay is not None:
+        stay.saved = None  # the hook has succeeded, so no later one gets these bytes
     if hook is not SAVE or value is None:
         return None
     if type(value) not in (bytes, bytearray, memoryview):

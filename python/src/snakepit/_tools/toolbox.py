@@ -233,6 +233,8 @@ def with_session_end(toolbox: Toolbox, end: Callable[[str], object], *more: Hook
     hooks = OPEN, RESTORE, CLOSE, *more
     tools = {h.tool: _ending(h, toolbox.hooks.get(h.tool), end) for h in hooks}
     capabilities = dict.fromkeys((*toolbox.capabilities, *(h.capability for h in hooks)))
+    if CLOSE.tool not in toolbox.hooks:
+        capabilities["session_close_implied"] = None
     return replace(toolbox, hooks=toolbox.hooks | tools, capabilities=tuple(capabilities))
 
 

@@ -40,6 +40,7 @@ import msgspec
 from typing_extensions import override
 
 from snakepit import _adapter, _target, _values, errors
+from snakepit._api.adapter import Adapter
 from snakepit._api.caller import Caller
 from snakepit._api.tool import RESERVED
 from snakepit._calls import wire
@@ -244,12 +245,17 @@ class Harness:
     def close_session(self, session: str | None = None, *, moved: bool = False) -> None:
         """Calls on_session_close, and drops the session with its state and memory.
 
+        A session that sleeps is restored for that hook first, as on a host.
+
         Args:
             session: its name.
             moved: the session goes on at another home and keeps its state.
         """
         name = self._name(session)
-        if not self._held(name).has_lost_home:
+        held = self._held(name)
+        if held.has_lost_home and held.record.memory.stay and not moved and self._has_close_hook():
+            self.restore_session(held.saved, name)
+        if not held.has_lost_home:
             self._run_hook(hooks.CLOSE, name, {"moved": moved})
         self._toolbox.drop_cached(name)
         if moved:
@@ -330,6 +336,9 @@ class Harness:
         for held in self._sessions.values():
             held.has_lost_home = held.begun and held.epoch == held.record.epoch
         self._start_worker()
+
+    def _has_close_hook(self) -> bool:
+        return hooks.own_method(self._toolbox.adapter, hooks.CLOSE, Adapter) is not None
 
     def _load_memory(self, session: str) -> None:
         self._open(self._request(memorytools.LOAD, {}, session), ()).result()

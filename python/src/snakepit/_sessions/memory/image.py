@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
+from snakepit._sessions.memory.layout import Saved
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
@@ -31,10 +33,12 @@ class Image:
             fill: fills a view with the next bytes of its chunks.
         """
         self.layout = layout
-        self._pickle = _allocate(layout.size() - sum(layout.buffers))
+        self._pickle = _allocate(layout.whole_pickle())
         self._buffers = [_allocate(size) for size in layout.buffers]
-        for place in (*self._places_in_pickle(), *self._buffers):
+        saved = _allocate(layout.saved)
+        for place in (*self._places_in_pickle(), *self._buffers, saved):
             fill(place)
+        self.saved = None if layout.saved_by is None else Saved(layout.saved_by, bytes(saved))
 
     def unpickle(self) -> Memory:
         """Makes the memory. Its arrays use the image's buffers."""

@@ -7,7 +7,8 @@ The chunks are cut from these parts, in this order, and each part begins a new c
 
 1. the pickle without its payloads, which are its large bytes and texts;
 2. each payload;
-3. each buffer.
+3. each buffer;
+4. what on_session_save has returned, if the session waits for its on_session_restore.
 
 So a change of one part never shifts the chunks of another.
 """
@@ -33,6 +34,13 @@ class _Numbered(msgspec.Struct):
     format: int
 
 
+class Saved(msgspec.Struct):
+    """What on_session_save has returned. A copy of the session doesn't get it."""
+
+    session: str
+    data: bytes
+
+
 class Layout(_Numbered):
     """The sizes of a checkpoint's parts, in bytes."""
 
@@ -42,10 +50,17 @@ class Layout(_Numbered):
     buffers: list[int]
     loss: MemoryLoss | None
     """What no call has taken yet, and the keys that this checkpoint lacks."""
+    saved_by: str | None = None
+    """The session of the last part; None without that part."""
+    saved: int = 0
 
     def size(self) -> int:
         """Gives the bytes of all parts."""
-        return self.pickle + sum(size for _, size in self.payloads) + sum(self.buffers)
+        return self.whole_pickle() + sum(self.buffers) + self.saved
+
+    def whole_pickle(self) -> int:
+        """Gives the bytes of the pickle with its payloads."""
+        return self.pickle + sum(size for _, size in self.payloads)
 
 
 def encode(layout: Layout) -> bytes:

@@ -6,11 +6,14 @@ import copyreg
 import errno
 import functools
 import io
+import operator
 import pickle
 import reprlib
 import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final, Protocol
+
+from snakepit._sessions.memory import exceptions
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,6 +24,8 @@ _CHANGES: Final = ("changed size during", "changed during iteration", "mutated d
 # In bytes. With these, 32 keys and their reasons fit the store's 64 KiB.
 _MAX_KEY: Final = 256
 _MAX_REASON: Final = 1024
+
+_REDUCE: Final = operator.methodcaller("__reduce_ex__", 5)
 
 # cloudpickle's class attribute of this name hides the field that the pickler reads.
 _set_reducers: Final = vars(pickle.Pickler)["dispatch_table"].__set__
@@ -38,6 +43,21 @@ class Sink(Protocol):
         ...
 
 
+class _Reducers(dict[type, Any]):
+    """A pickler's dispatch table. It looks at each further class once."""
+
+    def __missing__(self, kind: type) -> Any:
+        if issubclass(kind, type):  # the pickler names classes itself
+            raise KeyError(kind)
+        if exceptions.needs_reducer(kind):
+            self[kind] = exceptions.reduce
+        elif issubclass(kind, getattr(sys.modules.get("pandas.core.generic"), "NDFrame", ())):
+            self[kind] = _reduce_frame
+        else:
+            self[kind] = _REDUCE
+        return self[kind]
+
+
 @functools.cache
 def pickler_class() -> Any:
     """Gives cloudpickle's Pickler if that is installed, else the standard one."""
@@ -50,7 +70,7 @@ def pickler_class() -> Any:
 
 def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink], None]:
     """Makes a function that pickles some items of a memory with a class of picklers."""
-    reducers = dict(copyreg.dispatch_table)
+    reducers = _Reducers(copyreg.dispatch_table)
     if pickler_class() is not pickle.Pickler:
         reducers.update(pickler_class().dispatch_table)
     reducers.pop(io.TextIOWrapper, None)  # cloudpickle would turn an open file into a StringIO
@@ -59,10 +79,6 @@ def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink]
         return (type(memory), ()) if found is memory else found.__reduce_ex__(5)
 
     reducers[type(memory)] = reduce_memory
-    pandas = sys.modules.get("pandas")
-    for name in ("DataFrame", "Series"):
-        if hasattr(pandas, name):  # another thread may be importing it
-            reducers.setdefault(getattr(pandas, name), _reduce_frame)
 
     def dump(items: dict[Any, Any], sink: Sink) -> None:
         pickler = base(sink, protocol=5, buffer_callback=sink.take_buffer)
@@ -79,7 +95,13 @@ def _reduce_frame(frame: Any) -> Any:
     shared, but not the record of that, so a write to one frame would change the other. A slice has
     new objects for the same bytes.
     """
-    return frame._slice(slice(0, None)).__reduce_ex__(5)  # noqa: SLF001  iloc may skip the slicing
+    reduced = frame.__reduce_ex__(5)
+    match reduced:
+        case (make, arguments, {"_mgr": arrays} as state, *rest):
+            whole = arrays.get_slice(slice(0, None), axis=arrays.ndim - 1)
+            return make, arguments, {**state, "_mgr": whole}, *rest
+        case _:  # a subclass pickles itself in its own way
+            return reduced
 
 
 def is_passing(failure: Exception) -> bool:

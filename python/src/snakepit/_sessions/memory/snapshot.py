@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     import pickle
     from collections.abc import Callable
 
+    from snakepit._sessions.memory.layout import Saved
     from snakepit._sessions.memory.stay import Stay
 
 # Copying so many bytes takes about as long as a fork.
@@ -92,7 +93,7 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
         else:
             keys = tuple(left.key for left in left_out[:MAX_KEYS])
             loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
-            return sink.snapshot(loss, left_out)
+            return sink.snapshot(loss, left_out, stay.saved)
 
 
 def _remove_faulty(items: dict[Any, Any], dump: Callable[[dict[Any, Any]], None]) -> list[LeftOut]:
@@ -138,12 +139,18 @@ class _Parts:
         self._pace()
         return False
 
-    def snapshot(self, loss: MemoryLoss | None, left_out: list[LeftOut]) -> Snapshot:
+    def snapshot(
+        self, loss: MemoryLoss | None, left_out: list[LeftOut], saved: Saved | None
+    ) -> Snapshot:
         payloads = [(offset, len(payload)) for offset, payload in self._payloads]
         sizes = [len(buffer) for buffer in self._buffers]
         layout = Layout(FORMAT, len(self._pickle), payloads, sizes, loss)
         parts = [payload for _, payload in self._payloads]
-        return Snapshot(layout, [self._pickle, *parts, *self._buffers], left_out)
+        taken = Snapshot(layout, [self._pickle, *parts, *self._buffers], left_out)
+        if saved is not None:
+            layout.saved_by, layout.saved = saved.session, len(saved.data)
+            taken.parts.append(saved.data)
+        return taken
 
     def _is_payload(self, data: Any) -> bool:
         """Tells a payload from a frame: the write before a payload ends with its size."""

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from snakepit._sessions.memory.memory import Memory
 
 if TYPE_CHECKING:
+    from snakepit._sessions.memory.layout import Saved
     from snakepit._sessions.memory.loss import MemoryLoss
 
 
@@ -20,6 +21,8 @@ class Stay:
     """The host's number for the dict; 0 for a dict that isn't kept."""
     memory: Memory = field(default_factory=Memory)
     loss: MemoryLoss | None = None
+    saved: Saved | None = None
+    """Is part of each checkpoint until on_session_restore has had it."""
     size: int | None = None
     """The bytes of its last checkpoint."""
     epoch: int | None = None

@@ -1,0 +1,106 @@
+//go:build integration
+
+package integration_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/snakepit-go/snakepit"
+)
+
+// awaitSleep waits until a session has left its worker.
+func (p *place) awaitSleep(t *testing.T, dataDir, session string) {
+	t.Helper()
+	eventually(t, "the session stays awake", func() bool {
+		return strings.Contains(p.must(t, "sessions", "show", session, "--data-dir", dataDir), "asleep")
+	})
+}
+
+func TestWhatTheSaveHookGivesSleepsWithItsSession(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, data := p.adapter(t, "saving.py"), filepath.Join(p.dir, "data")
+	args := []string{"--workers", "1", "--data-dir", data, "--set", "sleep_after=1ms", "--set", "orphan_grace=0"}
+	s := p.serve(t, adapter, args...)
+	c := dial(t, s)
+	want := func(session string, count int) {
+		t.Helper()
+		got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session(session))
+		if err != nil || got != count {
+			t.Fatalf("session %s counts %d, %v, want %d", session, got, err, count)
+		}
+		p.awaitSleep(t, data, session)
+	}
+	want("ann", 1)
+	want("ann", 2)
+	s.stop(t, syscall.SIGKILL)
+	c = dial(t, p.serve(t, adapter, args...))
+	if err := snakepit.CopySession(t.Context(), c, "ann", "copy"); err != nil {
+		t.Fatal(err)
+	}
+	want("copy", -99)
+	want("ann", 3)
+}
+
+func TestSessionThatEndsAsleepGetsItsCloseHook(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	data := filepath.Join(p.dir, "data")
+	c := dial(t, p.serve(t, p.adapter(t, "hooked.py"), "--workers", "1", "--data-dir", data, "--set", "sleep_after=1ms", "--set", "session_ttl=4s"))
+	for _, id := range []string{"expires", "closes"} {
+		diarist{t: t, client: c, session: id}.add(1, 2)
+		p.awaitFile(t, "moved-"+id+"-2")
+	}
+	if err := c.CloseSession(t.Context(), "closes"); err != nil {
+		t.Fatal(err)
+	}
+	p.awaitFile(t, "closed-closes-2")
+	p.awaitFile(t, "closed-expires-2")
+	diarist{t: t, client: c, session: "expires"}.want()
+}
+
+func TestSessionWhoseCheckpointCannotBeLoadedCanBeClosed(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "hooked.py")
+	s := p.serve(t, adapter, "--workers", "1")
+	d := diarist{t: t, client: dial(t, s), session: "ann"}
+	d.add(1)
+	rewrite(t, adapter, "Entry", "Renamed")
+	if err := d.client.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := d.client.CloseSession(t.Context(), "ann"); err != nil {
+		t.Fatal(err)
+	}
+	d.want()
+	s.stop(t, syscall.SIGTERM)
+	if !strings.Contains(s.stderr.String(), "ends without on_session_close") {
+		t.Errorf("the log doesn't name the missing hook:\n%s", s.stderr)
+	}
+}
+
+func TestSessionWithoutACloseHookEndsInItsSleep(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	data := filepath.Join(p.dir, "data")
+	adapter := p.adapter(t, "pen.py")
+	s := p.serve(t, adapter, "--workers", "1", "--data-dir", data, "--set", "sleep_after=1ms")
+	d := diarist{t: t, client: dial(t, s), session: "ann"}
+	d.add(1)
+	p.awaitSleep(t, data, "ann")
+	if err := os.RemoveAll(filepath.Join(data, "memory", "chunks")); err != nil { // A wake would now fail.
+		t.Fatal(err)
+	}
+	if err := d.client.CloseSession(t.Context(), "ann"); err != nil {
+		t.Fatal(err)
+	}
+	s.stop(t, syscall.SIGTERM)
+	if strings.Contains(s.stderr.String(), "ends without on_session_close") {
+		t.Errorf("the session was woken:\n%s", s.stderr)
+	}
+}
