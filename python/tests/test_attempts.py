@@ -77,7 +77,8 @@ def test_an_image_whose_file_is_closed_is_a_wrong_argument(tmp_path):
 
 
 def test_the_rows_of_a_database_are_an_input():
-    with sqlalchemy.create_engine("sqlite://").connect() as connection:
+    engine = sqlalchemy.create_engine("sqlite://", poolclass=sqlalchemy.NullPool)
+    with engine.connect() as connection:
         assert _inputs.has_chunks(connection.exec_driver_sql("select 1").mappings())
 
 
