@@ -188,7 +188,9 @@ class LocalCarrier:
         """Closes the descriptor in a forked child; the connection stays open in the parent."""
         if self.lane is not None:
             self.lane.stop_sharing()
-        self.send = self.send_soon = self._write_socket  # the spool is unmapped
+        # The spool is unmapped with its last reference.
+        self.send = self.send_soon = self._write_socket
+        self.expect_burst = lambda: None
         fd = self._sock.detach()
         if fd >= 0:
             with contextlib.suppress(OSError):
