@@ -87,7 +87,11 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	dir := filepath.Join(p.dir, "backups")
-	h := p.diaryHost(t, "pool_size=1", "checkpoint_interval=1h", "backup_dir="+dir, "backup_interval=1s", "backup_memory=true")
+	h := &diaryHost{place: p}
+	set := knobs("pool_size=1", "checkpoint_interval=1h", "backup_dir="+dir, "backup_interval=1s", "backup_memory=true")
+	h.server = p.serve(t, p.adapter(t, "diary.py"), append(set, "--data-dir", h.dataDir(), "-o", "json")...)
+	o := observe(t, h.server)
+	h.client = o.Client
 	data := "--data-dir=" + h.dataDir()
 	h.session(t, "awake").add(1)
 	h.session(t, "asleep").add(2)
@@ -96,6 +100,8 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.session(t, "awake").add(3)
+	good := filepath.Join(p.dir, "backup")
+	p.must(t, "cluster", "backup", data, good, "--memory")
 	for _, file := range storedFiles(h.dataDir()) {
 		if st, err := os.Stat(file); err == nil && st.Size() == 300_000 {
 			if err := os.WriteFile(file, make([]byte, st.Size()), 0o600); err != nil {
@@ -103,9 +109,12 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 			}
 		}
 	}
-	wantOutcome(t, p.run(t, "cluster", "backup", data, filepath.Join(p.dir, "backup"), "--memory"), 1, `1 of 3 sessions: session "damaged"`)
+	wantOutcome(t, p.run(t, "cluster", "backup", data, good, "--memory"), 1, `backup.partial, but lacks the memory of 1 of 3 sessions: session "damaged"`)
 	eventually(t, "the status doesn't name the session", func() bool { return strings.Contains(p.must(t, "status", data), `session "damaged"`) })
-	files := func() []string { all, _ := filepath.Glob(filepath.Join(dir, "*.backup")); return all }
+	if _, page := fetch(o.URL + "/metrics"); !strings.Contains(page, "\nsnakepit_backup_failing 1") {
+		t.Error("the metrics don't say that the backup has failed")
+	}
+	files := func() []string { all, _ := filepath.Glob(filepath.Join(dir, "*.backup.partial")); return all }
 	count := len(files())
 	eventually(t, "no further backup is written", func() bool { return len(files()) > count })
 
@@ -113,6 +122,9 @@ func TestScheduledBackupHasTheLastCheckpointAndSaysWhatItLacks(t *testing.T) {
 	h.session(t, "asleep").want(2)
 	h.session(t, "awake").wantUncountedLoss(1)
 	h.session(t, "damaged").wantUncountedLoss()
+	if out := p.must(t, "sessions", "restore", data, good, "damaged", "--replace"); strings.Contains(out, "is empty") {
+		t.Errorf("the partial backup has replaced the complete one: %s", out)
+	}
 }
 
 func TestClusterBacksUpAndRestoresMemoryBesideCalls(t *testing.T) {

@@ -1,7 +1,7 @@
 // Package backups keeps backups of a registry in files: one by [WriteFile], or a series by a
 // [Schedule]. It knows nothing of their content.
 //
-// This package isn't meant for use outside this module. Its names are kept, and none are added.
+// This package isn't meant for use outside this module. Its names are kept.
 //
 // # Concurrency
 //
@@ -10,5 +10,6 @@
 //
 // # Errors
 //
-// A backup that fails leaves no file, and removes none of the earlier ones.
+// A backup that fails leaves no file, and removes none of the earlier ones. A partial backup has a name of
+// its own, and never displaces the newest complete one.
 package backups

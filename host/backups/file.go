@@ -1,17 +1,26 @@
 package backups
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
 )
 
-// unfinished follows the name of a file while it's written.
-const unfinished = ".new-"
+const (
+	// unfinished follows the name of a file while it's written.
+	unfinished = ".new-"
+	// PartialSuffix follows the name of a backup whose write has returned [ErrPartial].
+	PartialSuffix = ".partial"
+)
+
+// ErrPartial is the error of a write whose backup can be restored, but lacks a part of what it was to include.
+var ErrPartial = errors.New("the backup is partial")
 
 // WriteFile writes a file that only its user can read. Afterwards the file is either whole and on
-// disk, or as it was before.
+// disk, or as it was before. If write returns [ErrPartial], so does WriteFile, and the backup is in
+// the file path + [PartialSuffix].
 func WriteFile(path string, write func(io.Writer) error) (size int64, err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+unfinished+"*")
 	if err != nil {
@@ -23,13 +32,19 @@ func WriteFile(path string, write func(io.Writer) error) (size int64, err error)
 		}
 	}()
 	c := &countingWriter{to: f}
-	if err := errors.Join(write(c), f.Sync(), f.Close()); err != nil {
+	var partial error
+	writeErr := write(c)
+	if errors.Is(writeErr, ErrPartial) {
+		partial, writeErr = writeErr, nil
+		path += PartialSuffix
+	}
+	if err := errors.Join(writeErr, f.Sync(), f.Close()); err != nil {
 		return 0, err
 	}
 	if err := os.Rename(f.Name(), path); err != nil {
 		return 0, err
 	}
-	return c.n, syncFolder(filepath.Dir(path))
+	return c.n, cmp.Or(syncFolder(filepath.Dir(path)), partial)
 }
 
 // countingWriter counts what is written.

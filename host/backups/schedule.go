@@ -60,7 +60,8 @@ func (s *Schedule) Run(ctx context.Context) {
 	}
 }
 
-// Err says why the latest backup has failed. It returns nil if that backup hasn't failed, or if s is nil.
+// Err says why the latest backup has failed. It returns nil if that backup was written, even as a partial one,
+// or if s is nil.
 func (s *Schedule) Err() error {
 	if s == nil {
 		return nil
@@ -88,7 +89,9 @@ func (s *Schedule) backUp(ctx context.Context) error {
 	}
 	name := s.prefix() + time.Now().UTC().Format(stampLayout) + extension
 	size, err := WriteFile(filepath.Join(s.Dir, name), func(w io.Writer) error { return s.Write(ctx, w) })
-	if err != nil {
+	if errors.Is(err, ErrPartial) {
+		name += PartialSuffix
+	} else if err != nil {
 		return fmt.Errorf("backup to %s: %w", s.Dir, err)
 	}
 	s.Log.Info("a backup was written", "file", filepath.Join(s.Dir, name), "bytes", size)
@@ -99,16 +102,22 @@ func (s *Schedule) backUp(ctx context.Context) error {
 }
 
 // prune removes this node's backups beyond Keep, and the files that a killed host has left unfinished. It
-// never removes latest.
+// never removes latest, or the newest complete backup that isn't from the future.
 func (s *Schedule) prune(latest string) error {
 	entries, err := os.ReadDir(s.Dir)
 	kept := 1
+	hasComplete := !strings.HasSuffix(latest, PartialSuffix)
 	for _, e := range slices.Backward(entries) {
-		name, _, partial := strings.Cut(e.Name(), unfinished)
+		name, _, isUnfinished := strings.Cut(e.Name(), unfinished)
 		if _, ours := s.timeOf(name); !ours || e.Name() == latest {
 			continue
 		}
-		if !partial && kept < s.Keep {
+		isComplete := !isUnfinished && !strings.HasSuffix(name, PartialSuffix)
+		isNeeded := isComplete && !hasComplete
+		if isComplete && name < latest {
+			hasComplete = true
+		}
+		if isNeeded || (!isUnfinished && kept < s.Keep) {
 			kept++
 			continue
 		}
@@ -134,7 +143,7 @@ func (s *Schedule) report(err error) {
 // timeOf reads the time from the name of a backup of this node.
 func (s *Schedule) timeOf(name string) (at time.Time, ours bool) {
 	rest, begins := strings.CutPrefix(name, s.prefix())
-	stamp, ends := strings.CutSuffix(rest, extension)
+	stamp, ends := strings.CutSuffix(strings.TrimSuffix(rest, PartialSuffix), extension)
 	at, err := time.Parse(stampLayout, stamp)
 	return at, begins && ends && err == nil
 }

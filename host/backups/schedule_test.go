@@ -88,3 +88,17 @@ func TestFailedBackupKeepsTheOldOnesAndIsTriedAgainSoon(t *testing.T) {
 		}
 	})
 }
+
+func TestPartialBackupsNeverDisplaceTheNewestCompleteOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const complete = "snakepit-a-19991231T230000Z.backup"
+		s := hourly(t, "snakepit-a-19991231T220000Z.backup", complete)
+		writeAll := s.Write
+		s.Write = func(context.Context, io.Writer) error { return backups.ErrPartial }
+		wantAfter(t, s, 90*time.Minute, complete, "snakepit-a-20000101T000000Z.backup.partial", "snakepit-a-20000101T010000Z.backup.partial")
+		s = &backups.Schedule{Dir: s.Dir, Node: s.Node, Interval: s.Interval, Keep: 1, Write: s.Write, Log: s.Log}
+		wantAfter(t, s, time.Hour, complete, "snakepit-a-20000101T020000Z.backup.partial")
+		s.Write = writeAll
+		wantAfter(t, s, time.Hour, "snakepit-a-20000101T030000Z.backup")
+	})
+}

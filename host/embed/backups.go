@@ -42,12 +42,17 @@ func (h *Host) writeScheduledBackup(ctx context.Context, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var warning *string
-	if len(report.Reasons) > 0 {
-		warning = new(fmt.Sprintf("the latest backup for backup_dir lacks the memory of %d sessions; %s", report.Lacking, report.Reasons[0]))
+	if len(report.Reasons) == 0 {
+		h.memory.backupWarning.Store(nil)
+		return nil
 	}
-	h.memory.backupWarning.Store(warning)
-	return nil
+	h.memory.backupWarning.Store(new(fmt.Sprintf("the latest backup for backup_dir lacks the memory of %d sessions; %s", report.Lacking, report.Reasons[0])))
+	return backups.ErrPartial
+}
+
+// hasBackupFailed reports whether the latest scheduled backup wasn't written, or is partial.
+func (h *Host) hasBackupFailed() bool {
+	return h.backups.Err() != nil || h.memory.backupWarning.Load() != nil
 }
 
 func (h *Host) writeBackup(ctx context.Context, w io.Writer, withMemory bool) (checkpoint.BackupReport, error) {

@@ -59,7 +59,7 @@ func (h *Host) snapshot(ctx context.Context) telemetry.Snapshot {
 	s := telemetry.Snapshot{
 		Status: h.engine.Status(), Workers: h.engine.Workers(""), Tools: h.engine.ToolCalls(),
 		CPUSeconds: map[driver.WorkerID]float64{}, Healthy: map[string]bool{},
-		MaxSessions: h.set.host.MaxSessions, Shims: h.launcher.Shims(), BackupFailed: h.backups.Err() != nil,
+		MaxSessions: h.set.host.MaxSessions, Shims: h.launcher.Shims(), BackupFailed: h.hasBackupFailed(),
 		Memory: h.engine.MemoryStats(), MemoryStore: h.memory.store.Usage(),
 	}
 	for _, w := range s.Workers {

@@ -201,7 +201,7 @@ func diskMetrics() []Metric {
 		},
 		{
 			Name: "snakepit_backup_failing", Type: Gauge, Unit: "",
-			Help: "1 while the latest scheduled backup wasn't written.",
+			Help: "1 while the latest scheduled backup wasn't written, or lacks memory that it was to include.",
 			read: ofDisk(func(s *Snapshot) int { return flag(s.BackupFailed) }),
 		},
 	}

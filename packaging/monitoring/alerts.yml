@@ -169,7 +169,7 @@ groups:
         annotations:
           summary: The scheduled backup isn't written.
           description: >-
-            `snakepit status` has the error. Check that backup_dir has room, and that the host's user may write there.
+            `snakepit status` has the error. Check that backup_dir has room, and that the host's user may write there. If the backup lacks the memory of sessions, bring back their nodes or disks, or close those sessions.
 
       - alert: SnakepitTelemetryDropped
         expr: rate(snakepit_telemetry_dropped_total{cause!="not_allowed"}[5m]) > 0

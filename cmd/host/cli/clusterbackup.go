@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -26,8 +28,8 @@ sessions with their state, the nodes and the records of processes. The backup in
 that was acknowledged before it began. This also works for a host that isn't in a cluster.
 
 With --memory, the backup also has the last checkpoint of each session's ctx.session.memory, from
-whichever node has it. If a checkpoint can't be read, the backup is written without it, and the
-command names the session and fails.
+whichever node has it. If a checkpoint can't be read, the backup is written without it to
+FILE.partial, and the command names the session and fails.
 
 An existing file is replaced only once the new backup is complete and on disk. The backup contains
 the state of sessions, so protect it accordingly. With the knob backup_dir, a host writes backups on
@@ -69,14 +71,14 @@ func (p *program) clusterBackup(ctx context.Context, b *backupRun, name string) 
 	if err != nil {
 		return err
 	}
-	size, err := backups.WriteFile(path, func(w io.Writer) error { return b.write(ctx, w) })
+	size, err := b.writeFile(ctx, path)
 	if err != nil {
 		return err
 	}
 	if p.json() {
-		return output.JSON(p.stdout, backupResult{size, path, b.memory.GetIncluded(), b.memory.GetLacking()})
+		return output.JSON(p.stdout, backupResult{size, b.file, b.memory.GetIncluded(), b.memory.GetLacking()})
 	}
-	line := fmt.Sprintf("backed up file=%s bytes=%d", output.Cell(path), size)
+	line := fmt.Sprintf("backed up file=%s bytes=%d", output.Cell(b.file), size)
 	if b.withMemory {
 		line += fmt.Sprintf(" with_memory=%d", b.memory.GetIncluded())
 	}
@@ -94,6 +96,24 @@ type backupRun struct {
 	host       backend.ClusterReader
 	withMemory bool
 	memory     *snakepitv1.ClusterBackupMemory // set by write; nil: no session has a checkpoint
+	file       string                          // set by writeFile
+}
+
+// writeFile writes the backup to path, or beside path if it lacks memory that it was to include.
+func (b *backupRun) writeFile(ctx context.Context, path string) (size int64, err error) {
+	b.file = path
+	size, err = backups.WriteFile(path, func(w io.Writer) error {
+		err := b.write(ctx, w)
+		if err == nil && b.withMemory && b.memory.GetLacking() > 0 {
+			return backups.ErrPartial
+		}
+		return err
+	})
+	if errors.Is(err, backups.ErrPartial) {
+		b.file += backups.PartialSuffix
+		return size, nil
+	}
+	return size, err
 }
 
 func (b *backupRun) write(ctx context.Context, w io.Writer) (err error) {
@@ -118,8 +138,8 @@ func (b *backupRun) reportLacking(stderr io.Writer) error {
 		_, _ = fmt.Fprintf(stderr, "snakepit: sessions whose ctx.session.memory isn't in this backup: %d; --memory includes it\n", lacking)
 		return nil
 	}
-	e := errdefs.New(errdefs.NotFound, "the backup is written, but lacks the memory of %d of %d sessions: %s",
-		lacking, lacking+b.memory.GetIncluded(), strings.Join(b.memory.GetReasons(), "; "))
+	e := errdefs.New(errdefs.NotFound, "the backup is written to %s, but lacks the memory of %d of %d sessions: %s",
+		cmp.Or(b.file, "stdout"), lacking, lacking+b.memory.GetIncluded(), strings.Join(b.memory.GetReasons(), "; "))
 	e.Hint = "it has their state, and all else; back up again when their nodes or disks are back, or close those sessions"
 	return e
 }
