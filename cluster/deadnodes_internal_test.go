@@ -53,3 +53,24 @@ func TestNodeThatComesBackInTimeIsNotRemoved(t *testing.T) {
 		r.voters(5)
 	})
 }
+
+func TestDeadNodeWithTheLastCopyOfACheckpointIsNotRemoved(t *testing.T) {
+	t.Parallel()
+	inPreparedBubble(t, 5, removingDeadNodes, func(r *rig) {
+		r.voters(5)
+		names := r.others(r.leader())
+		holder, other := r.nodes[names[0]].ID(), r.nodes[names[1]].ID()
+		s := r.openWithMemory(r.leader(), "ann", sleeping(holder))
+		r.kill(names[0])
+		r.kill(names[1])
+		time.Sleep(3 * r.removeAfter)
+		if r.hasLeft(holder) || !r.hasLeft(other) {
+			r.Fatalf("removed: the node with the checkpoint %t, the other one %t", r.hasLeft(holder), r.hasLeft(other))
+		}
+		leader := r.nodes[r.leader()]
+		if err := leader.Memories().SetNodes(r.Context(), s.ID, sleeping().Manifest, []string{holder, leader.ID()}); err != nil {
+			r.Fatal(err)
+		}
+		r.eventually(5*time.Second, "it's removed once another node has a copy", func() bool { return r.hasLeft(holder) })
+	})
+}

@@ -301,6 +301,9 @@ func (l *Leader) removeMember(ctx context.Context, id string) error {
 	if err := l.Await(ctx, func() error { return l.Raft.RemoveServer(raft.ServerID(id), 0, changeTimeout).Error() }); err != nil {
 		return asNotLeader(err)
 	}
+	if sessions := l.lastCopiesOn(id); sessions > 0 {
+		l.Log.Error("a removed node had the memory of sessions, which no other node that is up has", "node", row.Name, "id", id, "sessions", sessions)
+	}
 	if l.Expect >= minReadyVoters && row.Status == fsm.StatusDown {
 		l.replacementDue = l.Now() + replacementLeases*l.Lease
 	}

@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
@@ -35,14 +36,15 @@ func (l *Leader) removeDead(ctx context.Context) {
 }
 
 // overdueNode finds a node that this leader has seen down for RemoveAfter, and whose sessions
-// don't wait for it any more. It returns nil if there is no such node.
+// don't wait for it any more. It skips nodes that have the last copy of a checkpoint. It returns nil if
+// there is no such node.
 func (l *Leader) overdueNode() (overdue *fsm.Member) {
 	if l.RemoveAfter == 0 {
 		return nil
 	}
 	now := l.Now()
-	before := l.downSince
-	l.downSince = map[driver.Owner]time.Duration{}
+	before, wasSpared := l.downSince, l.spared
+	l.downSince, l.spared = map[driver.Owner]time.Duration{}, map[driver.Owner]bool{}
 	for _, row := range l.Machine.Members() {
 		if row.Status != fsm.StatusDown || row.ID == l.ID {
 			continue
@@ -53,11 +55,35 @@ func (l *Leader) overdueNode() (overdue *fsm.Member) {
 			since = now
 		}
 		l.downSince[start] = since
-		if now-since >= max(l.RemoveAfter, row.RehomeAfter) {
+		if now-since < max(l.RemoveAfter, row.RehomeAfter) {
+			continue
+		}
+		sessions := l.lastCopiesOn(row.ID)
+		if sessions == 0 {
 			overdue = row
+			continue
+		}
+		l.spared[start] = true
+		if !wasSpared[start] {
+			l.Log.Error("a dead node stays a member, since no node that is up has the memory of some sessions; start it again, or give them up with `snakepit cluster remove --force`",
+				"node", row.Name, "id", row.ID, "sessions", sessions)
 		}
 	}
 	return overdue
+}
+
+// lastCopiesOn counts the sessions whose checkpoint is on a node, and on no other node that is up.
+func (l *Leader) lastCopiesOn(id string) (sessions int) {
+	isOtherAndUp := func(node string) bool {
+		m := l.Machine.Member(node)
+		return node != id && m != nil && m.Serves()
+	}
+	for _, s := range l.Machine.Sessions() {
+		if s.Memory != nil && slices.Contains(s.Memory.Nodes, id) && !slices.ContainsFunc(s.Memory.Nodes, isOtherAndUp) {
+			sessions++
+		}
+	}
+	return sessions
 }
 
 // safeWithout reports whether enough ready voters remain without a member.

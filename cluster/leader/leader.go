@@ -47,6 +47,7 @@ type Leader struct {
 	// Only Run uses what follows.
 	orphanedSince map[driver.Owner]time.Duration // when it first saw orphans of each owner
 	downSince     map[driver.Owner]time.Duration // when it first saw each node down
+	spared        map[driver.Owner]bool          // the overdue nodes that stay for their checkpoints, as it has logged
 
 	mu           sync.Mutex // guards all below
 	sole         bool       // no other node is a member

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
@@ -280,5 +281,24 @@ func TestHostWhoseNodeHasLeftEndsWell(t *testing.T) {
 	h.left = false
 	if o := runWith(t.Context(), t, h, nil, "serve", "--adapter", "tools.py"); o.code != 1 {
 		t.Errorf("without having left: %d %s", o.code, o.stderr)
+	}
+}
+
+func TestNodeThatMayHaveTheLastCopyOfACheckpointIsRemovedOnlyByForce(t *testing.T) {
+	t.Parallel()
+	h := clusterHostFake()
+	on := func(id string, nodes ...string) backend.SessionStatus {
+		return backend.SessionStatus{ID: id, Memory: &backend.SessionMemory{CheckpointAt: time.Unix(1e9, 0), Nodes: nodes}}
+	}
+	h.sessions = []backend.SessionStatus{{ID: "plain"}, {ID: "new", Memory: &backend.SessionMemory{}}, on("safe", "id-a", "id-b")}
+	if o := runOn(t, h, "cluster", "remove", "n2"); o.code != 0 {
+		t.Errorf("with a copy elsewhere: %s", o.stderr)
+	}
+	h.sessions = append(h.sessions, on("only here", "id-b"), on("on no node that is up"))
+	if o := runOn(t, h, "cluster", "remove", "n2"); o.code == 0 || !strings.Contains(o.stderr, `2 sessions, such as "only here"`) || len(h.asked) != 1 {
+		t.Errorf("exit %d, asked %q: %s", o.code, h.asked, o.stderr)
+	}
+	if o := runOn(t, h, "cluster", "remove", "n2", "--force"); o.code != 0 || len(h.asked) != 2 {
+		t.Errorf("with --force, asked %q: %s", h.asked, o.stderr)
 	}
 }

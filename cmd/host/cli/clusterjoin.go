@@ -70,8 +70,8 @@ state and with what the adapter saves. The command doesn't ask for confirmation,
 stop it.
 
 If no other node has room for one of the sessions, the node stays in the cluster and keeps serving.
-With --force it leaves anyway. Such sessions then keep only their replicated state, and wait until a
-node has room.
+With --force it leaves anyway. Such sessions then keep only their replicated state and the last
+checkpoint of their memory, and wait until a node has room.
 
 The last node can't leave. To stop a node for a while, stop its host: it stays a member.
 snakepit cluster remove is for nodes that can't be reached.`,

@@ -17,8 +17,17 @@ import (
 )
 
 func (p *program) clusterRemoveCommand() *cobra.Command {
-	return p.nodeCommand(&cobra.Command{
-		Use:   "remove NODE",
+	var force bool
+	remove := func(ctx context.Context, h backend.Node, id string) error {
+		if !force {
+			if err := checkLastCopies(ctx, h, id); err != nil {
+				return err
+			}
+		}
+		return h.Remove(ctx, id)
+	}
+	cmd := p.nodeCommand(&cobra.Command{
+		Use:   "remove NODE [--force]",
 		Short: "Remove a lost node for good",
 		Long: `Remove a node that is lost for good. Its vote no longer counts, other nodes get its sessions, and it
 can't join again under the same id. If the node is still alive, it stops serving sessions and ends.
@@ -26,12 +35,41 @@ The command returns when it's certain that the node serves no session.
 
 You can't remove the leader, so run snakepit cluster transfer first. The command also refuses if too
 few voters would be left. If the node can still be reached, run snakepit cluster leave on it
-instead. A replacement must join with an empty data directory.`,
+instead. A replacement must join with an empty data directory.
+
+The command refuses while a session's ctx.session.memory has a checkpoint that no other node that is
+up has, since the node may have its last copy. With --force it removes the node anyway.`,
 		Example: `  snakepit cluster remove n3`,
-	}, "removed", backend.Node.Remove, func(n members.Node) bool { return n.Member })
+	}, "removed", remove, func(n members.Node) bool { return n.Member })
+	cmd.Flags().BoolVar(&force, "force", false, "remove the node even if the memory of sessions may be lost with it")
+	return cmd
+}
+
+// checkLastCopies fails if a session has a checkpoint that no node that is up has, besides the node id.
+func checkLastCopies(ctx context.Context, h backend.Node, id string) error {
+	e, ok := h.(backend.Host)
+	if !ok {
+		return nil
+	}
+	sessions, err := e.Sessions(ctx, "")
+	if err != nil {
+		return err
+	}
+	isSafe := func(s backend.SessionStatus) bool {
+		return s.Memory == nil || s.Memory.CheckpointAt.IsZero() || slices.ContainsFunc(s.Memory.Nodes, func(node string) bool { return node != id })
+	}
+	atRisk := slices.DeleteFunc(slices.Clone(sessions), isSafe)
+	if len(atRisk) == 0 {
+		return nil
+	}
+	refusal := errdefs.New(errdefs.Conflict, "node %q stays a member, since no other node that is up has the memory of %s, such as %q",
+		id, output.Count(len(atRisk), "session", "s"), output.Clip(atRisk[0].ID))
+	refusal.Hint = "start the nodes that are down, and wait until `snakepit sessions` shows two COPIES; if their disks are lost for good, pass --force"
+	return refusal
 }
 
 func (p *program) clusterForgetCommand() *cobra.Command {
+	forget := func(ctx context.Context, h backend.Node, id string) error { return h.Forget(ctx, id) }
 	return p.nodeCommand(&cobra.Command{
 		Use:   "forget NODE",
 		Short: "Delete the record of a node that is no longer a member",
@@ -39,7 +77,7 @@ func (p *program) clusterForgetCommand() *cobra.Command {
 workers' processes, even if nobody has confirmed that they have ended. The command doesn't stop
 these processes. So first make sure that the machine is off, or that a host there has ended them.`,
 		Example: `  snakepit cluster forget n3`,
-	}, "forgot", backend.Node.Forget, func(n members.Node) bool { return !n.Member })
+	}, "forgot", forget, func(n members.Node) bool { return !n.Member })
 }
 
 // nodeResult is what a command has done to a node.
@@ -57,7 +95,7 @@ type newLeader struct {
 
 // nodeCommand is a command that does something to one node, and says so. fits says which nodes the
 // command can be about.
-func (p *program) nodeCommand(cmd *cobra.Command, done string, do func(backend.Node, context.Context, string) error, fits func(members.Node) bool) *cobra.Command {
+func (p *program) nodeCommand(cmd *cobra.Command, done string, do func(context.Context, backend.Node, string) error, fits func(members.Node) bool) *cobra.Command {
 	cmd.Args = cobra.ExactArgs(1)
 	cmd.ValidArgsFunction = p.completeNode(fits)
 	return p.command(cmd, func(ctx context.Context, args []string) error {
@@ -66,7 +104,7 @@ func (p *program) nodeCommand(cmd *cobra.Command, done string, do func(backend.N
 			if err != nil {
 				return err
 			}
-			if err := do(h, ctx, n.ID); err != nil {
+			if err := do(ctx, h, n.ID); err != nil {
 				return withNodeName(err, n)
 			}
 			if p.json() {

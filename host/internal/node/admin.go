@@ -144,6 +144,6 @@ func errNoRoom(left int, cause error) error {
 	if cause != nil {
 		e = errdefs.Wrap(errdefs.Conflict, cause, "%d of its sessions can't be moved", left)
 	}
-	e.Hint = "add workers or nodes, or end those sessions; --force leaves without moving them: they wait for room, with their replicated state alone"
+	e.Hint = "add workers or nodes, or end those sessions; --force leaves without moving them: they wait for room, with only their replicated state and their last checkpoint"
 	return e
 }
