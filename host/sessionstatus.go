@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/sessionpage"
 )
 
@@ -77,11 +78,17 @@ func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {
 		s.Memory = new(SessionMemory(memory))
 		if len(memory.Nodes) == 0 && !memory.CheckpointAt.IsZero() { // The record of a host without other nodes names none.
 			s.Memory.Nodes = []string{s.Node}
-		} else if nodes, ok := h.cfg.Registry.(driver.NodeRegistry); ok && h.routes != nil {
-			s.Memory.Nodes = slices.DeleteFunc(s.Memory.Nodes, func(node string) bool { return !nodes.Serves(node) })
+		} else {
+			s.Memory.Nodes = slices.DeleteFunc(s.Memory.Nodes, h.isUnavailable)
 		}
 	}
 	return s
+}
+
+// isUnavailable reports whether an entry of a record's Nodes names no node that is up.
+func (h *Host) isUnavailable(node string) bool {
+	nodes, isCluster := h.cfg.Registry.(driver.NodeRegistry)
+	return node == checkpoint.NoNode || (isCluster && h.routes != nil && !nodes.Serves(node))
 }
 
 // MemoryStats has the figures of this node's sessions that use their memory. It's for the metrics of this module.

@@ -25,6 +25,9 @@ func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 // MaxNodes is the limit for Record.Nodes.
 const MaxNodes = 8
 
+// NoNode is the only entry of Record.Nodes while the store finds the checkpoint on no node. No node has this id.
+const NoNode = "none"
+
 // Record is what the registry keeps of a session's memory. The zero value is that of a session that
 // has never used its memory.
 type Record struct {

@@ -139,9 +139,7 @@ func (s *Store) garbage(ctx context.Context) map[hash]checkpoint.Origin {
 	if len(found) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, consistentWait)
-	defer cancel()
-	if err := s.cfg.Registry.Consistent(ctx); err != nil {
+	if err := s.catchUp(ctx, consistentWait); err != nil {
 		s.log.Debug("no checkpoint is removed without a majority", "error", err)
 		return nil
 	}

@@ -43,41 +43,20 @@ func groupRows(rows []checkpoint.Row, isWanted func(*checkpoint.Row) bool) []gro
 	return groups
 }
 
+// nodes returns the nodes that the group's records name, perhaps repeatedly.
+func (g group) nodes() (ids []string) {
+	for _, row := range g.rows {
+		ids = append(ids, row.Nodes...)
+	}
+	return ids
+}
+
 // isNamedBy reports whether a row of a group still names the group's checkpoint.
 func (s *Store) isNamedBy(g group) bool {
 	return slices.ContainsFunc(g.rows, func(was *checkpoint.Row) bool {
 		row, exists := s.cfg.Registry.Row(was.Session)
 		return exists && row.Manifest == g.manifest
 	})
-}
-
-// clusterView is the cluster at one moment.
-type clusterView struct {
-	self     string
-	members  []Member
-	isAbsent map[string]bool // the nodes whose copies no longer count
-}
-
-// present returns the members among ids whose copies count.
-func (v clusterView) present(ids []string) []Member {
-	var all []Member
-	for _, m := range v.members {
-		if slices.Contains(ids, m.ID) && !v.isAbsent[m.ID] {
-			all = append(all, m)
-		}
-	}
-	return all
-}
-
-// isEnough reports whether copies on these nodes are as safe as the cluster can make them: they're
-// two, and on two machines unless no other machine is up.
-func (v clusterView) isEnough(holders []Member) bool {
-	if len(holders) < 2 {
-		return false
-	}
-	isElsewhere := func(m Member) bool { return !hasMachine(holders[:1], m.Machine) }
-	isSpare := func(m Member) bool { return m.State == Up && isElsewhere(m) }
-	return slices.ContainsFunc(holders, isElsewhere) || !slices.ContainsFunc(v.members, isSpare)
 }
 
 // copies is who has one checkpoint.
@@ -88,21 +67,21 @@ type copies struct {
 	view    clusterView
 	holders []Member // they have said that they have it
 	unsure  []Member // a record names them, and they haven't answered
+	lacking []Member // they have said that they lack it
 }
 
 // survey looks for a checkpoint on this node, and on the nodes that its records name.
 func (s *Store) survey(ctx context.Context, g group, view clusterView) *copies {
 	c := &copies{group: g, s: s, view: view}
-	ids := []string{view.self}
-	for _, row := range g.rows {
-		ids = append(ids, row.Nodes...)
-	}
+	ids := append([]string{view.self}, g.nodes()...)
 	for _, m := range view.present(ids) {
 		isComplete, err := s.check(ctx, m, g.manifest)
 		switch {
 		case isComplete:
 			c.holders = append(c.holders, m)
-		case err != nil && slices.Contains(ids[1:], m.ID):
+		case err == nil:
+			c.lacking = append(c.lacking, m)
+		case slices.Contains(ids[1:], m.ID):
 			c.unsure = append(c.unsure, m)
 		}
 	}
@@ -151,6 +130,14 @@ func (c *copies) complete(ctx context.Context) error {
 
 func (c *copies) isEnough() bool { return c.view.isEnough(slices.Concat(c.holders, c.unsure)) }
 
+// isLost reports whether no node has the checkpoint: this node and each member that a record names have
+// said so, and complete, which has returned copyErr, couldn't put it together from the files of all nodes.
+func (c *copies) isLost(copyErr error) bool {
+	ids := append(c.nodes(), c.view.self)
+	mayHaveIt := func(m Member) bool { return slices.Contains(ids, m.ID) && !hasNode(c.lacking, m.ID) }
+	return errors.Is(copyErr, errdefs.ErrNotFound) && len(c.holders) == 0 && !slices.ContainsFunc(c.view.members, mayHaveIt)
+}
+
 // copyHere fetches what this node lacks. That this node has no room is no error, since other nodes may have.
 func (c *copies) copyHere(ctx context.Context) error {
 	r, err := c.s.openReader(ctx, c.manifest, c.rows[0].Nodes)
@@ -189,8 +176,8 @@ func (c *copies) add(node string) {
 	}
 }
 
-// record writes the nodes into each row that has others. If no node has the checkpoint, the rows go on
-// saying where it was.
+// record writes the nodes into each row that has others. If no node has said that it has the checkpoint,
+// the rows go on saying where it was.
 func (c *copies) record(ctx context.Context, nodes []Member) error {
 	if len(c.holders) == 0 {
 		return nil
@@ -200,11 +187,16 @@ func (c *copies) record(ctx context.Context, nodes []Member) error {
 		ids = append(ids, m.ID)
 	}
 	slices.Sort(ids)
-	for _, row := range c.rows {
+	return c.s.recordNodes(ctx, c.group, ids)
+}
+
+// recordNodes writes sorted ids into each row of a group that has others.
+func (s *Store) recordNodes(ctx context.Context, g group, ids []string) error {
+	for _, row := range g.rows {
 		if slices.Equal(slices.Sorted(slices.Values(row.Nodes)), ids) {
 			continue
 		}
-		if err := c.setNodes(ctx, row, ids); err != nil {
+		if err := s.setNodes(ctx, row, ids); err != nil {
 			return err
 		}
 		row.Nodes = ids
@@ -212,10 +204,10 @@ func (c *copies) record(ctx context.Context, nodes []Member) error {
 	return nil
 }
 
-func (c *copies) setNodes(ctx context.Context, row *checkpoint.Row, ids []string) error {
+func (s *Store) setNodes(ctx context.Context, row *checkpoint.Row, ids []string) error {
 	ctx, cancel := context.WithTimeout(ctx, recordWait)
 	defer cancel()
-	err := c.s.cfg.Registry.SetNodes(ctx, row.Session, c.manifest, ids)
+	err := s.cfg.Registry.SetNodes(ctx, row.Session, row.Manifest, ids)
 	if errors.Is(err, errdefs.ErrConflict) || errors.Is(err, errdefs.ErrNotFound) {
 		return nil // The session has ended, or has a newer checkpoint.
 	}

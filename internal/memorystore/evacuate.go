@@ -22,7 +22,7 @@ func (s *Store) Evacuate(ctx context.Context) error {
 	if !isOpen || s.peers == nil {
 		return err
 	}
-	if err := s.catchUp(ctx); err != nil {
+	if err := s.catchUp(ctx, catchUpWait); err != nil {
 		return err
 	}
 	groups := groupRows(s.cfg.Registry.Rows(), func(*checkpoint.Row) bool { return true })
@@ -48,12 +48,12 @@ func (s *Store) Evacuate(ctx context.Context) error {
 	}
 	first := errdefs.Of(failed[0])
 	e := errdefs.New(first.Reason, "this node stays a member, since it has the last copy of %d checkpoints of sessions: %s", len(failed), first.Message)
-	e.Hint = "give another node room for them, or close those sessions; to give them up, stop this node and run `snakepit cluster remove`"
+	e.Hint = "give another node room for them, or close those sessions; to give them up, stop this node and run `snakepit cluster remove --force`"
 	return e
 }
 
-func (s *Store) catchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
+func (s *Store) catchUp(ctx context.Context, wait time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	return s.cfg.Registry.Consistent(ctx)
 }

@@ -34,6 +34,7 @@ type entry struct {
 	bytes    int64 // of the manifest's file; zero: the file is damaged, and origin and chunks are unknown
 	pins     int32 // transfers that use it
 	isStored bool
+	surplus  surplusStage
 }
 
 type chunkUse struct {
@@ -61,6 +62,7 @@ func (x *index) pin(m *manifest, limit int64) (needed int64, ok bool) {
 		e = x.add(m)
 	}
 	e.pins++
+	e.surplus = inUse
 	return needed, true
 }
 

@@ -178,3 +178,12 @@ func cutBlock(b []byte, limit int) (block, rest []byte, ok bool) {
 	}
 	return b[4 : 4+size], b[4+size:], true
 }
+
+// storedSize is how many bytes the checkpoint counts towards the store's limit, if it shares no chunk.
+func (m *manifest) storedSize() int64 {
+	blocks := blocksOf(len(m.encoded))
+	for _, r := range m.distinct {
+		blocks += blocksOf(int(r.size))
+	}
+	return blocks * blockSize
+}

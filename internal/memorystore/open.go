@@ -39,6 +39,11 @@ func (s *Store) openIfExists() (isOpen bool, err error) {
 }
 
 func (s *Store) openFolder() error {
+	if s.cfg.Prepare != nil {
+		if err := s.cfg.Prepare(); err != nil {
+			return err
+		}
+	}
 	if err := s.disk.checkFormat(); err != nil {
 		return err
 	}

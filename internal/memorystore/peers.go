@@ -20,7 +20,7 @@ const shunFor = 10 * time.Second
 type Cluster interface {
 	// ID is this node's.
 	ID() string
-	// Members lists the nodes that haven't left, with this one.
+	// Members lists the nodes that haven't left, with this one, in the same order on each node.
 	Members() []Member
 	// HasPool reports whether a node serves a pool.
 	HasPool(node, pool string) bool

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"sync"
 	"sync/atomic"
+	"syscall"
 )
 
 // reader reads one checkpoint, and checks it. What this node lacks or finds damaged, the reader fetches
@@ -168,6 +169,8 @@ func (s *Store) readChunk(chunk ref) (buffer, error) {
 	b.free()
 	if !errors.Is(err, fs.ErrNotExist) {
 		s.log.Error("a chunk of a checkpoint can't be read", "file", s.disk.chunkPath(chunk.hash), "error", err)
+	}
+	if errors.Is(err, errDamaged) || errors.Is(err, syscall.EIO) { // Other errors, such as EMFILE, say nothing of the file.
 		s.index.markDamaged(chunk.hash)
 	}
 	return buffer{}, err

@@ -337,3 +337,21 @@ func FuzzManifest(f *testing.F) {
 		}
 	})
 }
+
+func TestSessionsLimitCountsTheBlocksOfSmallChunks(t *testing.T) {
+	r := newRig(t)
+	receive := func(chunkSize, count int) error {
+		chunks := make([]string, count)
+		for i := range chunks {
+			chunks[i] = fmt.Sprintf("%0*d", chunkSize, i)
+		}
+		w := dict(chunks...)
+		u := r.upload("ann", w.save)
+		u.Limit = int64(max(len(w.layout)+chunkSize*count, 1<<20))
+		_, err := r.Receive(t.Context(), u)
+		return err
+	}
+	wantReason(t, receive(3, 1000), errdefs.PayloadTooLarge)
+	r.wantFiles(0, 0)
+	must(t, receive(64<<10+1, 100)) // The SDK wastes no more than this.
+}

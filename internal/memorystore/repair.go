@@ -28,7 +28,7 @@ const (
 	retryAfter = 10 * time.Second
 )
 
-// repair keeps two copies of the checkpoints of this node's sessions. One goroutine runs its rounds.
+// repair keeps two copies of the checkpoints that [clusterView.repairs] gives to this node. One goroutine runs its rounds.
 type repair struct {
 	s *Store
 
@@ -51,16 +51,21 @@ type visit struct {
 func newRepair(s *Store) *repair { return &repair{s: s} }
 
 func (r *repair) run(ctx context.Context) {
+	surplusDue := time.Now().Add(surplusEvery)
 	for sleep.For(ctx, repairPause) {
 		r.round(ctx, time.Now())
+		if time.Now().After(surplusDue) {
+			r.s.removeSurplus(ctx)
+			surplusDue = time.Now().Add(surplusEvery)
+		}
 	}
 }
 
 // round visits the checkpoints that lack a copy, and then those whose check is due.
 func (r *repair) round(ctx context.Context, now time.Time) {
-	self := r.s.peers.ID()
-	groups := groupRows(r.s.cfg.Registry.Rows(), func(row *checkpoint.Row) bool { return row.Owner == self })
+	rows := r.s.cfg.Registry.Rows()
 	view := r.observe(now)
+	groups := groupRows(rows, view.repairs)
 	if len(view.members) < 2 {
 		groups = nil
 	}
@@ -144,8 +149,13 @@ func (r *repair) visit(ctx context.Context, g group, view clusterView, now time.
 		c.distrustSilent()
 	}
 	copyErr := c.complete(ctx)
-	err := errors.Join(copyErr, c.record(ctx, slices.Concat(c.holders, c.unsure)))
 	v.isShort = len(c.holders) < 2
+	if c.isLost(copyErr) {
+		r.s.recordLoss(ctx, g, copyErr)
+		v.due, v.failingSince = now.Add(retryAfter), firstTime(v.failingSince, now)
+		return
+	}
+	err := errors.Join(copyErr, c.record(ctx, slices.Concat(c.holders, c.unsure)))
 	if err == nil && view.isEnough(c.holders) {
 		v.due, v.failingSince = now.Add(checkEvery), time.Time{}
 		return

@@ -1,12 +1,16 @@
 package memorystore
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -182,4 +186,68 @@ func TestNodesThatLeaveTogetherDoNotCountOnEachOther(t *testing.T) {
 	a.leave()
 	b.leave()
 	c.wantMemory("ann", "a")
+}
+
+func TestCheckpointThatNoNodeHasIsRecordedAsLostUntilItIsBack(t *testing.T) {
+	n, a, b, c := newNetwork(t)
+	a.save("ann", dict("a", "b"))
+	must(t, errors.Join(os.Remove(a.pathOf("a")), os.Rename(b.cfg.Dir, c.cfg.Dir+".away")))
+	a.repairAt(0, firstCheckAfter)
+	n.wantNodes("ann", checkpoint.NoNode)
+	a.wantUnreplicated(1)
+	must(t, os.Rename(c.cfg.Dir+".away", c.cfg.Dir))
+	a.repairAt(firstCheckAfter + retryAfter)
+	n.wantNodes("ann", "a", "b")
+	a.wantMemory("ann", "a", "b")
+}
+
+func TestHostWithoutOtherNodesRecordsALostCheckpointUntilItIsBack(t *testing.T) {
+	r := newRig(t)
+	r.save("ann", dict("a"))
+	path := r.pathOf("a")
+	synctest.Test(t, func(t *testing.T) {
+		wantNodesAfter := func(wait time.Duration, want ...string) {
+			t.Helper()
+			<-time.After(wait)
+			synctest.Wait()
+			if got := r.registry.row(t, "ann").Nodes; !slices.Equal(got, want) {
+				t.Errorf("the record has the nodes %v; want %v", got, want)
+			}
+		}
+		go r.keepCheckingAlone(t.Context())
+		wantNodesAfter(firstCheckAfter)
+		must(t, os.Rename(path, path+".away"))
+		wantNodesAfter(checkEvery, checkpoint.NoNode)
+		must(t, os.Rename(path+".away", path))
+		wantNodesAfter(retryAfter)
+	})
+}
+
+func TestOneNodeRepairsSessionsWhoseOwnerIsDownOrUnknown(t *testing.T) {
+	for _, owner := range []string{"a", ""} {
+		n, a, b, c := newNetwork(t)
+		a.save("ann", dict("a"))
+		n.registry.change(func() { n.registry.owner = owner })
+		a.setState(Down)
+		c.repairAt(0, absenceGrace)
+		c.wantUnreplicated(0)
+		n.wantNodes("ann", "a", "b")
+		b.repairAt(0)
+		b.wantUnreplicated(1)
+		b.repairAt(absenceGrace)
+		n.wantNodes("ann", "b", "c")
+	}
+}
+
+func TestPassingReadErrorDoesNotMarkAChunkAsDamaged(t *testing.T) {
+	_, a, b, c := newNetwork(t)
+	a.save("ann", dict("a"))
+	a.leave()
+	path := b.pathOf("a")
+	must(t, errors.Join(os.Rename(path, path+".away"), os.Symlink(path, path)))
+	_, err := b.read("ann")
+	wantWords(t, err, "symbolic links")
+	must(t, os.Rename(path+".away", path))
+	must(t, b.Evacuate(t.Context()))
+	c.wantFiles(1, 1)
 }

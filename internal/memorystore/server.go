@@ -54,6 +54,9 @@ func (v *Server) Check(_ context.Context, request *snakepitv1.MemoryCheckRequest
 	if err != nil {
 		return nil, errdefs.ToStatus(err)
 	}
+	if s.index.isWithdrawn(h) {
+		return &snakepitv1.MemoryCheckResponse{}, nil
+	}
 	isComplete, err := s.has(h)
 	return &snakepitv1.MemoryCheckResponse{Complete: isComplete}, errdefs.ToStatus(err)
 }

@@ -18,6 +18,7 @@ type Config struct {
 	Limit    int64  // bytes of all files; zero: only the disk limits them
 	NoSync   bool   // the checkpoints needn't outlast this process
 	Registry checkpoint.Registry
+	Prepare  func() error // runs before the folder is opened, and may make it; nil: none
 	Cluster  Cluster      // nil: the host has no other nodes
 	Logger   hclog.Logger // nil: none
 }
@@ -76,6 +77,7 @@ func New(cfg Config) *Store {
 func (s *Store) Run(ctx context.Context) {
 	var duties sync.WaitGroup
 	duties.Go(func() { s.keepCollecting(ctx) })
+	duties.Go(func() { s.keepCheckingAlone(ctx) })
 	if s.repair != nil {
 		duties.Go(func() { s.repair.run(ctx) })
 	}
@@ -90,7 +92,7 @@ type Usage struct {
 	Limit        int64 // Config.Limit
 	Chunks       int
 	Checkpoints  int
-	Unreplicated int // sessions of this node whose checkpoint lacks a second copy on a node that is up
+	Unreplicated int // sessions that this node repairs, and whose checkpoint lacks a second copy on a node that is up
 }
 
 // Usage reads a few counters.

@@ -7,6 +7,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
+// A checkpoint's files may exceed the session's limit by an eighth of it and minPadding. The SDK needs a
+// sixteenth: all but two of its parts have at least 64 KiB, and each part wastes less than a block.
+const (
+	paddingShare = 8
+	minPadding   = maxSessionID + 8*blockSize
+)
+
 // upload is one checkpoint on its way from a worker to the disk.
 type upload struct {
 	checkpoint.Upload
@@ -59,12 +66,21 @@ func (up *upload) readManifest(ctx context.Context, w wire) error {
 	if err != nil {
 		return errdefs.Wrap(errdefs.Protocol, err, "the worker's checkpoint")
 	}
-	if up.m.size > up.Limit {
-		e := errdefs.New(errdefs.PayloadTooLarge, "the session's memory has %s, and may have %s", sizeText(up.m.size), sizeText(up.Limit))
-		e.Hint = "keep less in ctx.session.memory, or raise the pool's max_session_memory"
-		return e
+	return up.checkSize()
+}
+
+// checkSize refuses a checkpoint above the session's limit, or whose small chunks take far more than that on disk.
+func (up *upload) checkSize() error {
+	size := up.m.size
+	if stored := up.m.storedSize(); size <= up.Limit && stored-up.Limit > up.Limit/paddingShare+minPadding {
+		size = stored
 	}
-	return nil
+	if size <= up.Limit {
+		return nil
+	}
+	e := errdefs.New(errdefs.PayloadTooLarge, "the session's memory has %s, and may have %s", sizeText(size), sizeText(up.Limit))
+	e.Hint = "keep less in ctx.session.memory, or raise the pool's max_session_memory"
+	return e
 }
 
 func (up *upload) readList(ctx context.Context, w wire) ([]byte, error) {
