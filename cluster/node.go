@@ -155,6 +155,9 @@ func (n *Node) ID() string { return n.id }
 // SetAside says which damaged files Open set aside, and why, one sentence each.
 func (n *Node) SetAside() []string { return slices.Clone(n.disk.aside) }
 
+// HasLostLog reports whether Open found the log damaged or missing, so that the registry may lack its last writes.
+func (n *Node) HasLostLog() bool { return n.disk.raised }
+
 // Done is closed when the node has ended: its files are closed, its goroutines
 // gone, and everything it's asked fails.
 func (n *Node) Done() <-chan struct{} { return n.done }

@@ -1,7 +1,6 @@
 package embed
 
 import (
-	"cmp"
 	"context"
 	"path/filepath"
 	"sync/atomic"
@@ -10,13 +9,9 @@ import (
 	"github.com/snakepit-go/snakepit/internal/memorystore"
 )
 
-const (
-	// memoryFolder has the checkpoints of sessions. It's in the data directory, or in a private host's run folder.
-	memoryFolder = "memory"
-	// memorySocket is in the run folder. Its path is shorter than that of any worker's socket, whose length
-	// the launcher checks.
-	memorySocket = "memory.sock"
-)
+// memorySocket is in the run folder. Its path is shorter than that of any worker's socket, whose length
+// the launcher checks.
+const memorySocket = "memory.sock"
 
 // hostMemory has the parts that keep the memory of sessions.
 type hostMemory struct {
@@ -27,10 +22,25 @@ type hostMemory struct {
 	backupWarning atomic.Pointer[string] // nil: the latest scheduled backup has all that it was to include
 }
 
+// keepMemoryOfLostLog saves the checkpoints from the store's collector if the registry has lost its log, and with it
+// the records of the latest checkpoints.
+func (h *Host) keepMemoryOfLostLog() {
+	if h.registry == nil || !h.registry.HasLostLog() {
+		return
+	}
+	kept, err := h.dirs.KeepMemory()
+	switch {
+	case err != nil:
+		h.logger.Error("the registry has lost its log, and the checkpoints that it no longer names can't be kept", "error", err)
+	case kept != "":
+		h.logger.Error("the registry has lost its log, so the checkpoints of sessions are kept in a second folder; remove it when you don't need them", "folder", kept)
+	}
+}
+
 // openMemory makes the store, and gives it to the engine. The store touches nothing before it's used.
 func (h *Host) openMemory() {
 	cfg := memorystore.Config{
-		Dir:    filepath.Join(cmp.Or(h.dirs.Data(), h.dirs.Run()), memoryFolder),
+		Dir: h.dirs.Memory(), Prepare: h.dirs.PrepareMemory,
 		Socket: filepath.Join(h.dirs.Run(), memorySocket),
 		Limit:  h.set.host.MaxMemoryStore, NoSync: h.dirs.Data() == "", Logger: h.logger.Named("memory"),
 	}

@@ -29,8 +29,14 @@ func wantCount(t *testing.T, sp snakepit.Caller, want int) {
 	}
 }
 
-func TestPrivateHostKeepsMemoryInItsRunFolderAndLeavesNone(t *testing.T) {
+func TestPrivateHostKeepsMemoryOutsideItsRunFolderAndLeavesNone(t *testing.T) {
 	base := filepath.Join(embed.RuntimeDir(t), "snakepit")
+	temp := t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	found := func(pattern string) []string {
+		all, _ := filepath.Glob(filepath.Join(temp, "snakepit-memory-*", pattern))
+		return all
+	}
 	sp, err := embed.Start(t.Context(), embed.Config{
 		Adapter: write(t, remembering) + ":Tools", Workers: 1, Set: []string{"python=" + interpreter(t), "session_durability=sync"},
 	})
@@ -38,17 +44,20 @@ func TestPrivateHostKeepsMemoryInItsRunFolderAndLeavesNone(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = sp.Close() })
-	if early, _ := filepath.Glob(filepath.Join(base, "*", "memory*")); len(early) > 0 {
-		t.Errorf("before any use: %v", early)
+	if early, _ := filepath.Glob(filepath.Join(base, "*", "memory*")); len(early)+len(found("")) > 0 {
+		t.Errorf("before any use: %v, %v", early, found(""))
 	}
 	wantCount(t, sp, 1)
-	if manifests, _ := filepath.Glob(filepath.Join(base, "*", "memory", "manifests", "*")); len(manifests) == 0 {
-		t.Error("the run folder has no checkpoint")
+	if len(found("*/manifests/*")) == 0 {
+		t.Error("TMPDIR has no checkpoint")
 	}
 	if err := sp.Close(); err != nil {
 		t.Fatal(err)
 	}
 	assertEmpty(t, base)
+	if left := found("*"); len(left) > 0 {
+		t.Errorf("after Close: %v", left)
+	}
 }
 
 func TestPrivateHostCopiesASessionWithItsMemory(t *testing.T) {

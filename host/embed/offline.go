@@ -2,7 +2,6 @@ package embed
 
 import (
 	"io"
-	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
@@ -37,21 +36,16 @@ type RegistryReport struct {
 // Errors: exists when a host has the directory; those of cluster.Restore, and then
 // nothing has changed.
 func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, error) {
-	r := RegistryReport{DataDir: dataDir, Gone: []string{}}
-	err := datadir.ReplaceRegistry(dataDir, func(aside, registry string) error {
-		memory := filepath.Join(dataDir, memoryFolder)
-		return datadir.ReplaceFolder(memory, func(memoryAside string) error {
-			store := memorystore.New(memorystore.Config{Dir: memory, Registry: checkpoint.NewLocal(0).Memories()})
-			made, err := cluster.RestoreWith(aside, registry, backup, past, store)
-			if err != nil {
-				return err
-			}
-			r.Node, r.Cluster, r.From, r.Generation, r.Sessions = made.Node, made.Cluster, made.From, made.Generation, made.Sessions
-			r.SetAside, r.MemorySetAside, r.WithoutMemory = aside, memoryAside, made.WithoutMemory
-			return nil
-		})
+	var made cluster.Restored
+	aside, err := datadir.Replace(dataDir, func(old, next datadir.Folders) (err error) {
+		store := memorystore.New(memorystore.Config{Dir: next.Memory, Registry: checkpoint.NewLocal(0).Memories()})
+		made, err = cluster.RestoreWith(old.Registry, next.Registry, backup, past, store)
+		return err
 	})
-	return r, err
+	return RegistryReport{
+		DataDir: dataDir, Node: made.Node, Cluster: made.Cluster, From: made.From, Generation: made.Generation, Sessions: made.Sessions,
+		Gone: []string{}, SetAside: aside.Registry, MemorySetAside: aside.Memory, WithoutMemory: made.WithoutMemory,
+	}, err
 }
 
 // Recover makes the node of a data directory a cluster of its own. It's for a cluster

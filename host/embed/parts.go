@@ -43,6 +43,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	if err := h.openRegistry(ctx); err != nil {
 		return err
 	}
+	h.keepMemoryOfLostLog()
 	h.openTokens()
 	if err := h.openDeploys(ctx); err != nil {
 		return err

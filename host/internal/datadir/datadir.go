@@ -23,6 +23,7 @@ const (
 	logFolder      = "logs"
 	ledgerFile     = "ledger.db"
 	registryFolder = "registry"
+	memoryFolder   = "memory"
 	// instanceFile names the instance of a folder. The tokens of its workers begin with
 	// that name.
 	instanceFile = "instance"
@@ -38,6 +39,7 @@ type Dirs struct {
 
 	data     string // empty: the host is private
 	run      string
+	memory   string // the folder of the checkpoints; it may not exist
 	instance string
 	locks    []*os.File
 }
@@ -54,7 +56,7 @@ func Open(data string) (*Dirs, error) {
 		return nil, err
 	}
 	sweep(base)
-	d := &Dirs{data: data, instance: plugin.NewInstance()}
+	d := &Dirs{data: data, memory: memoryFolderOf(data), instance: plugin.NewInstance()}
 	if data != "" {
 		if err := d.lockData(); err != nil {
 			return nil, err

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/snakepit-go/snakepit/host/boltfile"
 )
 
 // WithRegistry calls do with the folder of a data directory's registry. It locks the directory
@@ -18,43 +20,59 @@ func WithRegistry(dataDir string, do func(registry string) error) error {
 	return errors.Join(do(d.Registry()), d.release())
 }
 
-// ReplaceRegistry is WithRegistry for a new registry. It renames the existing registry, and passes
-// the new name to build as aside; empty: there was none. If build fails, the old registry is put
-// back.
-func ReplaceRegistry(dataDir string, build func(aside, registry string) error) error {
-	return WithRegistry(dataDir, func(registry string) error {
-		aside, err := setAside(registry)
-		if err != nil {
-			return err
-		}
-		if err := build(aside, registry); err != nil {
-			return errors.Join(err, putBack(aside, registry))
-		}
-		return nil
-	})
+// stagingFolder is where Replace has its folders built. The next Replace removes what a killed one has left.
+const stagingFolder = ".restoring"
+
+// Folders are the paths of a registry, and of the checkpoints that it names.
+type Folders struct{ Registry, Memory string }
+
+func foldersIn(dir string) Folders {
+	return Folders{Registry: filepath.Join(dir, registryFolder), Memory: filepath.Join(dir, memoryFolder)}
 }
 
-// ReplaceFolder renames a folder of a locked data directory, and calls build with the new name; empty:
-// there was none. If build fails, what it has made at path is removed, and the old folder is put back.
-func ReplaceFolder(path string, build func(aside string) error) error {
-	aside, err := setAside(path)
-	if err != nil {
+// Replace gives a data directory another registry and other checkpoints, and locks it against hosts meanwhile.
+// build makes the folders next, while the folders old stay as they are. Only then does Replace rename the old
+// folders. It returns their new paths; empty: there was none.
+func Replace(dataDir string, build func(old, next Folders) error) (aside Folders, err error) {
+	err = WithRegistry(dataDir, func(string) error {
+		staging := filepath.Join(dataDir, stagingFolder)
+		if err := errors.Join(os.RemoveAll(staging), os.Mkdir(staging, 0o700)); err != nil {
+			return dirError(dataDir, err)
+		}
+		defer os.RemoveAll(staging) //nolint:errcheck // the next Replace tries again
+		old, next := foldersIn(dataDir), foldersIn(staging)
+		if err := build(old, next); err != nil {
+			return err
+		}
+		aside, err = swap(old, next)
 		return err
+	})
+	return aside, err
+}
+
+// swap puts next in the place of old, or else puts old back. The old checkpoints go first and the new ones come
+// last, since a host removes the checkpoints that its registry doesn't name.
+func swap(old, next Folders) (aside Folders, err error) {
+	aside.Memory, err = setAside(old.Memory)
+	if err != nil {
+		return Folders{}, err
 	}
-	if err := build(aside); err != nil {
-		return errors.Join(err, os.RemoveAll(path), putBack(aside, path))
+	aside.Registry, err = setAside(old.Registry)
+	if err == nil {
+		err = os.Rename(next.Registry, old.Registry)
 	}
-	return nil
+	if err != nil {
+		return Folders{}, errors.Join(err, putBack(aside.Registry, old.Registry), putBack(aside.Memory, old.Memory))
+	}
+	if err := ignoreMissing(os.Rename(next.Memory, old.Memory)); err != nil {
+		return Folders{}, errors.Join(err, os.Rename(old.Registry, next.Registry), putBack(aside.Registry, old.Registry), putBack(aside.Memory, old.Memory))
+	}
+	return aside, boltfile.SyncDir(filepath.Dir(old.Registry))
 }
 
 // setAside renames a folder to a free name, if it exists.
 func setAside(path string) (aside string, err error) {
-	for n := 1; ; n++ {
-		aside = fmt.Sprintf("%s.old-%d", path, n)
-		if _, err := os.Lstat(aside); errors.Is(err, fs.ErrNotExist) {
-			break
-		}
-	}
+	aside = freeName(path + ".old")
 	switch err := os.Rename(path, aside); {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", nil
@@ -62,6 +80,16 @@ func setAside(path string) (aside string, err error) {
 		return "", dirError(filepath.Dir(path), err)
 	}
 	return aside, nil
+}
+
+// freeName returns the first of stem-1, stem-2 and so on that no file has.
+func freeName(stem string) string {
+	for n := 1; ; n++ {
+		path := fmt.Sprintf("%s-%d", stem, n)
+		if _, err := os.Lstat(path); err != nil {
+			return path
+		}
+	}
 }
 
 // putBack undoes setAside.

@@ -1,0 +1,79 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+func TestHostThatLosesItsLogKeepsItsCheckpointsAside(t *testing.T) {
+	t.Parallel()
+	h := newPlace(t).diaryHost(t, "pool_size=1", "session_durability=sync")
+	h.session(t, "ann").add(1)
+	h.stop(t, syscall.SIGTERM)
+	before := storedFiles(h.dataDir())
+	if err := os.Truncate(filepath.Join(h.dataDir(), "registry", "raft.db"), 5000); err != nil || len(before) == 0 {
+		t.Fatal(err, before)
+	}
+	h.start(t)
+	for _, file := range before {
+		kept := filepath.Join(h.dataDir(), "memory.torn-1", strings.TrimPrefix(file, filepath.Join(h.dataDir(), "memory")))
+		if _, err := os.Stat(kept); err != nil {
+			t.Error(err)
+		}
+	}
+	h.stop(t, syscall.SIGTERM)
+	h.start(t)
+	if kept, _ := filepath.Glob(filepath.Join(h.dataDir(), "memory.*")); len(kept) != 1 {
+		t.Errorf("after a start with a whole log: %v", kept)
+	}
+}
+
+func TestNodeThatJoinsARecoveredClusterBringsItsCheckpoints(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	nodes := p.diaryCluster(t, "session_durability=sync", "orphan_grace=0")
+	before := diaristOn(t, nodes[0], "ann")
+	before.add(1, 2)
+	killWorker(t, before.read().PID)
+	holder := "n2"
+	if len(storedFiles(filepath.Join(p.dir, holder))) == 0 {
+		holder = "n3"
+	}
+	for _, node := range nodes {
+		node.stop(t, syscall.SIGKILL)
+	}
+	fresh := filepath.Join(p.dir, "n4")
+	if err := os.Mkdir(fresh, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(filepath.Join(p.dir, holder, "memory"), filepath.Join(fresh, "memory")); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.RemoveAll(filepath.Join(p.dir, "n1", "memory")); err != nil {
+		t.Fatal(err)
+	}
+	p.must(t, "cluster", "recover", "--data-dir", filepath.Join(p.dir, "n1"), "--yes")
+	at := seat{address: freeAddress(t), machine: "n1", adapter: filepath.Join(p.dir, "diary.py")}
+	first := p.memberOn(t, "n1", at)
+	ann := diaristOn(t, first, "ann")
+	if err := ann.try("read", nil); err == nil {
+		t.Fatal("a session without its checkpoint has answered")
+	}
+	shows := func(text string) func() bool {
+		return func() bool { return strings.Contains(p.must(t, "sessions", "show", "ann", "--host", first.Address), text) }
+	}
+	eventually(t, "the status doesn't show the loss", shows("no node that is up has the checkpoint"))
+	at.address, at.machine = freeAddress(t), "n4"
+	at.more = []string{"--join-token", strings.TrimSpace(p.must(t, "cluster", "token", "--host", first.Address))}
+	p.memberOn(t, "n4", at, first)
+	eventually(t, "the session doesn't get its memory", func() bool { return ann.try("read", nil) == nil })
+	eventually(t, "the checkpoint gets no second copy", shows("2, on "))
+	if got := ann.read().Entries; len(got) != 2 {
+		t.Errorf("the session has %v", got)
+	}
+}
