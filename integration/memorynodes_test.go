@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -89,7 +90,7 @@ func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T)
 	var nodes []*member
 	for i, room := range []string{"1GiB", "2MiB", "2MiB"} {
 		at := seat{address: freeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter}
-		at.more = []string{"--set", "checkpoint_interval=1ms", "--set", "max_memory_store=" + room}
+		at.more = knobs("checkpoint_interval=1ms", "max_memory_store="+room)
 		nodes = append(nodes, p.memberOn(t, fmt.Sprint("n", i+1), at, nodes[:min(i, 1)]...))
 	}
 	p.awaitThreeVoters(t)
@@ -99,7 +100,10 @@ func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T)
 		return strings.Contains(p.must(t, "sessions", "show", "ann", "--data-dir", filepath.Join(p.dir, "n1")), "2, on ")
 	})
 	d.do("fill", map[string]any{"size": 4 << 20})
-	eventually(t, "no checkpoint fails", func() bool { return strings.Contains(nodes[0].stderr.String(), "its last one is kept") })
+	eventually(t, "no checkpoint fails", func() bool {
+		_, page := fetch(decode[observed](t, nodes[0].ready).URL + "/metrics")
+		return regexp.MustCompile(`\nsnakepit_memory_failed_checkpoints_total [1-9]`).MatchString(page)
+	})
 	nodes[0].stop(t, syscall.SIGKILL)
 	d = diaristOn(t, nodes[1], "ann")
 	if got := d.read(); !slices.Equal(got.Entries, []int{1}) || got.Loss == nil {
