@@ -98,8 +98,11 @@ func (s *Entry) claim(p *pool.Pool) (phase, *pool.Pool) {
 	return s.phase, s.pool
 }
 
-// recordedEarlier is a value for the parameter fresh of adopt and takeOver.
-const recordedEarlier = false
+// The values for the parameter fresh of adopt and takeOver.
+const (
+	recordedEarlier = false
+	recordedNow     = true
+)
 
 // adopt takes over the registry's record of the session, unless a newer epoch is known.
 // home is the worker that the record names; nil: it isn't on this host. fresh says that the

@@ -79,5 +79,5 @@ func (t *Turn) MoveHome(ctx context.Context, m *pool.Member) error {
 	if err != nil {
 		return err
 	}
-	return t.takeOver(record, m, true)
+	return t.takeOver(record, m, recordedNow)
 }
