@@ -71,16 +71,11 @@ func (n *Node) RestoreSessionsWith(ctx context.Context, backup io.Reader, how dr
 	if err := r.importMemory(ctx, b, store, rows); err != nil {
 		return driver.RestoreCounts{}, err
 	}
+	defer func() { r.releaseMemory(err) }()
 	if err := n.exceedEpochsOf(ctx, b.snapshot); err != nil {
-		r.memory.release()
 		return driver.RestoreCounts{}, err
 	}
 	err = r.run(ctx, rows)
-	if errdefs.MayHaveRun(err) { // The write may still be made, and only its pin keeps the checkpoint until then.
-		time.AfterFunc(n.timing.scale(restoreWait), r.memory.release)
-	} else {
-		r.memory.release()
-	}
 	return r.counts, err
 }
 
@@ -154,6 +149,15 @@ func (r *sessionRestore) importMemory(ctx context.Context, b *backup, store chec
 	wanted := slices.DeleteFunc(slices.Clone(rows), func(row *fsm.Session) bool { return r.staysOpen[row.ID] })
 	r.memory, err = importMemory(ctx, b, store, wanted)
 	return err
+}
+
+// releaseMemory ends the pins of the imported checkpoints, once run has returned runErr or wasn't called.
+func (r *sessionRestore) releaseMemory(runErr error) {
+	if errdefs.MayHaveRun(runErr) { // The write may still be made, and only its pin keeps the checkpoint until then.
+		time.AfterFunc(r.node.timing.scale(restoreWait), r.memory.release)
+		return
+	}
+	r.memory.release()
 }
 
 // run writes the sessions, and begins no further write after an error or the end of ctx. Writes that

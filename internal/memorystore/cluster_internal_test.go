@@ -208,10 +208,10 @@ func TestSoleMemberNeedsNoCopy(t *testing.T) {
 func TestCopyPrefersAnotherMachineAndThenTheNodesOfTheRow(t *testing.T) {
 	n, a, b, _ := newNetwork(t)
 	b.member.Machine = a.member.Machine
-	a.peers.shun("c") // A stall a moment ago is no reason to keep both copies on one machine.
+	a.peers.noteFailure("c") // A stall a moment ago is no reason to keep both copies on one machine.
 	a.save("ann", dict("a"))
 	n.wantNodes("ann", "a", "c")
-	a.peers.shun("b")
+	a.peers.noteFailure("b")
 	n.change(func() { b.member.Machine = "another" })
 	a.save("ann", dict("b"))
 	n.wantNodes("ann", "a", "c")
@@ -233,7 +233,7 @@ func TestCopyGoesToTheNextNodeAndSkipsTheFailedOneAfterwards(t *testing.T) {
 			n.wantNodes("ann", "a", "c")
 			c.wantFiles(1, 1)
 			b.wantFiles(0, 0)
-			if a.peers.isWell(b.member) {
+			if a.peers.isHealthy(b.member) {
 				t.Error("the node would be asked first again")
 			}
 		})

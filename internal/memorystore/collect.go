@@ -89,7 +89,7 @@ func (s *Store) awaitOpen(ctx context.Context) bool {
 // store has no timer.
 func (s *Store) awaitChange(ctx context.Context) bool {
 	var due <-chan time.Time
-	if u := s.index.usage(); u.Checkpoints > 0 || u.Chunks > 0 || len(s.inherited.unread) > 0 {
+	if u := s.index.usage(); u.Checkpoints > 0 || u.Chunks > 0 || len(s.backlog.unread) > 0 {
 		due = time.After(collectEvery - collectPause)
 	}
 	select {

@@ -81,7 +81,7 @@ func (r *reader) sources() ([]Member, failures) {
 	_, others, down := r.s.peers.members()
 	last := r.source.Load()
 	sortBy(others, func(m Member) []bool {
-		return []bool{last != nil && *last == m.ID, r.s.peers.isWell(m), slices.Contains(r.nodes, m.ID)}
+		return []bool{last != nil && *last == m.ID, r.s.peers.isHealthy(m), slices.Contains(r.nodes, m.ID)}
 	})
 	return others, down
 }

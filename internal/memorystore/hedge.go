@@ -110,7 +110,7 @@ func (h *hedge[T]) checkProgress(ctx context.Context) {
 			a.cancel(errdefs.New(errdefs.HostUnreachable, "nothing has happened for %s", giveUpAfter))
 		case stalled >= h.peers.patience && !a.isLate:
 			a.isLate = true
-			h.peers.shun(a.node.ID)
+			h.peers.noteFailure(a.node.ID)
 			h.askNext(ctx)
 		}
 	}
@@ -120,7 +120,7 @@ func (h *hedge[T]) fail(ctx context.Context, a answer[T]) failure {
 	delete(h.running, a.from)
 	f := failure{a.from.node, a.err}
 	if f.mayPass() && ctx.Err() == nil {
-		h.peers.shun(f.node.ID)
+		h.peers.noteFailure(f.node.ID)
 	}
 	h.askNext(ctx)
 	return f

@@ -6,8 +6,8 @@ import (
 	"io/fs"
 )
 
-// inheritance is what earlier processes have left in the folder, as far as the index doesn't know it yet.
-type inheritance struct {
+// backlog is what earlier processes have left in the folder, as far as the index doesn't know it yet.
+type backlog struct {
 	unread []hash // manifests
 	chunks []hash // the index holds them until each manifest is read, since an unread one may name them
 }
@@ -62,14 +62,14 @@ func (s *Store) openFolder() error {
 		return err
 	}
 	s.index.hold(chunks)
-	s.inherited = inheritance{unread: manifests, chunks: chunks}
+	s.backlog = backlog{unread: manifests, chunks: chunks}
 	return nil
 }
 
 // load adds the unread manifests to the index. It returns the error of one that stays unread.
 func (s *Store) load(ctx context.Context) (failure error) {
 	var unread []hash
-	for _, h := range s.inherited.unread {
+	for _, h := range s.backlog.unread {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -77,10 +77,10 @@ func (s *Store) load(ctx context.Context) (failure error) {
 			unread, failure = append(unread, h), err
 		}
 	}
-	s.inherited.unread = unread
+	s.backlog.unread = unread
 	if len(unread) == 0 {
-		s.index.release(s.inherited.chunks)
-		s.inherited.chunks = nil
+		s.index.release(s.backlog.chunks)
+		s.backlog.chunks = nil
 	}
 	return failure
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// shunFor is how long a node that has failed or stalled is asked last.
-const shunFor = 10 * time.Second
+// backoffFor is how long a node that has failed or stalled is asked last.
+const backoffFor = 10 * time.Second
 
 // Cluster is the store's view of the nodes. Only Dial blocks.
 type Cluster interface {
@@ -83,34 +83,34 @@ func (p *peers) isDown(node string) bool {
 
 func errDown() error { return errdefs.New(errdefs.HostUnreachable, "it's down") }
 
-func (p *peers) shun(node string) {
+func (p *peers) noteFailure(node string) {
 	now := time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for other, at := range p.failedAt {
-		if now.Sub(at) >= shunFor {
+		if now.Sub(at) >= backoffFor {
 			delete(p.failedAt, other)
 		}
 	}
 	p.failedAt[node] = now
 }
 
-// isWell reports whether a node is up, and hasn't failed lately.
-func (p *peers) isWell(m Member) bool {
+// isHealthy reports whether a node is up, and hasn't failed lately.
+func (p *peers) isHealthy(m Member) bool {
 	p.mu.Lock()
 	at, hasFailed := p.failedAt[m.ID]
 	p.mu.Unlock()
-	return m.State == Up && (!hasFailed || time.Since(at) >= shunFor)
+	return m.State == Up && (!hasFailed || time.Since(at) >= backoffFor)
 }
 
-// sortBy sorts nodes by their merits, of which an earlier one outweighs all later ones. Equal nodes
+// sortBy sorts nodes by criteria, of which an earlier one outweighs all later ones. Equal nodes
 // keep their order.
-func sortBy(nodes []Member, merits func(Member) []bool) {
+func sortBy(nodes []Member, criteria func(Member) []bool) {
 	scores := make(map[string]int, len(nodes))
 	for _, m := range nodes {
-		for _, hasMerit := range merits(m) {
+		for _, isMet := range criteria(m) {
 			scores[m.ID] *= 2
-			if hasMerit {
+			if isMet {
 				scores[m.ID]++
 			}
 		}

@@ -43,7 +43,7 @@ func (s *Store) targets(of checkpoint.Row, holders, others []Member) []Member {
 		return bytes.Compare(rankA[:], rankB[:])
 	})
 	sortBy(nodes, func(m Member) []bool {
-		return []bool{m.State == Up && !hasMachine(holders, m.Machine), s.peers.isWell(m), slices.Contains(of.Nodes, m.ID), s.peers.HasPool(m.ID, of.Pool)}
+		return []bool{m.State == Up && !hasMachine(holders, m.Machine), s.peers.isHealthy(m), slices.Contains(of.Nodes, m.ID), s.peers.HasPool(m.ID, of.Pool)}
 	})
 	return nodes
 }

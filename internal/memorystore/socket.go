@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// maxStrangers bounds the connections that haven't shown a ticket yet. Others wait to be accepted.
-	maxStrangers = 128
+	// maxPending bounds the connections that haven't shown a ticket yet. Others wait to be accepted.
+	maxPending = 128
 	// ticketWait is how long a connection may take to show its ticket.
 	ticketWait = 10 * time.Second
 	// acceptPause follows a failed accept, as when the process has no file descriptor left.
@@ -100,17 +100,17 @@ func (s *socket) close() {
 func (s *socket) accept(ctx context.Context, ts *tickets) {
 	var connections sync.WaitGroup
 	defer connections.Wait()
-	strangers := make(slots, maxStrangers)
-	for ctx.Err() == nil && strangers.take(ctx) == nil {
+	pending := make(slots, maxPending)
+	for ctx.Err() == nil && pending.take(ctx) == nil {
 		conn, err := s.listener.Accept()
 		if err != nil {
-			strangers.release()
+			pending.release()
 			sleep.For(ctx, acceptPause)
 			continue
 		}
 		connections.Go(func() {
 			serve := readTicket(ctx, conn, ts)
-			strangers.release()
+			pending.release()
 			if serve == nil {
 				_ = conn.Close() // nothing was written
 				return

@@ -38,10 +38,10 @@ type Store struct {
 	uploads, reads, copiesIn, copiesOut slots
 	helpers, largeBlocks, pinStreams    slots
 
-	opening   sync.Mutex    // held while the folder is opened
-	opened    chan struct{} // closed when the folder is open
-	loaded    chan struct{} // closed when each manifest was read, or tried, once
-	inherited inheritance   // set before opened is closed; then only the collector's goroutine uses it
+	opening sync.Mutex    // held while the folder is opened
+	opened  chan struct{} // closed when the folder is open
+	loaded  chan struct{} // closed when each manifest was read, or tried, once
+	backlog backlog       // set before opened is closed; then only the collector's goroutine uses it
 
 	collecting   slots         // capacity 1: held during a collection
 	changed      chan struct{} // capacity 1: there may be something new to collect
