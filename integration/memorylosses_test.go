@@ -65,7 +65,9 @@ func TestNodeThatJoinsARecoveredClusterBringsItsCheckpoints(t *testing.T) {
 		t.Fatal("a session without its checkpoint has answered")
 	}
 	shows := func(text string) func() bool {
-		return func() bool { return strings.Contains(p.must(t, "sessions", "show", "ann", "--host", first.Address), text) }
+		return func() bool {
+			return strings.Contains(p.must(t, "sessions", "show", "ann", "--host", first.Address), text)
+		}
 	}
 	eventually(t, "the status doesn't show the loss", shows("no node that is up has the checkpoint"))
 	at.address, at.machine = freeAddress(t), "n4"
