@@ -10,8 +10,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/buildwatch"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
 // notifier talks to the service manager that started the host and wants to know the host's state, in
