@@ -58,10 +58,10 @@ func mayHaveChanged(run driver.Running) bool {
 		return run != nil
 	}
 	err := ender.End()
-	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest come from a worker that lives
-	case "":
+	switch reason := errdefs.ReasonOf(err); {
+	case err == nil:
 		return true
-	case errdefs.WorkerCrashed, errdefs.WorkerHung:
+	case reason == errdefs.WorkerCrashed, reason == errdefs.WorkerHung:
 		return errdefs.Of(err).Ran // A tool may pass on the error of another worker.
 	}
 	return !errors.Is(err, driver.ErrRevoked) && !outcome.NeverReached(err) && !errdefs.Of(err).NotBegun
