@@ -183,7 +183,9 @@ func (h *Host) watchHook(ctx context.Context, a *attempt) (ended <-chan struct{}
 	free := make(chan struct{})
 	over := a.onRelease
 	a.onRelease = func() {
-		over()
+		if over != nil {
+			over()
+		}
 		close(free)
 	}
 	h.work.Go(func() { a.watch(ctx) })

@@ -32,7 +32,7 @@ func (h *Host) findHome(ctx context.Context, s *session.Entry) {
 
 // restoreForEnd is session.Engine.Restore. It waits for a worker as a call does.
 func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn) error {
-	if err := h.gate.enter(alsoWhileDraining); err != nil {
+	if err := h.gate.enter(onlyWhileOpen); err != nil {
 		return err
 	}
 	s := turn.Entry()
@@ -41,6 +41,7 @@ func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn) error {
 	c := h.hookCall(ctx, s.Pool(), driver.Request{Tool: driver.HookRestore, Session: s.ID(), MustExist: true})
 	t := pool.NewTicket(s.Pool(), c.id, c.req, nil)
 	defer t.Close()
+	t.LeaveAtLeaseEnd(turn.LeaseOver())
 	a, err := c.restoreAt(ctx, turn, t)
 	if a != nil {
 		cancel()

@@ -22,6 +22,10 @@ type leavingHome struct {
 	member *pool.Member
 	all    sync.WaitGroup
 
+	// mayStay is for one session whose home goes on. If its save hook fails, it stays, and saveErr says why.
+	mayStay bool
+	saveErr error
+
 	// Each semaphore bounds the sessions that are in one step at once. They are separate, since
 	// awaiting and restoring may take as long as another session's call.
 	saving    places // with the session's turn: run the hooks at the home
@@ -162,6 +166,10 @@ func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessi
 		}
 		if err == nil {
 			saved, err = l.host.decodeSaved(result)
+		}
+		if err != nil && l.mayStay {
+			l.saveErr = err
+			return false
 		}
 		if err != nil {
 			l.host.logStateLost(hooks.session.ID(), l.member.ID(), err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
@@ -138,21 +139,27 @@ func (a *attempt) awaitInherited(ctx context.Context, s *session.Entry) error {
 			return err
 		}
 	}
-	if a.mayBeUnstored() {
-		return sessionmemory.ErrLacksCall()
+	switch {
+	case !a.mayBeUnstored():
+		return nil
+	case ctx.Err() != nil:
+		return outcome.HasBegun(errdefs.Ended(ctx, "while the checkpoint of the session's memory was awaited"))
+	case pool.IsDone(h.stopping):
+		return outcome.HasBegun(driver.Draining())
 	}
-	return nil
+	return sessionmemory.ErrLacksCall()
 }
 
 // leaveHomeToSleep is sessionmemory.Engine.LeaveHome.
-func (h *Host) leaveHomeToSleep(ctx context.Context, s *session.Entry) bool {
+func (h *Host) leaveHomeToSleep(ctx context.Context, s *session.Entry) (hasLeft bool, saveErr error) {
 	_, home := h.worker(s.State().Record.Home)
 	if home == nil {
-		return true
+		return true, nil
 	}
-	l := &leavingHome{host: h, member: home}
+	l := &leavingHome{host: h, member: home, mayStay: true}
 	defer l.all.Wait()
-	return l.leave(ctx, s)
+	hasLeft = l.leave(ctx, s)
+	return hasLeft, l.saveErr
 }
 
 // evacuateDraining takes the sessions' memory out of the workers that a host can't leave with their calls.

@@ -3,9 +3,11 @@
 package integration_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -44,6 +46,14 @@ func TestWhatTheSaveHookGivesSleepsWithItsSession(t *testing.T) {
 	}
 	want("copy", -99)
 	want("ann", 3)
+
+	if err := c.Call(t.Context(), "count", nil, nil, snakepit.Session("unsavable")); err != nil {
+		t.Fatal(err)
+	}
+	p.awaitFile(t, "refused")
+	if got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session("unsavable")); err != nil || got != 2 {
+		t.Errorf("after a failed save hook the session counts %d, %v", got, err)
+	}
 }
 
 func TestSessionThatEndsAsleepGetsItsCloseHook(t *testing.T) {
@@ -103,4 +113,45 @@ func TestSessionWithoutACloseHookEndsInItsSleep(t *testing.T) {
 	if strings.Contains(s.stderr.String(), "ends without on_session_close") {
 		t.Errorf("the session was woken:\n%s", s.stderr)
 	}
+}
+
+func TestCloserThatGivesUpDuringTheLastWakeLeavesTheSessionOpen(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	c := dial(t, p.serve(t, p.adapter(t, "hooked.py"), "--workers", "1", "--set", "slots=2", "--set", "queue_timeout=1m"))
+	d := diarist{t: t, client: c, session: "ann", options: []snakepit.CallOption{snakepit.Concurrent()}}
+	d.add(1)
+	d.do("keep_slow", nil)
+	if err := c.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var closing sync.WaitGroup
+	closing.Go(func() {
+		if c.CloseSession(ctx, "ann") == nil {
+			t.Error("the session was closed during its wake")
+		}
+	})
+	p.awaitFile(t, "begun")
+	cancel()
+	closing.Wait()
+	diarist{t: t, client: c, session: "bob"}.add(make([]int, 50)...) // The host sees the cancel meanwhile.
+	if err := os.WriteFile(filepath.Join(p.dir, "end"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d.want(1)
+}
+
+func TestMemoryWhoseFilesAreMissingIsWrittenAgainBeforeItLeavesItsWorker(t *testing.T) {
+	t.Parallel()
+	h := newPlace(t).diaryHost(t, "session_durability=sync")
+	d := h.session(t, "ann")
+	d.add(1, 2)
+	for _, file := range storedFiles(h.dataDir()) {
+		_ = os.Remove(file) // A collection may have been quicker.
+	}
+	if err := h.client.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	d.want(1, 2)
 }

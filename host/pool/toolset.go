@@ -8,6 +8,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
+// capableCloseImplied says that a worker's close hook only ends what a session has on that worker.
+const capableCloseImplied = "session_close_implied"
+
 // Toolset has the tools that the workers of a pool offer, without reserved ones. It never
 // changes.
 type Toolset struct {
@@ -23,7 +26,7 @@ func newToolset(d driver.Description) *Toolset {
 		byName:   make(map[string]*driver.Tool, len(tools)),
 		affinity: driver.AffinityOf(d.Capabilities),
 		takesAny: slices.Contains(d.Capabilities, "any_tool"),
-		closes:   slices.Contains(driver.HooksOf(d.Capabilities), driver.HookClose) && !slices.Contains(d.Capabilities, "session_close_implied"),
+		closes:   slices.Contains(driver.HooksOf(d.Capabilities), driver.HookClose) && !slices.Contains(d.Capabilities, capableCloseImplied),
 	}
 	for i := range tools {
 		if !driver.IsReserved(tools[i].Name) {

@@ -44,7 +44,7 @@ func (s *Entry) beginExpiry(now time.Time, own func(driver.Session) error) (x *e
 		return s.expiry, false
 	}
 	s.expiry = newExpiry()
-	s.expiry.wakes = s.needsLastWake()
+	s.expiry.wakes = s.needsLastWakeLocked()
 	if s.expiry.wakes {
 		s.holdTurn(exclusively)
 	} else {
@@ -163,28 +163,36 @@ func (t *Table) Sweep(ctx context.Context, shortest time.Duration) {
 	if shortest > 0 {
 		every = min(max(shortest/4, sweepLeast), sweepMost)
 	}
+	var sweeps sleeperSweeps
+	defer sweeps.all.Wait()
 	for pool.Sleep(ctx, every) {
 		now := time.Now()
 		t.saved.purge(now)
 		t.expirePoolless(ctx, now)
-		t.sweepOnce(ctx, now)
+		for p, sleepers := range t.sweepOnce(ctx, now) {
+			sweeps.begin(ctx, t, p, sleepers)
+		}
 	}
 }
 
-// sweepOnce ends at most sweepBatch sessions.
-func (t *Table) sweepOnce(ctx context.Context, now time.Time) {
+// sweepOnce ends at most sweepBatch sessions. It leaves out those that need a last wake, and returns them.
+func (t *Table) sweepOnce(ctx context.Context, now time.Time) map[*pool.Pool][]*Entry {
+	sleepers := map[*pool.Pool][]*Entry{}
 	left, failed := sweepBatch, 0
 	var last error
 	t.byID.Range(func(_, v any) bool {
 		s, _ := v.(*Entry)
+		if s.UsesMemory() && s.needsLastWake() {
+			if at := s.ExpiresAt(now); !at.IsZero() && now.After(at) {
+				sleepers[s.pool] = append(sleepers[s.pool], s)
+			}
+			return true
+		}
 		x := t.expire(ctx, s, now)
 		if x == nil {
 			return true
 		}
 		left--
-		if x.wakes { // One at a time, since each needs room in a worker.
-			x.awaitAnswer(ctx)
-		}
 		if err := x.failure(); err != nil {
 			last = err
 			failed++
@@ -194,13 +202,7 @@ func (t *Table) sweepOnce(ctx context.Context, now time.Time) {
 	if failed > 0 && ctx.Err() == nil {
 		t.log.Warn("expired sessions couldn't be closed, which is tried again", "sessions", failed, "error", last)
 	}
-}
-
-func (x *expiry) awaitAnswer(ctx context.Context) {
-	select {
-	case <-x.answered:
-	case <-ctx.Done():
-	}
+	return sleepers
 }
 
 // failure is why an attempt has failed; nil: it hasn't, or not yet.

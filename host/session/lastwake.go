@@ -2,9 +2,11 @@ package session
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -12,8 +14,14 @@ import (
 var errEndedOtherwise error = errdefs.New(errdefs.Conflict, "the session has moved or ended meanwhile")
 
 // needsLastWake reports whether the session must be restored before its end. It has a memory, as a
-// sleeping session does, and no home that would run the adapter's close hook. The session's mutex is held.
+// sleeping session does, and no home that would run the adapter's close hook.
 func (s *Entry) needsLastWake() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.needsLastWakeLocked()
+}
+
+func (s *Entry) needsLastWakeLocked() bool {
 	if !s.UsesMemory() || s.phase != phaseOpen {
 		return false
 	}
@@ -23,52 +31,77 @@ func (s *Entry) needsLastWake() bool {
 	return s.dueHook != "" || !s.pool.Alive(s.home)
 }
 
-// wakeForEnd restores a session that needs that before its end. The caller has the turn alone, and keeps it.
-// It fails only when ctx ends. Any other failure is logged, since closing is the way out of a checkpoint that can't be loaded.
-func (t *Table) wakeForEnd(ctx context.Context, s *Entry) error {
-	s.mu.Lock()
-	isNeeded := s.needsLastWake()
-	s.mu.Unlock()
-	if !isNeeded {
+// lastWake restores a session that needs that before its end. The caller has the turn alone, and keeps it.
+// After an error the session must stay open, since a later wake may succeed. A failure of the checkpoint or
+// of the pool is only logged, because closing is the way out of it.
+func (t *Table) lastWake(ctx context.Context, s *Entry) error {
+	if !s.needsLastWake() {
 		return nil
 	}
-	turn := &Turn{table: t, entry: s, req: &driver.Request{Session: s.id, MustExist: true}, isBorrowed: true}
-	err := turn.prepare(ctx, s.pool)
-	if err == nil {
-		err = t.engine.Restore(ctx, turn)
-	}
-	if err != nil && ctx.Err() != nil {
+	err := t.restoreUnlessGone(ctx, s)
+	switch {
+	case err == nil, pool.IsDone(s.gone):
+		return nil
+	case ctx.Err() != nil:
 		return errdefs.Ended(ctx, "while the session was woken for its on_session_close, so it's still open")
 	}
-	if err != nil && s.State().Open() {
-		t.log.Error("a session ends without on_session_close, because it can't be restored", "session", s.id, "error", err)
+	switch errdefs.ReasonOf(err) { //nolint:exhaustive // these say that this node can't wake any session now
+	case errdefs.Draining, errdefs.Fenced, errdefs.NoQuorum, errdefs.NotLeader:
+		return err
 	}
+	t.log.Error("a session ends without on_session_close, because it can't be restored", "session", s.id, "error", err)
 	return nil
+}
+
+// restoreUnlessGone gives up when the session is terminated or disowned.
+func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(func() {
+		select {
+		case <-s.gone:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	turn := &Turn{table: t, entry: s, req: &driver.Request{Session: s.id, MustExist: true}, isBorrowed: true}
+	if err := turn.prepare(ctx, s.pool); err != nil {
+		return err
+	}
+	return t.engine.Restore(ctx, turn)
 }
 
 // expireAfterWake is the rest of expire for a session whose turn beginExpiry has taken. It doesn't block.
 func (t *Table) expireAfterWake(ctx context.Context, s *Entry, x *expiry) {
 	const writeWait = 30 * time.Second
 	ctx = context.WithoutCancel(ctx) // The call that has found the session expired may leave.
+	giveUp := func(err error) {
+		s.PassUnused()
+		s.endExpiry(x, err)
+	}
 	hasBegun := t.engine.Background(func() {
-		_ = t.wakeForEnd(ctx, s) // This ctx never ends.
-		if !s.markExpired() {
-			s.endExpiry(x, errEndedOtherwise)
+		if err := t.lastWake(ctx, s); err != nil {
+			giveUp(err)
 			return
 		}
+		if !s.markExpired() {
+			giveUp(errEndedOtherwise)
+			return
+		}
+		s.PassUnused()
 		ctx, cancel := context.WithTimeout(ctx, writeWait)
 		defer cancel()
 		t.endExpired(ctx, s, x)
 	})
 	if !hasBegun {
-		s.PassUnused()
-		s.endExpiry(x, driver.Draining())
+		giveUp(driver.Draining())
 	}
 }
 
-// markExpired passes on the turn that beginExpiry has taken. It reports false if the session isn't open any more.
+// markExpired reports false if the session isn't open any more.
 func (s *Entry) markExpired() bool {
-	defer s.PassUnused()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.phase != phaseOpen {
@@ -76,4 +109,35 @@ func (s *Entry) markExpired() bool {
 	}
 	s.phase, s.ending = phaseExpired, true
 	return true
+}
+
+// sleeperSweeps ends the expired sessions that need a last wake. Each pool has at most one such wake at a time,
+// since it takes room in a worker, and a pool that is busy holds up no other.
+type sleeperSweeps struct {
+	all     sync.WaitGroup
+	running sync.Map // the set of pools with a sweep
+}
+
+// begin sweeps some sessions of a pool in the background, unless that pool's last sweep goes on.
+func (w *sleeperSweeps) begin(ctx context.Context, t *Table, p *pool.Pool, sleepers []*Entry) {
+	if _, isRunning := w.running.LoadOrStore(p, struct{}{}); isRunning {
+		return
+	}
+	w.all.Go(func() {
+		defer w.running.Delete(p)
+		for _, s := range sleepers {
+			x := t.expire(ctx, s, time.Now())
+			if x == nil {
+				continue
+			}
+			select {
+			case <-x.answered:
+			case <-ctx.Done():
+				return
+			}
+			if x.failure() != nil { // The next sweep tries again.
+				return
+			}
+		}
+	})
 }

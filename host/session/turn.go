@@ -106,7 +106,9 @@ func (t *Turn) takeOver(record driver.Session, home *pool.Member, fresh bool) er
 	}
 	settled := t.entry.adopt(record, home, fresh, left)
 	t.table.rejoin(t.entry, record, left, settled)
-	t.entry.shareTurn()
+	if !t.isBorrowed {
+		t.entry.shareTurn()
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 """Sessions with hooks beside their memory."""
 
 import os
+import time
 from pathlib import Path
 
 from snakepit import Adapter, Context, tool
@@ -9,6 +10,17 @@ from snakepit import Adapter, Context, tool
 class Entry:
     def __init__(self, number):
         self.number = number
+
+
+def wait_for_end():
+    Path(__file__).with_name("begun").touch()
+    while not Path(__file__).with_name("end").exists():
+        time.sleep(0.005)
+
+
+class SlowToLoad:
+    def __reduce__(self):
+        return wait_for_end, ()
 
 
 class Hooked(Adapter):
@@ -36,6 +48,10 @@ class Hooked(Adapter):
         assert ctx.session.id in self.here
         entries = [entry.number for entry in ctx.session.memory.get("entries", [])]
         return {"pid": os.getpid(), "entries": entries, "sum": sum(entries)}
+
+    @tool
+    def keep_slow(self, ctx: Context) -> None:
+        ctx.session.memory["slow"] = SlowToLoad()
 
     @tool
     def nothing(self) -> None:

@@ -13,6 +13,9 @@ class Saving(Adapter):
         self.counts[session.id] = 0
 
     def on_session_save(self, session):
+        if session.id == "unsavable":
+            Path(__file__).with_name("refused").touch()
+            raise ValueError("not now")
         return str(self.counts[session.id]).encode()
 
     def on_session_restore(self, session, saved):

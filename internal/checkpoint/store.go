@@ -22,6 +22,8 @@ type Store interface {
 	// Offer lets one worker read a row's checkpoint. It doesn't block. What this node lacks, or finds
 	// damaged, is fetched from other nodes while the worker reads. A ticket that isn't used expires.
 	Offer(of Row) (Ticket, error)
+	// Has reports whether this node has all files of a checkpoint. It reads no chunk.
+	Has(manifest Hash) bool
 	// Discard removes a checkpoint from this node that was never passed to Registry.SetMemory.
 	Discard(manifest Hash)
 }

@@ -130,9 +130,9 @@ func (c *copies) complete(ctx context.Context) error {
 
 func (c *copies) isEnough() bool { return c.view.isEnough(slices.Concat(c.holders, c.unsure)) }
 
-// isLost reports whether no node has the checkpoint: this node and each member that a record names have
+// isNowhere reports whether no node has the checkpoint: this node and each member that a record names have
 // said so, and complete, which has returned copyErr, couldn't put it together from the files of all nodes.
-func (c *copies) isLost(copyErr error) bool {
+func (c *copies) isNowhere(copyErr error) bool {
 	ids := append(c.nodes(), c.view.self)
 	mayHaveIt := func(m Member) bool { return slices.Contains(ids, m.ID) && !hasNode(c.lacking, m.ID) }
 	return errors.Is(copyErr, errdefs.ErrNotFound) && len(c.holders) == 0 && !slices.ContainsFunc(c.view.members, mayHaveIt)

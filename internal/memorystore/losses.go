@@ -29,14 +29,16 @@ func isRecordedAsLost(row *checkpoint.Row) bool { return slices.Contains(row.Nod
 // keepCheckingAlone does the checks of repair while the host has no other nodes, until ctx ends. Between
 // two checks of all rows it looks only at those whose checkpoint was lost.
 func (s *Store) keepCheckingAlone(ctx context.Context) {
-	select {
-	case <-s.opened: // An unused store has no timer.
-	case <-ctx.Done():
-		return
-	}
 	everyRow := func(*checkpoint.Row) bool { return true }
 	for sleep.For(ctx, firstCheckAfter) {
 		hasLoss := s.checkAlone(ctx, everyRow)
+		if !hasLoss && !isClosed(s.opened) { // An unused store has no further timer.
+			select {
+			case <-s.opened:
+			case <-ctx.Done():
+			}
+			continue
+		}
 		left := checkEvery - firstCheckAfter
 		for ; hasLoss && left > 0 && sleep.For(ctx, retryAfter); left -= retryAfter {
 			hasLoss = s.checkAlone(ctx, isRecordedAsLost)

@@ -150,7 +150,7 @@ func (r *repair) visit(ctx context.Context, g group, view clusterView, now time.
 	}
 	copyErr := c.complete(ctx)
 	v.isShort = len(c.holders) < 2
-	if c.isLost(copyErr) {
+	if c.isNowhere(copyErr) {
 		r.s.recordLoss(ctx, g, copyErr)
 		v.due, v.failingSince = now.Add(retryAfter), firstTime(v.failingSince, now)
 		return

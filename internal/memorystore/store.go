@@ -113,6 +113,12 @@ func (s *Store) lacking(m *manifest) []ref {
 	return all
 }
 
+// Has implements [checkpoint.Store].
+func (s *Store) Has(manifest checkpoint.Hash) bool {
+	isComplete, _ := s.has(manifest) // after an error it's false
+	return isComplete
+}
+
 // has reports whether this node has a whole checkpoint. It reads the manifest, and no chunk.
 func (s *Store) has(h hash) (bool, error) {
 	if isOpen, err := s.openIfExists(); !isOpen {

@@ -27,8 +27,10 @@ func wantMissing(t *testing.T, path string) {
 func TestUnusedStoreMakesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := makeRig(t, newRegistry(), filepath.Join(t.TempDir(), "memory"))
-		r.registry.afterRead = func() { t.Error("the registry was read") }
 		r.runAll()
+		time.Sleep(2 * firstCheckAfter) // It looks once for rows whose folder is missing.
+		synctest.Wait()
+		r.registry.afterRead = func() { t.Error("the registry was read") }
 		time.Sleep(time.Hour)
 		must(t, r.Evacuate(t.Context()))
 		wantMissing(t, r.cfg.Dir)

@@ -2,6 +2,7 @@
 
 import asyncio
 import copy
+import dataclasses
 import datetime
 import functools
 import io
@@ -242,7 +243,8 @@ def test_shift_before_large_values_rewrites_one_chunk():
 def test_stored_names_stay_and_a_later_format_is_refused(notes):
     """The pickle names the class of the memory, so stored ones need it to keep its place."""
     assert b"snakepit._sessions.memory.memory\x94\x8c\x06Memory" in chunks_of()[1][0]
-    assert b"snakepit._sessions.memory.exceptions\nrebuild" in pickle.dumps(exceptions.rebuild, 0)
+    assert b"snakepit._sessions.memory.exceptions\nmake" in pickle.dumps(exceptions.make, 0)
+    assert b"\nfill" in pickle.dumps(exceptions.fill, 0)
     assert b"snakepit\nMemoryLoss" in pickle.dumps(MemoryLoss, 0)
     notes.memory()["a"] = 1
     notes.sleep()
@@ -525,7 +527,39 @@ class OwnError(StatusError):
         return functools.partial(OwnError, code=self.code), ()
 
 
-@pytest.mark.parametrize("kind", [StatusError, PrefixedError, MissingError, OwnError])
+class FieldsError(OSError):
+    def __init__(self, code):
+        self.errno, self.strerror, self.filename, self.code = 2, "not there", "a.txt", code
+
+
+class LineError(SyntaxError):
+    def __init__(self, code):
+        self.msg, self.lineno, self.code = "bad", 3, code
+
+
+class ExitError(SystemExit):
+    def __init__(self, *, code):
+        super().__init__(code)
+
+
+@dataclasses.dataclass(frozen=True)
+class FrozenError(Exception):
+    code: int
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class SlottedError(Exception):
+    code: int
+    text: str | None = None
+
+
+@pytest.mark.parametrize(
+    "kind",
+    [
+        *(StatusError, PrefixedError, MissingError, OwnError, FieldsError),
+        *(LineError, ExitError, FrozenError, SlottedError),
+    ],
+)
 def test_exception_with_its_own_parameters_comes_back_as_it_was(notes, kind):
     error = kind(code=5)
     notes.memory()["errors"] = [error, KeyError("plain"), kind]
@@ -533,6 +567,7 @@ def test_exception_with_its_own_parameters_comes_back_as_it_was(notes, kind):
     back, plain, same = notes.memory()["errors"]
     assert back is not error
     assert (type(back), str(back), back.args, back.code) == (kind, str(error), error.args, 5)
+    assert repr(back) == repr(error)
     assert (repr(plain), same) == ("KeyError('plain')", kind)
 
 

@@ -29,6 +29,7 @@ type dict struct {
 	reported    string       // the last trouble that was logged
 
 	awaySince time.Time // when lookAt first found the session gone from this node; only lookAt uses it
+	checkedAt time.Time // when lookAt last read whether the record has lost its nodes; only lookAt uses it
 	gap       gapSearch // only the holder of hasJob uses it
 
 	mu           sync.Mutex // guards the fields below
@@ -42,6 +43,7 @@ type dict struct {
 	promisesSync bool          // the record may say Sync
 	hasFailed    bool          // the last checkpoint has
 	isTooLarge   bool          // the last checkpoint was refused for its size
+	isKeptAwake  bool          // see keepAwake
 	leftOut      []checkpoint.LeftOut
 }
 
@@ -84,6 +86,7 @@ func (d *dict) noteChange(calls uint64, now time.Time) progress {
 	if d.made.changes == d.saved.changes {
 		d.unsavedSince = now
 	}
+	d.isKeptAwake = d.isKeptAwake && calls == 0
 	d.made.calls += calls
 	d.made.changes++
 	if d.changedAt.IsZero() {
@@ -206,8 +209,20 @@ func (d *dict) keysLeftOut() []checkpoint.LeftOut {
 	return d.leftOut
 }
 
-// maySleep is false if the session would lose keys that can't be pickled.
-func (d *dict) maySleep() bool { return len(d.keysLeftOut()) == 0 }
+// maySleep is false if the session would lose something: keys that can't be pickled, or what its save hook
+// has failed to give.
+func (d *dict) maySleep() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.leftOut) == 0 && !d.isKeptAwake
+}
+
+// keepAwake makes maySleep false until the next call has ended.
+func (d *dict) keepAwake() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isKeptAwake = true
+}
 
 // isLost reports whether the dict is gone, mostly with its worker.
 func (d *dict) isLost() bool { return d.isMissing.Load() || hasEnded(d.member) }

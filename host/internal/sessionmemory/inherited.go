@@ -30,6 +30,9 @@ func (k *Keeper) MayLackCalls(id driver.SessionID) bool {
 		return false
 	}
 	row, _ := k.Registry.Row(id)
+	if !row.Exists() { // The session has ended.
+		k.unstored.Delete(id)
+	}
 	return row.Exists()
 }
 

@@ -42,8 +42,8 @@ type Engine struct {
 	// RunsResumed reports whether AwaitResumed would block.
 	RunsResumed func(driver.SessionID) bool
 	// LeaveHome takes a session off its home, with the adapter's hooks. The caller has the session's turn
-	// alone. It reports false if that has to be tried later.
-	LeaveHome func(context.Context, *session.Entry) bool
+	// alone. It reports false if that has to be tried later, along with the error of a save hook that has failed.
+	LeaveHome func(context.Context, *session.Entry) (hasLeft bool, saveErr error)
 }
 
 // Keeper looks after the sessions whose memory is in a worker of this host.

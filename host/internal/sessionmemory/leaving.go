@@ -152,6 +152,7 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 	if err != nil {
 		return err
 	}
+	m.keeper.noteMissingFiles(d)
 	if d.isSealed.Load() && row.Asleep && d.isClean() && f == staysInWorker && !d.hasHooks() {
 		return nil
 	}
@@ -160,6 +161,15 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 		return m.saveAtRest(ctx, d, f)
 	}
 	return m.recordAsleep(ctx, row, f)
+}
+
+// noteMissingFiles counts it as a change if this node lacks files of a clean dict's checkpoint. The dict may be
+// the last copy, and the next checkpoint writes them again.
+func (k *Keeper) noteMissingFiles(d *dict) {
+	row, _ := k.Registry.Row(d.id)
+	if d.isClean() && !row.Manifest.IsZero() && !k.store.Has(row.Manifest) {
+		d.noteChange(0, time.Now())
+	}
 }
 
 // sealClean is seal without a checkpoint, for a dict that stays and whose last checkpoint has all its calls.

@@ -26,12 +26,19 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	if s.Busy() || k.RunsResumed(d.id) { // A call of an earlier host runs without the turn.
 		return
 	}
-	err := k.saveWithTurnKept(ctx, d) // This comes first, because the hooks can't be taken back if it fails.
-	switch {
-	case err != nil:
+	if k.saveWithTurnKept(ctx, d) != nil { // This comes first, because the hooks can't be taken back if it fails.
 		d.postpone()
-	case !d.maySleep():
-	case !k.LeaveHome(ctx, s), k.unloadAtRest(ctx, d) != nil:
+		return
+	}
+	if !d.maySleep() {
+		return
+	}
+	hasLeft, saveErr := k.LeaveHome(ctx, s)
+	switch {
+	case saveErr != nil:
+		d.keepAwake()
+		k.Log.Error("a session doesn't sleep before its next call, because its save hook has failed", "session", d.id, "error", saveErr)
+	case !hasLeft, k.unloadAtRest(ctx, d) != nil:
 		d.postpone()
 	case !d.isLost():
 		s.ForgetSaved()
@@ -45,6 +52,7 @@ func (k *Keeper) saveWithTurnKept(ctx context.Context, d *dict) error {
 		return err
 	}
 	defer m.unlock()
+	k.noteMissingFiles(d)
 	if d.isClean() {
 		return nil
 	}

@@ -2,10 +2,12 @@ package sessionmemory
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
 
 const (
@@ -15,6 +17,8 @@ const (
 	// sealAfter is how long a session is idle before its record says that nothing is unsaved. The loss of its
 	// host is then no loss for the session. The price is a write before its next call.
 	sealAfter = 30 * time.Second
+	// checkEvery is how often checkForLoss reads a dict's record.
+	checkEvery = 10 * time.Second
 )
 
 // look begins the jobs that are due. It doesn't block.
@@ -60,6 +64,7 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 		return nil
 	}
 	d.awaySince = time.Time{}
+	k.checkForLoss(d, now)
 	use := s.Use(now)
 	isIdle := use.Running+use.Waiting == 0
 	isLost := isDead || d.isMissing.Load()
@@ -76,6 +81,17 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 		return k.sealIdle
 	}
 	return nil
+}
+
+// checkForLoss has a dict saved again if the store has found that no node has its checkpoint.
+func (k *Keeper) checkForLoss(d *dict, now time.Time) {
+	if now.Sub(d.checkedAt) < checkEvery {
+		return
+	}
+	d.checkedAt = now
+	if row, _ := k.Registry.Row(d.id); slices.Contains(row.Nodes, checkpoint.NoNode) {
+		k.noteMissingFiles(d)
+	}
 }
 
 // saveIdle takes the checkpoint of a session that runs no call. For any other, Ended does that.
