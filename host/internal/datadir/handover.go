@@ -16,7 +16,7 @@ func Inherit(data string, locks []*os.File) (*Dirs, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dirs{data: data, instance: plugin.NewInstance()}
+	d := &Dirs{data: data, memory: memoryFolderOf(data), instance: plugin.NewInstance()}
 	return d, d.inherit(locks)
 }
 
