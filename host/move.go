@@ -73,6 +73,7 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 		return err
 	}
 	saved := m.save(ctx, s)
+	m.endResources(ctx, s)
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
@@ -113,6 +114,18 @@ func (m *move) save(ctx context.Context, s session.State) []byte {
 		m.host.logStateLost(m.from.ID, s.Record.Home, err)
 	}
 	return saved
+}
+
+// endResources ends the resources of a session with a memory before its last checkpoint here, since their last
+// code may write to that memory. If the session stays, its next call makes them anew.
+func (m *move) endResources(ctx context.Context, s session.State) {
+	p, home := m.host.worker(s.Record.Home)
+	if !m.session.UsesMemory() || home == nil || !s.IsAt(home) || !isCapable(home, capableStop) || m.session.Busy() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.host.cfg.SaveTimeout)
+	defer cancel()
+	m.host.runStopHook(ctx, p, home, m.session)
 }
 
 // hasMoved is a value for the parameter moved of session.Table.Disown.

@@ -39,16 +39,21 @@ func isCapable(m *pool.Member, capability string) bool {
 
 func (h *Host) runStopHooksOn(ctx context.Context, p *pool.Pool, m *pool.Member) {
 	for _, s := range h.sessions.AtHome(m) {
-		record := s.State().Record
-		if h.sessions.Owns(record) != nil || !s.TakeIfFree() {
+		if h.sessions.Owns(s.State().Record) != nil || !s.TakeIfFree() {
 			continue // the session can't be written here, or its call is about to be cut short
 		}
-		hook := session.Hook{Name: stopHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local()}
-		_, err := h.runHook(ctx, hookRun{Hook: hook, pool: p, home: m, session: s})
+		h.runStopHook(ctx, p, m, s)
 		s.PassUnused()
-		h.logNotTold(&session.CloseNotice{Session: record.ID, Home: m}, err)
 		if ctx.Err() != nil {
 			return
 		}
 	}
+}
+
+// runStopHook ends the resources of a session whose turn the caller has alone, and logs a failure.
+func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member, s *session.Entry) {
+	record := s.State().Record
+	hook := session.Hook{Name: stopHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local()}
+	_, err := h.runHook(ctx, hookRun{Hook: hook, pool: p, home: home, session: s})
+	h.logNotTold(&session.CloseNotice{Session: record.ID, Home: home}, err)
 }

@@ -140,6 +140,21 @@ func TestFullStoreFailsSyncCallsAndKeepsTheLastCheckpoint(t *testing.T) {
 	}
 }
 
+func TestFailedSyncCheckpointIsToldAfterTheEndOfItsHost(t *testing.T) {
+	t.Parallel()
+	h := newPlace(t).diaryHost(t, "session_durability=sync", "max_memory_store=4MiB", "orphan_grace=0")
+	d := h.session(t, "ann")
+	d.add(1)
+	if err := d.try("fill", map[string]any{"size": 8 << 20}); errdefs.ReasonOf(err) != errdefs.DiskFull {
+		t.Errorf("a call beyond the store's limit: %v", err)
+	}
+	h.stop(t, syscall.SIGTERM)
+	h.start(t)
+	if got := h.session(t, "ann").read(); !slices.Equal(got.Entries, []int{1}) || got.Loss == nil {
+		t.Errorf("%v and %+v", got.Entries, got.Loss)
+	}
+}
+
 func TestUpgradesLoseNoCallOfASessionWithMemory(t *testing.T) {
 	t.Parallel()
 	for _, durability := range []string{"async", "sync"} {

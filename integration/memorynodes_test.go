@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 )
 
@@ -108,5 +109,41 @@ func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T)
 	d = diaristOn(t, nodes[1], "ann")
 	if got := d.read(); !slices.Equal(got.Entries, []int{1}) || got.Loss == nil {
 		t.Errorf("%v and %+v", got.Entries, got.Loss)
+	}
+}
+
+func TestAsyncMemoryLosesNothingWhenTheWholeClusterStops(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	nodes := p.diaryCluster(t, "checkpoint_interval=1h")
+	d := diaristOn(t, nodes[0], "ann")
+	d.add(1)
+	if _, err := d.client.MoveSession(t.Context(), "ann", nodes[0].ID); err != nil {
+		t.Fatal(err)
+	}
+	d.add(2)
+	for _, node := range slices.Backward(nodes) {
+		node.stop(t, syscall.SIGTERM)
+	}
+	for i, name := range []string{"n1", "n2", "n3"} {
+		nodes[i] = p.memberOn(t, name, seat{address: nodes[i].Address, machine: name, adapter: p.adapter(t, "diary.py")})
+	}
+	diaristOn(t, nodes[0], "ann").want(1, 2)
+}
+
+func TestWhatAResourceWritesAtItsEndMovesWithItsSession(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "pen.py")
+	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter})
+	d := diaristOn(t, first, "ann")
+	d.add(1)
+	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter}, first)
+	eventually(t, "the session can't move", func() bool {
+		_, err := d.client.MoveSession(t.Context(), "ann", second.ID)
+		return err == nil
+	})
+	if ends, err := snakepit.Call[int](t.Context(), d.client, "ends", nil, snakepit.Session("ann")); err != nil || ends != 1 {
+		t.Errorf("the memory counts %d ends of the resource, %v", ends, err)
 	}
 }

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from snakepit import Session, resource, tool
+from snakepit import Context, Session, resource, tool
 
 
 @dataclass
@@ -16,6 +16,7 @@ class Pen:
 @resource(scope="session")
 def pen(session: Session) -> Iterator[Pen]:
     yield Pen(session.memory.setdefault("entries", []))
+    session.memory["ends"] = session.memory.get("ends", 0) + 1
     Path(__file__).with_name(f"closed-{session.id}").touch()
 
 
@@ -28,3 +29,8 @@ def add(pen: Pen, entry: int) -> int:
 @tool
 def read(pen: Pen) -> dict:
     return {"pid": os.getpid(), "entries": pen.entries}
+
+
+@tool
+def ends(ctx: Context) -> int:
+    return ctx.session.memory.get("ends", 0)

@@ -24,6 +24,8 @@ type Store interface {
 	Offer(of Row) (Ticket, error)
 	// Has reports whether this node has all files of a checkpoint. It reads no chunk.
 	Has(manifest Hash) bool
+	// IsMajorityEnding reports whether so many nodes stop or are down that checkpoints may soon be impossible.
+	IsMajorityEnding() bool
 	// Discard removes a checkpoint from this node that was never passed to Registry.SetMemory.
 	Discard(manifest Hash)
 }

@@ -1,9 +1,11 @@
 """A session's memory as tools and tests see it, in the harness."""
 
 import asyncio
+import collections
 import copy
 import dataclasses
 import datetime
+import enum
 import functools
 import io
 import pickle
@@ -583,3 +585,16 @@ def test_session_that_is_closed_asleep_is_restored_for_its_close_hook():
         harness.sleep()
         harness.close_session()
     assert closed == [(True, ["a"]), (False, ["a"])]
+
+
+Role = enum.Enum("UserRole", "ADMIN GUEST")
+Pair = collections.namedtuple("NamedPair", "x y")
+
+
+def test_class_with_another_name_in_its_module_stays_that_class(notes):
+    notes.memory().update(role=Role.ADMIN, pair=Pair(1, 2))
+    taken = snapshot.take(Stay(memory=notes.memory()), lambda: None)
+    assert b"cloudpickle" not in taken.parts[0]  # it would find its copy in this process alone
+    notes.sleep()
+    assert notes.memory()["role"] is Role.ADMIN
+    assert type(notes.memory()["pair"]) is Pair

@@ -3,6 +3,7 @@ package sessionmemory
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -92,6 +93,7 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	if err != nil {
 		d.failCheckpoint(errdefs.ReasonOf(err) == errdefs.PayloadTooLarge)
 		m.reportFailure(ctx, d, err)
+		m.withdrawSync(ctx, d, err)
 		return err
 	}
 	m.keeper.unstored.CompareAndDelete(d.id, d.stay)
@@ -99,6 +101,23 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	m.keeper.count.checkpoints.Add(1)
 	m.report(d, "keys of a session's memory can't be pickled, and would be lost with its worker", describeLeftOut(leftOut))
 	return nil
+}
+
+// withdrawSync takes Sync out of the record after a checkpoint has failed with err, so that the session is told of
+// a loss if this host ends before the next one. That is left out if the registry or the worker is at fault.
+func (m *memory) withdrawSync(ctx context.Context, d *dict, err error) {
+	if mayTryAgain(err) || errors.Is(err, errdefs.ErrUnavailable) || d.failedWrite != nil || d.isLost() {
+		return
+	}
+	row, err := m.row(d)
+	if err != nil || !row.Sync {
+		return
+	}
+	next := row.Record
+	next.Sync = false
+	if err := m.write(ctx, row, next); err != nil {
+		m.keeper.Log.Warn("a failed checkpoint of a session's memory isn't recorded", "session", m.id, "error", err)
+	}
 }
 
 // upload has the terms of one checkpoint.

@@ -14,7 +14,7 @@ import (
 // host may have ended between the tool's end and its checkpoint.
 func (k *Keeper) Inherited(s *session.Entry, deadline time.Time) *Pending {
 	d := k.dictOf(s.ID())
-	if d == nil || !d.holdsAnswers() {
+	if d == nil || (!d.settings().Sync && !d.holdsAnswers()) {
 		return nil
 	}
 	if _, isExact := d.unsaved(); isExact {

@@ -11,6 +11,7 @@ package sessionmemory
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -57,6 +58,8 @@ type Keeper struct {
 	offers   sync.Map         // the set of open offers
 	unstored sync.Map         // SessionID to the stay of a dict; see MayLackCalls
 	count    counters
+
+	isHurried atomic.Bool // the cluster's majority is ending, so each idle session is saved and sealed at once
 
 	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run
 	end  context.CancelFunc

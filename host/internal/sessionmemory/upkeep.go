@@ -23,6 +23,7 @@ const (
 
 // look begins the jobs that are due. It doesn't block.
 func (k *Keeper) look(ctx context.Context, awake []*dict) {
+	k.isHurried.Store(len(awake) > 0 && k.store.IsMajorityEnding())
 	byWorker := map[*pool.Member][]*dict{}
 	for _, d := range awake {
 		byWorker[d.member] = append(byWorker[d.member], d)
@@ -68,6 +69,10 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	use := s.Use(now)
 	isIdle := use.Running+use.Waiting == 0
 	isLost := isDead || d.isMissing.Load()
+	idleBeforeSeal := sealAfter
+	if k.isHurried.Load() {
+		settings.Interval, idleBeforeSeal = 0, 0
+	}
 	switch {
 	case !isLost && isIdle && d.isDue(now, settings.Interval):
 		return k.saveIdle
@@ -77,7 +82,7 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	case at.Record.Local(): // Its next call must not need the registry.
 	case isIdle && settings.SleepAfter > 0 && now.Sub(use.UsedAt) >= settings.SleepAfter && d.maySleep():
 		return k.sleep
-	case isIdle && now.Sub(use.UsedAt) >= sealAfter && !d.isSealed.Load() && !settings.Sync:
+	case isIdle && now.Sub(use.UsedAt) >= idleBeforeSeal && !d.isSealed.Load() && !settings.Sync:
 		return k.sealIdle
 	}
 	return nil

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import copyreg
 import errno
 import functools
@@ -65,7 +66,30 @@ def pickler_class() -> Any:
         found = import_module("cloudpickle").CloudPickler
     except ImportError:
         return pickle.Pickler
-    return found if issubclass(found, pickle.Pickler) else pickle.Pickler  # before version 1.3
+    if not issubclass(found, pickle.Pickler):  # before version 1.3
+        return pickle.Pickler
+    inherited = found.reducer_override
+
+    def reducer_override(self: object, value: object) -> Any:
+        name = _other_name_of(value) if isinstance(value, type) else None
+        return inherited(self, value) if name is None else name
+
+    return type("MemoryPickler", (found,), {"reducer_override": reducer_override})
+
+
+def _other_name_of(kind: type) -> str | None:
+    """Finds a class that its module has only under another name than the class's own.
+
+    ``Role = Enum("UserRole", …)`` makes such a class. cloudpickle would store a copy of it, whose
+    objects differ from those of the module's class.
+    """
+    module = sys.modules.get(kind.__module__)
+    if module is None or kind.__module__ == "builtins":
+        return None
+    with contextlib.suppress(AttributeError):
+        if operator.attrgetter(kind.__qualname__)(module) is kind:
+            return None
+    return next((name for name, value in vars(module).copy().items() if value is kind), None)
 
 
 def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink], None]:

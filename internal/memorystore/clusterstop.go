@@ -1,0 +1,59 @@
+package memorystore
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/sleep"
+)
+
+const (
+	// lastCheckpointsWait bounds AwaitLastCheckpoints, since a session that is in use always has unsaved calls.
+	lastCheckpointsWait = 5 * time.Second
+	// lastCheckpointsPause is the time between two of its looks.
+	lastCheckpointsPause = 50 * time.Millisecond
+)
+
+// IsMajorityEnding implements [checkpoint.Store].
+func (s *Store) IsMajorityEnding() bool {
+	return s.peers != nil && lacksMajority(s.peers.Members(), "")
+}
+
+// AwaitLastCheckpoints keeps a node that stops in its cluster while other nodes have unsaved memory, if no majority is left
+// without this node. They couldn't record a checkpoint afterwards. It's called once this node's engine has ended.
+func (s *Store) AwaitLastCheckpoints(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lastCheckpointsWait)
+	defer cancel()
+	for s.isNeededForCheckpoints() && s.cfg.Registry.Consistent(ctx) == nil {
+		if !sleep.For(ctx, lastCheckpointsPause) {
+			return
+		}
+	}
+}
+
+func (s *Store) isNeededForCheckpoints() bool {
+	if s.peers == nil {
+		return false
+	}
+	self, members := s.peers.ID(), s.peers.Members()
+	if !lacksMajority(members, self) {
+		return false
+	}
+	others := slices.DeleteFunc(members, func(m Member) bool { return m.ID == self || m.State == Down })
+	return slices.ContainsFunc(s.cfg.Registry.Rows(), func(row checkpoint.Row) bool {
+		return !row.Asleep && !row.Sync && hasNode(others, row.Owner)
+	})
+}
+
+// lacksMajority reports whether at most half of several members are up, apart from the node without.
+func lacksMajority(members []Member, without string) bool {
+	up := 0
+	for _, m := range members {
+		if m.State == Up && m.ID != without {
+			up++
+		}
+	}
+	return len(members) > 1 && 2*up <= len(members)
+}
