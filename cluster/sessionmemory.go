@@ -75,7 +75,7 @@ func (r memoryRegistry) CopySession(ctx context.Context, from driver.SessionID, 
 
 // rowOf leaves out the owner on a sole host, as Node.callerCopy does.
 func (r memoryRegistry) rowOf(s *fsm.Session) checkpoint.Row {
-	row := checkpoint.Row{Record: memoryrecord.OrZero(s.Memory).Clone(), Session: s.ID, Pool: s.Pool, Epoch: s.Epoch}
+	row := checkpoint.Row{Record: memoryrecord.OrZero(s.Memory).Clone(), Session: s.ID, Pool: s.Pool, Home: s.Home, Epoch: s.Epoch}
 	if r.node.membership != nil {
 		row.Owner = s.Owner.Node
 	}

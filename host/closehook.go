@@ -73,6 +73,15 @@ func (h *Host) background(f func()) bool {
 func (h *Host) runCloseHook(ctx context.Context, n *session.CloseNotice, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	hook, err := n.Hook()
+	if err != nil {
+		h.logNotTold(n, err)
+		return
+	}
+	if slot := n.TakeSlot(); slot != nil {
+		h.logNotTold(n, slot.Run(ctx, hook))
+		return
+	}
 	select {
 	case h.closeHookSlots <- struct{}{}:
 		defer func() { <-h.closeHookSlots }()
@@ -82,11 +91,7 @@ func (h *Host) runCloseHook(ctx context.Context, n *session.CloseNotice, timeout
 	case <-h.stopping:
 		return
 	}
-	hook, err := n.Hook()
-	if err == nil {
-		err = h.runHookWithLease(ctx, hookRun{Hook: hook, pool: n.Pool, home: n.Home})
-	}
-	h.logNotTold(n, err)
+	h.logNotTold(n, h.runHookWithLease(ctx, hookRun{Hook: hook, pool: n.Pool, home: n.Home}))
 }
 
 // runHookWithLease is runHook that waits while a missing lease keeps the hook from its worker. A

@@ -30,29 +30,6 @@ func (h *Host) findHome(ctx context.Context, s *session.Entry) {
 	h.gate.leave()
 }
 
-// restoreForEnd is session.Engine.Restore. It waits for a worker as a call does.
-func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn) error {
-	if err := h.gate.enter(onlyWhileOpen); err != nil {
-		return err
-	}
-	s := turn.Entry()
-	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
-	defer cancel()
-	c := h.hookCall(ctx, s.Pool(), driver.Request{Tool: driver.HookRestore, Session: s.ID(), MustExist: true})
-	t := pool.NewTicket(s.Pool(), c.id, c.req, nil)
-	defer t.Close()
-	t.LeaveAtLeaseEnd(turn.LeaseOver())
-	a, err := c.restoreAt(ctx, turn, t)
-	if a != nil {
-		cancel()
-		h.watchHook(ctx, a) // It passes the turn, and leaves the gate.
-		return err
-	}
-	turn.Pass()
-	h.gate.leave()
-	return err
-}
-
 // bindSession binds the session to a worker and runs the hook that is due there. An attempt
 // along with an error is a hook that hasn't stopped yet.
 func (c *Call) bindSession(ctx context.Context, s *session.Entry) (a *attempt, err error) {
@@ -78,6 +55,15 @@ func (c *Call) restoreAt(ctx context.Context, turn *session.Turn, t *pool.Ticket
 	if err != nil {
 		return nil, err
 	}
+	a, err = c.restoreIn(ctx, turn, g)
+	if a == nil {
+		g.Release()
+	}
+	return a, err
+}
+
+// restoreIn is restoreAt in the slot g.
+func (c *Call) restoreIn(ctx context.Context, turn *session.Turn, g *pool.Grant) (a *attempt, err error) {
 	atHome, err := turn.EnsureHome(ctx, g)
 	if err == nil {
 		a, err = c.loadMemory(ctx, turn, g)
@@ -87,9 +73,6 @@ func (c *Call) restoreAt(ctx context.Context, turn *session.Turn, t *pool.Ticket
 	}
 	if err == nil {
 		turn.MarkReached(atHome) // the home now holds restored state, which is lost if the home dies
-	}
-	if a == nil {
-		g.Release()
 	}
 	return a, err
 }

@@ -17,9 +17,13 @@ import (
 )
 
 // diaryCluster starts three nodes that serve diary.py, each as if on a machine of its own.
-func (p *place) diaryCluster(t *testing.T, knobs ...string) (nodes []*member) {
+func (p *place) diaryCluster(t *testing.T, knobs ...string) []*member {
 	t.Helper()
-	adapter := p.adapter(t, "diary.py")
+	return p.clusterOf(t, p.adapter(t, "diary.py"), knobs...)
+}
+
+func (p *place) clusterOf(t *testing.T, adapter string, knobs ...string) (nodes []*member) {
+	t.Helper()
 	var more []string
 	for _, knob := range knobs {
 		more = append(more, "--set", knob)
@@ -112,23 +116,28 @@ func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T)
 	}
 }
 
-func TestAsyncMemoryLosesNothingWhenTheWholeClusterStops(t *testing.T) {
+func TestMemoryLosesNothingWhenTheWholeClusterStops(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	nodes := p.diaryCluster(t, "checkpoint_interval=1h")
+	adapter := p.adapter(t, "pen.py")
+	nodes := p.clusterOf(t, adapter, "checkpoint_interval=1h")
 	d := diaristOn(t, nodes[0], "ann")
 	d.add(1)
 	if _, err := d.client.MoveSession(t.Context(), "ann", nodes[0].ID); err != nil {
 		t.Fatal(err)
 	}
 	d.add(2)
+	before := d.ends()
 	for _, node := range slices.Backward(nodes) {
 		node.stop(t, syscall.SIGTERM)
 	}
 	for i, name := range []string{"n1", "n2", "n3"} {
-		nodes[i] = p.memberOn(t, name, seat{address: nodes[i].Address, machine: name, adapter: p.adapter(t, "diary.py")})
+		nodes[i] = p.memberOn(t, name, seat{address: nodes[i].Address, machine: name, adapter: adapter})
 	}
-	diaristOn(t, nodes[0], "ann").want(1, 2)
+	d = diaristOn(t, nodes[0], "ann")
+	if ends, got := d.ends(), d.read(); ends != before+1 || !slices.Equal(got.Entries, []int{1, 2}) {
+		t.Errorf("the session has %v, and counts %d ends of its resource after %d", got.Entries, ends, before)
+	}
 }
 
 func TestWhatAResourceWritesAtItsEndMovesWithItsSession(t *testing.T) {
@@ -143,7 +152,17 @@ func TestWhatAResourceWritesAtItsEndMovesWithItsSession(t *testing.T) {
 		_, err := d.client.MoveSession(t.Context(), "ann", second.ID)
 		return err == nil
 	})
-	if ends, err := snakepit.Call[int](t.Context(), d.client, "ends", nil, snakepit.Session("ann")); err != nil || ends != 1 {
-		t.Errorf("the memory counts %d ends of the resource, %v", ends, err)
+	if ends := d.ends(); ends != 1 {
+		t.Errorf("the memory counts %d ends of the resource", ends)
 	}
+}
+
+// ends is how often the resource of pen.py has ended in the session.
+func (d diarist) ends() int {
+	d.t.Helper()
+	ends, err := snakepit.Call[int](d.t.Context(), d.client, "ends", nil, snakepit.Session(d.session))
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return ends
 }

@@ -4,14 +4,17 @@ package integration_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // awaitSleep waits until a session has left its worker.
@@ -154,4 +157,47 @@ func TestMemoryWhoseFilesAreMissingIsWrittenAgainBeforeItLeavesItsWorker(t *test
 		t.Fatal(err)
 	}
 	d.want(1, 2)
+}
+
+func TestCloseHookRunsAlthoughItsWorkerEndsDuringTheLastWake(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"reload", "stop"} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			data := filepath.Join(p.dir, "data")
+			c := dial(t, p.serve(t, p.adapter(t, "hooked.py"), "--workers", "1", "--data-dir", data, "--set", "sleep_after=1ms"))
+			diarist{t: t, client: c, session: "slow"}.add(1)
+			p.awaitSleep(t, data, "slow")
+			var ending sync.WaitGroup
+			ending.Go(func() {
+				if err := c.CloseSession(t.Context(), "slow"); err != nil {
+					t.Error(err)
+				}
+			})
+			p.awaitFile(t, "begun")
+			ending.Go(func() { p.must(t, command, "--data-dir", data) })
+			if command == "reload" {
+				eventually(t, "no second worker starts", func() bool { return strings.Count(p.must(t, "workers", "--data-dir", data), "\n") > 2 })
+			} else {
+				eventually(t, "the host takes calls", func() bool {
+					return errdefs.ReasonOf(c.Call(t.Context(), "nothing", nil, nil, snakepit.Timeout(50*time.Millisecond))) == errdefs.Draining
+				})
+			}
+			if err := os.WriteFile(filepath.Join(p.dir, "end"), nil, 0o600); err != nil {
+				t.Error(err)
+			}
+			ending.Wait()
+			p.awaitFile(t, "closed-slow-1")
+		})
+	}
+}
+
+func TestSessionsThatFallAsleepLeaveRoomInTheQueue(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	c := dial(t, p.serve(t, p.adapter(t, "hooked.py"), "--workers", "1", "--set", "sleep_after=1ms", "--set", "queue_size=4"))
+	for i := range 150 {
+		diarist{t: t, client: c, session: fmt.Sprint("s", i)}.add(1)
+	}
 }

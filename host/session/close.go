@@ -119,6 +119,7 @@ func (t *Table) closeAlone(ctx context.Context, s *Entry) error {
 		err = t.closing(ctx, s)
 	}
 	if err != nil {
+		s.releaseEndSlot()
 		dropState()
 		turn.Pass()
 		return err

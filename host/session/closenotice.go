@@ -18,11 +18,25 @@ type CloseNotice struct {
 	epoch   uint64
 	local   bool
 	moved   bool
+	woken   *Entry // set if the entry holds a slot for the hook
 }
 
 // Due reports whether the home is alive and its adapter has the close hook. A nil notice
 // isn't due.
-func (n *CloseNotice) Due() bool { return n != nil && n.Pool.Hooked(n.Home, driver.HookClose) }
+func (n *CloseNotice) Due() bool {
+	if n != nil && n.woken != nil {
+		return n.Home.HasHook(driver.HookClose)
+	}
+	return n != nil && n.Pool.Hooked(n.Home, driver.HookClose)
+}
+
+// TakeSlot hands over the slot that is held for the hook; nil: the hook must wait for one.
+func (n *CloseNotice) TakeSlot() HeldSlot {
+	if n.woken == nil {
+		return nil
+	}
+	return n.woken.takeEndSlot()
+}
 
 // Hook is the close hook that the home runs.
 func (n *CloseNotice) Hook() (Hook, error) {
@@ -43,7 +57,11 @@ func (s *Entry) closeNoticeLocked(moved bool) *CloseNotice {
 	if s.home == nil || s.dueHook != "" || !s.opened {
 		return nil
 	}
-	return &CloseNotice{Session: s.id, Pool: s.pool, Home: s.home, epoch: s.record.Epoch, local: s.record.Local(), moved: moved}
+	n := &CloseNotice{Session: s.id, Pool: s.pool, Home: s.home, epoch: s.record.Epoch, local: s.record.Local(), moved: moved}
+	if s.endSlot != nil {
+		n.woken = s
+	}
+	return n
 }
 
 // keepState keeps the state of a session that is about to end for its close hook, until drop is

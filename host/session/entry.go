@@ -44,6 +44,7 @@ type Entry struct {
 	dueHook        string          // the hook that must run before the first call on the home; empty: none
 	saved          []byte          // what the save hook gave at an earlier home, for the restore hook; nil: nothing
 	running        []*pool.Grant   // grants of the calls and hooks that are on a worker, or about to be
+	endSlot        HeldSlot        // of the last wake, until the close hook takes it; nil: none
 	ending         bool            // this host is closing the session in the registry
 	lateRecord     *driver.Session // a record for this node that arrived while phase was phaseNew; nil: none
 }
@@ -167,6 +168,7 @@ func (s *Entry) end() {
 	s.home = nil
 	s.dropSaved()
 	s.mu.Unlock()
+	s.releaseEndSlot()
 	p.MoveHome(old, nil, record)
 }
 

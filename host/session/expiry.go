@@ -60,6 +60,7 @@ func (s *Entry) endExpiry(x *expiry, err error) {
 	s.expiry = nil
 	s.ending = false
 	s.mu.Unlock()
+	s.releaseEndSlot()
 	x.giveUp()
 	if err != nil {
 		x.err = err

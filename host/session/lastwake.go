@@ -13,6 +13,30 @@ import (
 // errEndedOtherwise ends an expiry whose session has moved or ended during its last wake. Waiters look the id up again.
 var errEndedOtherwise error = errdefs.New(errdefs.Conflict, "the session has moved or ended meanwhile")
 
+// A HeldSlot is the slot in which a session was restored for its end. It's kept for the close hook, so that
+// neither another call nor the replacement of the worker comes in between.
+type HeldSlot interface {
+	// Run runs a hook, and frees the slot.
+	Run(ctx context.Context, h Hook) error
+	// Release frees the slot without a hook.
+	Release()
+}
+
+// takeEndSlot hands the slot of the last wake over; nil: there is none.
+func (s *Entry) takeEndSlot() HeldSlot {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	slot := s.endSlot
+	s.endSlot = nil
+	return slot
+}
+
+func (s *Entry) releaseEndSlot() {
+	if slot := s.takeEndSlot(); slot != nil {
+		slot.Release()
+	}
+}
+
 // needsLastWake reports whether the session must be restored before its end. It has a memory, as a
 // sleeping session does, and no home that would run the adapter's close hook.
 func (s *Entry) needsLastWake() bool {
@@ -70,7 +94,11 @@ func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry) error {
 	if err := turn.prepare(ctx, s.pool); err != nil {
 		return err
 	}
-	return t.engine.Restore(ctx, turn)
+	slot, err := t.engine.Restore(ctx, turn)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endSlot = slot
+	return err
 }
 
 // expireAfterWake is the rest of expire for a session whose turn beginExpiry has taken. It doesn't block.

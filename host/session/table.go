@@ -64,8 +64,9 @@ type Engine struct {
 	// Rejoin binds a session that was moved here to its last home, in the background, if it
 	// can. It calls settled once that is done, or known to be impossible.
 	Rejoin func(s *Entry, record driver.Session, left driver.Left, settled func())
-	// Restore gives the turn's session a live home, with its memory and the restore hook. It passes the turn.
-	Restore func(ctx context.Context, turn *Turn) error
+	// Restore gives the turn's session a live home, with its memory and the restore hook. It passes the turn, and
+	// keeps the slot unless it fails.
+	Restore func(ctx context.Context, turn *Turn) (HeldSlot, error)
 	// Background runs a function in a goroutine that the host waits for. It returns false, and runs nothing,
 	// once the host takes no more work.
 	Background func(func()) bool

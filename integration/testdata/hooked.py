@@ -31,6 +31,8 @@ class Hooked(Adapter):
         self.here.add(session.id)
 
     def on_session_restore(self, session, saved):
+        if session.id == "slow":
+            wait_for_end()
         self.here.add(session.id)
 
     def on_session_close(self, session, moved):

@@ -147,7 +147,7 @@ func (l localMemories) row(id driver.SessionID) (Row, bool) {
 	if err != nil {
 		return Row{}, false
 	}
-	return Row{Record: l.records[id].Clone(), Session: id, Pool: s.Pool, Epoch: s.Epoch, Owner: s.Owner.Node}, true
+	return Row{Record: l.records[id].Clone(), Session: id, Pool: s.Pool, Home: s.Home, Epoch: s.Epoch, Owner: s.Owner.Node}, true
 }
 
 // sessionAt finds a session, and fails with fenced if the session has another epoch. mu is held.

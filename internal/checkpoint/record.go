@@ -61,6 +61,7 @@ type Row struct {
 
 	Session driver.SessionID
 	Pool    string
+	Home    driver.WorkerID
 	Epoch   uint64
 	Owner   string // the id of the session's node; empty on a host without other nodes
 }

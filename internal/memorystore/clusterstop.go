@@ -21,7 +21,7 @@ func (s *Store) IsMajorityEnding() bool {
 	return s.peers != nil && lacksMajority(s.peers.Members(), "")
 }
 
-// AwaitLastCheckpoints keeps a node that stops in its cluster while other nodes have unsaved memory, if no majority is left
+// AwaitLastCheckpoints keeps a node that stops in its cluster while other nodes have sessions that are awake, if no majority is left
 // without this node. They couldn't record a checkpoint afterwards. It's called once this node's engine has ended.
 func (s *Store) AwaitLastCheckpoints(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastCheckpointsWait)
@@ -43,15 +43,16 @@ func (s *Store) isNeededForCheckpoints() bool {
 	}
 	others := slices.DeleteFunc(members, func(m Member) bool { return m.ID == self || m.State == Down })
 	return slices.ContainsFunc(s.cfg.Registry.Rows(), func(row checkpoint.Row) bool {
-		return !row.Asleep && !row.Sync && hasNode(others, row.Owner)
+		isAwake := row.Worker != "" && row.Worker == row.Home // Its resources may write at their end.
+		return (isAwake || (!row.Asleep && !row.Sync)) && hasNode(others, row.Owner)
 	})
 }
 
-// lacksMajority reports whether at most half of several members are up, apart from the node without.
+// lacksMajority reports whether at most half of several members are up or about to be back, apart from the node without.
 func lacksMajority(members []Member, without string) bool {
 	up := 0
 	for _, m := range members {
-		if m.State == Up && m.ID != without {
+		if (m.State == Up || m.IsPausing) && m.ID != without {
 			up++
 		}
 	}

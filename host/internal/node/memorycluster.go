@@ -24,7 +24,10 @@ func (c memoryCluster) Members() []memorystore.Member {
 	var all []memorystore.Member
 	for _, m := range c.registry.Members() {
 		if m.Status != cluster.StatusLeft {
-			all = append(all, memorystore.Member{ID: m.ID, Name: m.Name, Machine: m.Machine.Machine, Incarnation: m.Incarnation, State: stateOf(m)})
+			all = append(all, memorystore.Member{
+				ID: m.ID, Name: m.Name, Machine: m.Machine.Machine, Incarnation: m.Incarnation,
+				State: stateOf(m), IsPausing: m.Status == cluster.StatusPausing,
+			})
 		}
 	}
 	return all

@@ -10,6 +10,8 @@ import (
 const (
 	// maxJobs bounds the jobs for the idle sessions of one worker that run at once.
 	maxJobs = 16
+	// maxHookedSleeps bounds the sessions of one worker that go to sleep with hooks at once. Each takes a place in the pool's queue.
+	maxHookedSleeps = 2
 	// A worker forks for a checkpoint of more than largeSize bytes, and has at most four such children. A further
 	// checkpoint would hold its session's calls back while it waits for a child. One is left for callers that wait.
 	largeSize = 8 << 20
@@ -22,6 +24,7 @@ type job func(context.Context, *dict)
 // workerJobs bounds the jobs of one worker. Each worker has its own, so that a stuck worker holds up no other.
 type workerJobs struct {
 	places      chan struct{} // has an element for each running job
+	hooked      chan struct{} // has an element for each session that goes to sleep with hooks
 	large       atomic.Int32  // the large checkpoints under way
 	isLooking   atomic.Bool   // a goroutine begins the jobs that are due
 	isRelieving atomic.Bool   // a goroutine puts sessions to sleep for max_memory
@@ -30,7 +33,7 @@ type workerJobs struct {
 func (k *Keeper) jobsOf(m *pool.Member) *workerJobs {
 	v, ok := k.workers.Load(m)
 	if !ok {
-		v, _ = k.workers.LoadOrStore(m, &workerJobs{places: make(chan struct{}, maxJobs)})
+		v, _ = k.workers.LoadOrStore(m, &workerJobs{places: make(chan struct{}, maxJobs), hooked: make(chan struct{}, maxHookedSleeps)})
 	}
 	jobs, _ := v.(*workerJobs)
 	return jobs

@@ -59,7 +59,7 @@ type Keeper struct {
 	unstored sync.Map         // SessionID to the stay of a dict; see MayLackCalls
 	count    counters
 
-	isHurried atomic.Bool // the cluster's majority is ending, so each idle session is saved and sealed at once
+	isHurried atomic.Bool // the cluster's majority is ending, so each idle session goes to sleep at once
 
 	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run
 	end  context.CancelFunc

@@ -19,7 +19,17 @@ const (
 // sleep takes a session out of its worker, unless it's in use.
 func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	s := d.entry.Load()
-	if !s.TakeIfFree() {
+	usedAt := s.Use(time.Now()).UsedAt
+	if d.hasHooks() {
+		places := k.jobsOf(d.member).hooked
+		select {
+		case places <- struct{}{}:
+			defer func() { <-places }()
+		case <-ctx.Done():
+			return
+		}
+	}
+	if s.Use(time.Now()).UsedAt.After(usedAt) || !s.TakeIfFree() {
 		return
 	}
 	defer s.PassUnused()

@@ -71,7 +71,7 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	isLost := isDead || d.isMissing.Load()
 	idleBeforeSeal := sealAfter
 	if k.isHurried.Load() {
-		settings.Interval, idleBeforeSeal = 0, 0
+		settings.Interval, settings.SleepAfter, idleBeforeSeal = 0, time.Nanosecond, 0
 	}
 	switch {
 	case !isLost && isIdle && d.isDue(now, settings.Interval):

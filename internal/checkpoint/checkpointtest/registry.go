@@ -108,7 +108,7 @@ func (f fixture) wantReason(err error, want errdefs.Reason) {
 func (f fixture) wantRow(s driver.Session, record checkpoint.Record) {
 	f.Helper()
 	got, _ := f.memories.Row(s.ID)
-	want := checkpoint.Row{Record: record, Session: s.ID, Pool: s.Pool, Epoch: s.Epoch, Owner: s.Owner.Node}
+	want := checkpoint.Row{Record: record, Session: s.ID, Pool: s.Pool, Home: s.Home, Epoch: s.Epoch, Owner: s.Owner.Node}
 	if d := cmp.Diff(want, got, cmpopts.EquateEmpty()); d != "" {
 		f.Errorf("the row of %s (-want +got):\n%s", s.ID, d)
 	}

@@ -1,0 +1,66 @@
+package host
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+)
+
+// restoreForEnd is session.Engine.Restore. It waits for a worker as a call does.
+func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn) (session.HeldSlot, error) {
+	if err := h.gate.enter(onlyWhileOpen); err != nil {
+		return nil, err
+	}
+	s := turn.Entry()
+	ctx, cancel := context.WithTimeout(ctx, h.cfg.CallTimeout)
+	defer cancel()
+	c := h.hookCall(ctx, s.Pool(), driver.Request{Tool: driver.HookRestore, Session: s.ID(), MustExist: true})
+	t := pool.NewTicket(s.Pool(), c.id, c.req, nil)
+	defer t.Close()
+	t.LeaveAtLeaseEnd(turn.LeaseOver())
+	g, err := s.Pool().Checkout(ctx, turn.Placement(), t)
+	if err != nil {
+		h.gate.leave()
+		return nil, err
+	}
+	a, err := c.restoreIn(ctx, turn, g)
+	if a != nil {
+		cancel()
+		h.watchHook(ctx, a) // It frees the slot, passes the turn, and leaves the gate.
+		return nil, err
+	}
+	turn.Pass()
+	slot := endSlot{call: c, grant: g}
+	if err != nil {
+		slot.Release()
+		return nil, err
+	}
+	return slot, nil
+}
+
+// endSlot is the slot of a session's last wake. It has a place in the gate, so a host that stops waits for the close hook.
+type endSlot struct {
+	call  *Call
+	grant *pool.Grant
+}
+
+// Run implements session.HeldSlot.
+func (s endSlot) Run(ctx context.Context, hook session.Hook) error {
+	h, r := s.call.host, hookRun{Hook: hook, pool: s.grant.Pool(), home: s.grant.Member()}
+	a, err := h.startHook(ctx, s.call, s.grant, r)
+	if err != nil {
+		s.Release()
+		return err
+	}
+	h.gate.leave() // The hook has a place of its own.
+	_, err = h.awaitHook(ctx, a, r)
+	return err
+}
+
+// Release implements session.HeldSlot.
+func (s endSlot) Release() {
+	s.grant.Release()
+	s.call.host.gate.leave()
+}
