@@ -155,10 +155,10 @@ func (r *rig) oneCluster(machines ...*machine) (id string) {
 		r.eventually(m.name+" finds the cluster sound", func() bool {
 			s := m.status()
 			id = cmp.Or(id, s.Cluster)
-			if s.Cluster != id {
+			if s.Cluster != id && s.Cluster != "" { // A node has no id until the log has reached it.
 				r.Fatalf("%s is of cluster %s, and not of %s", m.name, s.Cluster, id)
 			}
-			return strings.HasPrefix(s.Summary, fmt.Sprintf("%d of %[1]d nodes up", len(machines))) && strings.Contains(s.Summary, "survives the loss")
+			return s.Cluster != "" && strings.HasPrefix(s.Summary, fmt.Sprintf("%d of %[1]d nodes up", len(machines))) && strings.Contains(s.Summary, "survives the loss")
 		})
 	}
 	return id
