@@ -10,6 +10,8 @@ import (
 // by itself once no Row names it and its Origin can't be written any more. Workers reach it as
 // proto/MEMORY.md says. It's safe for concurrent use.
 type Store interface {
+	// Prepare does ahead what the first Receive would do while a session's calls wait. Receive reports its errors.
+	Prepare()
 	// Receive blocks until a worker has sent a checkpoint, and that is on this node's disk.
 	//
 	// Errors: that of Upload.Ask; payload_too_large above Upload.Limit; disk_full, also above the store's

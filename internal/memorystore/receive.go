@@ -14,6 +14,13 @@ import (
 // settleWait is how long the worker's answer and its connection may lag behind each other.
 const settleWait = 10 * time.Second
 
+// Prepare implements [checkpoint.Store].
+func (s *Store) Prepare() {
+	if s.open() == nil {
+		_ = s.socket.listen() // Receive tries again.
+	}
+}
+
 // Receive implements [checkpoint.Store].
 func (s *Store) Receive(ctx context.Context, u checkpoint.Upload) (checkpoint.Stored, error) {
 	if err := s.open(); err != nil {

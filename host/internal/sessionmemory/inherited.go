@@ -56,7 +56,7 @@ func (k *Keeper) noteUnstored(w driver.WorkerID, rows []checkpoint.Row) {
 // inherit takes over the dict that the record names, if an earlier host has left its worker here. That
 // host's count of calls is lost with it.
 func (m *memory) inherit(s *session.Entry, row checkpoint.Row) {
-	if m.dict.Load() != nil || row.Worker == "" {
+	if m.dict.Load() != nil || row.Worker == "" || m.keeper.store == nil {
 		return
 	}
 	member := m.keeper.Member(row.Worker)

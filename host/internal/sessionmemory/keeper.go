@@ -85,6 +85,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		k.store.Prepare()
 		for pool.Sleep(ctx, lookEvery) {
 			awake := k.dicts()
 			k.look(ctx, awake)

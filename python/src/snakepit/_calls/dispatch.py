@@ -128,7 +128,7 @@ class Dispatcher:
     def _find_stay(self, call: Call) -> Stay:
         if self._memories is None:
             with call.mask_interrupt():  # an interrupt could leave an import half done
-                self.memories()
+                _ = self._memory_requests  # the first checkpoint would wait for these imports
         return self.memories().find(call)
 
     @functools.cached_property
