@@ -2,6 +2,7 @@ package memorystore
 
 import (
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -25,7 +26,11 @@ type writer struct {
 }
 
 func (s *Store) newWriter(m *manifest) *writer {
-	return &writer{s: s, m: m, own: make(slots, helpersPerTransfer)}
+	helpers := helpersPerTransfer
+	if m != nil && m.size > helpersPerTransfer*maxChunkSize { // More helpers than cores would keep calls waiting for a core.
+		helpers = min(helpers, runtime.GOMAXPROCS(0))
+	}
+	return &writer{s: s, m: m, own: make(slots, helpers)}
 }
 
 // stageManifest begins to write the manifest, which commit then names.
