@@ -67,9 +67,9 @@ func BenchmarkMemorySleepers(b *testing.B) {
 	few := len(all) / 5
 	h := newHost(b, len(all)*(mib+8*kib), "sleep_after=100ms")
 	h.putToSleep(all[:few])
-	hostBefore, workersBefore := h.resident()
+	hostBefore, workersBefore := h.residentAtRest()
 	h.putToSleep(all[few:])
-	hostAfter, workersAfter := h.resident()
+	hostAfter, workersAfter := h.residentAtRest()
 
 	h.stop()
 	began := time.Now()
@@ -86,6 +86,14 @@ func BenchmarkMemorySleepers(b *testing.B) {
 	show("host's memory for each sleeping session", fmt.Sprintf("%.1f KiB", each), "4 KiB", each <= 4,
 		fmt.Sprintf("%s to %s; %s after a start", inMiB(hostBefore), inMiB(hostAfter), inMiB(hostAgain)))
 	show("a start, until a sleeping session has answered", short(answered), "5s", answered <= 5*time.Second, "ready after "+short(ready))
+}
+
+// residentAtRest is resident after the time within which workers trim their heaps, and the host gives back the
+// room of its garbage collector.
+func (h *host) residentAtRest() (own, workers int) {
+	h.b.Helper()
+	<-time.After(25 * time.Second)
+	return h.resident()
 }
 
 // putToSleep gives each session 1 MiB of its own. At most 100 are awake at a time.
