@@ -209,8 +209,8 @@ func (d *dict) keysLeftOut() []checkpoint.LeftOut {
 	return d.leftOut
 }
 
-// maySleep is false if the session would lose something: keys that can't be pickled, or what its save hook
-// has failed to give.
+// maySleep is false if the session would lose something: keys that can't be pickled, or the result of a save
+// hook that has failed.
 func (d *dict) maySleep() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
