@@ -77,7 +77,7 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
-	if err := m.host.memory.Seal(ctx, m.session); err != nil {
+	if err := m.host.memory.Seal(ctx, m.session, saved); err != nil {
 		return err
 	}
 	if len(saved) == 0 {

@@ -166,3 +166,28 @@ func (d diarist) ends() int {
 	}
 	return ends
 }
+
+func TestWhatTheSaveHookGivesForAMoveOutlivesTheNewOwnersHost(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	nodes := p.clusterOf(t, p.adapter(t, "saving.py"))
+	c := diaristOn(t, nodes[0], "ann").client
+	want := func(count int) {
+		t.Helper()
+		if got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session("ann")); err != nil || got != count {
+			t.Fatalf("the session counts %d, %v, want %d", got, err, count)
+		}
+	}
+	want(1)
+	for _, node := range nodes[:2] {
+		if _, err := c.MoveSession(t.Context(), "ann", node.ID); err != nil {
+			t.Fatal(err)
+		}
+	}
+	nodes[1].stop(t, syscall.SIGKILL)
+	eventually(t, "the killed node has the session", func() bool {
+		details, err := c.SessionDetails(t.Context(), "ann")
+		return err == nil && !strings.Contains(details.String(), nodes[1].ID)
+	})
+	want(2)
+}

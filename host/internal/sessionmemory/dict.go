@@ -25,8 +25,9 @@ type dict struct {
 	parked   sync.Map                   // the *pool.Grant of the calls in AwaitMove
 
 	// The session's lock guards these.
-	failedWrite *failedWrite // nil: the last checkpoint was recorded
-	reported    string       // the last trouble that was logged
+	failedWrite  *failedWrite // nil: the last checkpoint was recorded
+	savedForMove []byte       // what the save hook has given for the checkpoint of a move
+	reported     string       // the last trouble that was logged
 
 	awaySince time.Time // when lookAt first found the session gone from this node; only lookAt uses it
 	checkedAt time.Time // when lookAt last read whether the record has lost its nodes; only lookAt uses it

@@ -24,7 +24,8 @@ const (
 
 // Seal records a checkpoint that has all of a session's memory, so that the session can leave this node. The
 // caller has the session's turn alone. If the session stays after all, its next call goes on with the dict.
-func (k *Keeper) Seal(ctx context.Context, s *session.Entry) error {
+// saved is what the save hook has just given, for that checkpoint; nil: nothing.
+func (k *Keeper) Seal(ctx context.Context, s *session.Entry, saved []byte) error {
 	d := k.dictOf(s.ID())
 	if d == nil || d.entry.Load() != s {
 		return nil
@@ -34,6 +35,8 @@ func (k *Keeper) Seal(ctx context.Context, s *session.Entry) error {
 		return err
 	}
 	defer m.unlock()
+	d.savedForMove = saved
+	defer func() { d.savedForMove = nil }()
 	return m.seal(ctx, d, staysInWorker)
 }
 
@@ -46,7 +49,7 @@ func (k *Keeper) SealAll(ctx context.Context) {
 			return err
 		}
 		defer s.PassUnused()
-		return k.Seal(ctx, s)
+		return k.Seal(ctx, s, nil)
 	})
 	if err != nil {
 		k.Log.Error("the host stops without the last checkpoints of sessions", "error", err)

@@ -62,7 +62,11 @@ func (d *dict) worker(ctx context.Context) (driver.Worker, error) {
 
 // save has the worker send a checkpoint to the store.
 func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) error {
-	_, err := ask(ctx, w, saveTool, dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: d.entry.Load().Saved()})
+	saved := d.savedForMove
+	if saved == nil {
+		saved = d.entry.Load().Saved()
+	}
+	_, err := ask(ctx, w, saveTool, dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved})
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.isMissing.Store(true)
 	}

@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._sessions.memory.image import Image
-    from snakepit._sessions.memory.layout import Saved
     from snakepit._tools.toolloop import ToolLoop
 
 # How often a call begins again after another worker was quicker.
@@ -112,11 +111,6 @@ class Memories:
         del stay
         self._reclaimer.note(size)
 
-    def keep_saved(self, stay: Stay, saved: Saved) -> None:
-        """Keeps a result of on_session_save with a dict, if a hook will take it from there."""
-        if self._has_restore_hook:
-            stay.saved = saved
-
     def _run_load_hook(self, ctx: Context, **_more: Any) -> None:
         call = _running_call()
         if call is None or ctx.session is None:
@@ -191,8 +185,8 @@ class Memories:
         stay = Stay(
             opened.stay, memory, combined(image.layout.loss, loss), size=image.layout.size()
         )
-        if image.saved is not None and image.saved.session == call.request.session:
-            self.keep_saved(stay, image.saved)
+        if self._has_restore_hook and image.saved and image.saved.session == call.request.session:
+            stay.saved = image.saved
         return stay
 
 

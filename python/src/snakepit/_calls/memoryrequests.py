@@ -66,8 +66,8 @@ class MemoryRequests:
         if stay is None or stay.number != arguments.stay:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
-        if arguments.saved is not None:
-            self._memories.keep_saved(stay, Saved(arguments.session, arguments.saved))
+        saved = arguments.saved
+        stay.newly_saved = None if saved is None else Saved(arguments.session, saved)
         with Connection(partial(_check, call)) as store:
             store.open(arguments.socket, arguments.ticket)
             save(stay, store)

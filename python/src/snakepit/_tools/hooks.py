@@ -183,10 +183,11 @@ def _add_saved(ctx: Context, given: dict[str, Any]) -> Stay | None:
         return None
     call: Any = ctx._port  # noqa: SLF001  the SDK's own
     stay: Stay | None = call.stays.get(call.request.session)
-    if stay is None or stay.saved is None or stay.epoch != call.request.epoch:
+    if stay is None or stay.epoch != call.request.epoch:
         return None
-    if given["saved"] is None:
-        given["saved"] = stay.saved.data
+    kept = stay.newly_saved or stay.saved
+    if kept is not None and given["saved"] is None:
+        given["saved"] = kept.data
     return stay
 
 
@@ -201,7 +202,7 @@ def _session_of(ctx: Context, given: dict[str, Any]) -> Session:
 
 def _result(hook: Hook, value: Any, stay: Stay | None) -> bytes | None:
     if stay is not None:
-        stay.saved = None  # the hook has succeeded, so no later one gets these bytes
+        stay.saved = stay.newly_saved = None  # no later hook gets these bytes
     if hook is not SAVE or value is None:
         return None
     if type(value) not in (bytes, bytearray, memoryview):

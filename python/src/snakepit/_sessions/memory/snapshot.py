@@ -93,7 +93,7 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
         else:
             keys = tuple(left.key for left in left_out[:MAX_KEYS])
             loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
-            return sink.snapshot(loss, left_out, stay.saved)
+            return sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
 
 
 def _remove_faulty(items: dict[Any, Any], dump: Callable[[dict[Any, Any]], None]) -> list[LeftOut]:

@@ -22,7 +22,9 @@ class Stay:
     memory: Memory = field(default_factory=Memory)
     loss: MemoryLoss | None = None
     saved: Saved | None = None
-    """Is part of each checkpoint until on_session_restore has had it."""
+    """What was loaded with the dict. Each checkpoint has it until on_session_restore has had it."""
+    newly_saved: Saved | None = None
+    """What the host has sent for the latest checkpoint. A session may come back to this dict."""
     size: int | None = None
     """The bytes of its last checkpoint."""
     epoch: int | None = None
