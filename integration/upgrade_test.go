@@ -154,9 +154,12 @@ func TestAnUpgradeLetsARunningCallFinish(t *testing.T) {
 	}()
 	eventually(t, "the tool doesn't run", func() bool { _, err := os.Stat(gate + ".waiting"); return err == nil })
 
+	old := p.hosts(t)
 	upgraded := make(chan outcome, 1)
 	go func() { upgraded <- p.run(t, "upgrade", "--data-dir", data, "-o", "json") }()
-	eventually(t, "the new process isn't there", func() bool { return len(p.hosts(t)) == 2 })
+	eventually(t, "the new process isn't there", func() bool { // The old one may leave its call, and end at once.
+		return slices.ContainsFunc(p.hosts(t), func(host process) bool { return !slices.Contains(old, host) })
+	})
 	if err := os.WriteFile(gate, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
