@@ -176,6 +176,16 @@ func (m *membership) transferAtLeader(ctx context.Context, id string) error {
 	})
 }
 
+// Voters returns the ids of the nodes that vote, as this node knows them. They are read from memory.
+func (n *Node) Voters() (ids []string) {
+	for _, s := range serversOf(n.raft) {
+		if s.Suffrage == raft.Voter {
+			ids = append(ids, string(s.ID))
+		}
+	}
+	return ids
+}
+
 // Members returns all nodes that the registry has, sorted by id. They are read from memory.
 func (n *Node) Members() []Member {
 	rows := n.machine.Members()

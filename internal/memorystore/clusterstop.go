@@ -48,13 +48,17 @@ func (s *Store) isNeededForCheckpoints() bool {
 	})
 }
 
-// lacksMajority reports whether at most half of several members are up or about to be back, apart from the node without.
+// lacksMajority reports whether at most half of the voters among several members are up or about to be back, apart from the node without.
 func lacksMajority(members []Member, without string) bool {
-	up := 0
+	voters, up := 0, 0
 	for _, m := range members {
+		if !m.IsVoter {
+			continue
+		}
+		voters++
 		if (m.State == Up || m.IsPausing) && m.ID != without {
 			up++
 		}
 	}
-	return len(members) > 1 && 2*up <= len(members)
+	return len(members) > 1 && voters > 0 && 2*up <= voters
 }

@@ -35,6 +35,7 @@ type Member struct {
 	Machine     string // nodes with the same value may lose their disks together
 	Incarnation uint64 // changes with each start
 	State       State
+	IsVoter     bool
 	IsPausing   bool // it stops for an upgrade, and is back at once
 }
 

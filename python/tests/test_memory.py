@@ -598,3 +598,15 @@ def test_class_with_another_name_in_its_module_stays_that_class(notes):
     notes.sleep()
     assert notes.memory()["role"] is Role.ADMIN
     assert type(notes.memory()["pair"]) is Pair
+
+
+latest_class = None
+
+
+def test_class_in_a_variable_that_calls_set_is_kept_by_its_value(notes):
+    global latest_class  # noqa: PLW0603  as an adapter may do
+    latest_class = collections.namedtuple("Made", "x")
+    notes.memory()["made"] = latest_class(1)
+    notes.sleep()
+    latest_class = None
+    assert notes.memory()["made"].x == 1

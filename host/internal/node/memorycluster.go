@@ -22,11 +22,12 @@ func (c memoryCluster) ID() string { return c.registry.ID() }
 // Members implements memorystore.Cluster.
 func (c memoryCluster) Members() []memorystore.Member {
 	var all []memorystore.Member
+	voters := c.registry.Voters()
 	for _, m := range c.registry.Members() {
 		if m.Status != cluster.StatusLeft {
 			all = append(all, memorystore.Member{
 				ID: m.ID, Name: m.Name, Machine: m.Machine.Machine, Incarnation: m.Incarnation,
-				State: stateOf(m), IsPausing: m.Status == cluster.StatusPausing,
+				State: stateOf(m), IsPausing: m.Status == cluster.StatusPausing, IsVoter: slices.Contains(voters, m.ID),
 			})
 		}
 	}

@@ -3,7 +3,6 @@ package sessionmemory
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -106,9 +105,12 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 // withdrawSync takes Sync out of the record after a checkpoint has failed with err, so that the session is told of
 // a loss if this host ends before the next one. That is left out if the registry or the worker is at fault.
 func (m *memory) withdrawSync(ctx context.Context, d *dict, err error) {
-	if mayTryAgain(err) || errors.Is(err, errdefs.ErrUnavailable) || d.failedWrite != nil || d.isLost() {
+	const wait = 2 * time.Second // The call's error waits for this, also without a majority.
+	if mayTryAgain(err) || errdefs.ReasonOf(err) == errdefs.WorkerCrashed || d.failedWrite != nil || d.isLost() {
 		return
 	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
 	row, err := m.row(d)
 	if err != nil || !row.Sync {
 		return

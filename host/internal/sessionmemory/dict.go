@@ -26,7 +26,7 @@ type dict struct {
 
 	// The session's lock guards these.
 	failedWrite  *failedWrite // nil: the last checkpoint was recorded
-	savedForMove []byte       // what the save hook has given for the checkpoint of a move
+	savedForMove []byte       // what the save hook has given for a move, until calls use the dict again
 	reported     string       // the last trouble that was logged
 
 	awaySince time.Time // when lookAt first found the session gone from this node; only lookAt uses it

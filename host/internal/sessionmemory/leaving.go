@@ -35,8 +35,9 @@ func (k *Keeper) Seal(ctx context.Context, s *session.Entry, saved []byte) error
 		return err
 	}
 	defer m.unlock()
-	d.savedForMove = saved
-	defer func() { d.savedForMove = nil }()
+	if saved != nil {
+		d.savedForMove = saved
+	}
 	return m.seal(ctx, d, staysInWorker)
 }
 

@@ -225,6 +225,7 @@ func (m *memory) hold(ctx context.Context, o opening) error {
 
 // unseal records that calls use a dict again.
 func (m *memory) unseal(ctx context.Context, d *dict, row checkpoint.Row) error {
+	d.savedForMove = nil
 	if !d.isSealed.Load() {
 		return nil
 	}

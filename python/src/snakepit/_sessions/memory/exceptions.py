@@ -29,6 +29,7 @@ def needs_reducer(kind: Any) -> bool:
         isinstance(own.__init__, FunctionType)
         and isinstance(own.__reduce__, MethodDescriptorType)
         and own.__reduce_ex__ is object.__reduce_ex__
+        and getattr(own.__setstate__, "__module__", None) in (None, "dataclasses")
         and own.__new__ is _built_in_base(own).__new__
     )
 

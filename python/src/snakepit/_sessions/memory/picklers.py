@@ -6,9 +6,11 @@ import contextlib
 import copyreg
 import errno
 import functools
+import inspect
 import io
 import operator
 import pickle
+import re
 import reprlib
 import sys
 from importlib import import_module
@@ -18,6 +20,7 @@ from snakepit._sessions.memory import exceptions
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from types import ModuleType
 
 _SHORTAGES: Final = (errno.ENOMEM, errno.EMFILE, errno.ENFILE, errno.ENOSPC, errno.EAGAIN)
 # How the containers of the standard library say that another thread has changed them.
@@ -89,7 +92,20 @@ def _other_name_of(kind: type) -> str | None:
     with contextlib.suppress(AttributeError):
         if operator.attrgetter(kind.__qualname__)(module) is kind:
             return None
-    return next((name for name, value in vars(module).copy().items() if value is kind), None)
+    names = (name for name, value in vars(module).copy().items() if value is kind)
+    return next((name for name in names if _is_bound_at_import(module, name)), None)
+
+
+@functools.cache
+def _is_bound_at_import(module: ModuleType, name: str) -> bool:
+    """Tells a name that means the same in each worker from a variable that calls may set."""
+    try:
+        source = inspect.getsource(module)
+    except (OSError, TypeError):
+        return False
+    word = re.escape(name)
+    is_assigned = re.search(rf"^{word}\s*[:=]", source, re.MULTILINE)
+    return bool(is_assigned) and not re.search(rf"\bglobal\b.*\b{word}\b", source)
 
 
 def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink], None]:
