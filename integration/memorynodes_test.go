@@ -88,17 +88,37 @@ func TestAsyncMemoryLosesNothingWhenItsNodeStops(t *testing.T) {
 	diaristOn(t, nodes[1], "ann").want(1, 2)
 }
 
-func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T) {
-	t.Parallel()
-	p := newPlace(t)
+// lopsidedCluster is a diaryCluster in which only the first node has room for more than 2 MiB of checkpoints.
+func (p *place) lopsidedCluster(t *testing.T, knob string) (nodes []*member) {
+	t.Helper()
 	adapter := p.adapter(t, "diary.py")
-	var nodes []*member
 	for i, room := range []string{"1GiB", "2MiB", "2MiB"} {
 		at := seat{address: freeAddress(t), machine: fmt.Sprint("m", i), adapter: adapter}
-		at.more = knobs("checkpoint_interval=1ms", "max_memory_store="+room)
+		at.more = knobs(knob, "max_memory_store="+room)
 		nodes = append(nodes, p.memberOn(t, fmt.Sprint("n", i+1), at, nodes[:min(i, 1)]...))
 	}
 	p.awaitThreeVoters(t)
+	return nodes
+}
+
+func TestSyncCheckpointThatNoOtherNodeTakesIsToldAfterTheLossOfItsNode(t *testing.T) {
+	t.Parallel()
+	nodes := newPlace(t).lopsidedCluster(t, "session_durability=sync")
+	d := diaristOn(t, nodes[0], "ann")
+	d.add(1)
+	if err := d.try("fill", map[string]any{"size": 4 << 20}); err == nil {
+		t.Fatal("a call without a second copy is answered")
+	}
+	nodes[0].stop(t, syscall.SIGKILL)
+	if got := diaristOn(t, nodes[1], "ann").read(); !slices.Equal(got.Entries, []int{1}) || got.Loss == nil {
+		t.Errorf("%v and %+v", got.Entries, got.Loss)
+	}
+}
+
+func TestAsyncCheckpointWithoutASecondCopyDoesNotReplaceOneWithTwo(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	nodes := p.lopsidedCluster(t, "checkpoint_interval=1ms")
 	d := diaristOn(t, nodes[0], "ann")
 	d.add(1)
 	eventually(t, "there is no second copy", func() bool {

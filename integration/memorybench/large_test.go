@@ -53,24 +53,31 @@ func BenchmarkMemoryCheckpoint(b *testing.B) {
 }
 
 // longestCallOfCheckpoint makes small calls until a checkpoint that begins after now is recorded. It asks
-// for that beside the calls, so that no pause falls between two of them.
+// for that beside the calls, so that no pause falls between two of them. A call that has ended before
+// the checkpoint's beginning doesn't count.
 func (h *host) longestCallOfCheckpoint(session string) (longest time.Duration) {
 	h.b.Helper()
 	began := time.Now()
 	var isDone atomic.Bool
+	ends := []time.Time{began} // each call begins at the end of the one before
 	ended := make(chan error, 1)
 	go func() {
 		var err error
 		for err == nil && !isDone.Load() {
-			sent := time.Now()
 			err = h.call(session, "touch", nil, nil)
-			longest = max(longest, time.Since(sent))
+			ends = append(ends, time.Now())
 		}
 		ended <- err
 	}()
 	h.await("a checkpoint", func() bool { return len(ended) > 0 || h.hasCheckpoint(session, began) })
 	isDone.Store(true)
 	h.must(<-ended)
+	takenAt := h.memoryOf(session).GetCheckpointAt().AsTime()
+	for i, end := range ends[1:] {
+		if end.After(takenAt) {
+			longest = max(longest, end.Sub(ends[i]))
+		}
+	}
 	return longest
 }
 

@@ -23,7 +23,7 @@ func BenchmarkMemoryThroughput(b *testing.B) {
 	h.each(kept, func(id string) error { return h.call(id, "fill", map[string]any{"size": mib}, nil) })
 	h.each(plain, func(id string) error { return h.call(id, "fill_plain", map[string]any{"size": mib}, nil) })
 	var ours, theirs, ratios []float64
-	for i := range shrunk(3) {
+	for i := range shrunk(7) {
 		h.awaitRest(kept) // No checkpoint may slow the plain turn down.
 		theirs = append(theirs, h.callsPerSecond(plain, "touch_plain"))
 		ours = append(ours, h.callsPerSecond(kept, "touch"))

@@ -573,6 +573,21 @@ def test_exception_with_its_own_parameters_comes_back_as_it_was(notes, kind):
     assert (repr(plain), same) == ("KeyError('plain')", kind)
 
 
+class RebuildingError(Exception):
+    def __init__(self, code):
+        super().__init__(code)
+        self.code = code
+
+    def __setstate__(self, state):
+        vars(self).update(state, is_rebuilt=True)
+
+
+def test_exception_with_its_own_setstate_gets_its_state_through_that(notes):
+    notes.memory()["error"] = RebuildingError(5)
+    notes.sleep()
+    assert vars(notes.memory()["error"]) == {"code": 5, "is_rebuilt": True}
+
+
 def test_session_that_is_closed_asleep_is_restored_for_its_close_hook():
     closed = []
 
