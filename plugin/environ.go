@@ -34,6 +34,12 @@ func environ(inherited []string, dir string, spec driver.Spec) []string {
 	if s.Slots > 0 {
 		env = append(env, "SNAKEPIT_WORKER_SLOTS="+strconv.Itoa(s.Slots))
 	}
+	if s.PerSession {
+		env = append(env, "SNAKEPIT_WORKER_PER_SESSION=1")
+	}
+	if s.Sandbox != "" {
+		env = append(env, "SNAKEPIT_WORKER_SANDBOX="+s.Sandbox)
+	}
 	if s.AdapterArgs != "" {
 		env = append(env, argumentsVariable+"="+s.AdapterArgs)
 	}
@@ -48,6 +54,9 @@ func (p *process) environ(spec driver.Spec, more ...string) []string {
 	env = append(env, "SNAKEPIT_WORKER_ID="+string(p.id), tokenVariable+"="+p.token, logLevelVariable+"="+level)
 	env = append(env, "SNAKEPIT_WORKER_STACKS="+filepath.Join(p.base.Dir, stackFile))
 	env = append(env, "SNAKEPIT_WORKER_SCRATCH="+workerdir.ScratchLink(p.base.Dir))
+	if p.private != "" {
+		env = append(env, "SNAKEPIT_WORKER_FOLDER="+p.private.Files(), "TMPDIR="+p.private.Temp())
+	}
 	imports := importlist.Folder(p.l.cfg.Dir, spec.Pool)
 	if _, err := os.Stat(imports); err == nil { // The host watches the pool's files.
 		env = append(env, importlist.Variable+"="+imports)

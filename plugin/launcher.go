@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -224,15 +225,27 @@ func (l *Launcher) prepare(spec driver.Spec) (*startup, error) {
 		return nil, err
 	}
 	cmd := exec.Command(spec.Command.Path, spec.Command.Args...) //nolint:noctx,gosec // the worker outlives its launch; the command is the operator's
-	cmd.Dir, err = workingFolder(spec.Command.Dir, dir)
+	var private workerdir.Private
+	if hasPrivateFolder(spec) {
+		private, err = workerdir.MakePrivate(dir)
+		cmd.Dir = private.Files()
+	} else {
+		cmd.Dir, err = workingFolder(spec.Command.Dir, dir)
+	}
 	if err != nil {
-		return nil, errors.Join(err, os.Remove(dir))
+		return nil, errors.Join(err, workerdir.Remove(dir))
 	}
 	log := l.workerLog(spec.Worker)
 	p := newProcess(spec.Worker, cmd, log, l)
+	p.private = private
 	p.limits = limitsOf(spec.Settings.Limits)
 	p.base = ledger.Record{Pool: spec.Pool, Fingerprint: fingerprint(spec), Dir: dir}
 	return &startup{l: l, spec: spec, dir: dir, logger: log.logger, proc: p}, nil
+}
+
+// hasPrivateFolder reports whether a worker runs in a folder that no other worker may use.
+func hasPrivateFolder(spec driver.Spec) bool {
+	return spec.Settings.PerSession || spec.Settings.Sandbox != ""
 }
 
 // workingFolder returns the folder in which a process runs. That is the folder chosen. If chosen is

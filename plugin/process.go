@@ -32,6 +32,7 @@ type process struct {
 	cmd          *exec.Cmd // says what to start; only the spawner starts it
 	token        string
 	base         ledger.Record          // its pool, fingerprint and folder
+	private      workerdir.Private      // empty if it has none, or another host has started it
 	forkserver   *forkserver            // what it's forked from; nil if it's executed
 	isForkserver bool                   // it's a forkserver itself
 	takeLine     func(line string) bool // takes a forkserver's line; returns false for another program's line

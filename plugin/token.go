@@ -77,6 +77,9 @@ func digestOf(spec driver.Spec) string {
 	if c.Inherit != nil {
 		of = append(of, "inherit", c.Inherit)
 	}
+	if hasPrivateFolder(spec) {
+		of = append(of, "private", spec.Settings.PerSession, spec.Settings.Sandbox)
+	}
 	b, _ := json.Marshal(of) // strings and numbers always encode
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:16])

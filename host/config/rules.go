@@ -17,6 +17,7 @@ func (r *rules) judge(d *draft, p declared, multi bool) {
 	if err := checkEnvSize(d.values.Env); err != nil { // env is merged from all sources by now
 		r.fault(d, key, "env", "%v", err)
 	}
+	r.judgeSessionWorkers(d, key)
 	r.judgeSize(d, key)
 	r.judgeSlots(d, key)
 	r.judgeDirectory(d, key)

@@ -149,6 +149,12 @@ type Settings struct {
 	SleepAfter         time.Duration
 	MaxSessionMemory   int64
 
+	// Of a pool: a worker for each session, and what workers may call.
+	WorkerPerSession          bool
+	MaxSessionWorkers         int
+	MaxSessionWorkersPerToken int
+	HostTools                 []string // patterns of names
+
 	// Of a pool: how workers start and stop, and when they're replaced.
 	Start           string
 	StartBatchSize  int

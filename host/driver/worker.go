@@ -74,6 +74,10 @@ type WorkerSettings struct {
 	SharedMemory int64
 	// SharedMemoryThreshold is the size in bytes from which arguments and results go through it.
 	SharedMemoryThreshold int64
+	// PerSession says that a worker serves one session, or one call without a session, in a folder of its own.
+	PerSession bool
+	// Sandbox is what a worker's code may do, as a JSON object (proto/SANDBOX.md); empty: it isn't confined.
+	Sandbox string
 }
 
 // Limits are resource limits of a worker's process. Zero values: Snakepit sets none.

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/credentials"
 )
@@ -50,7 +51,22 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 			Sync: k.SessionDurability == "sync", Interval: k.CheckpointInterval,
 			SleepAfter: unbounded(k.SleepAfter, config.Forever, -1), Limit: k.MaxSessionMemory,
 		},
+		SessionWorkers: sessionWorkers(p), HostTools: hostTools(k),
 	}
+}
+
+func sessionWorkers(p config.Pool) pool.SessionWorkers {
+	k := p.Settings
+	allSleep := p.Origin("sleep_after") != (config.Origin{}) && k.SleepAfter != config.Forever
+	return pool.SessionWorkers{Max: k.MaxSessionWorkers, MaxPerCaller: k.MaxSessionWorkersPerToken, AllSleep: allSleep && k.WorkerPerSession}
+}
+
+// hostTools translates the knob host_tools. The result is nil if it allows all.
+func hostTools(k config.Settings) []string {
+	if slices.Contains(k.HostTools, "*") {
+		return nil
+	}
+	return append([]string{}, k.HostTools...)
 }
 
 // affinity translates the knob affinity. The result is empty when the adapter decides.
@@ -72,7 +88,7 @@ func workerSettings(p config.Pool) host.WorkerSettings {
 		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs),
-		Slots:       k.Slots, Fork: k.Start == "fork", Threads: threads(p), GPUs: k.GPUsPerWorker,
+		Slots:       k.Slots, Fork: k.Start == "fork", Threads: threads(p), GPUs: k.GPUsPerWorker, PerSession: k.WorkerPerSession,
 		Limits: host.Limits{
 			Memory: unbounded(k.LimitMemory, config.Unlimited, 0), OpenFiles: unbounded(k.LimitOpenFiles, config.Unlimited, 0),
 			Processes: unbounded(k.LimitProcesses, config.Unlimited, 0), CPU: k.LimitCPU,

@@ -43,6 +43,18 @@ type Config struct {
 	Breaker        breaker.Config
 	Heartbeat      Heartbeat
 	Memory         checkpoint.Settings
+	SessionWorkers SessionWorkers // only with Settings.PerSession
+	HostTools      []string       // patterns of the host tools that its workers may call, with * for any text; nil: all
+}
+
+// SessionWorkers bounds the workers of a pool that gives each session its own. Size and Spares are then the
+// workers that wait for a session.
+type SessionWorkers struct {
+	Max          int // workers that have a session or a call; zero: 512
+	MaxPerCaller int // those of one Request.Caller; zero: 64
+	// AllSleep gives each session that isn't strict a memory from its first call. It then sleeps when it's idle,
+	// although its worker's variables are lost by that.
+	AllSleep bool
 }
 
 // Scale is how a pool's number of workers follows its load.

@@ -36,7 +36,11 @@ func RemoveRun(run string) error {
 }
 
 func removeScratch(dir string) error {
-	target, _ := os.Readlink(ScratchLink(dir)) // most workers have none
+	return errors.Join(removeLinked(ScratchLink(dir)), removeLinked(filepath.Join(dir, privateLink)))
+}
+
+func removeLinked(link string) error {
+	target, _ := os.Readlink(link) // most workers have none
 	if !filepath.IsAbs(target) || !strings.HasPrefix(filepath.Base(target), scratchPrefix) {
 		return nil
 	}

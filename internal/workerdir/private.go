@@ -1,0 +1,37 @@
+package workerdir
+
+import (
+	"crypto/rand"
+	"errors"
+	"os"
+	"path/filepath"
+)
+
+// privateLink is the link in a worker's folder that leads to its private folder.
+const privateLink = ".private"
+
+// Private is a folder in the host's TMPDIR that one worker has for itself. Remove removes it with the worker's folder.
+type Private string
+
+// MakePrivate makes the private folder of the worker whose folder is dir.
+func MakePrivate(dir string) (Private, error) {
+	temp, err := filepath.Abs(os.TempDir())
+	if err != nil {
+		return "", err
+	}
+	p := Private(filepath.Join(temp, scratchPrefix+rand.Text()))
+	// The link comes first, so that no moment of death leaves a folder that the next host can't find.
+	if err := os.Symlink(string(p), filepath.Join(dir, privateLink)); err != nil {
+		return "", err
+	}
+	if err := os.Mkdir(string(p), 0o700); err != nil {
+		return "", err
+	}
+	return p, errors.Join(os.Mkdir(p.Files(), 0o700), os.Mkdir(p.Temp(), 0o700))
+}
+
+// Files is the folder in which the worker runs.
+func (p Private) Files() string { return filepath.Join(string(p), "files") }
+
+// Temp is the worker's TMPDIR.
+func (p Private) Temp() string { return filepath.Join(string(p), "tmp") }
