@@ -1,0 +1,159 @@
+"""Applies the sandbox's layers in their order: namespaces, limits, Landlock, seccomp."""
+
+from __future__ import annotations
+
+import os
+import struct
+import sys
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from snakepit._sandbox import bpf, landlock, limits, namespaces, readable, seccomp, syscalls
+from snakepit._sandbox.policy import Level, SandboxError
+
+if TYPE_CHECKING:
+    from snakepit._sandbox.policy import Policy
+
+_DEVICES: Final = "/dev/null", "/dev/zero", "/dev/full"
+_OF_PROC: Final = (
+    "/proc/self", "/proc/cpuinfo", "/proc/meminfo", "/proc/stat", "/proc/loadavg",
+    "/proc/sys/vm/overcommit_memory",
+)  # fmt: skip
+_CAPABILITIES_VERSION_3: Final = 0x20080522
+
+
+@dataclass(frozen=True)
+class Needs:
+    """What a process needs beyond its policy."""
+
+    code: tuple[str, ...] = ()
+    """Folders that aren't on sys.path yet, from which it will import."""
+    socket_folder: str | None = None
+    """Where it will listen. It must add the filter seccomp.no_listening once it does."""
+    may_fork: bool = False
+    """It may go on as a child of itself, which a pid namespace takes."""
+
+
+def level_of(policy: Policy) -> Level:
+    """Gives the level that this machine has for a policy.
+
+    Raises:
+        SandboxError: the policy demands namespaces, and there are none.
+    """
+    if policy.namespaces == "off":
+        return Level.LANDLOCK
+    problem = namespaces.problem()
+    if problem and policy.namespaces != "auto":
+        msg = (
+            f"sandbox.namespaces is required, and this system refuses them ({problem}); allow "
+            "unprivileged user namespaces, or set sandbox.namespaces to auto"
+        )
+        raise SandboxError(msg)
+    return Level.LANDLOCK if problem else Level.NAMESPACES
+
+
+def abi_of(policy: Policy) -> int:
+    """Gives the version of Landlock to use."""
+    found = landlock.abi()
+    return min(found, policy.newest_abi or found)
+
+
+def apply(policy: Policy, needs: Needs) -> Level:
+    """Confines this process, which must have one thread.
+
+    Before Landlock's SCOPE_ABI signals stay open, and the caller must add seccomp.no_signals.
+
+    Raises:
+        SandboxError: a layer is missing, or can't be applied.
+    """
+    try:
+        return _apply(policy, needs)
+    except OSError as e:
+        msg = f"the sandbox can't be set up: {e}"
+        raise SandboxError(msg) from e
+
+
+def _apply(policy: Policy, needs: Needs) -> Level:
+    abi, level = abi_of(policy), level_of(policy)
+    _refuse_threads()
+    found = readable.find(policy, needs.code)
+    policy.home.mkdir(mode=0o700, exist_ok=True)
+    rules = [(path, landlock.READ) for path in (*found.paths, *_OF_PROC)]
+    rules += [(path, landlock.DEVICE) for path in _DEVICES]
+    rules += [(path, landlock.WRITE) for path in _own_folders(policy)]
+    if needs.socket_folder is not None:
+        rules.append((needs.socket_folder, landlock.LISTEN))
+    if level is Level.NAMESPACES:
+        rules += _enter_namespaces(policy, needs, found.paths)
+    else:
+        rules += [(folder, landlock.LIST) for folder in found.listed]
+        for folder in found.unlisted:
+            sys.path_importer_cache[folder] = readable.UnlistedFolder(folder)
+    _move_in(policy)
+    limits.apply(policy, level)
+    # A rule holds for an inode, and /proc makes a new one for a folder that nobody has open.
+    os.open("/proc/self", os.O_PATH)
+    syscalls.call("capset", struct.pack("Ii", _CAPABILITIES_VERSION_3, 0), bytes(24))
+    syscalls.call("prctl", syscalls.PR_SET_NO_NEW_PRIVS, 1)
+    landlock.restrict(abi, rules)
+    bpf.install(_filter(abi, level, needs))
+    return level
+
+
+def _refuse_threads() -> None:
+    threads = len(list(Path("/proc/self/task").iterdir()))
+    if threads > 1:
+        msg = (
+            f"the process has {threads} threads, and Landlock would confine only one; "
+            "look for a .pth file, a sitecustomize or a module of sandbox.preload that starts them"
+        )
+        raise SandboxError(msg)
+
+
+def _own_folders(policy: Policy) -> list[str]:
+    """Gives the writable folders. Their parent isn't one, so no link can take their place."""
+    return [str(policy.files), str(policy.temp), str(policy.home)]
+
+
+def _enter_namespaces(policy: Policy, needs: Needs, paths: list[str]) -> list[tuple[str, int]]:
+    """Moves into a root that has only these paths; gives the rights that it makes harmless."""
+    namespaces.unshare(with_pids=needs.may_fork)
+    if needs.may_fork:
+        namespaces.fork_into_pid_namespace()
+    root = namespaces.Root(policy.private / "root")
+    root.add_shared_memory(policy.folder_size)
+    root.add_read_only([*paths, *_DEVICES])
+    sockets = [] if needs.socket_folder is None else [needs.socket_folder]
+    writable = root.add_writable([*_own_folders(policy), *sockets])
+    has_own_proc = root.add_proc(own=needs.may_fork)
+    root.enter(writable)
+    rules = [(namespaces.SHARED_MEMORY, landlock.WRITE)]
+    rules += [(path, landlock.LIST) for path in _top_folders()]
+    if has_own_proc and os.geteuid() != 0:  # root would read the kernel's own files there
+        rules.append(("/proc", landlock.READ))
+    return rules
+
+
+def _top_folders() -> list[str]:
+    return [str(entry) for entry in Path("/").iterdir() if entry.name != "proc"]
+
+
+def _move_in(policy: Policy) -> None:
+    os.chdir(policy.files)
+    os.environ.update(HOME=str(policy.home), TMPDIR=str(policy.temp), PWD=str(policy.files))
+    tempfile.tempdir = None  # a preloaded module may have asked for the forkserver's
+
+
+def _filter(abi: int, level: Level, needs: Needs) -> list[bpf.Rule]:
+    rules = seccomp.always()
+    if needs.socket_folder is None:
+        rules = seccomp.no_listening() + rules
+    if level is Level.LANDLOCK:
+        rules += seccomp.no_metadata()
+    if level is Level.LANDLOCK or not needs.may_fork:
+        rules += seccomp.no_new_session()
+    if abi < landlock.TRUNCATE_ABI:
+        rules += seccomp.no_truncation()
+    return rules

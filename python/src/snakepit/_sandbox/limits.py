@@ -1,0 +1,46 @@
+"""The limits that the kernel holds each confined process to. The host watches their sums."""
+
+from __future__ import annotations
+
+import resource
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from snakepit._sandbox.policy import Level
+
+if TYPE_CHECKING:
+    from snakepit._sandbox.policy import Policy
+
+# With exactly this limit Linux doesn't pipe a core dump to the system's collector either.
+_NO_CORE: Final = 1
+
+
+def apply(policy: Policy, level: Level) -> None:
+    """Lowers the limits of this process and of its later children, for good."""
+    _lower(resource.RLIMIT_CORE, _NO_CORE)
+    _lower(resource.RLIMIT_DATA, policy.memory)
+    _lower(resource.RLIMIT_STACK, policy.memory)  # RLIMIT_DATA doesn't count the stack
+    _lower(resource.RLIMIT_FSIZE, policy.file_size)
+    _lower(resource.RLIMIT_NOFILE, policy.open_files)
+    if level is Level.NAMESPACES:
+        _lower(resource.RLIMIT_NPROC, policy.processes)
+    elif policy.processes:
+        _lower(resource.RLIMIT_NPROC, _most_tasks() // 2)
+
+
+def _most_tasks() -> int:
+    """Gives the number of processes and threads that this user can have.
+
+    Outside a user namespace RLIMIT_NPROC counts all of the user's tasks, those of other workers
+    too. There it can only keep room for the host, which ends a worker that has too many.
+    """
+    most = int(Path("/proc/sys/kernel/pid_max").read_bytes())
+    allowed, _ = resource.getrlimit(resource.RLIMIT_NPROC)
+    return most if allowed == resource.RLIM_INFINITY else min(most, allowed)
+
+
+def _lower(kind: int, limit: int) -> None:
+    if limit:
+        now = resource.getrlimit(kind)
+        soft, hard = (limit if n == resource.RLIM_INFINITY else min(n, limit) for n in now)
+        resource.setrlimit(kind, (soft, hard))
