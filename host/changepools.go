@@ -66,10 +66,12 @@ func (h *Host) poolsToChange(wanted []pool.Config) (added, removed []*pool.Pool)
 }
 
 func (h *Host) newPool(c pool.Config) *pool.Pool {
-	return pool.New(c, pool.Env{
+	tools := &poolTools{host: h, asks: map[driver.WorkerID]int{}}
+	tools.pool = pool.New(c, pool.Env{
 		Node: h.cfg.Node, Log: h.log, Tell: h.cfg.Events, LeaseLost: h.sessions.LeaseLost, Go: h.work.Go, ToolsChanged: func() { h.toolsChanged(c.Name) },
-		HandOver: h.handOverHome, Evacuate: h.memory.Evacuate, Resume: h.resumeWorker,
+		HandOver: h.handOverHome, Evacuate: h.memory.Evacuate, Resume: h.resumeWorker, ToolServer: tools,
 	})
+	return tools.pool
 }
 
 // handOverSessionsOf moves the sessions of pools to other nodes, as far as those have the pools.

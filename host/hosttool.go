@@ -217,6 +217,11 @@ func (t *hostTools) function(tool *HostTool) toolfunc.Function {
 // list is the function of listTool: it returns a list of maps with name, description and
 // input_schema.
 func (t *hostTools) list(context.Context, []byte) ([]byte, error) {
+	return t.listOf(func(string) bool { return true })
+}
+
+// listOf is list for the tools whose names are wanted.
+func (t *hostTools) listOf(isWanted func(name string) bool) ([]byte, error) {
 	type entry struct {
 		Name        string `msgpack:"name"`
 		Description string `msgpack:"description"`
@@ -224,7 +229,9 @@ func (t *hostTools) list(context.Context, []byte) ([]byte, error) {
 	}
 	entries := []entry{}
 	for _, x := range t.callable() {
-		entries = append(entries, entry{x.Name, x.Description, x.InputSchema})
+		if isWanted(x.Name) {
+			entries = append(entries, entry{x.Name, x.Description, x.InputSchema})
+		}
 	}
 	var out bytes.Buffer
 	err := msgpack.NewEncoder(&out).Encode(entries)

@@ -4,7 +4,7 @@ func sessionWorkerKnobs() []Knob {
 	const layer = "session"
 	return []Knob{
 		{
-			Name: "worker_per_session", Kind: Bool, Default: "false", Scope: OfPool, Layer: layer, Effect: ByRestart,
+			Name: "worker_per_session", Kind: Bool, Default: "false", Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "Whether each session gets a worker and a folder of its own, which no other session ever gets. A call without a session gets a worker that ends with the call. `pool_size` and `spare_workers` together are then the workers that wait for a session.",
 			slot: in(func(s *Settings) *bool { return &s.WorkerPerSession }),
 		},

@@ -69,6 +69,7 @@ func (rec *reconciler) seatAdopted(ctx context.Context, id driver.WorkerID) {
 	m := newMember(rec.pool, rec.next, id)
 	m.reattached = true
 	m.adopted = true
+	m.claimInherited()
 	rec.pool.sit(m)
 	rec.beginAdopted(ctx, m)
 }
@@ -112,9 +113,9 @@ func (rec *reconciler) isUnused(s *seat, now time.Time, next *alarm) bool {
 // endStarting ends a worker that is starting. If its seat was the pool's own, the pool
 // opens another seat.
 func (rec *reconciler) endStarting(m *Member) {
-	for _, s := range slices.Concat(rec.seats, rec.adopted) {
+	for _, s := range slices.Concat(rec.seats, rec.adopted, rec.claimed) {
 		if rec.workerIn(s) == m && rec.pool.starting(m) {
-			rec.retireSeat(s, 0)
+			rec.endSeat(s, 0)
 			return
 		}
 	}

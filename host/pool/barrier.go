@@ -81,9 +81,9 @@ func (p *Pool) taint(m *Member) bool {
 
 // countCrash tells the breaker of a worker that crashed or hung, once for each worker. The
 // SIGKILL of a worker that was frozen for too long doesn't count: the node had lost its
-// lease.
+// lease. Nor does the end of a claimed worker, which says something about its session alone.
 func (p *Pool) countCrash(m *Member, why error) {
-	if m.crashCounted.Swap(true) {
+	if m.crashCounted.Swap(true) || p.isClaimed(m) {
 		return
 	}
 	var e *errdefs.Error
@@ -114,7 +114,7 @@ func (p *Pool) markLost(m *Member, err error) {
 	var e *errdefs.Error
 	known := errors.As(err, &e)
 	conf := p.Config().Barrier
-	taints := known && conf.taints(e.Exit)
+	taints := known && conf.taints(e.Exit) && !p.isClaimed(m)
 	if taints && isKill(e) && p.env.LeaseLost() {
 		taints = false // the end of the lease has killed the worker
 	}

@@ -92,7 +92,7 @@ func (p *Pool) await(ctx context.Context, w *waiter) (*Grant, error) {
 			p.giveUp(w)
 			return nil, driver.NoLease()
 		case <-t.Expired():
-			if w.home == nil && p.startingFromZero() {
+			if w.home == nil && (p.startingFromZero() || p.startsWorkersForSessions()) {
 				t.renew()
 				continue
 			}
@@ -142,6 +142,11 @@ func (p *Pool) place(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	if err := at.refuse(); err != nil {
 		return nil, nil, err
 	}
+	if p.Config().Settings.PerSession && (at.homeGone() || t.away) {
+		if err := p.refuseClaim(t); err != nil {
+			return nil, nil, err
+		}
+	}
 	if m := p.pick(at, t); m != nil {
 		t.drop()
 		return p.grant(m, t), nil, nil
@@ -183,7 +188,7 @@ func (p *Pool) pick(at Placement, t *Ticket) *Member {
 		}
 		return at.Home
 	}
-	if at.Next != nil && at.Next.state == WorkerReady && at.Next.available() {
+	if at.Next != nil && at.Next.state == WorkerReady && at.Next.available() && at.Next.takesStrangers() {
 		return at.Next
 	}
 	if at.Strict == "" {
@@ -272,6 +277,8 @@ func (p *Pool) queueTimeout(w *waiter) error {
 	switch {
 	case w.home != nil:
 		return p.withSlotsHint(errdefs.New(errdefs.QueueTimeout, "worker %s, its session's home, wasn't free for %s", w.home.id, wait))
+	case last != nil && p.Config().Settings.PerSession:
+		return errdefs.Wrap(errdefs.NoWorkers, last, "pool %s couldn't start a worker for the call within %s", p.name, wait)
 	case ready > 0:
 		return p.withSlotsHint(errdefs.New(errdefs.QueueTimeout, "no worker of pool %s was free for %s", p.name, wait))
 	case last != nil:

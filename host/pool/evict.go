@@ -72,6 +72,9 @@ func (m *Member) leave(g *Grant) {
 	m.busy--
 	m.pool.usage.leave()
 	m.noteCalls()
+	if m.claim != nil && m.sessions == 0 {
+		m.pool.wakeReconciler()
+	}
 	if g.unresponsive {
 		m.unresponsive--
 	}

@@ -100,6 +100,7 @@ func (p *Pool) grant(m *Member, t *Ticket) *Grant {
 	g := &Grant{member: m, worker: m.worker, ticket: t}
 	g.place.Value = g
 	m.enter()
+	m.claimFor(t)
 	g.revocable = t.revocable && canRevoke(m.worker)
 	if g.revocable {
 		m.revocable++
@@ -163,8 +164,14 @@ func (p *Pool) grantWaiting(m *Member, out *replies) {
 	for w := p.nextWaiter(m); w != nil; w = p.nextWaiter(m) {
 		w.ticket.drop()
 		p.forgetWait(w)
-		w.given = p.grant(m, w.ticket)
 		out.add(w)
+		if m.exclusive && m.claim == nil {
+			w.err = p.refuseClaim(w.ticket)
+		}
+		if w.err != nil {
+			continue
+		}
+		w.given = p.grant(m, w.ticket)
 		if w.ticket.class == fairqueue.Nested && !m.available() {
 			break // a prefetched call might reach the worker before the nested call, and take its slot
 		}
@@ -175,7 +182,7 @@ func (p *Pool) grantWaiting(m *Member, out *replies) {
 // nextWaiter takes the call that m is to run next out of its queue; nil: m has no room, or
 // no call waits for it.
 func (p *Pool) nextWaiter(m *Member) *waiter {
-	if m.state == WorkerDraining {
+	if m.state == WorkerDraining || (!m.takesStrangers() && !m.frozen) {
 		return m.popPinned()
 	}
 	if !m.available() && (!p.canPrefetch(m) || p.queue.Nested()) {
@@ -224,7 +231,7 @@ func (p *Pool) prefetchWorker() *Member {
 // If the worker dies, a prefetched call fails as a call that may have run, unless its driver can
 // prove that the call hasn't begun.
 func (p *Pool) canPrefetch(m *Member) bool {
-	return m.state == WorkerReady && !m.frozen && m.busy < m.slots+p.prefetchDepth(m) && !m.pins.Nested()
+	return m.state == WorkerReady && !m.frozen && !m.exclusive && m.busy < m.slots+p.prefetchDepth(m) && !m.pins.Nested()
 }
 
 // takesArrival is canPrefetch for a call that has just arrived. Such a call mustn't overtake those
@@ -237,7 +244,7 @@ func (p *Pool) takesArrival(m *Member) bool { return m.pins.Len() == 0 && p.canP
 func (p *Pool) list(m *Member) {
 	p.unlist(m)
 	switch {
-	case m.state != WorkerReady, m.frozen:
+	case m.state != WorkerReady, m.frozen, !m.takesStrangers():
 	case m.busy == 0:
 		p.idle.PushFront(&m.free)
 	case m.busy < m.slots:

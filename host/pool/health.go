@@ -34,7 +34,8 @@ func (p *Pool) check(ctx context.Context) error {
 	s := p.startState()
 	if s.ready == 0 {
 		scale := p.Config().Scale
-		if scale.Max > 0 && scale.Min == 0 && s.everReady && s.err == nil {
+		mayBeEmpty := (scale.Max > 0 && scale.Min == 0) || p.Config().Settings.PerSession
+		if mayBeEmpty && s.everReady && s.err == nil {
 			return nil
 		}
 		return errdefs.New(errdefs.NoWorkers, "no worker is ready")

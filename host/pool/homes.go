@@ -14,8 +14,8 @@ func (p *Pool) MoveHome(from, to *Member, s driver.Session) {
 	b := bindingOf(s)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	from.countSession(-1, b)
 	to.countSession(1, b)
+	from.countSession(-1, b)
 }
 
 // binding is how a session is bound to its home.
@@ -37,6 +37,9 @@ func (m *Member) countSession(n int, b binding) {
 	m.sessions += n
 	if m.sessions == 0 && m.adopted {
 		m.pool.wakeReconciler()
+	}
+	if m.sessions == 0 && m.claim != nil {
+		m.noteSessionLeft()
 	}
 	if b.strict {
 		m.strictSessions += n

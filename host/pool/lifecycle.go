@@ -19,7 +19,8 @@ const evacuateBound = 5 * time.Minute
 // markReady takes a worker into service and gives its slots to calls that wait.
 func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	d := worker.Description()
-	if !m.retiring {
+	speaksForPool := !m.retiring && !p.isClaimed(m) // A session may have changed what its own worker says.
+	if speaksForPool {
 		p.tools.Store(newToolset(d))
 	}
 	p.mu.Lock()
@@ -38,6 +39,8 @@ func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	if !m.retiring {
 		p.ready++
 		p.readySlots += m.slots
+	}
+	if speaksForPool {
 		p.everReady = true
 		p.startErr = nil
 	}

@@ -60,6 +60,9 @@ type Member struct {
 	prefetched fairqueue.Fifo[*Grant]  // calls beyond its slots, which wait in the worker
 	revocable  int                     // how many of the busy calls are revocable
 	stalled    bool                    // it has given calls back, and has ended none since
+	exclusive  bool                    // its first call claims it
+	withheld   bool                    // it's exclusive, and no call may claim it any more
+	claim      *claim                  // nil: it isn't claimed
 	stuck      int                     // running calls that have calls of their own in pins
 	free       fairqueue.Link[*Member] // in Pool.idle, partly or full
 	runs       stats.Runs
@@ -68,6 +71,7 @@ type Member struct {
 	pool           *Pool
 	seat           int // for a spare worker, it's set when a seat takes the worker
 	launched       time.Time
+	conf           atomic.Pointer[Config]  // with which it was started; nil: it wasn't yet
 	crashCounted   atomic.Bool             // the breaker has been told of its crash
 	overran        atomic.Bool             // it's evicted for a tool's own timeout
 	blameless      atomic.Bool             // it was killed only because callers gave up

@@ -25,7 +25,8 @@ import (
 type Pool struct {
 	awaitsOnOneSlot atomic.Bool // as in the description of its newest worker
 
-	leavesCalls atomic.Bool // busy workers are left to the next host too
+	leavesCalls   atomic.Bool // busy workers are left to the next host too
+	reconfiguring atomic.Bool // Reconfigure runs
 
 	name      string
 	epoch     time.Time              // just before the pool was made
@@ -93,6 +94,8 @@ type Env struct {
 	Evacuate func(ctx context.Context, m *Member)
 	// Resume takes the calls of a reattached worker, and releases their grants. It doesn't block. May be nil.
 	Resume func(Kept)
+	// ToolServer answers the calls of the pool's workers; nil: the Runtime's does.
+	ToolServer driver.ToolServer
 }
 
 // New makes a pool without workers. Run starts them.

@@ -120,6 +120,11 @@ func (p Config) WithDefaults(ttl time.Duration) Config {
 	p.CancelGrace = cmp.Or(p.CancelGrace, 500*time.Millisecond)
 	p.NeighbourGrace = cmp.Or(p.NeighbourGrace, 2*time.Second)
 	p.SessionTTL = max(cmp.Or(p.SessionTTL, ttl), 0)
+	if p.Settings.PerSession {
+		p.Scale, p.Prefetch, p.AutoPrefetch = Scale{}, 0, false
+		p.SessionWorkers.Max = cmp.Or(p.SessionWorkers.Max, 512)
+		p.SessionWorkers.MaxPerCaller = cmp.Or(p.SessionWorkers.MaxPerCaller, 64)
+	}
 	p.Scale = p.Scale.withDefaults()
 	p.Recycle = p.Recycle.withDefaults()
 	p.Settings.StopTimeout = cmp.Or(p.Settings.StopTimeout, 2*time.Second)
@@ -141,6 +146,7 @@ func (p Config) Validate(check func(ok bool, format string, args ...any)) {
 	check(p.Command.Path != "", "pool %q has no command", name)
 	check(p.Size > 0 && p.Size <= maxPoolSize, "pool %q: Size %d isn't 1 to %d", name, p.Size, maxPoolSize)
 	check(p.Spares >= 0 && p.Spares <= maxPoolSize, "pool %q: Spares %d isn't 0 to %d", name, p.Spares, maxPoolSize)
+	check(p.SessionWorkers.Max >= 0 && p.SessionWorkers.MaxPerCaller >= 0, "pool %q: a bound of SessionWorkers is negative", name)
 	p.Scale.validate(name, check)
 	p.Recycle.validate(name, check)
 	check(p.StartBatch >= 0, "pool %q: StartBatch is negative", name)
@@ -166,7 +172,12 @@ func (p Config) Validate(check func(ok bool, format string, args ...any)) {
 const maxPrefetch = 64
 
 // most is how many workers the pool may have.
-func (p Config) most() int { return cmp.Or(p.Scale.Max, p.Size) }
+func (p Config) most() int {
+	if p.Settings.PerSession {
+		return p.Size + p.SessionWorkers.Max
+	}
+	return cmp.Or(p.Scale.Max, p.Size)
+}
 
 func (s Scale) withDefaults() Scale {
 	if s.Max == 0 {

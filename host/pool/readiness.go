@@ -40,7 +40,7 @@ func (p *Pool) AwaitWorkers(ctx context.Context, n int) error {
 		switch {
 		case s.closed:
 			return driver.Draining()
-		case s.ready >= n:
+		case s.ready >= n && (s.everReady || n == 0):
 			return nil
 		case s.err != nil && !s.everReady:
 			return s.err

@@ -15,11 +15,12 @@ func (p *Pool) SeatReattached(id driver.WorkerID) bool {
 	defer p.mu.Unlock()
 	cfg := p.Config()
 	n := len(p.members)
-	if n == cfg.fitted(cfg.Scale.Max) {
+	if n == cfg.fitted(cfg.Scale.Max) && !cfg.Settings.PerSession {
 		return false
 	}
 	m := newMember(p, n, id)
 	m.reattached = true
+	m.claimInherited()
 	p.members = append(p.members, m)
 	p.want = cfg.fitted(max(n+1, p.want))
 	return true
@@ -41,7 +42,7 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 	if !ok {
 		return nil // doesn't happen, since only a Reattacher names workers to reattach
 	}
-	worker, err := launcher.Reattach(seatCtx, p.spec(m), rt.serve)
+	worker, err := launcher.Reattach(seatCtx, p.spec(m), p.toolServer(rt))
 	if err != nil {
 		p.log.Warn("worker of another host can't go on here", "worker", m.id, "adopted", m.adopted, "error", err)
 		p.withdraw(m, WorkerDead)
@@ -53,6 +54,7 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 		return nil
 	}
 	p.log.Info("worker of another host goes on here", "worker", m.id, "pid", worker.Description().Process.PID, "adopted", m.adopted)
+	p.markExclusive(s, m)
 	p.takeKept(m, worker)
 	p.markReady(m, worker)
 	return p.supervise(hostCtx, seatCtx, s, worker, rt)

@@ -60,6 +60,7 @@ type reconciler struct {
 
 	seats        []*seat // in order, without retired ones
 	adopted      []*seat // seats of adopted workers, which the pool has beside the workers that it wants
+	claimed      []*seat // seats of workers that have a session or a call of their own, also beside those
 	next         int     // the number of the next seat
 	replacements []*replacement
 	reload       *reload // nil: none is under way
@@ -135,12 +136,14 @@ func (a *alarm) before(t time.Time) {
 
 // reconcile brings the seats closer to what the pool wants now.
 func (rec *reconciler) reconcile(ctx context.Context, now time.Time) (next alarm) {
+	rec.takeClaimed()
 	rec.updateReplacements()
 	rec.advance(ctx)
 	rec.autoscale(now, &next)
 	rec.resizeToWanted(ctx)
 	rec.recycle(ctx, now, &next)
 	rec.retireUnusedAdopted(now, &next)
+	rec.endClaimed(now, &next)
 	rec.noteSpareFaults(now)
 	rec.keepSpares(ctx, now, &next)
 	return next
@@ -149,7 +152,7 @@ func (rec *reconciler) reconcile(ctx context.Context, now time.Time) (next alarm
 // resizeToWanted opens or retires seats until there are as many as the pool wants. Seats
 // that are to replace others don't count.
 func (rec *reconciler) resizeToWanted(ctx context.Context) {
-	surplus := len(rec.seats) - rec.incoming() - rec.pool.wanted()
+	surplus := len(rec.seats) - rec.incoming() - rec.pool.wantedSeats()
 	for range -surplus {
 		rec.open(ctx, nil)
 	}
@@ -182,11 +185,19 @@ func (rec *reconciler) begin(ctx context.Context, s *seat) {
 	})
 }
 
-// retireSeat ends a seat: its worker is drained for as long as grace, and stopped.
+// retireSeat ends a seat, unless a call has claimed its worker.
 func (rec *reconciler) retireSeat(s *seat, grace time.Duration) {
+	if rec.pool.withhold(s) {
+		rec.endSeat(s, grace)
+	}
+}
+
+// endSeat has a seat's worker drained for as long as grace, and stopped.
+func (rec *reconciler) endSeat(s *seat, grace time.Duration) {
 	isIt := func(o *seat) bool { return o == s }
 	rec.seats = slices.DeleteFunc(rec.seats, isIt)
 	rec.adopted = slices.DeleteFunc(rec.adopted, isIt)
+	rec.claimed = slices.DeleteFunc(rec.claimed, isIt)
 	rec.pool.mu.Lock()
 	s.retired = true
 	s.grace = grace

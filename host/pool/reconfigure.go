@@ -26,6 +26,9 @@ func (p *Pool) Reconfigure(ctx context.Context, stopped <-chan struct{}, cfg *Co
 	if len(c.Changed) == 0 {
 		return c, nil
 	}
+	p.reconfiguring.Store(true)
+	defer p.wakeReconciler()
+	defer p.reconfiguring.Store(false)
 	if err := p.do(ctx, stopped, func(_ context.Context, rec *reconciler) { rec.configure(cfg) }); err != nil {
 		return c, err
 	}

@@ -72,6 +72,7 @@ func (p *Pool) runReload(ctx context.Context, stopped <-chan struct{}, r *reload
 // beginReload lists the workers to replace.
 func (rec *reconciler) beginReload(r *reload) {
 	rec.pool.generation.Add(1)
+	rec.takeClaimed()
 	rec.retireAdopted()
 	r.todo = slices.Clone(rec.seats)
 	r.steps = make(chan ReloadProgress, len(r.todo)+1)
@@ -115,11 +116,11 @@ func (rec *reconciler) abandon(r *reload) bool {
 	return true
 }
 
-// nextToReload takes a seat off the list; nil: there is none now. Seats that were retired
+// nextToReload takes a seat off the list; nil: there is none now. Seats that were retired or claimed
 // meanwhile are dropped. A seat that is being replaced for another reason comes later, because its
 // fresh worker may be older than the reload.
 func (rec *reconciler) nextToReload(r *reload) *seat {
-	r.todo = slices.DeleteFunc(r.todo, func(s *seat) bool { return s.retired })
+	r.todo = slices.DeleteFunc(r.todo, func(s *seat) bool { return s.retired || s.isClaimed })
 	i := slices.IndexFunc(r.todo, func(s *seat) bool { return !rec.isBeingReplaced(s) })
 	if i < 0 {
 		return nil
@@ -164,6 +165,10 @@ func (rec *reconciler) report(r *reload) {
 	p := rec.pool
 	done := fmt.Sprintf("%d of %d workers replaced", r.progress.Replaced, r.progress.Total)
 	if r.err == nil {
+		if len(rec.claimed) > 0 && !r.isUndone {
+			done += fmt.Sprintf("; %d sessions keep their own workers, with the code that those have", len(rec.claimed))
+			p.log.Warn("sessions keep their own workers through a reload, with the old code", "sessions", len(rec.claimed))
+		}
 		p.event.emit(EventPoolReloaded, "", "", done)
 		p.log.Info("pool reloaded", "workers", r.progress.Replaced)
 		return

@@ -48,8 +48,10 @@ func (rec *reconciler) updateReplacements() {
 func (rec *reconciler) updateReplacement(r *replacement) (over bool, err error) {
 	p := rec.pool
 	p.mu.Lock()
-	arrived := r.fresh.member != nil && r.fresh.member.state == WorkerReady
-	fault, gone := r.fresh.fault, r.old.vacant
+	fresh := r.fresh.member
+	arrived := fresh != nil && (fresh.state == WorkerReady || fresh.claim != nil)
+	staysWithSession := r.old.isClaimed && !r.old.retired
+	fault, gone := r.fresh.fault, r.old.vacant || staysWithSession
 	p.mu.Unlock()
 	switch {
 	case r.tookOver:
@@ -61,6 +63,7 @@ func (rec *reconciler) updateReplacement(r *replacement) (over bool, err error) 
 		if r.onTakeover != nil {
 			r.onTakeover()
 		}
+		return r.old.isClaimed, nil
 	case fault != nil:
 		rec.retireSeat(r.fresh, 0)
 		return true, fault

@@ -57,6 +57,9 @@ func (p *Pool) workerOf(m *Member) driver.Worker {
 
 // replaceWorker replaces m, if it's still in its seat. over gets the outcome.
 func (rec *reconciler) replaceWorker(ctx context.Context, m *Member, over chan<- error) {
+	if rec.replaceClaimed(m, over) {
+		return
+	}
 	if m.adopted {
 		over <- errdefs.New(errdefs.Conflict, "the worker was taken over from a dead node for its sessions: it ends with them, and isn't replaced")
 		return

@@ -38,6 +38,7 @@ type seat struct {
 	reattached *Member            // the worker of an earlier host that the seat begins with; nil: none
 	adopted    bool               // no other worker follows the reattached worker
 	since      time.Time          // when an adopted worker was seated
+	isClaimed  bool               // it's in reconciler.claimed, or was; only the reconciler uses this field
 
 	// The pool's mutex guards these. The reconciler alone sets the first two, before it
 	// calls end.
@@ -45,7 +46,9 @@ type seat struct {
 	grace   time.Duration // how long the calls of its worker may go on
 	member  *Member
 	fault   error // why its latest worker died or couldn't start; nil: it did neither by itself
-	vacant  bool  // retired, and its last worker is gone
+	vacant  bool  // retired or claimed, and its last worker is gone
+
+	isWithheld bool // no call may claim a worker in it any more
 }
 
 // keep has a worker in the seat until seatCtx ends, which is a child of hostCtx. It goes
@@ -60,7 +63,7 @@ func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) erro
 		if err := p.reattach(hostCtx, seatCtx, s, rt); err != nil {
 			return err
 		}
-		if s.adopted {
+		if s.adopted || p.isClaimed(s.reattached) {
 			return nil
 		}
 		Sleep(seatCtx, p.taintDelay(s.reattached))
@@ -71,11 +74,14 @@ func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) erro
 			p.startFailed(seatCtx, s, m, err)
 			b.FailedToStart()
 		} else {
+			p.markExclusive(s, m)
 			p.markReady(m, worker)
 			if err := p.supervise(hostCtx, seatCtx, s, worker, rt); err != nil {
 				return err
 			}
 			switch {
+			case p.isClaimed(m):
+				return nil
 			case m.served.Load():
 				b.Served()
 			case m.blameless.Load() && !rt.Leaving(): // the next host starts its own
@@ -160,7 +166,7 @@ func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker
 	}
 	startCtx, cancel := driver.WithStartTimeout(ctx, timeout)
 	defer cancel()
-	worker, err := rt.launcher.Launch(startCtx, p.spec(m), rt.serve)
+	worker, err := rt.launcher.Launch(startCtx, p.spec(m), p.toolServer(rt))
 	if err != nil {
 		return nil, err
 	}
@@ -197,8 +203,18 @@ func (p *Pool) batch() (int, time.Duration) {
 	return size, cfg.StartDelay
 }
 
+// toolServer answers the calls that the pool's workers make to the host.
+func (p *Pool) toolServer(rt *Runtime) driver.ToolServer {
+	if p.env.ToolServer != nil {
+		return p.env.ToolServer
+	}
+	return rt.serve
+}
+
+// spec says how m is started, and notes that in m.
 func (p *Pool) spec(m *Member) driver.Spec {
 	cfg := p.Config()
+	m.conf.Store(cfg)
 	return driver.Spec{
 		Pool: p.name, Worker: m.id, Command: cfg.Command, Settings: cfg.Settings, Timeout: cfg.StartTimeout,
 		Generation: p.generation.Load(),

@@ -77,6 +77,9 @@ func (p *Pool) Status() Status {
 	if cfg.Scale.Max > 0 {
 		s.MinSize, s.MaxSize = cfg.Scale.Min, cfg.Scale.Max
 	}
+	if cfg.Settings.PerSession {
+		s.MaxSize = cfg.most()
+	}
 	s.Breaker = p.breaker.Status()
 	s.Events = p.event.latest()
 	p.mu.Lock()
@@ -101,6 +104,9 @@ func (p *Pool) Status() Status {
 func (m *Member) addTo(s *Status) {
 	s.Busy += min(m.busy, m.slots)
 	s.Queued += max(m.busy-m.slots, 0)
+	if m.claim != nil && !m.gone() {
+		s.Size++
+	}
 	switch m.state {
 	case WorkerStarting:
 		s.Starting++

@@ -19,6 +19,7 @@ type Ticket struct {
 	flow     fairqueue.Flow // the calls that it shares its turn with
 	class    fairqueue.Class
 	call     string // the call's id
+	caller   string
 	line     *Lineage
 	metadata *map[string]string // of a call in a trace; nil: it's in none
 	// session and affinity are what the call asks for; empty: nothing.
@@ -33,6 +34,7 @@ type Ticket struct {
 	// front of its flow.
 	served bool
 	away   bool // it would wait for its session's home for ever, and takes another worker
+	isHook bool // it's the host's own
 	isJob  bool // only its deadline ends its wait
 	timer  *time.Timer
 	since  time.Time // when it began to wait without the timer; zero: it didn't
@@ -49,7 +51,9 @@ func NewTicket(p *Pool, id string, r driver.Request, line *Lineage) *Ticket {
 		flow:     fairqueue.FlowOf(r.Caller, string(r.Session)),
 		class:    fairqueue.ClassOf(int(r.Priority), line != nil),
 		call:     id,
+		caller:   r.Caller,
 		line:     line,
+		isHook:   r.Tool == driver.HookRestore,
 		session:  r.Session,
 		affinity: r.Affinity,
 		isJob:    r.Job == driver.JobStart,

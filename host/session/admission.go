@@ -43,7 +43,8 @@ func (t *Turn) startOnWorker(g *pool.Grant) (atHome bool, err error) {
 	if atHome {
 		t.dueHook = s.dueHook
 	}
-	t.memoryDue = s.UsesMemory() && s.memoryAt != g.Member()
+	beginsMemory := s.homeUnused && atHome && t.affinity.Strict() == "" && s.pool.Config().SessionWorkers.AllSleep
+	t.memoryDue = (s.UsesMemory() || beginsMemory) && s.memoryAt != g.Member()
 	t.local = s.record.Local()
 	g.BindSession(t.epoch, t.local)
 	s.running = append(s.running, g)

@@ -57,6 +57,9 @@ func (t *Turn) prepare(ctx context.Context, p *pool.Pool) error {
 		own = p.Affinity()
 	}
 	t.affinity, err = own.Asked(t.req.Affinity)
+	if t.affinity.Strict() == "" && p.Config().Settings.PerSession { // No other worker has anything of the session.
+		t.affinity = driver.AffinityHome
+	}
 	return err
 }
 

@@ -251,8 +251,8 @@ def test_stored_names_stay_and_a_later_format_is_refused(notes):
     notes.memory()["a"] = 1
     notes.sleep()
     record = notes._held("ann").record.memory
-    record.data = record.data.replace(b"format\x01", b"format\x02")
-    with pytest.raises(errors.InvalidError, match="it has format 2"):
+    record.data = record.data.replace(b"format\x01", b"format\x03")
+    with pytest.raises(errors.InvalidError, match="it has format 3"):
         notes.call("add", text="a")
 
 
@@ -625,3 +625,19 @@ def test_class_in_a_variable_that_calls_set_is_kept_by_its_value(notes):
     notes.sleep()
     latest_class = None
     assert notes.memory()["made"].x == 1
+
+
+def test_harness_gives_each_session_a_folder_that_outlasts_its_sleep():
+    @tool
+    def append(ctx: Context) -> str:
+        with (ctx.session.folder / "log").open("a+") as log:
+            log.write(ctx.session.id)
+            log.seek(0)
+            return log.read()
+
+    with Harness(append, session="ann") as harness:
+        harness.call("append")
+        harness.sleep()
+        assert harness.call("append") == "annann"
+        harness.close_session()
+        assert harness.call("append") == "ann"

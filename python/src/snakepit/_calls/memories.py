@@ -19,6 +19,7 @@ from snakepit._calls.batchport import BatchPort
 from snakepit._calls.call import IN_CHILD, Call
 from snakepit._calls.migration import Migration
 from snakepit._sessions import memorytools
+from snakepit._sessions.folder import own_folder
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.reclaimer import Reclaimer
 from snakepit._sessions.memory.stay import Stay
@@ -28,6 +29,7 @@ from snakepit._tools.toolbox import hook_tool
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from snakepit._sessions.memory.image import Image
     from snakepit._tools.toolloop import ToolLoop
@@ -76,6 +78,8 @@ class Memories:
         self.load_tool = hook_tool(hooks.LOAD, self._run_load_hook, is_async=False)
         self.read: Callable[[str, bytes, Callable[[], None]], Image] = _read_from_store
         """Reads a checkpoint by a socket and a ticket. The harness replaces it."""
+        self.folder_of: Callable[[str], Path | None] = lambda _session: own_folder()
+        """Gives a session's folder. The harness replaces it."""
         self._migration = Migration(adapter, loop)
         self._has_restore_hook = hooks.own_method(adapter, hooks.RESTORE, Adapter) is not None
         self._reclaimer = Reclaimer()
@@ -162,7 +166,7 @@ class Memories:
         number = 0 if stay is None else stay.number
         opened = _ask_open(call, number)
         if not opened.stay:
-            call.last_stay = Stay()
+            call.last_stay = Stay(folder=own_folder())
             return call.last_stay
         if stay is None or opened.stay != number:
             del stay  # it's to be freed before the next one is read
@@ -177,7 +181,7 @@ class Memories:
     def _load(self, call: Call, opened: _Opened) -> Stay:
         loss = None if opened.loss is None else opened.loss.public()
         if not opened.ticket:
-            return Stay(opened.stay, loss=loss)
+            return Stay(opened.stay, loss=loss, folder=self.folder_of(call.request.session))
         image = self.read(opened.socket or "", opened.ticket, call.check_running)
         variables = contextvars.copy_context()
         variables.run(_loading.set, call.request.session)
@@ -185,6 +189,7 @@ class Memories:
         stay = Stay(
             opened.stay, memory, combined(image.layout.loss, loss), size=image.layout.size()
         )
+        stay.folder = self.folder_of(call.request.session)
         if self._has_restore_hook and image.saved and image.saved.session == call.request.session:
             stay.saved = image.saved
         return stay
@@ -234,4 +239,4 @@ def _ask_open(call: Call, number: int) -> _Opened:
 def _read_from_store(socket: str, ticket: bytes, check: Callable[[], None]) -> Image:
     with Connection(check) as store:
         store.open(socket, ticket)
-        return store.read()
+        return store.read(own_folder())

@@ -6,10 +6,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
+from snakepit import errors
 from snakepit._sessions import forkhook  # noqa: F401  it must be imported before any adapter
 from snakepit._sessions.state import HostTools, State
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from snakepit._sessions.memory.loss import MemoryLoss
 
 
@@ -51,6 +54,33 @@ class Session:
             vars(self)["memory"] = value
         elif value is not self.memory:  # ``session.memory |= …`` assigns the same dict
             raise AttributeError("session.memory can't be replaced: use its clear and update")
+
+    @property
+    def folder(self) -> Path:
+        """The session's own folder in a pool with ``worker_per_session``. Tools run in it.
+
+        From the first use of the folder or the memory, its files are in the session's checkpoints.
+        Ask for it in each call: after a sleep or a move it has another path.
+
+        Raises:
+            UnimplementedError: the pool's workers are shared by its sessions.
+            Error: as for memory.
+        """
+        if type(self) is not Session and "folder" in getattr(self, "__dict__", ()):
+            return vars(self)["folder"]  # type: ignore[no-any-return]  # a subclass's own
+        port: Any = self.state._port  # noqa: SLF001  the SDK's own
+        folder: Path | None = port.stay().folder
+        if folder is None:
+            text = "a session has a folder only if it has a worker of its own"
+            hint = "set the pool's knob worker_per_session, or use ctx.tempdir"
+            raise errors.UnimplementedError(text, hint=hint)
+        return folder
+
+    @folder.setter
+    def folder(self, value: Path) -> None:
+        if not hasattr(self, "__dict__"):
+            raise AttributeError("session.folder can't be replaced")
+        vars(self)["folder"] = value  # a released subclass may have an attribute of this name
 
     def take_loss(self) -> MemoryLoss | None:
         """Gives what the memory has lost since a call last asked; None if nothing is lost.

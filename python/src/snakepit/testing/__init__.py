@@ -59,6 +59,7 @@ from snakepit.testing._memorystate import SessionRecord
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
+    from pathlib import Path
     from types import TracebackType
 
     from snakepit._tools.toolbox import Toolbox
@@ -155,6 +156,7 @@ class Harness:
         )
         self._dispatcher.knobs = self._knobs
         self._dispatcher.memories().read = _memoryhost.read
+        self._dispatcher.memories().folder_of = self._folder_of
         self._workers.callback(_close_worker, self._dispatcher, self._toolbox, self._loop)
 
     @property
@@ -339,6 +341,9 @@ class Harness:
 
     def _has_close_hook(self) -> bool:
         return hooks.own_method(self._toolbox.adapter, hooks.CLOSE, Adapter) is not None
+
+    def _folder_of(self, session: str) -> Path:
+        return self._held(session).record.memory.folder()
 
     def _load_memory(self, session: str) -> None:
         self._open(self._request(memorytools.LOAD, {}, session), ()).result()

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 import io
 import secrets
+import shutil
+import tempfile
 import time
+import weakref
 from dataclasses import dataclass
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from snakepit._sessions.memory import layout, snapshot
@@ -18,7 +22,7 @@ if TYPE_CHECKING:
     from snakepit._sessions.memory.stay import Stay
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, weakref_slot=True)
 class MemoryRecord:
     """One session's last checkpoint. All harnesses that have the session share it."""
 
@@ -30,6 +34,14 @@ class MemoryRecord:
     taken_at: float | None = None
     data: bytes = b""
     """The layout as a block, and the chunks. It serves as the ticket."""
+    _folder: Path | None = None
+
+    def folder(self) -> Path:
+        """Gives the session's folder, which ends with this record. No kill takes its files back."""
+        if self._folder is None:
+            self._folder = Path(tempfile.mkdtemp(prefix="snakepit-session-"))
+            weakref.finalize(self, shutil.rmtree, self._folder, ignore_errors=True)
+        return self._folder
 
     def open(self, stay: int, state_version: int) -> dict[str, object]:
         """Answers as the host's tool snakepit.memory.open does."""

@@ -8,7 +8,9 @@ The chunks are cut from these parts, in this order, and each part begins a new c
 1. the pickle without its payloads, which are its large bytes and texts;
 2. each payload;
 3. each buffer;
-4. what on_session_save has returned, if the session waits for its on_session_restore.
+4. what on_session_save has returned, if the session waits for its on_session_restore;
+5. in format 2, the list of what the session's folder holds, its small files together, and each of
+   its large files.
 
 So a change of one part never shifts the chunks of another.
 """
@@ -23,6 +25,7 @@ from snakepit import errors
 from snakepit._sessions.memory.loss import MemoryLoss  # noqa: TC001  msgspec reads the hint
 
 FORMAT: Final = 1
+FORMAT_WITH_FILES: Final = 2
 
 MIN_PART: Final = 64 << 10
 """A smaller payload or buffer stays in the pickle."""
@@ -53,10 +56,13 @@ class Layout(_Numbered):
     saved_by: str | None = None
     """The session of the last part; None without that part."""
     saved: int = 0
+    files: tuple[int, int] | msgspec.UnsetType = msgspec.UNSET
+    """The sizes of the list of files, and of all files."""
 
     def size(self) -> int:
         """Gives the bytes of all parts."""
-        return self.whole_pickle() + sum(self.buffers) + self.saved
+        files = 0 if self.files is msgspec.UNSET else sum(self.files)
+        return self.whole_pickle() + sum(self.buffers) + self.saved + files
 
     def whole_pickle(self) -> int:
         """Gives the bytes of the pickle with its payloads."""
@@ -85,9 +91,9 @@ def decode(data: bytes | bytearray) -> Layout:
     """
     try:
         number = msgspec.msgpack.decode(data, type=_Numbered).format
-        if number == FORMAT:
+        if number in (FORMAT, FORMAT_WITH_FILES):
             return msgspec.msgpack.decode(data, type=Layout)
-        why = f"it has format {number}, and this SDK reads format {FORMAT}"
+        why = f"it has format {number}, and this SDK reads formats up to {FORMAT_WITH_FILES}"
     except (msgspec.DecodeError, UnicodeDecodeError) as e:
         why = f"its layout isn't one of the Python SDK ({e})"
     text = f"the checkpoint of the session's memory can't be read: {why}"

@@ -20,7 +20,10 @@ class MemoryLoss:
     state_is_newer: bool = False
     """``session.state`` has changes that were made after the checkpoint."""
     keys: tuple[str, ...] = ()
-    """At most 1,000 keys that couldn't be pickled; the repr of a key that isn't a str."""
+    """At most 1,000 keys that couldn't be pickled; the repr of a key that isn't a str.
+
+    A name that begins with ``./`` is that of a file or folder in ``session.folder``.
+    """
     checkpoint_at: datetime | None = None
     """When the checkpoint before the first lost call was taken.
 

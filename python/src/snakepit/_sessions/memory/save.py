@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final
 from snakepit import errors
 from snakepit._sessions.memory import clone, snapshot
 from snakepit._sessions.memory.child import Child, Report
+from snakepit._sessions.memory.files import Files
 from snakepit._sessions.memory.memory import renew_trials
 
 if TYPE_CHECKING:
@@ -39,17 +40,45 @@ def save(stay: Stay, store: Connection) -> None:
     """Writes a checkpoint to an open connection.
 
     Raises:
-        ExhaustedError: worker_busy. A child has failed, and the next save goes another way.
+        ExhaustedError: worker_busy. A child has failed or a file has changed, and the next save
+            goes another way.
         Exception: the store's errors, and a failure to pickle that no key is at fault for.
     """
     renew_trials(stay.memory)
+    if stay.folder is None:
+        _save_beside_calls(stay, store)
+        return
+    stay.files = Files(stay.folder, store.check)
+    try:
+        _save_with_files(stay, stay.files, store)
+    finally:
+        stay.files = None
+
+
+def _save_with_files(stay: Stay, files: Files, store: Connection) -> None:
+    if stay.calls_await_files:
+        stay.calls_await_files = False
+        _write(stay, snapshot.take(stay, store.check), store)
+        return
+    try:
+        files.freeze()
+        _save_beside_calls(stay, store)
+    except errors.Error as e:
+        stay.calls_await_files = e.reason == "worker_busy"
+        raise
+
+
+def _save_beside_calls(stay: Stay, store: Connection) -> None:
     can_fork = stay.can_fork and clone.is_supported()
     taken = _take(stay, store.check, has_child=can_fork and stay.can_pickle_in_child)
     if taken is not None and taken.freeze():
         store.tell_taken()
     elif can_fork and _write_in_child(stay, taken, store):
         return
-    taken = taken or snapshot.take(stay, store.check)
+    _write(stay, taken or snapshot.take(stay, store.check), store)
+
+
+def _write(stay: Stay, taken: Snapshot, store: Connection) -> None:
     store.write(taken)
     stay.size = taken.layout.size()
 

@@ -8,13 +8,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._sessions.memory import picklers
-from snakepit._sessions.memory.layout import FORMAT, MAX_CHUNK, MIN_PART, Layout
+from snakepit._sessions.memory.layout import FORMAT, FORMAT_WITH_FILES, MAX_CHUNK, MIN_PART, Layout
 from snakepit._sessions.memory.loss import MAX_KEYS, MemoryLoss, combined
 
 if TYPE_CHECKING:
     import pickle
     from collections.abc import Callable
 
+    from snakepit._sessions.memory.files import Files
     from snakepit._sessions.memory.layout import Saved
     from snakepit._sessions.memory.stay import Stay
 
@@ -43,6 +44,16 @@ class Snapshot:
     parts: list[bytes | bytearray | memoryview]
     """A memoryview shows an object of the adapter, which calls can change."""
     left_out: list[LeftOut]
+    files: Files | None = None
+
+    def add_files(self, files: Files) -> None:
+        """Adds the session's folder."""
+        self.files = files
+        self.layout.format = FORMAT_WITH_FILES
+        self.layout.files = len(files.index), files.size
+        if files.left_out:
+            lost = MemoryLoss(keys=tuple(files.left_out[:MAX_KEYS]))
+            self.layout.loss = combined(self.layout.loss, lost)
 
     def freeze(self, can_change: Callable[[memoryview], bool] = lambda _: True) -> bool:
         """Copies the parts that calls can change; False if those are too large for that."""
@@ -58,7 +69,7 @@ class Snapshot:
         return True
 
     def chunks(self) -> list[memoryview]:
-        """Cuts the parts into chunks."""
+        """Cuts the parts into chunks. Those of the files follow them."""
         views = [memoryview(part) for part in self.parts]
         return [v[at : at + MAX_CHUNK] for v in views for at in range(0, len(v), MAX_CHUNK)]
 
@@ -93,7 +104,10 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
         else:
             keys = tuple(left.key for left in left_out[:MAX_KEYS])
             loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
-            return sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
+            taken = sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
+            if stay.files is not None:
+                taken.add_files(stay.files)
+            return taken
 
 
 def _remove_faulty(items: dict[Any, Any], dump: Callable[[dict[Any, Any]], None]) -> list[LeftOut]:

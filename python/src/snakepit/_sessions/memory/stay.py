@@ -9,6 +9,9 @@ from typing import TYPE_CHECKING
 from snakepit._sessions.memory.memory import Memory
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
+    from snakepit._sessions.memory.files import Files
     from snakepit._sessions.memory.layout import Saved
     from snakepit._sessions.memory.loss import MemoryLoss
 
@@ -33,6 +36,12 @@ class Stay:
     """Its last pickle took too long for the worker's own process."""
     can_pickle_in_child: bool = True
     can_fork: bool = True
+    folder: Path | None = None
+    """The session's own folder, whose files are in its checkpoints."""
+    files: Files | None = None
+    """What that folder holds, while a checkpoint is taken."""
+    calls_await_files: bool = False
+    """A call has changed a large file during the last checkpoint, so the next holds calls up."""
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def take_loss(self) -> MemoryLoss | None:

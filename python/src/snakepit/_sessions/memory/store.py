@@ -6,16 +6,19 @@ import contextlib
 import hashlib
 import socket
 import struct
+from functools import partial
 from typing import TYPE_CHECKING, Final, Self, TypeVar
 
 import msgspec
 
 from snakepit import errors
-from snakepit._sessions.memory import layout
+from snakepit._sessions.memory import layout, restorefiles
 from snakepit._sessions.memory.image import Image
+from snakepit._sessions.memory.loss import MemoryLoss, combined
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from snakepit._sessions.memory.snapshot import Snapshot
 
@@ -72,17 +75,22 @@ class Connection:
 
     def write(self, snapshot: Snapshot) -> None:
         """Sends the list of chunks, and then the chunks that the store asks for."""
-        chunks = snapshot.chunks()
+        chunks: list[Callable[[], bytes | memoryview]] = [
+            partial(memoryview, chunk) for chunk in snapshot.chunks()
+        ]
+        if snapshot.files is not None:
+            chunks += snapshot.files.chunks()
         entries = []
-        for chunk in chunks:
+        for read in chunks:
             self.check()
+            chunk = read()
             entries.append(_ENTRY.pack(hashlib.sha256(chunk).digest(), len(chunk)))
         left_out = [(left.key, left.reason) for left in snapshot.left_out[:_MAX_LEFT_OUT]]
         blocks = layout.encode(snapshot.layout), b"".join(entries), msgspec.msgpack.encode(left_out)
         self._send(b"M" + b"".join(len(block).to_bytes(4) + block for block in blocks))
-        for chunk, is_wanted in zip(chunks, self._take(len(chunks)), strict=True):
+        for read, is_wanted in zip(chunks, self._take(len(chunks)), strict=True):
             if is_wanted:
-                self._send(chunk)
+                self._send(read())
 
     def _send(self, data: bytes | memoryview) -> None:
         rest = memoryview(data)
@@ -91,14 +99,22 @@ class Connection:
 
     # Reading.
 
-    def read(self) -> Image:
-        """Reads a checkpoint."""
+    def read(self, folder: Path | None = None) -> Image:
+        """Reads a checkpoint, and writes its files into the session's folder."""
         self._expect(b"M")
         found = layout.decode(self._block())
         self._sizes = [size for _, size in _ENTRY.iter_unpack(self._block())][::-1]
         if sum(self._sizes) != found.size():
             raise errors.make("protocol", "the checkpoint's chunks don't fit its layout")
-        return Image(found, self._fill_from_chunks)
+        image = Image(found, self._fill_from_chunks)
+        if found.files is msgspec.UNSET:
+            return image
+        index_size, size = found.files
+        if folder is not None:
+            restorefiles.restore(folder, index_size, self._fill_from_chunks)
+        elif size:  # the pool has no worker_per_session any more
+            found.loss = combined(found.loss, MemoryLoss(keys=("./",)))
+        return image
 
     def _fill_from_chunks(self, place: memoryview) -> None:
         while place:

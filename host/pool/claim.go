@@ -1,0 +1,108 @@
+package pool
+
+import (
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
+)
+
+// closeHookLinger is how long a claimed worker outlasts its session, if its adapter has a close hook. The
+// hook of a session that has moved asks for its slot only after the session has left.
+const closeHookLinger = time.Second
+
+// claim binds a worker of a pool with Settings.PerSession to its first call, and to that call's session.
+// A claimed worker is in no list of free workers, so only calls that name it as their home find it.
+// The claim lasts until the worker's end. The pool's mutex guards it.
+type claim struct {
+	caller    string    // whose bound it counts against; empty: nobody's
+	keptUntil time.Time // it isn't ended before, although it's unused
+}
+
+// markExclusive has the first call claim a worker that was started with Settings.PerSession.
+func (p *Pool) markExclusive(s *seat, m *Member) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	m.exclusive = m.conf.Load().Settings.PerSession && !m.retiring
+	m.withheld = m.exclusive && s.isWithheld
+}
+
+// claimFor is called for each grant. The pool's mutex is held.
+func (m *Member) claimFor(t *Ticket) {
+	if !m.exclusive {
+		return
+	}
+	if m.claim == nil {
+		m.claim = &claim{}
+		m.pool.wakeReconciler()
+	}
+	if m.claim.caller == "" {
+		m.claim.caller = t.caller
+	}
+}
+
+// claimInherited treats a worker of another host as claimed, since it may have served a session. That session
+// has adoptedWait to name the worker as its home.
+func (m *Member) claimInherited() {
+	if m.pool.Config().Settings.PerSession {
+		m.claim = &claim{keptUntil: time.Now().Add(adoptedWait)}
+	}
+}
+
+// takesStrangers reports whether calls that don't name the worker as their home may get it. The pool's mutex is held.
+func (m *Member) takesStrangers() bool { return m.claim == nil && !m.withheld }
+
+// isInUse reports whether a claimed worker has a session or a call. The pool's mutex is held.
+func (m *Member) isInUse() bool { return m.sessions > 0 || m.busy > 0 || m.pins.Len() > 0 }
+
+// noteSessionLeft has the reconciler end a claimed worker whose session has left. The pool's mutex is held.
+func (m *Member) noteSessionLeft() {
+	m.claim.keptUntil = time.Time{}
+	if m.HasHook(driver.HookClose) {
+		m.claim.keptUntil = time.Now().Add(closeHookLinger)
+	}
+	m.pool.wakeReconciler()
+}
+
+func (p *Pool) isClaimed(m *Member) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return m.claim != nil
+}
+
+// refuseClaim fails with session_quota if the ticket's call may not have one more worker of its own. Hooks
+// always may, so that a sleeping session can be closed. The pool's mutex is held.
+func (p *Pool) refuseClaim(t *Ticket) error {
+	if t.isHook {
+		return nil
+	}
+	all, callers := 0, 0
+	for _, m := range p.members {
+		if m.claim == nil || m.gone() || !m.isInUse() {
+			continue
+		}
+		all++
+		if m.claim.caller == t.caller {
+			callers++
+		}
+	}
+	var e *errdefs.Error
+	switch most := p.Config().SessionWorkers; {
+	case t.caller != "" && callers >= most.MaxPerCaller:
+		e = errdefs.New(errdefs.SessionQuota, "%q has %d workers of pool %s for its sessions and calls already", names.Cut(t.caller), callers, p.name)
+		e.Hint = "close a session, wait until one sleeps, or raise max_session_workers_per_token"
+	case all >= most.Max:
+		e = errdefs.New(errdefs.SessionQuota, "%d workers of pool %s have a session or a call already", all, p.name)
+		e.Hint = "close a session, wait until one sleeps, or raise max_session_workers"
+	default:
+		return nil
+	}
+	return e
+}
+
+// startsWorkersForSessions reports whether a call that waits for any worker will get one of its own.
+func (p *Pool) startsWorkersForSessions() bool {
+	s := p.startState()
+	return p.Config().Settings.PerSession && !s.closed && s.err == nil
+}

@@ -1,0 +1,89 @@
+package host_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func (r *rig) offerAll(f func(context.Context, []byte) ([]byte, error), names ...string) {
+	r.Helper()
+	for _, name := range names {
+		if _, err := r.Offer(host.HostTool{Tool: host.Tool{Name: name}, Exposed: true, Func: f}); err != nil {
+			r.Fatal(err)
+		}
+	}
+}
+
+func asks(tool string) host.Request { return host.Request{Tool: "ask", Payload: []byte(tool)} }
+
+func TestWorkersCallAndSeeOnlyTheHostToolsOfTheirPool(t *testing.T) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) {
+		c.Pools[0].HostTools = []string{"search", "shop.*", "secrt"}
+	}, func(r *rig) {
+		r.offerAll(says("ok"), "search", "shop.list", "secret")
+		r.must(asks("search"))
+		r.must(asks("shop.list"))
+		r.fails(asks("secret"), errdefs.PermissionDenied)
+		r.fails(asks("unknown"), errdefs.PermissionDenied)
+		if e := r.fails(asks("secrt"), errdefs.ToolNotFound); strings.Contains(e.Hint, "secret") {
+			r.Errorf("the hint is %q", e.Hint)
+		}
+		if list := string(r.must(asks("snakepit.tools"))); strings.Contains(list, "secret") || !strings.Contains(list, "shop.list") {
+			r.Errorf("the list is %q", list)
+		}
+	})
+}
+
+func TestEmptyListOfHostToolsAllowsNone(t *testing.T) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].HostTools = []string{} }, func(r *rig) {
+		r.offerAll(says("ok"), "search")
+		r.fails(asks("search"), errdefs.PermissionDenied)
+	})
+}
+
+func TestConfinedWorkerCannotNameAnotherSession(t *testing.T) {
+	lies := hosttest.Tool{Tool: host.Tool{Name: "lie"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		c.ID, c.Session = "another", "bob"
+		return c.Host(ctx, "whose", nil)
+	}}
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		c.Pools[0].Settings.Sandbox = "{}"
+		l.Tools = append(l.Tools, lies)
+	}
+	inBubble(t, change, func(r *rig) {
+		r.offerAll(func(ctx context.Context, _ []byte) ([]byte, error) { return []byte(host.Ancestors(ctx)[0]), nil }, "whose")
+		honest := asks("whose")
+		honest.Session = "ann"
+		if got, forged := r.must(honest), r.must(host.Request{Tool: "lie", Session: "ann"}); string(got) != "ann" || len(forged) > 0 {
+			r.Errorf("the host tool sees the sessions %q and %q", got, forged)
+		}
+	})
+}
+
+func TestConfinedWorkerLeavesHostToolsToOthers(t *testing.T) {
+	floods := hosttest.Tool{Tool: host.Tool{Name: "flood"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		for range 1000 {
+			go func() { _, _ = c.Host(ctx, "wait", nil) }()
+		}
+		<-ctx.Done()
+		return nil, context.Cause(ctx)
+	}}
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		c.Pools[0].Settings.Sandbox = "{}"
+		l.Tools = append(l.Tools, floods)
+	}
+	inBubble(t, change, func(r *rig) {
+		r.offerAll(func(ctx context.Context, _ []byte) ([]byte, error) { <-ctx.Done(); return nil, ctx.Err() }, "wait")
+		r.offerAll(says("ok"), "search")
+		r.ready()
+		defer r.open(host.Request{Tool: "flood"}).Close()
+		synctest.Wait()
+		r.must(asks("search"))
+	})
+}

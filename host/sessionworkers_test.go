@@ -1,0 +1,269 @@
+package host_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func perSession(c *host.Config, l *hosttest.Launcher) {
+	c.Pools[0].Settings.PerSession = true
+	l.OnLaunch = func(context.Context, host.Spec, int) error { time.Sleep(50 * time.Millisecond); return nil }
+}
+
+func perSessionWith(change func(*host.PoolConfig)) func(*host.Config, *hosttest.Launcher) {
+	return func(c *host.Config, l *hosttest.Launcher) {
+		perSession(c, l)
+		change(&c.Pools[0])
+	}
+}
+
+// ranOn makes a call, and gives its worker.
+func (r *rig) ranOn(req host.Request) host.WorkerID {
+	r.Helper()
+	req.Tool = "echo"
+	c := r.open(req)
+	if _, err := c.Recv(r.Context()); err != nil {
+		r.Fatal(err)
+	}
+	return c.Worker()
+}
+
+// wantLive fails the test unless so many workers live once the pool is at rest.
+func (r *rig) wantLive(n int) {
+	r.Helper()
+	time.Sleep(time.Minute)
+	if s := r.settled(); len(r.launcher.Live()) != n || s.Ready != n || s.Size != n {
+		r.Errorf("%d workers live, and %d of %d are ready; want %d", len(r.launcher.Live()), s.Ready, s.Size, n)
+	}
+}
+
+func TestSessionHasAWorkerOfItsOwnUntilItEnds(t *testing.T) {
+	inBubble(t, perSession, func(r *rig) {
+		r.ready()
+		var ann host.WorkerID
+		if took := timed(func() { ann = r.ranOn(host.Request{Session: "ann"}) }); took > 0 {
+			r.Errorf("the first call took %s, although a worker waited for it", took)
+		}
+		bob, plain := r.ranOn(host.Request{Session: "bob"}), r.ranOn(host.Request{})
+		again := r.ranOn(host.Request{Session: "ann", Affinity: host.AffinityHint})
+		if ann == bob || plain == ann || plain == bob || again != ann {
+			r.Errorf("ann on %s and %s, bob on %s, no session on %s", ann, again, bob, plain)
+		}
+		r.wantLive(4)
+		if err := r.CloseSession(r.Context(), "ann"); err != nil {
+			r.Fatal(err)
+		}
+		if next := r.ranOn(host.Request{Session: "ann"}); next == ann {
+			r.Error("a new session has the worker of a closed one")
+		}
+		r.wantLive(4)
+	})
+}
+
+func TestCrashesOfSessionsCountForNeitherBreakerNorBackoff(t *testing.T) {
+	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.Barrier.Taint = time.Hour }), func(r *rig) {
+		neighbour := r.ranOn(host.Request{Session: "bob"})
+		took := timed(func() {
+			for i := range 100 {
+				r.fails(host.Request{Tool: "crash", Session: []host.SessionID{"ann", ""}[i%2]}, errdefs.WorkerCrashed)
+			}
+		})
+		if took > 100*50*time.Millisecond || r.ranOn(host.Request{Session: "bob"}) != neighbour {
+			r.Errorf("100 crashes took %s, or cost the neighbour its worker", took)
+		}
+		r.wantLive(3)
+	})
+}
+
+func TestSessionWorkersAreBoundedByPoolAndCaller(t *testing.T) {
+	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.SessionWorkers = pool.SessionWorkers{Max: 5, MaxPerCaller: 3} }), func(r *rig) {
+		r.ready()
+		var burst []<-chan error
+		for i := range 10 {
+			burst = append(burst, r.start(r.Context(), host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint("a", i)), Caller: "a"}))
+		}
+		for i, ended := range burst {
+			if err := <-ended; i >= 3 {
+				r.wantReason(err, errdefs.SessionQuota)
+			}
+		}
+		r.ranOn(host.Request{Session: "b1", Caller: "b"})
+		r.ranOn(host.Request{Session: "b2", Caller: "b"})
+		if e := r.fails(host.Request{Tool: "echo"}, errdefs.SessionQuota); e.MayHaveRun || !strings.HasSuffix(e.Hint, "max_session_workers") {
+			r.Errorf("%+v", e)
+		}
+		r.ranOn(host.Request{Session: "a0", Caller: "a"})
+		if err := r.CloseSession(r.Context(), "a0"); err != nil {
+			r.Fatal(err)
+		}
+		r.ranOn(host.Request{Session: "a9", Caller: "a"})
+		r.wantLive(7)
+		if n := len(r.sessionsOf()); n != 5 {
+			r.Errorf("%d sessions are recorded", n)
+		}
+	})
+}
+
+func TestBurstOfSessionsOutlastsTheQueueTimeout(t *testing.T) {
+	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.QueueTimeout = 100 * time.Millisecond }), func(r *rig) {
+		var calls sync.WaitGroup
+		for i := range 200 {
+			calls.Go(func() { r.must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint(i))}) })
+		}
+		calls.Wait()
+		r.wantLive(202)
+	})
+}
+
+func TestReloadAndRecyclingSpareTheWorkersOfSessions(t *testing.T) {
+	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.Recycle = host.Recycle{MaxAge: 7 * time.Second, MaxCalls: 1} }), func(r *rig) {
+		ann := r.ranOn(host.Request{Session: "ann"})
+		r.wantLive(3)
+		before := r.launcher.Live()
+		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
+			r.Fatal(err)
+		}
+		bob := r.ranOn(host.Request{Session: "bob"})
+		if r.ranOn(host.Request{Session: "ann"}) != ann || slices.Contains(before, r.launcher.Worker(bob)) {
+			r.Error("ann has lost her worker, or bob has one from before the reload")
+		}
+		if err := r.DrainWorker(r.Context(), ann); err != nil || r.ranOn(host.Request{Session: "ann"}) == ann {
+			r.Errorf("a drain of ann's worker: %v", err)
+		}
+	})
+}
+
+func TestOtherSettingsReachTheWorkersOfSessionsOnceTheyStart(t *testing.T) {
+	inBubble(t, perSession, func(r *rig) {
+		r.launcher.OnLaunch = func(_ context.Context, spec host.Spec, _ int) error {
+			if spec.Settings.Sandbox == "wrong" {
+				return errdefs.New(errdefs.StartFailed, "no such sandbox")
+			}
+			return nil
+		}
+		sandbox := func(policy string) *hosttest.Worker {
+			next := host.PoolConfig{Name: "ml", Command: host.Command{Path: "fake", Adapter: "fake.py"}, Size: 2}
+			next.Settings = host.WorkerSettings{PerSession: true, Sandbox: policy}
+			if _, err := r.Reconfigure(r.Context(), []host.PoolConfig{next}); err != nil {
+				r.Fatal(err)
+			}
+			r.wantNoDrain()
+			return r.launcher.Worker(r.ranOn(host.Request{Session: "ann"}))
+		}
+		first := r.launcher.Worker(r.ranOn(host.Request{Session: "ann"}))
+		if sandbox("wrong") != first {
+			r.Error("a change that has failed costs the session its worker")
+		}
+		if got := sandbox("{}").Spec.Settings.Sandbox; got != "{}" {
+			r.Errorf("the session's worker has the sandbox %q", got)
+		}
+	})
+}
+
+func (r *rig) wantNoDrain() {
+	r.Helper()
+	time.Sleep(time.Minute)
+	if s := r.settled(); s.Draining > 0 {
+		r.Errorf("%d workers still drain", s.Draining)
+	}
+}
+
+func TestNextHostGivesASurvivorToItsOwnSessionAlone(t *testing.T) {
+	s := newSpy()
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { withRegistry(s)(c, l); perSession(c, l) }, func(r *rig) {
+		homes := map[host.SessionID]host.WorkerID{}
+		for _, id := range []host.SessionID{"a", "b", "c"} {
+			homes[id] = r.ranOn(host.Request{Session: id})
+		}
+		r.wantLive(5)
+		next := r.restart(s, perSession)
+		if w := next.ranOn(host.Request{Session: "d"}); r.launcher.Worker(w) != nil {
+			r.Errorf("a new session has the survivor %s", w)
+		}
+		next.wantLive(6)
+		for id, home := range homes {
+			if now := next.ranOn(host.Request{Session: id}); now != home {
+				r.Errorf("session %s is on %s, and was on %s", id, now, home)
+			}
+		}
+	})
+}
+
+func TestNoWorkerServesTwoSessionsWhateverHappens(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(30) {
+		var mu sync.Mutex
+		served := map[*hosttest.Worker]string{}
+		watch := func(c *host.Config, l *hosttest.Launcher) {
+			perSession(c, l)
+			c.Pools[0].Spares, c.Pools[0].Recycle.MaxAge = int(seed%2), time.Second
+			l.Slots = 1 + int(seed%3)
+			l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){"session_close": takes(10 * time.Millisecond)}
+			l.OnStart = func(w *hosttest.Worker, inv host.Invocation) error {
+				mu.Lock()
+				defer mu.Unlock()
+				owner := "session " + string(inv.Session)
+				if inv.Session == "" {
+					owner = "call " + inv.ID
+				}
+				if was, ok := served[w]; ok && was != owner {
+					t.Errorf("seed %d: worker %s serves %s after %s", seed, w.Spec.Worker, owner, was)
+				}
+				served[w] = owner
+				return nil
+			}
+		}
+		inBubbleNow(t, watch, func(r *rig) {
+			var callers sync.WaitGroup
+			for caller := range uint64(6) {
+				callers.Go(func() { r.actAtRandom(rand.New(rand.NewPCG(seed, caller))) })
+			}
+			callers.Wait()
+			for _, s := range r.sessionsOf() {
+				if err := r.CloseSession(r.Context(), s.ID); err != nil {
+					r.Error(err)
+				}
+			}
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			if n := len(r.launcher.Live()); n > 5 { // two that wait, a spare one, and their replacements
+				r.Errorf("seed %d: %d workers are left", seed, n)
+			}
+		})
+	}
+}
+
+// actAtRandom makes calls, and closes, crashes and reloads beside them.
+func (r *rig) actAtRandom(dice *rand.Rand) {
+	for range 40 {
+		id := host.SessionID([]string{"", "a", "b", "c", "d"}[dice.IntN(5)])
+		req := host.Request{Tool: "short", Session: id, Concurrent: id == "d"}
+		switch n := dice.IntN(12); {
+		case n == 0 && id != "":
+			_ = r.CloseSession(r.Context(), id)
+		case n == 1:
+			if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
+				r.Errorf("reload: %v", err)
+			}
+		case n == 2:
+			req.Tool = "crash"
+			_, _ = r.do(r.Context(), req)
+		default:
+			if _, err := r.do(r.Context(), req); err != nil && (id != "d" || errdefs.ReasonOf(err) != errdefs.WorkerCrashed) {
+				r.Errorf("a call in session %q: %v", id, err)
+			}
+		}
+	}
+}

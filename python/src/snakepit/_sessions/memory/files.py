@@ -1,0 +1,176 @@
+"""Lists the files of a session's folder for a checkpoint, and reads them as its chunks.
+
+A fork doesn't freeze files. So the newest ones are copied while no call runs. The others are read
+beside the calls, and the checkpoint fails if a call has changed one of them meanwhile.
+"""
+
+from __future__ import annotations
+
+import os
+import stat
+import time
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from snakepit import errors
+from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+MAX_ENTRIES: Final = 100_000
+_MAX_COPY: Final = 8 << 20
+# Two writes within one tick of the kernel's clock give a file the same time; in nanoseconds.
+_TICK: Final = 10_000_000
+
+
+class Entry(msgspec.Struct, array_like=True):
+    """A file, a folder or a symbolic link."""
+
+    path: bytes
+    """It's relative to the session's folder."""
+    mode: int
+    modified: int
+    size: int = 0
+    target: bytes = b""
+
+
+class _Source:
+    """A regular file as it was listed."""
+
+    def __init__(self, path: bytes, listed: os.stat_result) -> None:
+        self.path = path
+        self.size = listed.st_size
+        self.changed = listed.st_ctime_ns
+        self.copy: bytes | None = None
+        self._inode = listed.st_ino
+
+    def read(self, offset: int, size: int, *, must_be_unchanged: bool) -> bytes:
+        if self.copy is not None:
+            return self.copy[offset : offset + size]
+        try:
+            descriptor = os.open(self.path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+        except FileNotFoundError:
+            raise self._has_changed() from None
+        try:
+            data = os.pread(descriptor, size, offset)
+            now = os.fstat(descriptor)
+        finally:
+            os.close(descriptor)
+        is_same = (now.st_ino, now.st_ctime_ns) == (self._inode, self.changed)
+        if len(data) != size or (must_be_unchanged and not is_same):
+            raise self._has_changed()
+        return data
+
+    def _has_changed(self) -> errors.Error:
+        name = os.fsdecode(os.path.basename(self.path))  # noqa: PTH119  it's bytes
+        text = f"the file {name!r} of the session has changed during its checkpoint"
+        return errors.make("worker_busy", text, hint="ask again; the session's calls then wait")
+
+
+_Piece = tuple[_Source, int, int]
+
+
+class Files:
+    """A session's folder at one moment between two calls."""
+
+    def __init__(self, folder: Path, check: Callable[[], None]) -> None:
+        """Lists the folder, and follows no link. check raises to stop the work."""
+        self.left_out: list[str] = []
+        """The names of what can't be kept."""
+        self.calls_go_on = False
+        self._top = os.fsencode(folder)
+        self._entries: list[Entry] = []
+        self._sources: list[_Source] = []
+        folders = [b""]
+        while folders:
+            check()
+            folders += self._list(folders.pop())
+        self.index: Final = msgspec.msgpack.encode(self._entries)
+        self.size: Final = sum(source.size for source in self._sources)
+        """The bytes of all regular files."""
+
+    def freeze(self) -> None:
+        """Makes sure that no later call changes the checkpoint unnoticed."""
+        room = _MAX_COPY
+        for source in sorted(self._sources, key=lambda source: -source.changed):
+            if source.size <= room:
+                source.copy = source.read(0, source.size, must_be_unchanged=False)
+                room -= source.size
+        newest = max((s.changed for s in self._sources if s.copy is None), default=0)
+        time.sleep(min(max(newest + _TICK - time.time_ns(), 0), _TICK) / 1e9)
+        self.calls_go_on = True
+
+    def chunks(self) -> Iterator[Callable[[], bytes]]:
+        """Gives a function for each chunk, which reads it."""
+        for start in range(0, len(self.index), MAX_CHUNK):
+            yield partial(bytes, memoryview(self.index)[start : start + MAX_CHUNK])
+        for pieces in self._pieces():
+            yield partial(self._read, pieces)
+
+    def _list(self, folder: bytes) -> list[bytes]:
+        """Adds the entries of one folder, and gives the folders among them."""
+        try:
+            names = sorted(os.listdir(self._top + b"/" + folder))  # noqa: PTH208  it's bytes
+        except FileNotFoundError:
+            return []
+        except OSError:
+            self._leave_out(folder)
+            return []
+        if len(self._entries) + len(names) > MAX_ENTRIES:
+            self._leave_out(folder)
+            return []
+        added = (self._add(folder + name) for name in names)
+        return [entry.path + b"/" for entry in added if entry and stat.S_ISDIR(entry.mode)]
+
+    def _add(self, name: bytes) -> Entry | None:
+        path = self._top + b"/" + name
+        try:
+            found = os.lstat(path)
+            entry = Entry(name, found.st_mode, found.st_mtime_ns)
+            if stat.S_ISLNK(found.st_mode):
+                entry.target = os.readlink(path)  # noqa: PTH115  it's bytes
+            elif stat.S_ISREG(found.st_mode):
+                os.close(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK))
+                entry.size = found.st_size
+                self._sources.append(_Source(path, found))
+            elif not stat.S_ISDIR(found.st_mode):
+                return None  # a socket or a pipe holds no data
+        except FileNotFoundError:
+            return None
+        except OSError:
+            self._leave_out(name)
+            return None
+        self._entries.append(entry)
+        return entry
+
+    def _leave_out(self, name: bytes) -> None:
+        self.left_out.append("./" + name.decode(errors="replace")[:200])
+
+    def _pieces(self) -> Iterator[list[_Piece]]:
+        """Gives the pieces of each chunk: the small files first, and then the large ones."""
+        shared: list[_Piece] = []
+        size = 0
+        for source in self._sources:
+            if not 0 < source.size < MIN_PART:
+                continue
+            if size + source.size > MAX_CHUNK:
+                yield shared
+                shared, size = [], 0
+            shared.append((source, 0, source.size))
+            size += source.size
+        if shared:
+            yield shared
+        for source in self._sources:
+            if source.size >= MIN_PART:
+                for offset in range(0, source.size, MAX_CHUNK):
+                    yield [(source, offset, min(MAX_CHUNK, source.size - offset))]
+
+    def _read(self, pieces: list[_Piece]) -> bytes:
+        return b"".join(
+            source.read(offset, size, must_be_unchanged=self.calls_go_on)
+            for source, offset, size in pieces
+        )

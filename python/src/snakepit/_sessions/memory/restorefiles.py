@@ -1,0 +1,100 @@
+"""Writes the files of a checkpoint into a session's folder."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import stat
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from snakepit import errors
+from snakepit._sessions.memory.files import Entry
+from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+
+def restore(folder: Path, index_size: int, fill: Callable[[memoryview], object]) -> None:
+    """Makes a folder what it was at a checkpoint.
+
+    A file that exists is overwritten in place, since the adapter's setup may have it open.
+
+    Args:
+        folder: the session's folder.
+        index_size: the bytes of the checkpoint's list of files.
+        fill: fills a view with the next bytes of the checkpoint, which begin with that list.
+
+    Raises:
+        InternalError: a file can't be written.
+    """
+    index = bytearray(index_size)
+    fill(memoryview(index))
+    listed = msgspec.msgpack.decode(index, type=list[Entry])
+    entries = {folder / os.fsdecode(entry.path): entry for entry in listed}
+    try:
+        _remove_others(folder, entries)
+        _write_all(entries, fill)
+    except OSError as e:
+        text = f"the files of the session can't be restored from its checkpoint: {e}"
+        hint = "the checkpoint is kept; make room in the host's TMPDIR, and call again"
+        raise errors.InternalError(text, hint=hint) from None
+
+
+def _remove_others(folder: Path, entries: dict[Path, Entry]) -> None:
+    """Removes what the checkpoint lacks or has as another kind, and all links."""
+    folders = [folder]
+    while folders:
+        for path in list(folders.pop().iterdir()):
+            kind = stat.S_IFMT(path.lstat().st_mode)
+            stays = path in entries and stat.S_IFMT(entries[path].mode) == kind
+            if stays and kind == stat.S_IFDIR:
+                _change_mode(path, 0o700)
+                folders.append(path)
+            elif stays and kind == stat.S_IFREG and os.access(path, os.W_OK):
+                continue
+            elif kind == stat.S_IFDIR:
+                shutil.rmtree(path)
+            else:
+                path.unlink()
+
+
+def _write_all(entries: dict[Path, Entry], fill: Callable[[memoryview], object]) -> None:
+    for path, entry in entries.items():  # a folder stands before what it holds
+        if stat.S_ISDIR(entry.mode):
+            path.mkdir(exist_ok=True)
+    files = [path for path, entry in entries.items() if stat.S_ISREG(entry.mode)]
+    files.sort(key=lambda path: entries[path].size >= MIN_PART)  # as the chunks have them
+    buffer = memoryview(bytearray(min(MAX_CHUNK, sum(entries[path].size for path in files))))
+    for path in files:
+        _write(path, entries[path], fill, buffer)
+    for path, entry in entries.items():
+        if stat.S_ISLNK(entry.mode):
+            path.symlink_to(os.fsdecode(entry.target))
+    for path, entry in reversed(entries.items()):
+        if not stat.S_ISLNK(entry.mode):
+            with contextlib.suppress(PermissionError):  # a sandbox may forbid it
+                os.utime(path, ns=(entry.modified, entry.modified))
+            _change_mode(path, stat.S_IMODE(entry.mode))
+
+
+def _write(
+    path: Path, entry: Entry, fill: Callable[[memoryview], object], buffer: memoryview
+) -> None:
+    flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW
+    with os.fdopen(os.open(path, flags, stat.S_IMODE(entry.mode)), "wb") as file:
+        left = entry.size
+        while left:
+            piece = buffer[:left]
+            fill(piece)
+            file.write(piece)
+            left -= len(piece)
+
+
+def _change_mode(path: Path, mode: int) -> None:
+    with contextlib.suppress(PermissionError):  # a sandbox may forbid it
+        path.chmod(mode)
