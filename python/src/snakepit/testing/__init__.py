@@ -136,6 +136,7 @@ class Harness:
         self.epoch: int | None = None
         """The epoch that calls have; None for the session's current one, which begins at 1."""
         self._sessions: dict[str, _HeldSession] = {}
+        self._last_epochs: dict[str, int] = {}  # of closed sessions
         self.timeout = timeout
         """How many seconds each call may take."""
         self.progress: list[Progress] = []
@@ -264,6 +265,7 @@ class Harness:
             self.checkpoint(name)
         self._drop_memory(name)
         if not moved:
+            self._last_epochs[name] = held.record.epoch
             self._sessions.pop(name, None)
 
     def take_over(
@@ -367,7 +369,8 @@ class Harness:
 
     def _held(self, session: str | None) -> _HeldSession:
         name = self._name(session)
-        return self._sessions.setdefault(name, _HeldSession(SessionRecord(), 1))
+        epoch = self._last_epochs.get(name, 1)  # the worker refuses a lower one under this name
+        return self._sessions.setdefault(name, _HeldSession(SessionRecord(epoch=epoch), epoch))
 
     def _run_hook(self, hook: hooks.Hook, session: str, arguments: dict[str, object]) -> Any:
         if hook.tool not in self._toolbox.hooks:

@@ -1,0 +1,52 @@
+package repl
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func allCells(t *testing.T, next func() (string, error)) (cells []string) {
+	t.Helper()
+	for {
+		cell, err := next()
+		if errors.Is(err, io.EOF) {
+			return cells
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if cell = strings.TrimSpace(cell); cell != "" {
+			cells = append(cells, cell)
+		}
+	}
+}
+
+func TestScriptIsCutBetweenItsStatements(t *testing.T) {
+	t.Parallel()
+	want := []string{
+		"x = 1", "x  # a comment: (", "def f():\n    a = 1\n\n# between\n    return a", "f()",
+		"@cache\n@other(\n1)\nclass A: pass", "if x: y = 1\nelse: y = 2", "elsewhere = {1:\n2}",
+		"try:\n\tf()\nexcept(A):\n\tpass\nfinally:\n\tpass", `s = """a` + "\n\nb: \\\"\"\"\n" + `"""`, "t = 'it\\'s (' + \\\n'#'",
+		"print('open", "match x:\n    case 1: pass", "last",
+	}
+	for _, end := range []string{"\n", "\r\n"} {
+		text := "\uFEFF" + strings.ReplaceAll(strings.Join(want, "\n"), "\n", end)
+		if got := allCells(t, (&script{in: bufio.NewReader(strings.NewReader(text))}).cell); !slices.Equal(got, want) {
+			t.Errorf("got %q", got)
+		}
+	}
+}
+
+func TestKeyboardGivesWhatWasTypedOrPasted(t *testing.T) {
+	t.Parallel()
+	k := newKeyboard(io.Discard)
+	k.listen(strings.NewReader("1 + 1\r" + "for i in x:\r\tpass\r\r" + "def gone():\r  half\x03" + "\x1b[200~def f():\r\r\treturn 1\r\x1b[201~\r" + "ac\x1b[Db\r\x04"))
+	want := []string{"1 + 1", "for i in x:\n    pass", "def f():\n\n\treturn 1", "abc"}
+	if got := allCells(t, k.cell); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
