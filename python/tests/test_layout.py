@@ -9,7 +9,7 @@ import pytest
 
 SOURCE = Path(__file__).parents[1] / "src"
 GENERATED = ("snakepit/v1", "snakepit/goplugin")
-MAX_ENTRIES = 26
+MAX_ENTRIES = 28
 
 
 def modules(root: Path) -> dict[str, Path]:

@@ -30,6 +30,9 @@ if TYPE_CHECKING:
 SLOTS: Final = "SNAKEPIT_WORKER_SLOTS"
 """The environment variable in which a host sets the number of slots."""
 
+INTERPRETER: Final = "builtin:interpreter"
+"""The adapter that runs callers' code."""
+
 
 @dataclass(frozen=True)
 class _Library:
@@ -90,6 +93,8 @@ def find(target: str) -> object:
         DefinitionError: the target doesn't exist.
         BaseException: an exception of the import.
     """
+    if target == INTERPRETER:
+        return importlib.import_module("snakepit._interpreter.adapter").Interpreter
     where, name = split(target)
     if where == "module" and name and not _is_module(where):
         return _Library(_import_module(name))

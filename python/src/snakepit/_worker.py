@@ -86,6 +86,8 @@ def serve(target: str, load: Callable[[], Toolbox] | None = None) -> NoReturn:
     """
     if load is None:  # the forkserver has done it for a forked process
         raise_oom_score()
+    if target == _target.INTERPRETER:
+        import_module("snakepit._interpreter.launch").fork_supervisor()
     users = os.umask(0o077)  # the socket is for this user alone
     service = WorkerService(Attachment())
     plugin = Plugin(

@@ -521,6 +521,27 @@ class Call:
             self._close(asked)
         return _values.decode(asked.result())
 
+    def relay(self, tool: str, payload: bytes, end: float | None) -> bytes:
+        """Calls a host tool with arguments that another process has encoded, and waits until end.
+
+        Raises:
+            Error: what it failed with.
+        """
+        self.wait(self._may_ask)
+        asked = self.link.ask(tool, payload, end or self.deadline)
+        self._host_calls.add(asked)
+        try:
+            if end is None:
+                self.wait(lambda: asked.done)
+            else:
+                self.wait_for(lambda: asked.done, max(end - time.monotonic(), 0))
+            self.raise_if_stopped()
+            if not asked.done:
+                raise errors.DeadlineError("the host tool hasn't answered in time")
+            return asked.result()
+        finally:
+            self._close(asked)
+
     def tell(self, tool: str, arguments: Mapping[str, object]) -> bool:
         """Calls a host tool that answers at once, and reports whether that has succeeded.
 

@@ -20,6 +20,7 @@ from snakepit._calls.call import IN_CHILD, Call
 from snakepit._calls.migration import Migration
 from snakepit._sessions import memorytools
 from snakepit._sessions.folder import own_folder
+from snakepit._sessions.memory.keeper import Keeper
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.reclaimer import Reclaimer
 from snakepit._sessions.memory.stay import Stay
@@ -80,6 +81,7 @@ class Memories:
         """Reads a checkpoint by a socket and a ticket. The harness replaces it."""
         self.folder_of: Callable[[str], Path | None] = lambda _session: own_folder()
         """Gives a session's folder. The harness replaces it."""
+        self.keeper = adapter if isinstance(adapter, Keeper) else None
         self._migration = Migration(adapter, loop)
         self._has_restore_hook = hooks.own_method(adapter, hooks.RESTORE, Adapter) is not None
         self._reclaimer = Reclaimer()
@@ -89,7 +91,7 @@ class Memories:
     def find(self, own: Call) -> Stay:
         """Gives the current dict of a call's session. The adapter may have kept the Session."""
         session = own.request.session
-        now = _running_call() or own
+        now = running_call() or own
         if now.tool.cache is not None:
             _keep_from_cache(now)
         call = now if now.request.session == session and not now.ended else own
@@ -116,7 +118,7 @@ class Memories:
         self._reclaimer.note(size)
 
     def _run_load_hook(self, ctx: Context, **_more: Any) -> None:
-        call = _running_call()
+        call = running_call()
         if call is None or ctx.session is None:
             text = f"{ctx.tool} is about a session, and this call belongs to none"
             raise errors.InvalidArgumentsError(text)
@@ -180,6 +182,8 @@ class Memories:
 
     def _load(self, call: Call, opened: _Opened) -> Stay:
         loss = None if opened.loss is None else opened.loss.public()
+        if self.keeper is not None:
+            return _load_by(self.keeper, Stay(opened.stay, loss=loss), opened, call)
         if not opened.ticket:
             return Stay(opened.stay, loss=loss, folder=self.folder_of(call.request.session))
         image = self.read(opened.socket or "", opened.ticket, call.check_running)
@@ -195,7 +199,7 @@ class Memories:
         return stay
 
 
-def _running_call() -> Call | None:
+def running_call() -> Call | None:
     """Gives the call that this thread or task works for.
 
     Raises:
@@ -234,6 +238,16 @@ def _ask_open(call: Call, number: int) -> _Opened:
         hint = "run the adapter under a later version of snakepit, or use session.state"
         raise errors.UnimplementedError(text, hint=hint) from None
     return msgspec.convert(answer, _Opened)
+
+
+def _load_by(keeper: Keeper, stay: Stay, opened: _Opened, call: Call) -> Stay:
+    if not opened.ticket:
+        keeper.load_memory(stay, None, call.check_running)
+        return stay
+    with Connection(call.check_running) as store:
+        store.open(opened.socket or "", opened.ticket)
+        keeper.load_memory(stay, store, call.check_running)
+    return stay
 
 
 def _read_from_store(socket: str, ticket: bytes, check: Callable[[], None]) -> Image:

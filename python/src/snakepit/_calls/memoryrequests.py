@@ -70,7 +70,10 @@ class MemoryRequests:
         stay.newly_saved = None if saved is None else Saved(arguments.session, saved)
         with Connection(partial(_check, call)) as store:
             store.open(arguments.socket, arguments.ticket)
-            save(stay, store)
+            if self._memories.keeper is None:
+                save(stay, store)
+            else:
+                self._memories.keeper.save_memory(store)
 
     def _drop(self, _call: Call, arguments: _Arguments) -> None:
         self._memories.drop(arguments.session, arguments.stay)

@@ -129,6 +129,10 @@ def _find(target: str, arguments: dict[str, str]) -> object:
     try:
         found = _target.find(target)
         _adapter.preload(found, arguments)
+        if target == _target.INTERPRETER:
+            from snakepit._interpreter import launch  # noqa: PLC0415  other pools start without it
+
+            launch.import_ahead(arguments)
     except BaseException as e:  # noqa: BLE001  an adapter may call sys.exit
         return _Failure(e)
     return found

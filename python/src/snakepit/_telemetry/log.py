@@ -185,6 +185,15 @@ def install(package: str = "", call_fields: Callable[[], dict[str, str]] = dict)
     _host_level.show(os.environ.get(VARIABLE, ""))
 
 
+def uninstall() -> None:
+    """Gives logging its own behaviour back, in a forked process whose output isn't the log."""
+    root = logging.getLogger()
+    root.handlers = [handler for handler in root.handlers if not isinstance(handler, LineHandler)]
+    root.setLevel(logging.WARNING)
+    logging.StreamHandler.emit = _emit_text  # type: ignore[method-assign]
+    logging.basicConfig = _configure_logging
+
+
 def show(level: str) -> None:
     """Takes what the host's log shows from now on; does nothing before install."""
     if _host_level is not None:

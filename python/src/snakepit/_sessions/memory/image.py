@@ -33,9 +33,9 @@ class Image:
             fill: fills a view with the next bytes of its chunks.
         """
         self.layout = layout
-        self._pickle = _allocate(layout.whole_pickle())
-        self._buffers = [_allocate(size) for size in layout.buffers]
-        saved = _allocate(layout.saved)
+        self._pickle = allocate(layout.whole_pickle())
+        self._buffers = [allocate(size) for size in layout.buffers]
+        saved = allocate(layout.saved)
         for place in (*self._places_in_pickle(), *self._buffers, saved):
             fill(place)
         self.saved = None if layout.saved_by is None else Saved(layout.saved_by, bytes(saved))
@@ -47,7 +47,7 @@ class Image:
 
     def unpickle_copy(self, renamed: Mapping[str, object]) -> Memory:
         """Makes a memory that shares nothing with the image."""
-        copies = [_allocate(len(buffer)) for buffer in self._buffers]
+        copies = [allocate(len(buffer)) for buffer in self._buffers]
         for copy, buffer in zip(copies, self._buffers, strict=True):
             copy[:] = buffer
         unpickler = _Renaming(io.BytesIO(self._pickle), buffers=map(pickle.PickleBuffer, copies))
@@ -83,7 +83,7 @@ def _filled(memory: Memory, items: dict[Any, Any]) -> Memory:
     return memory
 
 
-def _allocate(size: int) -> memoryview:
+def allocate(size: int) -> memoryview:
     """Gives zeroed bytes. Large ones go back to the system when they are freed."""
     if size < _MIN_MAPPING:
         return memoryview(bytearray(size))

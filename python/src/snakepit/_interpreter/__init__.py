@@ -1,0 +1,1 @@
+"""``builtin:interpreter``: runs callers' code in processes beside the worker. See DESIGN.md."""

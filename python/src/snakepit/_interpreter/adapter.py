@@ -1,0 +1,148 @@
+"""The tools of builtin:interpreter. Models read their docstrings."""
+
+# The annotations aren't postponed: the SDK reads them.
+
+from collections.abc import Callable
+from importlib import import_module
+from pathlib import PurePosixPath
+from typing import Annotated, Final
+
+import msgspec
+from typing_extensions import override
+
+from snakepit import errors
+from snakepit._api.adapter import Adapter
+from snakepit._api.file import File
+from snakepit._api.tool import tool
+from snakepit._calls.call import Call
+from snakepit._calls.memories import running_call
+from snakepit._interpreter import launch, messages, output
+from snakepit._interpreter.results import FileEntry, Result, Variable
+from snakepit._interpreter.session import Session
+from snakepit._sessions.memory.keeper import Keeper
+from snakepit._sessions.memory.stay import Stay
+from snakepit._sessions.memory.store import Connection
+
+# What a result of get_file needs beside the content, in bytes.
+_ENVELOPE: Final = 8 << 10
+
+
+class Interpreter(Adapter, Keeper):
+    """Runs Python code in sessions that keep their variables and files."""
+
+    def __init__(
+        self,
+        preload: str = launch.PRELOAD,
+        max_output: Annotated[int, msgspec.Meta(ge=256, le=1 << 20)] = output.DEFAULT_LIMIT,
+    ) -> None:
+        """Takes the pool's adapter_args.
+
+        Args:
+            preload: the modules that the forkserver has imported, with commas between them.
+            max_output: how many bytes a result has of stdout, stderr, value and data, each.
+        """
+        del preload
+        self._max_output = max_output
+        self._owner: str | None = None
+
+    @override
+    def setup(self) -> None:
+        import_module("cloudpickle")  # without it the first checkpoint would fail
+        kernels = launch.take_kernels()
+        kernels.start()
+        for stream in kernels.outputs:
+            stream.limit = self._max_output
+        self._kernels = kernels
+        self._session = Session(kernels)
+
+    @override
+    def close(self) -> None:
+        self._kernels.close()
+
+    @tool(cancel="cooperative", title="Run Python")
+    def run(self, code: str, timeout: Annotated[float, msgspec.Meta(gt=0)] | None = None) -> Result:
+        """Run Python code as a cell of a notebook, and get its output, last value and pictures.
+
+        Variables, imports and files stay for the session's later cells. The last expression is the
+        value, so it needs no print. Figures of matplotlib, images of Pillow and display(...) come
+        back as pictures. `await` works at the top level. `host.NAME(key=value)` calls a tool of the
+        application, if it offers any. Packages can't be installed, and a sandbox has no network.
+
+        A cell that raises keeps what it has done. After a crash, a timeout or a MemoryError the
+        variables are as before the cell. Read `notes` whenever `state` isn't "kept".
+
+        Args:
+            code: the cell's source.
+            timeout: after so many seconds the cell is stopped and undone. It's stopped before the
+                call's deadline in any case.
+        """
+        return self._session.run(self._call(), code, timeout)
+
+    @tool(cancel="cooperative", idempotent=True, title="Write a file")
+    def put_file(self, name: str, content: bytes = b"", text: str = "") -> FileEntry:
+        """Write a file into the session's folder, in which cells run. It replaces one of that name.
+
+        Args:
+            name: a relative path, such as "data/sales.csv". Missing folders are made.
+            content: the file's bytes.
+            text: the file's text, in the place of content. It's written as UTF-8.
+        """
+        if content and text:
+            raise errors.InvalidArgumentsError("give content or text, not both")
+        data = content or text.encode()
+        self._session.ask(self._call(), messages.PutFile(name, data), messages.Done)
+        return FileEntry(name, len(data))
+
+    @tool(cancel="cooperative", idempotent=True, read_only=True, title="Read a file")
+    def get_file(self, name: str) -> File:
+        """Get a file from the session's folder.
+
+        Args:
+            name: its path, as run and list_files give it.
+        """
+        call = self._call()
+        request = messages.GetFile(name, max(call.link.max_payload - _ENVELOPE, 0))
+        found = self._session.ask(call, request, messages.Content)
+        return File(PurePosixPath(name).name, found.content)
+
+    @tool(cancel="cooperative", idempotent=True, read_only=True, title="List the files")
+    def list_files(self) -> list[FileEntry]:
+        """List the files in the session's folder and below it."""
+        return self._session.ask(self._call(), messages.ListFiles(), messages.Listing).files
+
+    @tool(cancel="cooperative", idempotent=True, read_only=True, title="List the variables")
+    def variables(self) -> list[Variable]:
+        """List the session's variables, functions and modules, with their types and sizes."""
+        request = messages.ListVariables()
+        return self._session.ask(self._call(), request, messages.Variables).variables
+
+    @tool(cancel="cooperative", idempotent=True, destructive=True, title="Restart Python")
+    def reset(self, files: bool = False) -> None:
+        """Forget all variables and imports, and end the programs that cells have started.
+
+        Args:
+            files: also remove the session's files.
+        """
+        call = self._call()
+        self._session.reset(call)
+        if files:
+            self._session.ask(call, messages.RemoveFiles(), messages.Done)
+
+    @override
+    def load_memory(self, stay: Stay, store: Connection | None, check: Callable[[], None]) -> None:
+        self._call()
+        self._session.load(stay, store, check)
+
+    @override
+    def save_memory(self, store: Connection) -> None:
+        self._session.save(store)
+
+    def _call(self) -> Call:
+        """Gives the running call, and refuses it if this worker has served another caller."""
+        call = running_call()
+        assert call is not None  # noqa: S101  only tools and hooks get here
+        session = call.request.session
+        if self._owner is not None and (session != self._owner or not session):
+            raise errors.InternalError("this interpreter has served another caller")
+        self._owner = session
+        return call

@@ -1,0 +1,218 @@
+"""The worker's side of one cell: its output, its pictures, its calls of host tools and its end."""
+
+from __future__ import annotations
+
+import math
+import time
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+from snakepit import errors
+from snakepit._api.file import File
+from snakepit._api.tool import NAME, RESERVED
+from snakepit._interpreter import messages
+from snakepit._interpreter.exchange import KernelGoneError
+from snakepit._interpreter.plain import NotPlainError, cut, plain
+from snakepit._interpreter.results import CellError, FileEntry, Result, State
+
+if TYPE_CHECKING:
+    from snakepit._calls.call import Call
+    from snakepit._interpreter.exchange import Exchange
+    from snakepit._interpreter.output import Output
+
+# A cell is stopped so many seconds before its call's deadline, or with a quarter of its time left.
+_MARGIN: Final = 1.0
+_MAX_PICTURES: Final = 20
+_SUFFIXES: Final = {b"\x89PNG": "png", b"\xff\xd8\xff": "jpg", b"GIF8": "gif"}
+# Room for the mark that a kernel has put into a text that it has cut.
+_MARK: Final = 64
+
+
+class OverdueError(Exception):
+    """The cell's time is over."""
+
+
+class CellRun:
+    """Gathers what a cell does, and makes the result of it."""
+
+    def __init__(self, call: Call, outputs: tuple[Output, Output], timeout: float | None) -> None:
+        """Takes the call of run, and its argument timeout."""
+        self.is_rolled_back = False
+        self.has_timed_out = False
+        self.error: CellError | None = None
+        self.fault = ""
+        """Why the worker has given the kernel up, if it has."""
+        self.files: list[FileEntry] = []
+        self._call = call
+        self._outputs = outputs
+        self._timeout = timeout
+        self._seconds = self._end = self._latest = math.inf
+        self._ended = messages.Ended()
+        self._images: list[File] = []
+        self._left_out: dict[str, None] = {}
+        self._texts = ["", ""]
+
+    def request(self, code: str) -> messages.Run:
+        """Makes the request for the kernel."""
+        return messages.Run(code, self._outputs[0].limit, self._call.link.tables)
+
+    def follow(self, exchange: Exchange) -> None:
+        """Lets a cell begin, and serves it until it ends or must be rolled back.
+
+        Raises:
+            Cancelled: the call is being stopped.
+        """
+        self._start_clock()
+        try:
+            exchange.send(messages.Proceed())
+            self._ended = self._serve(exchange)
+        except OverdueError:
+            self.error = CellError("Timeout", self._why_overdue())
+            self.is_rolled_back = self.has_timed_out = True
+        except KernelGoneError as e:
+            self.fault = str(e)
+            self.is_rolled_back = True
+        else:
+            self.error, self.files = self._ended.error, self._ended.files
+            self.is_rolled_back = self._ended.must_roll_back
+
+    def end_output(self) -> list[dict[str, str]]:
+        """Takes the rest of the output, and gives the chunks that aren't sent yet."""
+        for output in self._outputs:
+            output.drain()
+        chunks = [chunk for output in self._outputs for chunk in self._chunks_of(output)]
+        self._texts = [output.text() for output in self._outputs]
+        for output in self._outputs:
+            if output.left_out():
+                self._left_out[f"{output.left_out()} bytes of {output.name} are left out."] = None
+            output.clear()
+        return chunks
+
+    def is_late(self) -> bool:
+        """Tells whether the result must be sent now to arrive before the call's deadline."""
+        return time.monotonic() > self._latest
+
+    def result(self, news: messages.News) -> Result:
+        """Makes the result. The kernel has cut its texts, but it isn't trusted to."""
+        limit = self._outputs[0].limit + _MARK
+        value, error = self._ended.value, self.error
+        if error is not None:
+            texts = cut(error.type, 256), cut(error.message, limit), cut(error.traceback, limit)
+            error = CellError(*texts)
+        left_out = [*self._left_out, *self._ended.left_out]
+        return Result(
+            stdout=self._texts[0],
+            stderr=self._texts[1],
+            value=None if value is None else cut(value, limit),
+            data=_data(self._ended.data, limit),
+            images=self._images,
+            files=self.files,
+            error=error,
+            state=self._state(news),
+            not_kept=news.not_kept,
+            lost_calls=news.lost_calls,
+            previous_rolled_back=news.previous_rolled_back,
+            truncated=bool(left_out),
+            notes=[*self._notes(news), *left_out],
+        )
+
+    def _start_clock(self) -> None:
+        now = time.monotonic()
+        left = math.inf if self._call.deadline is None else max(self._call.deadline - now, 0)
+        margin = min(_MARGIN, left / 4)
+        self._seconds = min(left - margin, self._timeout or math.inf)
+        self._latest = now + left - margin / 2
+        self._end = now + self._seconds
+
+    def _why_overdue(self) -> str:
+        if self._seconds == self._timeout:
+            return f"the cell was stopped at its timeout of {self._seconds:g} s"
+        return f"the cell was stopped after {self._seconds:.1f} s, just before the call's deadline"
+
+    def _serve(self, exchange: Exchange) -> messages.Ended:
+        while True:
+            message = exchange.receive(self._tick)
+            if isinstance(message, messages.Ended):
+                return message
+            if isinstance(message, messages.Picture):
+                self._add_picture(message.content)
+            elif isinstance(message, messages.HostCall):
+                exchange.send(self._ask_host(message))
+            else:
+                raise KernelGoneError("it has sent an unexpected message")
+
+    def _tick(self) -> None:
+        self._call.raise_if_stopped()
+        if time.monotonic() >= self._end:
+            raise OverdueError
+        if not self._call.request.stream:
+            return
+        for output in self._outputs:
+            # Waiting for a slow caller would let the cell run beyond its time.
+            text = output.next_chunk() if self._call.link.writable() else ""
+            if text:
+                self._call.deliver({output.name: text}, None)
+
+    def _chunks_of(self, output: Output) -> list[dict[str, str]]:
+        texts = iter(output.next_chunk, "") if self._call.request.stream else ()
+        return [{output.name: text} for text in texts]
+
+    def _add_picture(self, content: bytes) -> None:
+        suffix = next((s for magic, s in _SUFFIXES.items() if content.startswith(magic)), None)
+        size = len(content) + sum(len(image.content) for image in self._images)
+        if suffix is None:
+            self._left_out["A picture that isn't a PNG, a JPEG or a GIF is left out."] = None
+        elif len(self._images) == _MAX_PICTURES or size > self._room_for_pictures():
+            text = f"Pictures are left out: a result has at most {_MAX_PICTURES}, "
+            self._left_out[f"{text}of {self._room_for_pictures()} bytes in all."] = None
+        else:
+            self._images.append(File(f"image-{len(self._images) + 1}.{suffix}", content))
+
+    def _room_for_pictures(self) -> int:
+        return min(messages.MAX_PICTURE, self._call.link.max_payload // 2)
+
+    def _ask_host(self, asked: messages.HostCall) -> messages.HostAnswer:
+        if asked.tool.startswith(RESERVED) or not NAME.fullmatch(asked.tool):
+            text = f"a cell can't call a host tool with the name {asked.tool!r}"
+            return messages.HostAnswer(reason="invalid_tool_name", message=text)
+        for output in self._outputs:  # what the cell has printed doesn't wait for the host tool
+            output.drain()
+        self._tick()
+        try:
+            end = None if self._end == math.inf else self._end
+            return messages.HostAnswer(self._call.relay(asked.tool, asked.payload, end))
+        except errors.Error as e:
+            self._tick()  # a host tool that ends at the cell's timeout isn't the cell's to handle
+            return messages.HostAnswer(reason=e.reason, message=e.message)
+
+    def _state(self, news: messages.News) -> State:
+        if news.is_lost:
+            return "lost"
+        if self.is_rolled_back:
+            return "rolled_back"
+        return "restored" if news.is_restored else "kept"
+
+    def _notes(self, news: messages.News) -> list[str]:
+        notes = []
+        if news.previous_rolled_back:
+            notes.append("The previous cell was stopped, and its changes to variables are undone.")
+        if news.is_lost:
+            count = f"{news.lost_calls} or more" if news.lost_calls else "some"
+            notes.append(f"What {count} of the last calls did is missing; run them again.")
+        if news.is_restored:
+            notes.append("The variables are restored copies; settings inside modules are reset.")
+        if news.not_kept:
+            notes.append("What not_kept names couldn't be restored; make it again.")
+        if self.is_rolled_back:
+            notes.append("This cell's changes to variables are undone; those to files aren't.")
+        return notes
+
+
+def _data(text: bytes | None, limit: int) -> Any:
+    if text is None or len(text) > limit:
+        return None
+    try:
+        return plain(msgspec.json.decode(text), limit)
+    except (msgspec.MsgspecError, ValueError, RecursionError, NotPlainError):
+        return None

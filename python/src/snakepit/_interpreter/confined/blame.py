@@ -1,0 +1,63 @@
+"""Finds the step of a pickle or an unpickle that kills its process or hangs.
+
+A variable's own code runs in both, so it can do anything. The process that takes over after a
+death shares this memory with the dead one, and leaves the fatal step out of the next attempt.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import mmap
+import signal
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+STALL: float = 10.0
+"""After so many seconds without progress, SIGALRM ends an attempt."""
+MAX_ATTEMPTS: Final = 16
+
+_ATTEMPTS, _STEP, _FATAL = 0, 1, 2
+_NO_STEP: Final = 0
+
+
+class Blame:
+    """Is made before the forks whose attempts it follows. Steps are numbers other than 0."""
+
+    def __init__(self) -> None:
+        """Begins without an attempt."""
+        self._cells = memoryview(mmap.mmap(-1, 8 * (_FATAL + MAX_ATTEMPTS))).cast("q")
+        self._fatal: set[int] = set()
+        self.is_first = True
+        """No earlier attempt has died."""
+
+    @contextlib.contextmanager
+    def attempt(self) -> Iterator[None]:
+        """Blames the last attempt's step, and watches the next attempt for a stall."""
+        earlier = self._cells[_ATTEMPTS]
+        self._cells[_FATAL + earlier] = self._cells[_STEP]
+        self._cells[_ATTEMPTS], self._cells[_STEP] = earlier + 1, _NO_STEP
+        self._fatal = set(self._cells[_FATAL:]) - {_NO_STEP}
+        self.is_first = earlier == 0
+        signal.signal(signal.SIGALRM, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
+        self.progress()
+        try:
+            yield
+        finally:
+            signal.setitimer(signal.ITIMER_REAL, 0)
+
+    def begin(self, step: int, stalls: float = 1) -> bool:
+        """Notes a step, which may take so many times STALL; False if it has been fatal."""
+        self._cells[_STEP] = step
+        signal.setitimer(signal.ITIMER_REAL, STALL * stalls)
+        return step not in self._fatal
+
+    def progress(self) -> None:
+        """Tells that the attempt doesn't hang."""
+        signal.setitimer(signal.ITIMER_REAL, STALL)
+
+    def end_step(self) -> None:
+        """Notes that no single step is to blame for a death from now on."""
+        self.begin(_NO_STEP)

@@ -1,0 +1,141 @@
+"""The session's folder. Only confined processes touch it, so a link there leads nowhere else."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import shutil
+import stat
+import tempfile
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from snakepit import errors
+from snakepit._interpreter.messages import MAX_LISTED
+from snakepit._interpreter.results import FileEntry
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+# After each cell so many files and folders are looked at.
+_MAX_SCANNED: Final = 100_000
+_REASONS: Final = {
+    errno.ENOENT: "not_found",
+    errno.ENOSPC: "disk_full",
+    errno.EDQUOT: "disk_full",
+    errno.EFBIG: "payload_too_large",
+}
+
+
+class Folder:
+    """Reads, writes and lists files, and knows which ones have changed."""
+
+    def __init__(self, path: Path) -> None:
+        """Takes the files that are there as known."""
+        self.path = path.resolve()
+        self.is_fully_scanned = True
+        self._known = self._scan()
+
+    def changes(self) -> list[FileEntry]:
+        """Lists the files that are new or changed since the last call, or since put."""
+        before, self._known = self._known, self._scan()
+        changed = [name for name, stamp in self._known.items() if before.get(name) != stamp]
+        return [_entry(name, self._known[name][0]) for name in sorted(changed)]
+
+    def listing(self) -> list[FileEntry]:
+        """Lists all files."""
+        found = self._scan()
+        if len(found) > MAX_LISTED or not self.is_fully_scanned:
+            text = f"the folder has more than {MAX_LISTED} files"
+            raise errors.PayloadTooLargeError(text, hint="list a part of them in a cell")
+        return [_entry(name, stamp[0]) for name, stamp in sorted(found.items())]
+
+    def put(self, name: str, content: bytes) -> None:
+        """Writes a file, whole or not at all."""
+        with _explained(name):
+            path = self._locate(name)
+            path.parent.mkdir(parents=True, exist_ok=True)
+            fd, draft = tempfile.mkstemp(dir=path.parent)
+            try:
+                with os.fdopen(fd, "wb") as file:
+                    file.write(content)
+                Path(draft).replace(path)
+            finally:
+                Path(draft).unlink(missing_ok=True)
+            self._known[str(path.relative_to(self.path))] = _stamp(path.stat())
+
+    def get(self, name: str, max_size: int) -> bytes:
+        """Reads a file."""
+        with _explained(name):
+            path = self._locate(name)
+            found = path.stat()
+            if not stat.S_ISREG(found.st_mode):  # a pipe would block
+                text = f"{name!r} isn't a regular file"
+                raise errors.InvalidArgumentsError(text)
+            if found.st_size > max_size:
+                text = f"{name!r} has {found.st_size} bytes, and a result can have {max_size}"
+                raise errors.PayloadTooLargeError(text, hint="split or compress it in a cell")
+            with path.open("rb") as file:
+                return file.read(found.st_size)
+
+    def clear(self) -> None:
+        """Removes all files."""
+        for path in list(self.path.iterdir()):
+            with _explained(path.name):
+                if path.is_dir() and not path.is_symlink():
+                    shutil.rmtree(path)
+                else:
+                    path.unlink()
+        self._known = {}
+
+    def _locate(self, name: str) -> Path:
+        path = self.path if "\0" in name else Path(os.path.realpath(self.path / name))
+        if self.path not in path.parents:
+            text = f"{name!r} doesn't lead to a file in the session's folder"
+            raise errors.InvalidArgumentsError(text, hint="use a path like data/sales.csv")
+        return path
+
+    def _scan(self) -> dict[str, tuple[int, ...]]:
+        found = {}
+        self.is_fully_scanned = True
+        for count, (name, status) in enumerate(self._walk()):
+            if count == _MAX_SCANNED:
+                self.is_fully_scanned = False
+                break
+            if stat.S_ISREG(status.st_mode):
+                found[name] = _stamp(status)
+        return found
+
+    def _walk(self) -> Iterator[tuple[str, os.stat_result]]:
+        folders = [""]
+        while folders:
+            folder = folders.pop()
+            with contextlib.suppress(OSError), os.scandir(f"{self.path}/{folder}") as entries:
+                for entry in entries:
+                    with contextlib.suppress(FileNotFoundError):
+                        status = entry.stat(follow_symlinks=False)
+                        if stat.S_ISDIR(status.st_mode) and entry.name != "__pycache__":
+                            folders.append(f"{folder}{entry.name}/")
+                        yield folder + entry.name, status
+
+
+def _stamp(status: os.stat_result) -> tuple[int, ...]:
+    return status.st_size, status.st_ino, status.st_ctime_ns
+
+
+def _entry(name: str, size: int) -> FileEntry:
+    return FileEntry(name.encode(errors="backslashreplace").decode(), size)
+
+
+@contextlib.contextmanager
+def _explained(name: str) -> Iterator[None]:
+    """Turns the system's errors into those of a call, without the folder's own path."""
+    try:
+        yield
+    except OSError as e:
+        reason = _REASONS.get(e.errno or 0, "invalid_arguments")
+        raise errors.make(reason, f"{name!r} in the session's folder: {e.strerror}") from None
+    except MemoryError:
+        text = f"the sandbox has no memory left for {name!r}"
+        raise errors.PayloadTooLargeError(text) from None

@@ -1,0 +1,150 @@
+"""The kernel: the process that has the variables, runs the cells and answers the worker."""
+
+from __future__ import annotations
+
+import os
+import select
+import signal
+import sys
+from typing import TYPE_CHECKING, Final, NoReturn
+
+from snakepit._interpreter import messages, packets
+from snakepit._interpreter.confined import checkpoints, processes
+from snakepit._interpreter.confined.cell import Cells
+from snakepit._interpreter.confined.channel import Channel
+from snakepit._interpreter.confined.folder import Folder
+from snakepit._interpreter.confined.standby import Standby
+from snakepit._interpreter.confined.workspace import Workspace
+
+if TYPE_CHECKING:
+    import socket
+    from collections.abc import Callable
+    from pathlib import Path
+
+# How often an idle kernel looks whether the writer of a checkpoint has ended, in milliseconds.
+_REAP_INTERVAL: Final = 100
+
+
+def run(
+    narrow: Callable[[], None],
+    folder: Path,
+    cpu_seconds: float,
+    control: socket.socket,
+    line: socket.socket,
+) -> NoReturn:
+    """Serves requests in a new child of the supervisor, until the worker has gone."""
+    narrow()
+    processes.end_with_parent()
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    if "numpy.random" in sys.modules:  # each kernel of a session would draw the same numbers
+        sys.modules["numpy.random"].seed()
+    _Kernel(Standby(control, line), folder, cpu_seconds).serve()
+
+
+class _Kernel:
+    def __init__(self, standby: Standby, folder: Path, cpu_seconds: float) -> None:
+        self._standby = standby
+        self._cpu_seconds = cpu_seconds
+        self._folder = Folder(folder)
+        self._workspace = Workspace(folder)
+        self._cells = Cells(self._workspace, self._folder)
+        self._writers: list[int] = []
+        self._arrival: checkpoints.Arrival | None = None
+
+    def serve(self) -> NoReturn:
+        self._standby.renew()
+        while True:
+            fd, *more = self._next_request()
+            with Channel(fd) as channel:
+                has_changed = self._handle(channel, more)
+            for fd in more:
+                os.close(fd)
+            if has_changed:
+                self._standby.renew()
+
+    def _next_request(self) -> list[int]:
+        self._limit_cpu(self._cpu_seconds)  # for the threads that cells have left
+        while self._writers:
+            poll = select.poll()
+            poll.register(self._standby.control, select.POLLIN)
+            has_request = bool(poll.poll(_REAP_INTERVAL))
+            self._writers = list(filter(processes.is_running_child, self._writers))
+            if has_request:
+                break
+        _, fds = packets.receive(self._standby.control)
+        if not fds:
+            os._exit(0)
+        self._limit_cpu(0)
+        return fds
+
+    def _limit_cpu(self, seconds: float) -> None:
+        """Lets SIGPROF kill this process after so much further CPU time; 0 for never."""
+        if self._cpu_seconds:
+            signal.signal(signal.SIGPROF, signal.SIG_DFL)
+            signal.setitimer(signal.ITIMER_PROF, seconds)
+
+    def _handle(self, channel: Channel, fds: list[int]) -> bool:
+        """Answers one request, and tells whether the standby is out of date."""
+        try:
+            request = channel.receive()
+        except MemoryError:
+            channel.send(messages.Refusal("payload_too_large", "the sandbox has no memory for it"))
+            return False
+        if isinstance(request, messages.Run):
+            return self._run(request, channel)
+        try:
+            if isinstance(request, messages.Save):
+                self._save(request, channel, fds[0])
+            elif request is not None:
+                channel.send(self._answer(request, fds))
+        except Exception as e:  # noqa: BLE001  a cell may have changed any module
+            channel.refuse(e)
+        return isinstance(request, messages.PutFile | messages.RemoveFiles)
+
+    def _run(self, request: messages.Run, channel: Channel) -> bool:
+        self._standby.ensure()
+        channel.send(messages.Ready())
+        if channel.receive() is None:
+            return False
+        self._limit_cpu(self._cpu_seconds)
+        channel.send(self._cells.run(request, channel))
+        if not isinstance(channel.receive(), messages.Proceed):
+            os._exit(0)
+        return True
+
+    def _answer(self, request: messages.Order, fds: list[int]) -> messages.Reply:
+        match request:
+            case messages.PutFile(name, content):
+                self._folder.put(name, content)
+            case messages.GetFile(name, max_size):
+                return messages.Content(self._folder.get(name, max_size))
+            case messages.ListFiles():
+                return messages.Listing(self._folder.listing())
+            case messages.RemoveFiles():
+                self._folder.clear()
+            case messages.ListVariables():
+                return messages.Variables(self._workspace.listing())
+            case messages.Report():
+                files = self._folder.changes()[: messages.MAX_NAMES]
+                threads = self._standby.misses_threads, self._standby.had_threads
+                return messages.Status(self._workspace.cells, files, *threads)
+            case messages.Read():
+                self._arrival = checkpoints.read(request, fds[0], self._folder.path)
+                self._folder.changes()
+                self._standby.renew()  # it takes over if the unpickling kills this process
+            case messages.Unpack(gives_up):
+                return self._unpack(gives_up=gives_up)
+        return messages.Done()
+
+    def _save(self, request: messages.Save, channel: Channel, fd: int) -> None:
+        pid = processes.fork_group()
+        if pid == 0:
+            checkpoints.write(request, channel, fd, self._workspace, self._standby)
+        self._writers.append(pid)
+
+    def _unpack(self, *, gives_up: bool) -> messages.Unpacked:
+        assert self._arrival is not None  # noqa: S101  the worker sends Read first
+        news = self._arrival.unpack(self._workspace, gives_up=gives_up)
+        self._arrival = None
+        self._standby.renew()
+        return messages.Unpacked(self._workspace.cells, news)

@@ -1,0 +1,161 @@
+"""Pickles all variables together, so that they go on sharing objects, and unpickles them.
+
+A variable that fails either way is left out and named.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import io
+import pickle
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+from typing_extensions import override
+
+from snakepit._interpreter.confined import reducers
+from snakepit._interpreter.confined.salvage import Salvage
+from snakepit._interpreter.confined.workspace import Surroundings  # noqa: TC001  for msgspec
+from snakepit._interpreter.messages import MAX_NAMES, News
+from snakepit._interpreter.plain import cut
+from snakepit._sessions.memory import picklers
+from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
+from snakepit._sessions.memory.memory import Memory
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from snakepit._interpreter.confined.blame import Blame
+    from snakepit._interpreter.confined.workspace import Workspace
+
+# An import may take so many times as long as another step.
+_IMPORT_STALLS: Final = 3
+
+
+class _Header(msgspec.Struct):
+    news: News
+    names: list[str]
+    surroundings: Surroundings
+
+
+@dataclass(slots=True)
+class Packed:
+    """A workspace as bytes. The buffers are views of the variables' arrays."""
+
+    header: Any = b""
+    pieces: list[Any] = field(default_factory=list)
+    """Together they are the pickle."""
+    buffers: list[Any] = field(default_factory=list)
+
+
+def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
+    """Pickles a workspace, with the news that its next result is to have."""
+    dump = picklers.dumper(Memory(), reducers.pickler_class())
+    variables = workspace.variables()
+    # Pickle would copy the namespace as it copies any dict.
+    items = {
+        k: reducers.Namespace() if v is workspace.namespace else v for k, v in variables.items()
+    }
+    packed = None
+    with blame.attempt():
+        if blame.is_first:
+            with contextlib.suppress(BaseException):
+                packed = _dumped(dump, items, blame)
+        if packed is None:
+            items = _picklable(dump, items, blame)
+            packed = _dumped(dump, items, blame)
+    news.add(_not_kept(name for name in variables if name not in items))
+    names = [cut(name, 256) for name in items]
+    packed.header = msgspec.msgpack.encode(_Header(news, names, workspace.surroundings()))
+    return packed
+
+
+def _picklable(dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> dict[str, Any]:
+    good = {}
+    for step, (name, value) in enumerate(items.items(), 1):
+        if blame.begin(step):
+            with contextlib.suppress(BaseException):
+                _dumped(dump, {name: value}, blame)
+                good[name] = value
+    blame.end_step()
+    return good
+
+
+def _dumped(dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> Packed:
+    sink = _Sink(blame)
+    dump(items, sink)
+    return sink.packed
+
+
+class _Sink:
+    """Keeps each large text and array as a part of its own, so that its chunks never shift."""
+
+    def __init__(self, blame: Blame) -> None:
+        self.packed = Packed(pieces=[bytearray()])
+        self._blame = blame
+
+    def write(self, data: Any, /) -> None:
+        self._blame.progress()
+        if len(data) < MAX_CHUNK:
+            self.packed.pieces[-1] += data
+        else:
+            self.packed.pieces += data, bytearray()
+
+    def take_buffer(self, buffer: pickle.PickleBuffer, /) -> bool:
+        self._blame.progress()
+        view = buffer.raw()
+        if len(view) >= MIN_PART:
+            self.packed.buffers.append(view)
+        return len(view) < MIN_PART
+
+
+def unpack(packed: Packed, workspace: Workspace, blame: Blame, *, gives_up: bool) -> News:
+    """Fills an empty workspace, and gives the news of the checkpoint and of this step."""
+    header = msgspec.msgpack.decode(packed.header, type=_Header)
+    workspace.adopt(header.surroundings)
+    items = {}
+    if not gives_up:
+        with blame.attempt():
+            _import(header.surroundings.imports, blame)
+            items = _loaded(b"".join(packed.pieces), packed.buffers, blame)
+    workspace.namespace.update(items)
+    loaded = {cut(name, 256) for name in items}
+    header.news.add(_not_kept(name for name in header.names if name not in loaded))
+    return header.news
+
+
+def _import(modules: list[str], blame: Blame) -> None:
+    """Brings back submodules, which no variable names, and gives slow imports their time."""
+    for step, name in enumerate(modules, 1):
+        if blame.begin(-step, _IMPORT_STALLS):
+            with contextlib.suppress(BaseException):
+                importlib.import_module(name)
+    blame.end_step()
+
+
+def _loaded(data: bytes, buffers: list[Any], blame: Blame) -> dict[str, Any]:
+    if blame.is_first:
+        with contextlib.suppress(BaseException):
+            unpickler = pickle.Unpickler(_Source(data, blame), buffers=buffers)  # noqa: S301
+            items: dict[str, Any] = unpickler.load()[1]
+            return items
+    return Salvage(io.BytesIO(data), buffers, blame).intact_items()
+
+
+class _Source(io.BytesIO):
+    """Takes each read of a frame as a sign of progress."""
+
+    def __init__(self, data: bytes, blame: Blame) -> None:
+        super().__init__(data)
+        self._blame = blame
+
+    @override
+    def read(self, size: int | None = -1, /) -> bytes:
+        self._blame.progress()
+        return super().read(size)
+
+
+def _not_kept(names: Iterable[str]) -> News:
+    return News(not_kept=[cut(name, 256) for name in names][:MAX_NAMES])

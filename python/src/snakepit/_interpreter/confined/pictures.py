@@ -1,0 +1,99 @@
+"""Finds the pictures of a cell: figures of matplotlib, images of Pillow, and what has a PNG."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import importlib
+import io
+import sys
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._interpreter.messages import MAX_PICTURE
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from snakepit._interpreter.confined.hostlink import HostLink
+
+_MODES_OF_PNG: Final = ("1", "L", "LA", "P", "RGB", "RGBA", "I;16")
+
+
+class Pictures:
+    """Sends each picture at once, so that a later crash doesn't lose it."""
+
+    def __init__(self, link: HostLink) -> None:
+        """Takes the way to the worker."""
+        self._link = link
+        self._left_out: list[str] = []
+
+    def prepare(self, imports: Iterable[str]) -> None:
+        """Makes the methods ``show`` send pictures, in the libraries that a cell may use."""
+        named = {name.partition(".")[0] for name in imports}
+        if not named.isdisjoint({"matplotlib", "pylab"}) or "matplotlib" in sys.modules:
+            with contextlib.suppress(ImportError):  # the cell's own import tells
+                # plt.show and Figure.show end here, also after matplotlib.use("Agg").
+                manager = importlib.import_module("matplotlib.backend_bases").FigureManagerBase
+                manager.show = lambda shown: self.show(shown.canvas.figure)
+        if "PIL" in named or "PIL.Image" in sys.modules:
+            with contextlib.suppress(ImportError):
+                image = importlib.import_module("PIL.Image").Image
+                image.show = lambda shown, *_, **__: self.display(shown)
+
+    def display(self, *values: object, **_options: object) -> None:
+        """Shows each value: as a picture if it is one, else as printed text."""
+        for value in values:
+            if not self.show(value):
+                sys.stdout.write(f"{value!r}\n")
+
+    def show(self, value: Any) -> bool:
+        """Sends a value that is a picture, and tells whether it is one."""
+        content = _encode(value)
+        if content is not None and len(content) > MAX_PICTURE:
+            self._left_out = [f"A picture of more than {MAX_PICTURE} bytes is left out."]
+        elif content is not None:
+            self._link.send_picture(content)
+        return content is not None
+
+    def show_open_figures(self) -> None:
+        """Sends and closes the figures of pyplot, as a notebook does at the end of a cell."""
+        pyplot = sys.modules.get("matplotlib.pyplot")
+        if pyplot is None or not pyplot.get_fignums():
+            return
+        try:
+            for figure in map(pyplot.figure, pyplot.get_fignums()):
+                if len(figure.get_children()) > 1:  # an empty figure has only its background
+                    self.show(figure)
+        finally:
+            pyplot.close("all")
+
+    def take_left_out(self) -> list[str]:
+        """Says what the cell's result lacks."""
+        left_out, self._left_out = self._left_out, []
+        return left_out
+
+
+def _encode(value: Any) -> bytes | None:
+    file = io.BytesIO()
+    if isinstance(value, getattr(sys.modules.get("matplotlib.figure"), "Figure", ())):
+        try:
+            value.savefig(file, format="png", bbox_inches="tight")
+        finally:
+            if "matplotlib.pyplot" in sys.modules:
+                sys.modules["matplotlib.pyplot"].close(value)
+        return file.getvalue()
+    if isinstance(value, getattr(sys.modules.get("PIL.Image"), "Image", ())):
+        (value if value.mode in _MODES_OF_PNG else value.convert("RGB")).save(file, "PNG")
+        return file.getvalue()
+    return _by_own_method(value, "_repr_png_") or _by_own_method(value, "_repr_jpeg_")
+
+
+def _by_own_method(value: object, name: str) -> bytes | None:
+    """Calls a method of IPython's protocol, which gives bytes or base64, maybe with metadata."""
+    method = getattr(type(value), name, None)
+    found = method(value) if callable(method) else None
+    if isinstance(found, tuple) and found:
+        found = found[0]
+    if isinstance(found, str):
+        return base64.b64decode(found)
+    return found if isinstance(found, bytes) else None

@@ -1,0 +1,88 @@
+"""Pickles the frames of polars without its threads. Checkpoints name this module's functions.
+
+Its own way waits for a thread pool, which a forked process lacks, and checkpoints are written by
+such a process. Converting a series to a list needs no thread.
+"""
+
+from __future__ import annotations
+
+import importlib
+import pickle
+import sys
+from typing import Any, Final
+
+from typing_extensions import override
+
+_ROWS: Final = 1 << 16
+
+
+def reduce(value: Any) -> tuple[Any, ...] | None:
+    """Reduces a series or a frame; None for any other value.
+
+    Raises:
+        PicklingError: it can't be done without threads.
+    """
+    polars = sys.modules["polars"]
+    kind = type(value)
+    if kind is polars.DataFrame:
+        return polars.DataFrame, (value.get_columns(),)
+    if kind is polars.Series:
+        slices = [_Slice(value, start) for start in range(0, len(value), _ROWS)]
+        return make_series, (value.name, value.dtype, slices)
+    if kind is polars.LazyFrame and "DF [" in value.explain(optimized=False):
+        raise pickle.PicklingError("a lazy frame over data in memory can't be pickled in a fork")
+    return None
+
+
+class _Slice:
+    """Is converted only when it's pickled, so that the objects of one slice exist at a time."""
+
+    def __init__(self, series: Any, start: int) -> None:
+        self._series = series
+        self._start = start
+
+    @override
+    def __reduce__(self) -> tuple[Any, ...]:
+        part = self._series.slice(self._start, _ROWS)
+        leaves = list(_leaves(part.dtype))
+        if not any(map(_has_nanoseconds, leaves)):
+            return make_slice, (pickle.dumps(part.to_list()), part.dtype)
+        if any(map(_has_codes, leaves)):
+            raise pickle.PicklingError("a column nests both categories and nanoseconds")
+        part = part.to_physical()  # Python's times end at microseconds
+        return make_slice, (pickle.dumps(part.to_list()), part.dtype)
+
+
+def _leaves(dtype: Any) -> Any:
+    if hasattr(dtype, "fields"):
+        for field in dtype.fields:
+            yield from _leaves(field.dtype)
+    elif hasattr(dtype, "inner"):
+        yield from _leaves(dtype.inner)
+    else:
+        yield dtype
+
+
+def _has_nanoseconds(dtype: Any) -> bool:
+    return getattr(dtype, "time_unit", "") == "ns" or dtype == sys.modules["polars"].Time
+
+
+def _has_codes(dtype: Any) -> bool:
+    """Tells whether a type's physical numbers differ from its values in more than their meaning."""
+    polars = sys.modules["polars"]
+    return isinstance(dtype, polars.Categorical | polars.Enum | polars.Decimal)
+
+
+def make_slice(values: bytes, dtype: Any) -> Any:
+    """Makes a part of a series."""
+    polars = importlib.import_module("polars")
+    return polars.Series("", pickle.loads(values), dtype)  # noqa: S301  the session's own
+
+
+def make_series(name: str, dtype: Any, slices: list[Any]) -> Any:
+    """Joins the parts of a series."""
+    polars = importlib.import_module("polars")
+    if not slices:
+        return polars.Series(name, [], dtype)
+    whole = polars.concat(slices, rechunk=True).alias(name)
+    return whole if whole.dtype == dtype else whole.cast(dtype)

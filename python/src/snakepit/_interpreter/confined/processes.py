@@ -1,0 +1,81 @@
+"""Forks, kills and waits, so that no signal can reach a process that isn't ours."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import os
+import signal
+import sys
+import warnings
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+IS_LINUX: Final = sys.platform == "linux"
+libc: Final = ctypes.CDLL(None)
+
+_PR_SET_PDEATHSIG: Final = 1
+_PR_SET_CHILD_SUBREAPER: Final = 36
+
+
+def adopt_orphans() -> None:
+    """Makes this process the parent of those descendants whose own parent has ended."""
+    if IS_LINUX:
+        libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+
+
+def end_with_parent() -> None:
+    """Makes the system kill this process when its present parent ends."""
+    if IS_LINUX:
+        libc.prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL), 0, 0, 0)
+
+
+def fork() -> int:
+    """Is os.fork without its warning of threads, which would be in the next cell's output."""
+    with warnings.catch_warnings(action="ignore"):
+        return os.fork()
+
+
+def fork_group() -> int:
+    """Forks a child that leads a new process group as soon as either process goes on."""
+    pid = fork()
+    with contextlib.suppress(OSError):  # the child has ended already
+        os.setpgid(pid, pid)
+    return pid
+
+
+def ended_children() -> Iterator[int]:
+    """Gives each child that has ended. The caller reaps it before it takes the next."""
+    with contextlib.suppress(ChildProcessError):
+        while IS_LINUX:
+            found = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+            if found is None:
+                return
+            yield found.si_pid
+
+
+def is_child(pid: int) -> bool:
+    """Tells whether a number is that of a child, which keeps it until it's reaped."""
+    try:
+        os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+    except OSError:
+        return False
+    return True
+
+
+def is_running_child(pid: int) -> bool:
+    """Tells whether a child runs, and reaps it if it has ended."""
+    try:
+        return pid > 0 and os.waitpid(pid, os.WNOHANG)[0] == 0
+    except ChildProcessError:
+        return False
+
+
+def end_with_group(child: int) -> int:
+    """Kills a child and the group that it leads, reaps the child, and gives its exit code."""
+    for target in (-child, child):
+        with contextlib.suppress(ProcessLookupError, PermissionError):
+            os.kill(target, signal.SIGKILL)
+    return os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])

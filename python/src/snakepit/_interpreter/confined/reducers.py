@@ -1,0 +1,121 @@
+"""How the functions and classes of cells are pickled. Checkpoints name this module's functions.
+
+cloudpickle does most of it. But it gives each function a copy of the globals that it uses, and a
+cell's function must see what later cells bind.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import importlib.util
+import marshal
+import sys
+import types
+from typing import Any, Final
+
+from typing_extensions import override
+
+from snakepit._interpreter.confined import polarsframes
+
+_ATTRIBUTES: Final = (
+    "__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__",
+    "__annotations__", "__dict__",
+)  # fmt: skip
+_CACHED: Final = type(functools.cache(len))
+
+
+class Namespace:
+    """Is unpickled as the namespace of the cells."""
+
+    @override
+    def __reduce__(self) -> tuple[Any, ...]:
+        return namespace, ()
+
+
+@functools.cache
+def pickler_class() -> Any:
+    """Gives the class that pickles variables."""
+    base = importlib.import_module("cloudpickle").Pickler
+    inherited = base.reducer_override
+
+    def reducer_override(self: object, value: Any) -> Any:
+        kind = type(value)
+        if kind is types.FunctionType and value.__globals__ is namespace():
+            return _reduce_function(value)
+        if kind is types.CodeType:
+            return load_code, (marshal.dumps(value), importlib.util.MAGIC_NUMBER)
+        if kind is _CACHED and value.__module__ == "__main__":
+            return cache_again, (value.__wrapped__, value.cache_parameters())
+        if "polars" in sys.modules:
+            reduced = polarsframes.reduce(value)
+            if reduced is not None:
+                return reduced
+        return inherited(self, value)
+
+    return type("VariablePickler", (base,), {"reducer_override": reducer_override})
+
+
+def _reduce_function(function: types.FunctionType) -> tuple[Any, ...]:
+    """Makes the function before its attributes and its cells' values, which may refer to it."""
+    cells = function.__closure__ or ()
+    values = {}
+    for index, cell in enumerate(cells):
+        with contextlib.suppress(ValueError):  # it's empty
+            values[index] = cell.cell_contents
+    state = {name: getattr(function, name) for name in _ATTRIBUTES}, values
+    arguments = function.__code__, tuple(map(_EmptyCell.of, cells))
+    return make_function, arguments, state, None, None, fill_function
+
+
+class _EmptyCell:
+    """Is unpickled as an empty cell. Functions that share a cell get the same one."""
+
+    _known: Final[dict[int, _EmptyCell]] = {}
+
+    def __init__(self, cell: types.CellType) -> None:
+        self._cell = cell  # no other cell may get its id
+
+    @classmethod
+    def of(cls, cell: types.CellType) -> _EmptyCell:
+        return cls._known.setdefault(id(cell), cls(cell))
+
+    @override
+    def __reduce__(self) -> tuple[Any, ...]:
+        return make_cell, ()
+
+
+def namespace() -> dict[str, Any]:
+    """Gives the namespace of the cells."""
+    return vars(sys.modules["__main__"])
+
+
+def load_code(data: bytes, magic: bytes) -> Any:
+    """Refuses the bytecode of another version of Python, which could crash or compute nonsense."""
+    if magic != importlib.util.MAGIC_NUMBER:
+        raise ValueError("another version of Python has compiled the function")
+    return marshal.loads(data)  # noqa: S302  the session's own, in its sandbox
+
+
+def make_cell() -> types.CellType:
+    """Makes an empty cell."""
+    return types.CellType()
+
+
+def make_function(code: types.CodeType, cells: tuple[types.CellType, ...]) -> types.FunctionType:
+    """Makes a function whose globals are the live namespace."""
+    return types.FunctionType(code, namespace(), closure=cells)
+
+
+def fill_function(function: Any, state: tuple[dict[str, Any], dict[int, Any]]) -> None:
+    """Sets a function's attributes, and the values of its cells."""
+    attributes, values = state
+    for name, value in attributes.items():
+        setattr(function, name, value)
+    for index, value in values.items():
+        function.__closure__[index].cell_contents = value
+
+
+def cache_again(function: Any, parameters: dict[str, Any]) -> Any:
+    """Puts an empty cache around a function."""
+    return functools.lru_cache(**parameters)(function)

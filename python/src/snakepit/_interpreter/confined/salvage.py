@@ -1,0 +1,148 @@
+"""Unpickles what can be unpickled of variables that share one pickle.
+
+The steps of a pickle that run code can fail. Here such a step gives a placeholder, and the pickle
+goes on. Each step also notes which object it has put into which, so that in the end all that leads
+to a placeholder is known to be damaged. This is some ten times slower than the usual unpickler.
+"""
+
+from __future__ import annotations
+
+import pickle
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    import io
+    from collections.abc import Callable
+
+    from snakepit._interpreter.confined.blame import Blame
+
+_SINCE_MARK: Final = 0
+# How many objects an opcode takes from the stack to make a new one.
+_MAKERS: Final = {
+    pickle.TUPLE1: 1,
+    pickle.TUPLE2: 2,
+    pickle.TUPLE3: 3,
+    pickle.TUPLE: _SINCE_MARK,
+    pickle.FROZENSET: _SINCE_MARK,
+    pickle.STACK_GLOBAL: 2,
+    pickle.REDUCE: 2,
+    pickle.NEWOBJ: 2,
+    pickle.NEWOBJ_EX: 3,
+}
+# How many it takes to put them into the object below them.
+_FILLERS: Final = {
+    pickle.APPEND: 1,
+    pickle.APPENDS: _SINCE_MARK,
+    pickle.SETITEM: 2,
+    pickle.SETITEMS: _SINCE_MARK,
+    pickle.ADDITEMS: _SINCE_MARK,
+    pickle.BUILD: 1,
+}
+_ATOMS: Final = frozenset({type(None), bool, int, float, str, bytes})
+_UNPICKLER: Final[Any] = vars(pickle)["_Unpickler"]
+
+
+class _Placeholder:
+    """Stands for an object that couldn't be made."""
+
+
+class Salvage:
+    """Runs the opcodes of pickle's own unpickler in Python, and catches their failures."""
+
+    def __init__(self, file: io.BytesIO, buffers: list[Any], blame: Blame) -> None:
+        """Takes a pickle that picklers.dumper has made."""
+        self._blame = blame
+        self._steps = 0
+        self._last_parts: list[Any] = []
+        self._damaged: dict[int, object] = {}
+        self._holders: dict[int, list[object]] = {}
+        self._alive: list[object] = []  # no other object may get a noted id
+        self._unpickler = _UNPICKLER(file, buffers=buffers)
+        plain = _UNPICKLER.dispatch
+        table = self._unpickler.dispatch = dict(plain)
+        for code, count in _MAKERS.items():
+            table[code[0]] = partial(self._make, plain[code[0]], count)
+        for code, count in _FILLERS.items():
+            table[code[0]] = partial(self._fill, plain[code[0]], count)
+        table[pickle.POP[0]] = partial(self._pop, plain[pickle.POP[0]])
+
+    def intact_items(self) -> dict[str, Any]:
+        """Gives the variables that nothing is missing from."""
+        _, items = self._unpickler.load()
+        return {name: value for name, value in items.items() if id(value) not in self._damaged}
+
+    def _make(self, opcode: Callable[[Any], None], count: int, unpickler: Any) -> None:
+        self._steps += 1
+        parts, below, depth = _operands(unpickler, count)
+        self._last_parts = parts
+        # A tuple runs no code, and the outermost one holds all variables.
+        may_run = opcode.__name__.startswith("load_tuple") or self._are_whole(parts)
+        if may_run and self._run(opcode, unpickler):
+            self._note(parts, below[-1])
+            return
+        _drop_operands(unpickler, below, depth)
+        below.append(_Placeholder())
+        self._damage(below[-1])
+
+    def _fill(self, opcode: Callable[[Any], None], count: int, unpickler: Any) -> None:
+        self._steps += 1
+        parts, below, depth = _operands(unpickler, count)
+        target = below[depth - 1]
+        # The dict of all variables must get its other items too.
+        is_harmless = type(target) is dict and all(type(key) is str for key in parts[::2])
+        may_run = is_harmless or self._are_whole([target, *parts])
+        if not (may_run and self._run(opcode, unpickler)):
+            _drop_operands(unpickler, below, depth)
+            self._damage(target)
+        self._note(parts, target)
+
+    def _pop(self, opcode: Callable[[Any], None], unpickler: Any) -> None:
+        """A pickle drops the result of a call that sets an object's state, as for a function."""
+        match self._last_parts:
+            case [setter, (target, state)] if callable(setter):
+                self._note([state, *unpickler.stack[-1:]], target)
+        opcode(unpickler)
+
+    def _run(self, opcode: Callable[[Any], None], unpickler: Any) -> bool:
+        if not self._blame.begin(self._steps):
+            return False
+        try:
+            opcode(unpickler)
+        except BaseException:  # noqa: BLE001  a variable's own code may raise anything
+            return False
+        return True
+
+    def _are_whole(self, parts: list[Any]) -> bool:
+        return not any(id(part) in self._damaged for part in parts)
+
+    def _note(self, parts: list[Any], holder: object) -> None:
+        self._alive += parts
+        for part in parts:
+            if type(part) not in _ATOMS:
+                self._holders.setdefault(id(part), []).append(holder)
+        if not self._are_whole(parts):
+            self._damage(holder)
+
+    def _damage(self, first: object) -> None:
+        waiting = [first]
+        while waiting:
+            found = waiting.pop()
+            if type(found) not in _ATOMS and id(found) not in self._damaged:
+                self._damaged[id(found)] = found
+                waiting += self._holders.get(id(found), ())
+
+
+def _operands(unpickler: Any, count: int) -> tuple[list[Any], list[Any], int]:
+    """Gives an opcode's operands, the stack that remains, and its length without them."""
+    stack = unpickler.stack
+    if count == _SINCE_MARK:
+        return list(stack), unpickler.metastack[-1], len(unpickler.metastack[-1])
+    return stack[-count:], stack, len(stack) - count
+
+
+def _drop_operands(unpickler: Any, below: list[Any], depth: int) -> None:
+    """Leaves the stack without an opcode's operands, however far the opcode has come."""
+    if unpickler.stack is not below:
+        unpickler.pop_mark()
+    del below[depth:]

@@ -1,0 +1,191 @@
+"""The supervisor: forks kernels, keeps their standbys waiting, and reaps.
+
+It runs none of the session's code, and signals only its own children and their groups.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import signal
+import socket
+from collections import deque
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, NoReturn
+
+from snakepit._interpreter import messages, packets
+from snakepit._interpreter.confined import processes
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection
+
+STANDBY: Final = b"s"
+"""A kernel sends this with the pid of its new standby, and a socket to it."""
+WRITER: Final = b"w"
+"""A kernel sends this with the pid of a child that writes a checkpoint, and may outlive it."""
+
+_MAX_WRITERS: Final = 4
+# Processes that have left their kernel's group are killed one generation at a time.
+_GENERATIONS: Final = 64
+# What a kernel can have sent before its death, unless it floods the socket.
+_MAX_UNREAD: Final = 64
+
+
+class Supervisor:
+    """Does what the worker orders, until the worker has gone."""
+
+    def __init__(
+        self, worker: socket.socket, run_kernel: Callable[[socket.socket, socket.socket], NoReturn]
+    ) -> None:
+        """Takes a function that gets a kernel's sockets to the worker and to the supervisor."""
+        self._worker = worker
+        self._run_kernel = run_kernel
+        self._kernel = 0
+        self._exit_code = 0
+        self._line: socket.socket | None = None
+        self._standby: tuple[int, int] | None = None  # its pid, and the socket on which it waits
+        self._writers: deque[int] = deque(maxlen=_MAX_WRITERS)
+        self._wakeup = os.pipe()
+
+    def run(self) -> None:
+        """Serves the worker, and then ends all that the session has started."""
+        processes.adopt_orphans()
+        os.set_blocking(self._wakeup[1], False)
+        signal.set_wakeup_fd(self._wakeup[1], warn_on_full_buffer=False)
+        signal.signal(signal.SIGCHLD, lambda *_: None)
+        try:
+            with contextlib.suppress(ConnectionError):
+                while self._step():
+                    pass
+        finally:
+            self._end_kernel()
+            self._dismiss_standby()
+            _end_children(spared=())
+
+    def _step(self) -> bool:
+        poll = select.poll()
+        for source in (self._worker, self._wakeup[0], self._line):
+            if source is not None:
+                poll.register(source, select.POLLIN)
+        ready = {fd for fd, _ in poll.poll()}
+        if self._line is not None and self._line.fileno() in ready:
+            self._read_line()
+        if self._wakeup[0] in ready:
+            os.read(self._wakeup[0], 4096)
+            self._reap()
+        return self._obey() if self._worker.fileno() in ready else True
+
+    def _obey(self) -> bool:
+        order, fds = packets.receive(self._worker)
+        if len(fds) != 1:
+            return False
+        with socket.socket(fileno=fds[0]) as control:
+            self._end_kernel()
+            if order == messages.PROMOTE:
+                self._promote(control)
+            else:
+                self._fork_kernel(control)
+        packets.send(self._worker, messages.ANSWER.pack(self._kernel != 0, self._exit_code))
+        return True
+
+    def _read_line(self) -> bool:
+        """Reads one packet of a kernel; False if there is none."""
+        if self._line is None:
+            return False
+        try:
+            packet, fds = packets.receive(self._line)
+        except OSError:
+            return False
+        kind, pid = packet[:1], int.from_bytes(packet[1:4])
+        if kind == STANDBY and fds:
+            self._dismiss_standby()
+            self._standby = pid, fds.pop()
+        elif kind == WRITER:
+            self._writers.append(pid)
+        elif not packet:
+            self._line.close()
+            self._line = None
+        for fd in fds:
+            os.close(fd)
+        return True
+
+    def _reap(self) -> None:
+        for pid in processes.ended_children():
+            if pid != self._kernel:
+                os.waitpid(pid, 0)
+                continue
+            self._end_kernel()
+            packets.send(self._worker, messages.DIED)
+
+    def _end_kernel(self) -> None:
+        """Kills the kernel and what its cells have started, and notes how the kernel has ended."""
+        if self._kernel:
+            self._exit_code = processes.end_with_group(self._kernel)
+            self._kernel = 0
+        for _ in range(_MAX_UNREAD):
+            if not self._read_line():
+                break
+        _end_children(spared=[*self._writers, self._standby[0] if self._standby else 0])
+
+    def _dismiss_standby(self) -> None:
+        if self._standby is not None:
+            os.close(self._standby[1])
+            self._standby = None
+
+    def _promote(self, control: socket.socket) -> None:
+        if self._standby is None:
+            return
+        (pid, fd), self._standby = self._standby, None
+        with contextlib.suppress(OSError), socket.socket(fileno=fd) as standby:
+            standby.setblocking(False)
+            if processes.is_running_child(pid):
+                packets.send(standby, messages.PROMOTE, control.fileno())
+                self._kernel = pid
+
+    def _fork_kernel(self, control: socket.socket) -> None:
+        self._dismiss_standby()
+        _end_children(spared=self._writers)
+        if self._line is not None:
+            self._line.close()
+        self._line, theirs = socket.socketpair()
+        self._line.setblocking(False)
+        with theirs:
+            try:
+                self._kernel = processes.fork_group()
+            except OSError:
+                return
+            if self._kernel == 0:
+                self._become_kernel(self._line, control, theirs)
+
+    def _become_kernel(
+        self, ours: socket.socket, control: socket.socket, line: socket.socket
+    ) -> NoReturn:
+        try:
+            signal.set_wakeup_fd(-1)
+            signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+            for fd in self._wakeup:
+                os.close(fd)
+            ours.close()
+            self._worker.close()
+            self._run_kernel(control, line)
+        finally:
+            os._exit(1)
+
+
+def _end_children(spared: Collection[int]) -> None:
+    for _ in range(_GENERATIONS):
+        found = [pid for pid in _children() if pid not in spared and processes.is_child(pid)]
+        if not found:
+            return
+        for pid in found:
+            processes.end_with_group(pid)
+
+
+def _children() -> list[int]:
+    try:
+        return [
+            int(pid) for pid in Path(f"/proc/self/task/{os.getpid()}/children").read_text().split()
+        ]
+    except OSError:  # the groups are killed all the same, and the host ends the rest
+        return []

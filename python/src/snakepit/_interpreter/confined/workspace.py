@@ -1,0 +1,133 @@
+"""What the cells of a session have made: the module __main__, and what its variables depend on."""
+
+from __future__ import annotations
+
+import builtins
+import contextlib
+import linecache
+import os
+import reprlib
+import sys
+import types
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+
+from snakepit import errors
+from snakepit._interpreter.messages import MAX_LISTED
+from snakepit._interpreter.plain import cut
+from snakepit._interpreter.results import Variable
+
+# The sources of the newest cells that define functions are kept for tracebacks; in characters.
+_MAX_SOURCES: Final = 1 << 20
+_OF_MODULE: Final = ("__name__", "__doc__", "__package__", "__loader__", "__spec__", "__builtins__")
+_NOT_VARIABLES: Final = frozenset({*_OF_MODULE, "__warningregistry__"})
+_SHORT: Final = (type(None), bool, int, float, complex, str, bytes, range)
+_SIZED: Final = (list, tuple, dict, set, frozenset, bytearray)
+_WITH_SHAPES: Final = ("numpy", "pandas", "polars", "pyarrow", "scipy", "torch")
+
+
+class Surroundings(msgspec.Struct):
+    """What a checkpoint has beside the variables."""
+
+    cells: int
+    sources: dict[str, str]
+    imports: list[str]
+    paths: list[str]
+    """What cells have added to sys.path. These and cwd are relative if they are in the folder."""
+    cwd: str
+
+
+class Workspace:
+    """Replaces __main__, so that pickle and multiprocessing find what cells define."""
+
+    def __init__(self, folder: Path) -> None:
+        """Makes an empty namespace, whose cells can import from the folder."""
+        self.folder = folder.resolve()
+        self.cells = 0
+        """How many cells have run."""
+        self.imports: dict[str, None] = {}
+        """The modules that the cells' import statements name."""
+        self._sources: dict[str, str] = {}
+        self._worker_main = sys.modules["__main__"]  # its functions are still running
+        module = sys.modules["__main__"] = types.ModuleType("__main__")
+        self.namespace: dict[str, Any] = vars(module)
+        self.namespace["__builtins__"] = builtins
+        sys.argv[:] = [""]
+        sys.dont_write_bytecode = True
+        # Last, so that a file like random.py or csv.py breaks no library.
+        sys.path[:] = [*(path for path in sys.path if path != str(self.folder)), str(self.folder)]
+        self._first_paths = set(sys.path)
+
+    def variables(self) -> dict[str, Any]:
+        """Gives what the cells have bound."""
+        items = self.namespace.copy().items()
+        return {k: v for k, v in items if isinstance(k, str) and k not in _NOT_VARIABLES}
+
+    def listing(self) -> list[Variable]:
+        """Describes the variables, and runs none of the cells' code for that."""
+        found = {k: v for k, v in self.variables().items() if not k.startswith("__")}
+        if len(found) > MAX_LISTED:
+            text = f"the session has more than {MAX_LISTED} variables"
+            raise errors.PayloadTooLargeError(text, hint="list a part of them in a cell")
+        return [
+            Variable(cut(name, 256), cut(type(value).__name__, 256), cut(_summary(value), 256))
+            for name, value in found.items()
+        ]
+
+    def add_source(self, name: str, source: str) -> None:
+        """Lets tracebacks and inspect show a cell's lines."""
+        self._sources[name] = source
+        linecache.cache[name] = len(source), None, [f"{s}\n" for s in source.split("\n")], name
+        size = sum(map(len, self._sources.values()))
+        while size > _MAX_SOURCES and len(self._sources) > 1:
+            oldest = next(iter(self._sources))
+            size -= len(self._sources[oldest])
+            self.drop_source(oldest)
+
+    def drop_source(self, name: str) -> None:
+        """Forgets a cell's lines."""
+        self._sources.pop(name, None)
+        linecache.cache.pop(name, None)
+
+    def surroundings(self) -> Surroundings:
+        """Gives what a checkpoint has beside the variables."""
+        imports = [name for name in self.imports if name in sys.modules]
+        added = [self._relative(str(path)) for path in sys.path if path not in self._first_paths]
+        try:
+            cwd = self._relative(str(Path.cwd()))
+        except OSError:  # it's removed
+            cwd = "."
+        return Surroundings(self.cells, self._sources, imports, added, cwd)
+
+    def adopt(self, found: Surroundings) -> None:
+        """Takes a checkpoint's surroundings. The caller imports its modules."""
+        self.cells = found.cells
+        self.imports = dict.fromkeys(found.imports)
+        for name, source in found.sources.items():
+            self.add_source(name, source)
+        sys.path[:0] = [str(self.folder / path) for path in found.paths]
+        with contextlib.suppress(OSError):
+            os.chdir(self.folder / found.cwd)
+
+    def _relative(self, path: str) -> str:
+        is_inside = Path(path).is_relative_to(self.folder)
+        return cut(str(Path(path).relative_to(self.folder)) if is_inside else path, 4096)
+
+
+def _summary(value: Any) -> str:
+    kind = type(value)
+    with contextlib.suppress(Exception):  # as for an integer with too many digits
+        if kind in _SHORT:
+            return reprlib.repr(value[:256] if kind in (str, bytes) else value)
+        if kind in _SIZED:
+            return f"length {len(value)}"
+        if kind is types.ModuleType:
+            return str(value.__name__)
+        if kind is types.FunctionType:
+            code = value.__code__
+            return f"({', '.join(code.co_varnames[: code.co_argcount + code.co_kwonlyargcount])})"
+        if kind.__module__.partition(".")[0] in _WITH_SHAPES:
+            return f"shape {tuple(value.shape)}" if value.shape else str(value)
+    return ""

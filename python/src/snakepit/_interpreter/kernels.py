@@ -1,0 +1,143 @@
+"""The worker's link to the supervisor, and through it to the session's current kernel."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import os
+import signal
+import socket
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final, NoReturn
+
+from snakepit._interpreter import messages, packets
+from snakepit._interpreter.exchange import Exchange, KernelGoneError
+
+if TYPE_CHECKING:
+    from snakepit._interpreter.output import Output
+
+# How long the supervisor may take to end a kernel with all of its memory, in seconds.
+_PATIENCE: Final = 60.0
+# A supervisor sends one notice before its answer, or none.
+_MAX_NOTICES: Final = 4
+
+
+class SupervisorError(Exception):
+    """The supervisor has ended, or doesn't keep to its protocol."""
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """The replacement of a kernel."""
+
+    has_kernel: bool
+    exit_code: int
+    """That of the old kernel; negative for a signal."""
+
+    def cause(self) -> str:
+        """Says how the old kernel has ended."""
+        if self.exit_code >= 0:
+            return f"it has exited with status {self.exit_code}"
+        if self.exit_code == -signal.SIGKILL:
+            return "it was killed by SIGKILL, as happens when memory runs out"
+        if self.exit_code == -signal.SIGPROF:
+            return "it has used up the CPU time that sandbox_cpu_time allows a cell"
+        names = {-number: number.name for number in signal.Signals}
+        return f"it was killed by {names.get(self.exit_code, f'signal {-self.exit_code}')}"
+
+
+class Kernels:
+    """Opens requests, and replaces the kernel. One thread uses it at a time."""
+
+    def __init__(self, pid: int, supervisor: socket.socket, outputs: tuple[Output, Output]) -> None:
+        """Takes the worker's child, the socket to it, and its standard output and error."""
+        supervisor.settimeout(_PATIENCE)
+        self.outputs = outputs
+        self._pid = pid
+        self._supervisor = supervisor
+        self._kernel: socket.socket | None = None
+
+    def start(self) -> None:
+        """Waits until the sandbox is entered and the first kernel is forked.
+
+        Raises:
+            SupervisorError: with the reason why not.
+        """
+        if not self._replace(messages.FRESH).has_kernel:
+            raise SupervisorError("no process can be forked for the cells; is a limit too low?")
+
+    def close(self) -> None:
+        """Ends all confined processes, and waits for that."""
+        self._supervisor.close()
+        if self._kernel is not None:
+            self._kernel.close()
+        for output in self.outputs:
+            os.close(output.fd)
+        os.waitpid(self._pid, 0)
+
+    def open(self, request: messages.Request, *fds: int) -> Exchange:
+        """Sends a request with some descriptors.
+
+        Raises:
+            KernelGoneError: the kernel takes none.
+        """
+        if self._kernel is None:
+            raise KernelGoneError
+        ours, theirs = socket.socketpair()
+        with theirs:
+            try:
+                packets.send(self._kernel, b"r", theirs.fileno(), *fds)
+            except OSError:
+                ours.close()
+                raise KernelGoneError from None
+        exchange = Exchange(ours, self._supervisor.fileno(), self.outputs)
+        exchange.send(request)
+        return exchange
+
+    def renew(self) -> Change:
+        """Ends the kernel, its standby and their children, and starts an empty kernel."""
+        return self._replace_or_exit(messages.FRESH)
+
+    def promote(self) -> Change:
+        """Ends the kernel and its children, and makes its standby the kernel."""
+        return self._replace_or_exit(messages.PROMOTE)
+
+    def _replace_or_exit(self, order: bytes) -> Change:
+        try:
+            return self._replace(order)
+        except SupervisorError as e:
+            _exit_worker(e)
+
+    def _replace(self, order: bytes) -> Change:
+        ours, theirs = socket.socketpair()
+        ours.setblocking(False)
+        old, self._kernel = self._kernel, ours
+        with theirs, contextlib.suppress(OSError):  # it may have said why before it ended
+            packets.send(self._supervisor, order, theirs.fileno())
+        try:
+            return self._answer()
+        finally:
+            if old is not None:
+                old.close()
+
+    def _answer(self) -> Change:
+        for _ in range(_MAX_NOTICES):
+            try:
+                packet = packets.receive_plain(self._supervisor)
+            except OSError as e:
+                msg = f"the supervisor doesn't answer: {e}"
+                raise SupervisorError(msg) from None
+            if packet == messages.FAILED:
+                self.outputs[1].drain()
+                raise SupervisorError(self.outputs[1].text().strip())
+            if len(packet) == messages.ANSWER.size:
+                return Change(*messages.ANSWER.unpack(packet))
+            if packet != messages.DIED:
+                break
+        raise SupervisorError("the supervisor has ended")
+
+
+def _exit_worker(cause: SupervisorError) -> NoReturn:
+    """A worker with gRPC's threads can't fork another supervisor. Its host restores the session."""
+    logging.getLogger("snakepit").error("the interpreter's worker ends: %r", str(cause))
+    os._exit(1)

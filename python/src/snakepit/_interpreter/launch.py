@@ -1,0 +1,99 @@
+"""The steps before the worker serves: imports in the forkserver, and the fork of the supervisor."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import importlib.util
+import logging
+import os
+import socket
+import sys
+import warnings
+from typing import TYPE_CHECKING, Final
+
+from snakepit._interpreter.confined import entry
+from snakepit._interpreter.kernels import Kernels, SupervisorError
+from snakepit._interpreter.output import Output
+from snakepit._sandbox import policy as policies
+from snakepit._sessions.folder import own_folder
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+PRELOAD: Final = "numpy,pandas,matplotlib.pyplot"
+"""The modules that a forkserver imports if they are installed, unless adapter_args name others."""
+
+_forked: list[Kernels | Exception] = []
+
+
+def import_ahead(arguments: Mapping[str, str]) -> None:
+    """Imports, in a forkserver, the modules whose memory and import all sessions share.
+
+    Raises:
+        ImportError: a module that the adapter's argument preload names is missing.
+    """
+    os.environ.setdefault("MPLBACKEND", "agg")
+    for name in arguments.get("preload", PRELOAD).replace(",", " ").split():
+        if "preload" in arguments:
+            importlib.import_module(name)
+        elif importlib.util.find_spec(name.partition(".")[0]) is not None:
+            _try_import(name)
+    entry.import_ahead()
+
+
+def _try_import(name: str) -> None:
+    try:
+        importlib.import_module(name)
+    except Exception as e:  # noqa: BLE001  a cell that imports it gets the error
+        logging.getLogger("snakepit").warning("%s can't be imported ahead: %r", name, e)
+
+
+def fork_supervisor() -> None:
+    """Forks the first confined process, on the main thread and before gRPC starts.
+
+    A failure waits for take_kernels, whose caller can tell the host.
+    """
+    try:
+        folder = own_folder()
+        if folder is not None:
+            _forked.append(start(folder, policies.from_environment()))
+    except (OSError, policies.SandboxError) as e:
+        _forked.append(e)
+
+
+def take_kernels() -> Kernels:
+    """Gives what fork_supervisor has made, once.
+
+    Raises:
+        Exception: why it has failed.
+    """
+    if not _forked:
+        msg = "builtin:interpreter needs a host that gives each session a worker of its own"
+        raise SupervisorError(msg)
+    found = _forked.pop()
+    if isinstance(found, Exception):
+        raise found
+    return found
+
+
+def start(folder: Path, policy: policies.Policy | None) -> Kernels:
+    """Forks a supervisor for a folder. It ends with the calling thread."""
+    ours, theirs = socket.socketpair()
+    (out, their_out), (err, their_err) = os.pipe(), os.pipe()
+    for stream in (sys.stdout, sys.stderr):
+        with contextlib.suppress(Exception):
+            stream.flush()
+    with warnings.catch_warnings(action="ignore"):  # of Arrow's idle threads
+        pid = os.fork()
+    if pid == 0:
+        entry.run(theirs, (their_out, their_err), folder, policy)
+    theirs.close()
+    os.close(their_out)
+    os.close(their_err)
+    outputs = Output("stdout", out), Output("stderr", err)
+    if policy is not None and policy.output:
+        for output in outputs:
+            output.max_streamed = policy.output
+    return Kernels(pid, ours, outputs)

@@ -1,0 +1,136 @@
+"""The succession of a session's kernels: who has the variables after a death, and what is lost."""
+
+from __future__ import annotations
+
+import socket
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from snakepit import errors
+from snakepit._interpreter import messages
+from snakepit._interpreter.exchange import KernelGoneError
+from snakepit._interpreter.messages import News
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from snakepit._interpreter.kernels import Kernels
+    from snakepit._interpreter.results import FileEntry
+
+T = TypeVar("T")
+
+PATIENCE: Final = 20.0
+"""How many seconds a kernel may take for a request that runs none of the session's code."""
+# The same for a request that pickles, copies or unpickles all variables.
+_LONG_PATIENCE: Final = 600.0
+# So many standbys in a row may die before they answer.
+_PROMOTIONS: Final = 3
+# Each attempt to unpickle that kills its kernel rules one more object out.
+_UNPACK_ATTEMPTS: Final = 8
+
+
+class Lineage:
+    """Replaces kernels, and keeps the account of it. One thread uses it at a time."""
+
+    def __init__(self, kernels: Kernels) -> None:
+        """Takes kernels of which the first one has started."""
+        self.kernels = kernels
+        self.news = News()
+        self.cells = 0
+        """How many cells the variables have seen."""
+        self.is_lost = False
+        """No process has the variables, and there is no kernel."""
+        self.cause = ""
+        """How the kernel before the last rollback has ended."""
+        self.files: list[FileEntry] = []
+        """The files that had changed at the last rollback."""
+        self._has_lost_threads = False
+
+    def take_news(self) -> News:
+        """Gives what no result has told yet."""
+        news, self.news = self.news, News()
+        return news
+
+    def renew(self) -> None:
+        """Goes on in a kernel without variables.
+
+        Raises:
+            ExhaustedError: the system allows no further process.
+        """
+        self.cells, self._has_lost_threads = 0, False
+        if not self.kernels.renew().has_kernel:
+            self.is_lost = True
+            raise errors.make("worker_busy", "no process can be forked for the session's cells")
+
+    def roll_back(self, *, after_timeout: bool) -> None:
+        """Goes on with the standby's variables, or sets is_lost."""
+        status = self._promote()
+        if status is None:
+            self.is_lost = True
+            return
+        if status.cells < self.cells:  # the kernel had no standby yet for its last cell
+            self.news.add(News(is_lost=True, lost_calls=self.cells - status.cells))
+        self.cells, self.files = status.cells, status.files
+        # The cell may have waited for a thread that an earlier rollback has taken for needless.
+        is_suspect = after_timeout and self._has_lost_threads
+        self._has_lost_threads |= status.had_threads
+        if status.misses_threads or is_suspect:
+            self._move()
+
+    def restore(self, read: messages.Read, fd: int, check: Callable[[], None]) -> None:
+        """Lets a new kernel read variables from a socket, and unpickle them.
+
+        Raises:
+            Error: the kernel can't read them.
+            KernelGoneError: it has died, and no attempt is left.
+        """
+        with self.kernels.open(read, fd) as exchange:
+            exchange.expect(messages.Done, check, _LONG_PATIENCE)
+        unpacked = self._unpack(check)
+        self.cells = unpacked.cells
+        self.news.add(unpacked.news)
+        self.news.is_restored = True
+
+    def _unpack(self, check: Callable[[], None]) -> messages.Unpacked:
+        for attempt in range(_UNPACK_ATTEMPTS + 1):
+            try:
+                with self.kernels.open(messages.Unpack(attempt == _UNPACK_ATTEMPTS)) as exchange:
+                    return exchange.expect(messages.Unpacked, check, _LONG_PATIENCE)
+            except KernelGoneError:
+                if not self.kernels.promote().has_kernel:
+                    break
+        raise KernelGoneError
+
+    def _promote(self) -> messages.Status | None:
+        self.files = []
+        for attempt in range(_PROMOTIONS):
+            change = self.kernels.promote()
+            if attempt == 0:
+                self.cause = change.cause()
+            if not change.has_kernel:
+                break
+            try:
+                with self.kernels.open(messages.Report()) as exchange:
+                    return exchange.expect(messages.Status, _go_on, PATIENCE)
+            except (KernelGoneError, errors.Error):
+                continue
+        return None
+
+    def _move(self) -> None:
+        """Pickles the variables into a new kernel, whose libraries start their threads anew."""
+        reader, writer = socket.socketpair()
+        with reader:
+            try:
+                save = messages.Save(News(), to_kernel=True)
+                with writer, self.kernels.open(save, writer.fileno()) as exchange:
+                    exchange.expect(messages.Ready, _go_on, _LONG_PATIENCE)
+            except (KernelGoneError, errors.Error):
+                return  # variables without threads are better than none
+            try:
+                self.renew()
+                self.restore(messages.Read(from_kernel=True), reader.fileno(), _go_on)
+            except (KernelGoneError, errors.Error):
+                self.is_lost = True
+
+
+def _go_on() -> None:
+    """A rollback goes on whatever becomes of the call."""

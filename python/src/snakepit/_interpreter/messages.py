@@ -1,0 +1,255 @@
+"""The messages between the worker and a kernel.
+
+Each request has a stream socket of its own, so a kernel that dies in the middle of a frame spoils
+no later request. A frame is its length in four bytes, big-endian, and then msgpack.
+"""
+
+# The annotations aren't postponed: msgspec reads them.
+
+import struct
+from typing import Annotated, Final
+
+import msgspec
+
+from snakepit._interpreter.results import CellError, FileEntry, Variable
+
+MAX_NAMES: Final = 1000
+"""How many files or variables a result names."""
+MAX_LISTED: Final = 10_000
+"""How many files or variables a listing has."""
+MAX_PICTURE: Final = 16 << 20
+MAX_HOST_CALL: Final = 32 << 20
+
+Count = Annotated[int, msgspec.Meta(ge=0, le=1 << 40)]
+Name = Annotated[str, msgspec.Meta(max_length=4096)]
+Files = Annotated[list[FileEntry], msgspec.Meta(max_length=MAX_NAMES)]
+
+# The supervisor's socket has packets: FRESH or PROMOTE with the next kernel's socket, answered by
+# ANSWER. Between them it sends DIED when a kernel has ended.
+FRESH: Final = b"f"
+PROMOTE: Final = b"p"
+DIED: Final = b"d"
+FAILED: Final = b"!"
+"""The sandbox can't be entered, and standard error says why."""
+ANSWER: Final = struct.Struct(">?i")
+"""Whether there is a next kernel, and the exit code of the last one; negative for a signal."""
+
+
+class News(msgspec.Struct):
+    """What has happened to a session and no result has told yet. Checkpoints have it."""
+
+    is_restored: bool = False
+    is_lost: bool = False
+    lost_calls: Count = 0
+    not_kept: Annotated[list[Name], msgspec.Meta(max_length=MAX_NAMES)] = []
+    previous_rolled_back: bool = False
+
+    def add(self, other: "News") -> None:
+        """Adds later news."""
+        self.is_restored |= other.is_restored
+        self.is_lost |= other.is_lost
+        self.lost_calls += other.lost_calls
+        self.not_kept = list(dict.fromkeys(self.not_kept + other.not_kept))[:MAX_NAMES]
+        self.previous_rolled_back |= other.previous_rolled_back
+
+
+class _Message(msgspec.Struct, tag=True):
+    pass
+
+
+# From the worker.
+
+
+class Run(_Message):
+    """Is answered by Ready, and after Proceed by any Pictures and HostCalls, and by Ended."""
+
+    code: str
+    max_value: int
+    tables: bool
+    """Host tools read data frames as tables."""
+
+
+class PutFile(_Message):
+    """Is answered by Done."""
+
+    name: str
+    content: bytes
+
+
+class GetFile(_Message):
+    """Is answered by Content."""
+
+    name: str
+    max_size: int
+
+
+class ListFiles(_Message):
+    """Is answered by Listing."""
+
+
+class RemoveFiles(_Message):
+    """Is answered by Done."""
+
+
+class ListVariables(_Message):
+    """Is answered by Variables."""
+
+
+class Report(_Message):
+    """Is answered by Status."""
+
+
+class Save(_Message):
+    """Comes with a socket to write to. Is answered by Ready after the fork, and then by Done."""
+
+    news: News
+    to_kernel: bool = False
+    """Another kernel reads the socket, not the store. Ready then means that all is pickled."""
+    holds_calls: bool = False
+    """A file has changed during the last checkpoint, so the calls wait for this one."""
+
+
+class Read(_Message):
+    """Comes with a socket to read from. Is answered by Done."""
+
+    from_kernel: bool = False
+    with_files: bool = False
+
+
+class Unpack(_Message):
+    """Makes variables of what Read has read. Is answered by Unpacked."""
+
+    gives_up: bool
+    """Earlier attempts have killed too many kernels: name all variables as not kept."""
+
+
+class Proceed(_Message):
+    """Lets a cell begin, and later keeps what it has done. The socket's end means no."""
+
+
+class HostAnswer(_Message):
+    """Answers a HostCall; reason is empty on success."""
+
+    payload: bytes = b""
+    reason: str = ""
+    message: str = ""
+
+
+# From a kernel.
+
+
+class Ready(_Message):
+    """A cell can begin, or a child has a copy of the variables."""
+
+
+class Picture(_Message):
+    """A PNG, a JPEG or a GIF."""
+
+    content: bytes
+
+
+class HostCall(_Message):
+    """Calls a host tool. The worker passes the arguments on without decoding them."""
+
+    tool: Annotated[str, msgspec.Meta(max_length=64)]
+    payload: bytes
+
+
+class Ended(_Message):
+    """The kernel forks its next standby after Proceed, and exits without that."""
+
+    value: str | None = None
+    data: bytes | None = None
+    """JSON."""
+    files: Files = []
+    error: CellError | None = None
+    left_out: Annotated[list[Name], msgspec.Meta(max_length=8)] = []
+    """Sentences about what is too large for the result."""
+    must_roll_back: bool = False
+
+
+class Listing(_Message):
+    """The files of the folder."""
+
+    files: Annotated[list[FileEntry], msgspec.Meta(max_length=MAX_LISTED)]
+
+
+class Content(_Message):
+    """The bytes of a file."""
+
+    content: bytes
+
+
+class Variables(_Message):
+    """The variables of the session."""
+
+    variables: Annotated[list[Variable], msgspec.Meta(max_length=MAX_LISTED)]
+
+
+class Status(_Message):
+    """What a standby says when it has taken over."""
+
+    cells: Count
+    """How many cells its variables have seen."""
+    files: Files
+    misses_threads: bool
+    """A library may wait for threads that the fork hasn't copied."""
+    had_threads: bool
+    """The fork hasn't copied some threads, whether or not they seem to be needed."""
+
+
+class Unpacked(_Message):
+    """The variables are back."""
+
+    cells: Count
+    news: News
+
+
+class Done(_Message):
+    """The request has succeeded."""
+
+
+class Refusal(_Message):
+    """Answers any request but Run."""
+
+    reason: Name
+    message: Name
+
+
+Request = (
+    Run
+    | PutFile
+    | GetFile
+    | ListFiles
+    | RemoveFiles
+    | ListVariables
+    | Report
+    | Save
+    | Read
+    | Unpack
+)
+Order = Request | Proceed | HostAnswer
+Reply = (
+    Ready
+    | Picture
+    | HostCall
+    | Ended
+    | Listing
+    | Content
+    | Variables
+    | Status
+    | Unpacked
+    | Done
+    | Refusal
+)
+
+requests: Final = msgspec.msgpack.Decoder(Order)
+replies: Final = msgspec.msgpack.Decoder(Reply)
+
+
+def frame(message: Order | Reply) -> bytearray:
+    """Encodes a message with its length."""
+    data = bytearray(4)
+    msgspec.msgpack.Encoder().encode_into(message, data, 4)
+    data[:4] = (len(data) - 4).to_bytes(4)
+    return data

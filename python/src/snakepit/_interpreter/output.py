@@ -1,0 +1,74 @@
+"""Reads what the confined processes write to descriptors 1 and 2, and bounds it."""
+
+from __future__ import annotations
+
+import codecs
+import os
+from typing import Final
+
+DEFAULT_LIMIT: Final = 64 << 10
+MAX_STREAMED: Final = 8 << 20
+
+_READ: Final = 1 << 16
+# A pipe holds at most 1 MiB, so this many reads get all that was written before they began.
+_READS_TO_EMPTY: Final = 17
+
+
+class Output:
+    """One of the two pipes, and what has come through it since the last cell's end."""
+
+    def __init__(self, name: str, fd: int) -> None:
+        """Takes the reading end."""
+        os.set_blocking(fd, False)
+        self.name = name
+        self.fd = fd
+        self.is_open = True
+        self.limit = DEFAULT_LIMIT
+        """How many bytes the result has: half from the beginning, and half from the end."""
+        self.max_streamed = MAX_STREAMED
+        """How many bytes the chunks of a cell have."""
+        self.clear()
+
+    def clear(self) -> None:
+        """Forgets what has been read."""
+        self._head = bytearray()
+        self._tail = bytearray()
+        self._size = 0
+        self._unsent = bytearray()
+        self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
+
+    def read(self) -> bool:
+        """Reads once, without waiting; False if nothing was there."""
+        try:
+            data = os.read(self.fd, _READ)
+        except BlockingIOError:
+            return False
+        self.is_open = bool(data)
+        self._unsent += data[: max(self.max_streamed - self._size, 0)]
+        self._size += len(data)
+        room = self.limit // 2 - len(self._head)
+        self._head += data[:room]
+        self._tail += data[room:]
+        del self._tail[: -(self.limit // 2)]
+        return self.is_open
+
+    def drain(self) -> None:
+        """Reads what is in the pipe. It ends also if a process goes on writing."""
+        for _ in range(_READS_TO_EMPTY):
+            if not self.read():
+                return
+
+    def next_chunk(self) -> str:
+        """Takes the next text for a caller that streams; empty if there is none."""
+        text = self._decoder.decode(self._unsent[:_READ])
+        del self._unsent[:_READ]
+        return text
+
+    def left_out(self) -> int:
+        """Counts the bytes that text lacks."""
+        return self._size - len(self._head) - len(self._tail)
+
+    def text(self) -> str:
+        """Gives the text for the result."""
+        gap = f"\n[… {self.left_out()} bytes left out …]\n" if self.left_out() else ""
+        return (self._head + gap.encode() + self._tail).decode(errors="replace")

@@ -1,0 +1,87 @@
+"""What the interpreter's tools return. The docstrings become the schemas that models read."""
+
+# The annotations aren't postponed: msgspec reads them.
+
+from typing import Any, Literal
+
+import msgspec
+
+from snakepit._api.file import File
+
+State = Literal["kept", "rolled_back", "restored", "lost"]
+
+
+class FileEntry(msgspec.Struct):
+    """A file in the session's folder.
+
+    Attributes:
+        name: its path below the folder, as get_file takes it.
+        size: its size in bytes.
+    """
+
+    name: str
+    size: int
+
+
+class Variable(msgspec.Struct):
+    """A variable of the session.
+
+    Attributes:
+        name: its name.
+        type: the name of its type.
+        summary: its shape, its length or a short value.
+    """
+
+    name: str
+    type: str
+    summary: str
+
+
+class CellError(msgspec.Struct):
+    """Why a cell hasn't run to its end.
+
+    Attributes:
+        type: the exception's class, or Timeout, or Crash if the process has died.
+        message: the exception's text.
+        traceback: the traceback with the cell's lines; empty for Timeout and Crash.
+    """
+
+    type: str
+    message: str
+    traceback: str = ""
+
+
+class Result(msgspec.Struct):
+    """What a cell has done.
+
+    Attributes:
+        stdout: what it has printed.
+        stderr: its warnings and other error output.
+        value: the last expression as a notebook shows it; null if there is none.
+        data: that value as JSON, if it consists of numbers, texts, lists and dicts; else null.
+        images: its figures and pictures.
+        files: the files that are new or changed.
+        error: null if the cell has run to its end.
+        state: kept: the variables are as this cell has left them. rolled_back: they are as before
+            this cell. restored: as kept, but they were loaded from a checkpoint first. lost: what
+            earlier calls did to them is missing.
+        not_kept: the variables and files that couldn't be restored, and are gone.
+        lost_calls: how many earlier calls are known to be missing.
+        previous_rolled_back: the previous cell was stopped without a result, and is undone.
+        truncated: a part of the output, the value, the images or the list of files is left out.
+        notes: sentences that explain the state and what is left out.
+    """
+
+    stdout: str
+    stderr: str
+    value: str | None
+    data: Any
+    images: list[File]
+    files: list[FileEntry]
+    error: CellError | None
+    state: State
+    not_kept: list[str]
+    lost_calls: int
+    previous_rolled_back: bool
+    truncated: bool
+    notes: list[str]

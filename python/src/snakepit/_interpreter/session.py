@@ -1,0 +1,230 @@
+"""The one session of a worker: its calls, its checkpoints, and the rollbacks between them."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import threading
+from functools import partial
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from snakepit import errors
+from snakepit._interpreter import messages
+from snakepit._interpreter.cellrun import CellRun
+from snakepit._interpreter.exchange import TICK, KernelGoneError
+from snakepit._interpreter.lineage import PATIENCE, Lineage
+from snakepit._interpreter.messages import News
+from snakepit._interpreter.results import CellError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from snakepit._calls.call import Call
+    from snakepit._interpreter.kernels import Kernels
+    from snakepit._interpreter.results import Result
+    from snakepit._sessions.memory.stay import Stay
+    from snakepit._sessions.memory.store import Connection
+
+T = TypeVar("T")
+
+# So many kernels may die before they have begun a request.
+_ATTEMPTS: Final = 4
+
+
+class _LateError(Exception):
+    """The result can't wait for the rollback any longer."""
+
+
+class Session:
+    """Gives the kernel to one request at a time, and replaces it when it dies.
+
+    A rollback runs on a thread of its own, since it may take longer than a cancel allows.
+    """
+
+    def __init__(self, kernels: Kernels) -> None:
+        """Takes kernels of which the first one has started."""
+        self._kernels = kernels
+        self._lock = threading.Lock()
+        # Guarded by the lock, and used by the rollback's thread while that runs.
+        self._lineage = Lineage(kernels)
+        self._rollback: threading.Thread | None = None
+        self._stay: Stay | None = None
+        self._is_used = False
+        self._holds_calls = False
+
+    def run(self, call: Call, code: str, timeout: float | None) -> Result:
+        """Runs a cell."""
+        cell = CellRun(call, self._kernels.outputs, timeout)
+        self._serve(call, partial(self._run_cell, call, cell, code))
+        if not cell.is_rolled_back:
+            return cell.result(self._lineage.take_news())
+        news = News()
+        try:
+            news = self._serve(call, partial(self._conclude, cell), partial(_check, call, cell))
+        except _LateError:
+            pass
+        except BaseException:  # the caller gets no result
+            self._lineage.news.previous_rolled_back = True
+            raise
+        cell.error = cell.error or _crash(cell.fault or "it has died")
+        return cell.result(news)
+
+    def ask(self, call: Call, request: messages.Request, kind: type[T]) -> T:
+        """Sends a request that can be repeated, and gives its answer."""
+
+        def ask_once() -> T:
+            with self._kernels.open(request) as exchange:
+                if isinstance(request, messages.GetFile):
+                    exchange.max_frame += request.max_size
+                return exchange.expect(kind, call.raise_if_stopped, PATIENCE)
+
+        return self._serve(call, ask_once)
+
+    def reset(self, call: Call) -> None:
+        """Goes on without variables."""
+        self._serve(call, self._lineage.renew)
+        self._lineage.take_news()
+
+    def load(self, stay: Stay, store: Connection | None, check: Callable[[], None]) -> None:
+        """Goes on with a checkpoint's variables, or with none."""
+        with self._turn(check):
+            try:
+                self._load(store, check)
+            except KernelGoneError:
+                text = "the interpreter has died while it loaded the session's checkpoint"
+                hint = "the checkpoint is kept; raise max_memory, or close the session"
+                raise errors.InternalError(text, hint=hint) from None
+            loss = stay.take_loss()
+            if loss is not None and (loss.calls or not loss.is_exact):
+                self._lineage.news.add(News(is_lost=True, lost_calls=loss.calls))
+            self._stay, self._lineage.is_lost = stay, False
+
+    def save(self, store: Connection) -> None:
+        """Lets a child of the kernel write a checkpoint. Calls go on once that child is forked."""
+        with contextlib.ExitStack() as stack:
+            with self._turn(store.check):
+                if self._lineage.is_lost:
+                    self._give_up_stay()
+                    raise errors.make("session_not_found", "the session's interpreter has died")
+                request = messages.Save(self._lineage.news, holds_calls=self._holds_calls)
+                self._holds_calls = False
+                try:
+                    exchange = stack.enter_context(self._kernels.open(request, store.fileno()))
+                    exchange.expect(messages.Ready, store.check, PATIENCE)
+                except KernelGoneError:
+                    self._begin_rollback()
+                    raise errors.make("worker_busy", "the interpreter is being replaced") from None
+            exchange.detach()
+            try:
+                exchange.expect(messages.Done, store.check, None)
+            except KernelGoneError:
+                raise errors.InternalError("the writer of the checkpoint has died") from None
+            except errors.ConflictError as e:
+                self._holds_calls = True
+                raise errors.make("worker_busy", e.message) from None
+
+    def _serve(
+        self, call: Call, work: Callable[[], T], check: Callable[[], None] | None = None
+    ) -> T:
+        """Does some work with a live kernel that has the session's variables."""
+        for _ in range(_ATTEMPTS):
+            if call.request.session:
+                call.stay()  # it calls load if that's needed
+            with self._turn(check or call.raise_if_stopped):
+                self._is_used = True
+                if self._lineage.is_lost:
+                    self._give_up_stay()
+                    continue
+                try:
+                    return work()
+                except KernelGoneError:
+                    self._begin_rollback()
+        text = "the session's interpreter dies again and again before it answers"
+        raise errors.InternalError(text, hint="call reset, or close the session")
+
+    @contextlib.contextmanager
+    def _turn(self, check: Callable[[], None]) -> Iterator[None]:
+        while not self._lock.acquire(timeout=TICK):
+            check()
+        try:
+            while self._rollback is not None and self._rollback.is_alive():
+                check()
+                self._rollback.join(TICK)
+            yield
+        finally:
+            self._lock.release()
+
+    def _run_cell(self, call: Call, cell: CellRun, code: str) -> None:
+        with self._kernels.open(cell.request(code)) as exchange:
+            exchange.expect(messages.Ready, call.raise_if_stopped, PATIENCE)
+            try:
+                cell.follow(exchange)
+                for chunk in cell.end_output():
+                    call.deliver(chunk, None)
+            except BaseException:  # the caller gets no result
+                self._lineage.news.previous_rolled_back = True
+                self._begin_rollback()
+                raise
+            if cell.is_rolled_back:
+                self._begin_rollback(after_timeout=cell.has_timed_out)
+                return
+            self._lineage.cells += 1
+            with contextlib.suppress(KernelGoneError):  # the next rollback counts the cell as lost
+                exchange.send(messages.Proceed())
+
+    def _conclude(self, cell: CellRun) -> News:
+        cell.files = self._lineage.files
+        cell.error = cell.error or _crash(cell.fault or self._lineage.cause)
+        return self._lineage.take_news()
+
+    def _begin_rollback(self, *, after_timeout: bool = False) -> None:
+        work = partial(self._roll_back, after_timeout=after_timeout)
+        self._rollback = threading.Thread(target=work, name="interpreter-rollback", daemon=True)
+        self._rollback.start()
+
+    def _roll_back(self, *, after_timeout: bool) -> None:
+        try:
+            self._lineage.roll_back(after_timeout=after_timeout)
+        except Exception:  # as when the worker has no descriptor left
+            logging.getLogger("snakepit").exception("the rollback of a cell has failed")
+            self._lineage.is_lost = True
+        for output in self._kernels.outputs:  # what the stopped cell has still written
+            output.drain()
+            output.clear()
+
+    def _give_up_stay(self) -> None:
+        """Makes the next use load the last checkpoint. A call without a session has none."""
+        if self._stay is not None:
+            self._stay.number, self._stay.epoch = 0, None
+            return
+        cells = self._lineage.cells
+        self._lineage.renew()
+        self._lineage.is_lost = False
+        self._lineage.news.add(News(is_lost=cells > 0, lost_calls=cells))
+
+    def _load(self, store: Connection | None, check: Callable[[], None]) -> None:
+        # When only the variables are lost, the folder is newer than any checkpoint.
+        keeps_files = self._lineage.is_lost and self._stay is not None
+        was_used, self._is_used = self._is_used, True
+        if was_used:
+            self._lineage.renew()
+        if not keeps_files:
+            self._lineage.take_news()
+        if store is not None:
+            self._lineage.restore(messages.Read(with_files=not keeps_files), store.fileno(), check)
+        elif was_used and not keeps_files:
+            with self._kernels.open(messages.RemoveFiles()) as exchange:
+                exchange.expect(messages.Done, check, PATIENCE)
+        for output in self._kernels.outputs:  # what the imports of the variables have written
+            output.drain()
+            output.clear()
+
+
+def _check(call: Call, cell: CellRun) -> None:
+    call.raise_if_stopped()
+    if cell.is_late():
+        raise _LateError
+
+
+def _crash(cause: str) -> CellError:
+    return CellError("Crash", f"the process that ran the cell has ended: {cause}")
