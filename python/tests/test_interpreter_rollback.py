@@ -97,6 +97,14 @@ def test_next_result_tells_of_a_cancelled_cell(nb, sleeps):
     assert not nb.run("x").previous_rolled_back
 
 
+def test_cell_that_fills_its_memory_with_small_objects_is_told_so(nb):
+    limit = "import resource as r; size = int(open('/proc/self/statm').read().split()[5]) * 4096\n"
+    nb.value(limit + "r.setrlimit(r.RLIMIT_DATA, (size + (24 << 20),) * 2)")
+    result = nb.run("while True: x = [x]")
+    assert (result.state, result.error["type"]) == ("rolled_back", "MemoryError")
+    assert nb.value("x") == [1]
+
+
 def test_random_goes_on_as_before_the_cell(nb):
     nb.run("import random; random.seed(1)")
     nb.run("random.random()\n" + SEGFAULT)

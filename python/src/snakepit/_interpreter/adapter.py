@@ -51,13 +51,12 @@ class Interpreter(Adapter, Keeper):
         kernels = launch.take_kernels()
         kernels.start()
         for stream in kernels.outputs:
-            stream.limit = self._max_output
-        self._kernels = kernels
+            stream.limit = min(self._max_output, stream.max_streamed)
         self._session = Session(kernels)
 
     @override
     def close(self) -> None:
-        self._kernels.close()
+        self._session.close()
 
     @tool(cancel="cooperative", title="Run Python")
     def run(self, code: str, timeout: Annotated[float, msgspec.Meta(gt=0)] | None = None) -> Result:

@@ -40,6 +40,7 @@ def import_ahead(arguments: Mapping[str, str]) -> None:
             importlib.import_module(name)
         elif importlib.util.find_spec(name.partition(".")[0]) is not None:
             _try_import(name)
+    importlib.import_module("snakepit._calls.memoryrequests")
     entry.import_ahead()
 
 
@@ -59,6 +60,7 @@ def fork_supervisor() -> None:
         folder = own_folder()
         if folder is not None:
             _forked.append(start(folder, policies.from_environment()))
+            os.chdir("/")  # no relative path of the worker may lead to what cells have written
     except (OSError, policies.SandboxError) as e:
         _forked.append(e)
 

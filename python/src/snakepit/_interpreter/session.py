@@ -85,6 +85,11 @@ class Session:
         self._serve(call, self._lineage.renew)
         self._lineage.take_news()
 
+    def close(self) -> None:
+        """Ends all confined processes, once no rollback is replacing them."""
+        with self._turn(lambda: None):
+            self._kernels.close()
+
     def load(self, stay: Stay, store: Connection | None, check: Callable[[], None]) -> None:
         """Goes on with a checkpoint's variables, or with none."""
         with self._turn(check):
@@ -92,7 +97,7 @@ class Session:
                 self._load(store, check)
             except KernelGoneError:
                 text = "the interpreter has died while it loaded the session's checkpoint"
-                hint = "the checkpoint is kept; raise max_memory, or close the session"
+                hint = "the checkpoint is kept; raise limit_memory, or close the session"
                 raise errors.InternalError(text, hint=hint) from None
             loss = stay.take_loss()
             if loss is not None and (loss.calls or not loss.is_exact):

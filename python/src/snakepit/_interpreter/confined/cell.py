@@ -7,6 +7,7 @@ import builtins
 import contextlib
 import inspect
 import io
+import mmap
 import os
 import selectors
 import sys
@@ -24,6 +25,7 @@ from snakepit._interpreter.plain import NotPlainError, TooLargeError, cut, plain
 from snakepit._interpreter.results import CellError
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from types import CodeType
 
     from snakepit._interpreter.confined.channel import Channel
@@ -31,6 +33,7 @@ if TYPE_CHECKING:
     from snakepit._interpreter.confined.workspace import Workspace
 
 _SDK: Final = f"{Path(__file__).parents[2]}/"
+_RESERVE: Final = 16 << 20
 
 
 class Cells:
@@ -61,7 +64,8 @@ class Cells:
         ended = messages.Ended()
         pid = os.getpid()
         self._link.open(channel, tables=request.tables)
-        failure = self._attempt(request, name, ended)
+        with _memory_in_reserve():
+            failure = self._attempt(request, name, ended)
         if os.getpid() != pid:
             _end_fork(failure)
         if failure is not None and not _is_clean_exit(failure):
@@ -128,6 +132,15 @@ class Cells:
         ended.files = changed[: messages.MAX_NAMES]
         if len(changed) > messages.MAX_NAMES or not self._folder.is_fully_scanned:
             ended.left_out.append("The folder has more new files than files names.")
+
+
+@contextlib.contextmanager
+def _memory_in_reserve() -> Iterator[None]:
+    """Keeps room below the limit, so that the kernel can answer after a cell has used it all."""
+    with contextlib.ExitStack() as stack:
+        with contextlib.suppress(OSError):  # the cell may be the one that frees memory
+            stack.enter_context(mmap.mmap(-1, _RESERVE, flags=mmap.MAP_PRIVATE))
+        yield
 
 
 def _as_json(value: object, limit: int) -> bytes | None:

@@ -52,7 +52,7 @@ def run(
         except (SandboxError, OSError) as e:
             os.write(pipes[1], str(e).encode(errors="replace")[:4096])
             packets.send(worker, messages.FAILED)
-            return os._exit(1)
+            os._exit(1)
         for number, pipe in enumerate(pipes, 1):
             os.dup2(pipe, number)
             os.close(pipe)

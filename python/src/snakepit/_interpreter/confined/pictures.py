@@ -75,17 +75,21 @@ class Pictures:
 
 def _encode(value: Any) -> bytes | None:
     file = io.BytesIO()
-    if isinstance(value, getattr(sys.modules.get("matplotlib.figure"), "Figure", ())):
+    if _is_of(value, "matplotlib.figure", "Figure"):
         try:
             value.savefig(file, format="png", bbox_inches="tight")
         finally:
             if "matplotlib.pyplot" in sys.modules:
                 sys.modules["matplotlib.pyplot"].close(value)
         return file.getvalue()
-    if isinstance(value, getattr(sys.modules.get("PIL.Image"), "Image", ())):
+    if _is_of(value, "PIL.Image", "Image"):
         (value if value.mode in _MODES_OF_PNG else value.convert("RGB")).save(file, "PNG")
         return file.getvalue()
     return _by_own_method(value, "_repr_png_") or _by_own_method(value, "_repr_jpeg_")
+
+
+def _is_of(value: object, module: str, name: str) -> bool:
+    return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
 def _by_own_method(value: object, name: str) -> bytes | None:

@@ -10,6 +10,7 @@ import os
 import select
 import signal
 import socket
+import stat
 from collections import deque
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
@@ -30,6 +31,7 @@ _MAX_WRITERS: Final = 4
 _GENERATIONS: Final = 64
 # What a kernel can have sent before its death, unless it floods the socket.
 _MAX_UNREAD: Final = 64
+_MAX_REAPED: Final = 256
 
 
 class Supervisor:
@@ -111,7 +113,10 @@ class Supervisor:
         return True
 
     def _reap(self) -> None:
-        for pid in processes.ended_children():
+        for count, pid in enumerate(processes.ended_children()):
+            if count == _MAX_REAPED:  # the worker's order may be what ends a flood of orphans
+                signal.raise_signal(signal.SIGCHLD)
+                return
             if pid != self._kernel:
                 os.waitpid(pid, 0)
                 continue
@@ -137,6 +142,9 @@ class Supervisor:
         if self._standby is None:
             return
         (pid, fd), self._standby = self._standby, None
+        if not stat.S_ISSOCK(os.fstat(fd).st_mode):
+            os.close(fd)
+            return
         with contextlib.suppress(OSError), socket.socket(fileno=fd) as standby:
             standby.setblocking(False)
             if processes.is_running_child(pid):

@@ -62,7 +62,7 @@ class Workspace:
 
     def variables(self) -> dict[str, Any]:
         """Gives what the cells have bound."""
-        items = self.namespace.copy().items()
+        items: Any = self.namespace.copy().items()  # a cell can put any key there
         return {k: v for k, v in items if isinstance(k, str) and k not in _NOT_VARIABLES}
 
     def listing(self) -> list[Variable]:
