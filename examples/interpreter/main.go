@@ -26,7 +26,7 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.python, "python", "python3", "the `interpreter`; the host installs the packages that it lacks")
+	flag.StringVar(&o.python, "python", "", "an `interpreter` with the SDK, pandas and matplotlib (default: the host installs them)")
 	flag.StringVar(&o.csv, "csv", "examples/interpreter/sales.csv", "a `file` with the columns tea, amount and currency")
 	flag.StringVar(&o.chart, "chart", "chart.png", "the `file` for the chart")
 	flag.Parse()
@@ -40,7 +40,10 @@ func main() {
 }
 
 func run(ctx context.Context, o options) error {
-	knobs := []string{"python=" + o.python, "packages=pandas,matplotlib", "host_tools=rate"}
+	knobs := []string{"host_tools=rate", "packages=pandas,matplotlib"}
+	if o.python != "" {
+		knobs = []string{"host_tools=rate", "python=" + o.python}
+	}
 	sp, err := embed.Start(ctx, embed.Config{Adapter: interpreter.Adapter, Workers: 1, Set: knobs, Progress: os.Stderr})
 	if err != nil {
 		return err
