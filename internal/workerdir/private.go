@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // privateLink is the link in a worker's folder that leads to its private folder.
@@ -28,6 +29,17 @@ func MakePrivate(dir string) (Private, error) {
 		return "", err
 	}
 	return p, errors.Join(os.Mkdir(p.Files(), 0o700), os.Mkdir(p.Temp(), 0o700))
+}
+
+// PrivateOf returns the private folder of the worker whose folder is dir. It's empty if there is none.
+func PrivateOf(dir string) Private {
+	target, _ := os.Readlink(filepath.Join(dir, privateLink)) // most workers have none
+	return Private(target)
+}
+
+// IsInPrivate reports whether a path is that of some worker's private or scratch folder, or lies in one.
+func IsInPrivate(path string) bool {
+	return strings.Contains(path, string(filepath.Separator)+scratchPrefix)
 }
 
 // Files is the folder in which the worker runs.

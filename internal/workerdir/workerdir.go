@@ -2,7 +2,6 @@ package workerdir
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,19 +44,4 @@ func removeLinked(link string) error {
 		return nil
 	}
 	return removeTree(target)
-}
-
-// removeTree is os.RemoveAll, also for a tree in which a tool has made folders read-only.
-func removeTree(top string) error {
-	err := os.RemoveAll(top)
-	if !errors.Is(err, fs.ErrPermission) {
-		return err
-	}
-	_ = filepath.WalkDir(top, func(path string, entry fs.DirEntry, err error) error { // the removal reports what is left
-		if err == nil && entry.IsDir() {
-			_ = os.Chmod(path, 0o700) //nolint:gosec // a folder needs its x
-		}
-		return nil
-	})
-	return os.RemoveAll(top)
 }
