@@ -37,9 +37,6 @@ func environ(inherited []string, dir string, spec driver.Spec) []string {
 	if s.PerSession {
 		env = append(env, "SNAKEPIT_WORKER_PER_SESSION=1")
 	}
-	if s.Sandbox != "" {
-		env = append(env, "SNAKEPIT_WORKER_SANDBOX="+s.Sandbox)
-	}
 	if s.AdapterArgs != "" {
 		env = append(env, argumentsVariable+"="+s.AdapterArgs)
 	}
@@ -49,6 +46,10 @@ func environ(inherited []string, dir string, spec driver.Spec) []string {
 // environ returns the whole environment of the process, in which each name stands once.
 func (p *process) environ(spec driver.Spec, more ...string) []string {
 	inherited := inherit(os.Environ(), spec.Command.Inherit, p.l.cfg.Secret)
+	if p.sandbox != nil {
+		inherited = forSandbox(inherited, spec.Command.Inherit)
+		more = append(slices.Clone(more), sandboxVariable+"="+p.sandbox.String())
+	}
 	env := append(environ(inherited, p.cmd.Dir, spec), more...)
 	level, _ := p.l.logLevel.now()
 	env = append(env, "SNAKEPIT_WORKER_ID="+string(p.id), tokenVariable+"="+p.token, logLevelVariable+"="+level)
@@ -58,10 +59,10 @@ func (p *process) environ(spec driver.Spec, more ...string) []string {
 		env = append(env, "SNAKEPIT_WORKER_FOLDER="+p.private.Files(), "TMPDIR="+p.private.Temp())
 	}
 	imports := importlist.Folder(p.l.cfg.Dir, spec.Pool)
-	if _, err := os.Stat(imports); err == nil { // The host watches the pool's files.
+	if _, err := os.Stat(imports); err == nil && p.sandbox == nil { // The host watches the pool's files.
 		env = append(env, importlist.Variable+"="+imports)
 	}
-	if p.l.cfg.Debugger != "" {
+	if p.l.cfg.Debugger != "" && p.sandbox == nil {
 		env = append(env, "SNAKEPIT_WORKER_DEBUGGER="+p.l.cfg.Debugger)
 	}
 	return lastOfEach(append(env, p.l.spawner.environ()...))

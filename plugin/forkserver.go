@@ -145,6 +145,10 @@ func (f *forkserver) run() {
 }
 
 func (f *forkserver) start(ctx context.Context) (dir string, err error) {
+	f.proc.sandbox, err = f.owner.l.policyOf(f.spec)
+	if err != nil {
+		return "", err
+	}
 	dir, err = f.owner.l.workerDir()
 	if err != nil {
 		return "", err

@@ -30,6 +30,22 @@ func inherit(host, patterns []string, secret string) []string {
 	return env
 }
 
+// forSandbox keeps only the variables without which Python may not start, those of the locale, and those
+// that the operator has named. The pattern * and patterns that exclude name nothing: they may be meant
+// for the other pools.
+func forSandbox(inherited, patterns []string) []string {
+	kept := []string{"PATH", "LD_LIBRARY_PATH", "PYTHONHOME", "LANG", "LANGUAGE", "LC_*", "TZ"}
+	for _, p := range patterns {
+		if strings.Trim(p, "*") != "" && !strings.HasPrefix(p, "!") {
+			kept = append(kept, p)
+		}
+	}
+	return slices.DeleteFunc(inherited, func(kv string) bool {
+		key, _, _ := strings.Cut(kv, "=")
+		return !selects(kept, key)
+	})
+}
+
 // isHostsOwn reports whether a variable is about the host's process alone, or would mislead a
 // worker.
 func isHostsOwn(key string) bool {

@@ -17,11 +17,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 	goplugin "github.com/hashicorp/go-plugin"
 	"github.com/hashicorp/go-plugin/runner"
-	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
+	"github.com/snakepit-go/snakepit/plugin/internal/confined"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -81,6 +81,12 @@ type Config struct {
 	// Debugger is where a tool's breakpoint() leads: the Unix socket of a terminal, or a port for
 	// debugpy. If it's empty, breakpoint() leads nowhere.
 	Debugger string
+	// StoreSocket is the socket of the store of checkpoints. The launcher connects to it for workers
+	// in a sandbox.
+	StoreSocket string
+	// Closed are the host's own files and folders beside Dir and LogDir. A worker in a sandbox
+	// doesn't start if it could read one of them.
+	Closed []string
 }
 
 func (c Config) withDefaults() Config {
@@ -113,6 +119,7 @@ type Launcher struct {
 	limits      limitReport
 	undeclaring sync.Map // the pools that warnOfUndeclaredResults has warned of
 	gpus        gpus
+	census      confined.Census
 	output      *sharedOutput // nil if the workers' output is logged
 	logLevel    *logLevel
 	step        func(string) // a hook for tests, called at each step of a start
@@ -220,6 +227,10 @@ func (l *Launcher) prepare(spec driver.Spec) (*startup, error) {
 	if err := checkFolder(spec.Command.Dir); err != nil {
 		return nil, err
 	}
+	policy, err := l.policyOf(spec)
+	if err != nil {
+		return nil, err
+	}
 	dir, err := l.workerDir()
 	if err != nil {
 		return nil, err
@@ -232,13 +243,16 @@ func (l *Launcher) prepare(spec driver.Spec) (*startup, error) {
 	} else {
 		cmd.Dir, err = workingFolder(spec.Command.Dir, dir)
 	}
+	if err == nil && policy != nil { // the worker can grow this file, so it counts among its own, and fills no run folder
+		err = os.Symlink(filepath.Join(string(private), stackFile), filepath.Join(dir, stackFile))
+	}
 	if err != nil {
 		return nil, errors.Join(err, workerdir.Remove(dir))
 	}
 	log := l.workerLog(spec.Worker)
 	p := newProcess(spec.Worker, cmd, log, l)
 	p.private = private
-	p.limits = limitsOf(spec.Settings.Limits)
+	p.setLimits(spec, policy)
 	p.base = ledger.Record{Pool: spec.Pool, Fingerprint: fingerprint(spec), Dir: dir}
 	return &startup{l: l, spec: spec, dir: dir, logger: log.logger, proc: p}, nil
 }
@@ -350,7 +364,7 @@ func (s *startup) client() *goplugin.Client {
 		SkipHostEnv:      true,
 		SyncStdout:       stdioWriter{s.proc},
 		SyncStderr:       stdioWriter{s.proc},
-		GRPCDialOptions:  []grpc.DialOption{grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList)},
+		GRPCDialOptions:  s.proc.dialOptions(),
 		UnixSocketConfig: &goplugin.UnixSocketConfig{TempDir: s.dir},
 		StartTimeout:     s.spec.Timeout,
 		Logger:           hclog.NewNullLogger(),

@@ -8,12 +8,29 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
+	"github.com/snakepit-go/snakepit/plugin/internal/confined"
 	"github.com/snakepit-go/snakepit/plugin/shim"
 )
 
 // limitsOf converts a pool's limits to the shim's type.
 func limitsOf(l driver.Limits) shim.Limits {
 	return shim.Limits{Memory: l.Memory, OpenFiles: l.OpenFiles, Processes: l.Processes, CPU: l.CPU}
+}
+
+// setLimits says what the process is held to, before it runs or prints. policy is nil without a sandbox.
+// In a sandbox the SDK sets the rlimits, for the confined processes alone, and the shim adds a cgroup's.
+func (p *process) setLimits(spec driver.Spec, policy *sandbox.Policy) {
+	p.limits, p.sandbox = limitsOf(spec.Settings.Limits), policy
+	if policy == nil {
+		return
+	}
+	total := confined.TotalsOf(*policy, spec.Settings.SharedMemory)
+	p.limits = shim.Limits{CPU: p.limits.CPU, GroupMemory: total.Memory, GroupProcesses: total.Tasks}
+	if p.isUntrusted() {
+		p.log.isUntrusted = true
+		p.log.allowance = newAllowance(policy.Output)
+	}
 }
 
 // limitReport logs which limits of the workers are enforced, at debug level. If a limit isn't

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-plugin/runner"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/plugin/proc"
@@ -39,8 +40,9 @@ type process struct {
 	log          *workerLog
 	l            *Launcher
 
-	limits  shim.Limits // the limits that its pool asks for
-	foreign bool        // it was another host's, and isn't left to the next host
+	limits  shim.Limits     // the limits that its pool asks for
+	sandbox *sandbox.Policy // nil if its pool has none
+	foreign bool            // it was another host's, and isn't left to the next host
 
 	output       *outputQueue  // what it printed and isn't logged yet; closed with the process
 	outputLogged chan struct{} // closed when all that it printed is in the log
@@ -171,6 +173,7 @@ func (p *process) logPiece(piece outputPiece, out, diagnostics *lineCutter) {
 		out.Close()
 		diagnostics.Close()
 		p.log.gap(piece.missing)
+	case !p.log.allowance.take(len(piece.data), p.log):
 	case piece.stream == stdoutStream:
 		_, _ = out.Write(piece.data) // a lineCutter never fails
 	default:
@@ -247,7 +250,7 @@ func (p *process) ended(exit errdefs.Exit, note string) {
 		p.exit, p.note = exit, note
 		p.exit.Stderr = p.log.last()
 		unexplainedFailure := note == "" && exit.Code != 0
-		if unexplainedFailure && p.limits.Memory > 0 && p.log.ranOutOfMemory() {
+		if unexplainedFailure && p.limits.Memory+p.limits.GroupMemory > 0 && p.log.ranOutOfMemory() {
 			p.note = "it seems to have run out of the memory that its limit allows"
 		}
 		if err := p.l.records.erase(p.id); err != nil {

@@ -94,6 +94,9 @@ func (s *startup) start(ctx context.Context, serve driver.ToolServer) (driver.Wo
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkSandbox(&desc); err != nil {
+		return nil, err
+	}
 	s.l.step("described")
 	conn, err := s.attach(ctx, d)
 	if err != nil {
@@ -211,6 +214,9 @@ func (s *startup) attach(ctx context.Context, d dispensed) (*connection, error) 
 	})
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", errdefs.FromStatus(err))
+	}
+	if err := s.checkLaneAddress(r.GetLaneAddress()); err != nil {
+		return nil, err
 	}
 	return &connection{
 		dispensed: d, token: r.GetLaneToken(), address: r.GetLaneAddress(), kept: keptOf(r.GetKept(), time.Now()), stacks: r.GetStacks(),

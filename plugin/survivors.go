@@ -17,13 +17,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 	goplugin "github.com/hashicorp/go-plugin"
 	"github.com/hashicorp/go-plugin/runner"
-	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 	"github.com/snakepit-go/snakepit/plugin/proc"
-	"github.com/snakepit-go/snakepit/plugin/shim"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -240,7 +239,7 @@ func (l *Launcher) Forsake(id driver.WorkerID) {
 		return
 	}
 	l.records.losses.note(time.Now()) // LastLoss may be asked before the process is reaped
-	p := l.attached(id, s, shim.Limits{})
+	p := l.attached(driver.Spec{Worker: id}, s, nil)
 	p.Signal(sigKill)
 	l.wg.Go(func() {
 		<-p.exited
@@ -249,12 +248,13 @@ func (l *Launcher) Forsake(id driver.WorkerID) {
 }
 
 // attached makes the process that stands for a survivor, and gives it the survivor's output and end.
-func (l *Launcher) attached(id driver.WorkerID, s *survivor, limits shim.Limits) *process {
+func (l *Launcher) attached(spec driver.Spec, s *survivor, policy *sandbox.Policy) *process {
+	id := spec.Worker
 	log := l.newWorkerLog(id)
 	p := newProcess(id, &exec.Cmd{Path: string(id)}, log, l)
 	p.token = s.rec.Token
 	p.base = s.rec
-	p.limits = limits
+	p.setLimits(spec, policy)
 	p.foreign = s.foreign
 	p.handshake = &handshake{
 		core: s.rec.Reattach.ProtocolVersion, app: s.rec.Reattach.AppVersion, network: s.rec.Reattach.Network, addr: s.rec.Reattach.Address,
@@ -267,6 +267,11 @@ func (l *Launcher) attached(id driver.WorkerID, s *survivor, limits shim.Limits)
 // Reattach implements driver.Reattacher.
 func (l *Launcher) Reattach(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	where := errdefs.Where{Pool: spec.Pool, Worker: string(spec.Worker)}
+	policy, err := l.policyOf(spec)
+	if err != nil {
+		l.Forsake(spec.Worker)
+		return nil, errdefs.Wrap(errdefs.StartFailed, err, "adapter %s", spec.Command.Adapter).At(where)
+	}
 	sv := l.takeSurvivor(spec.Worker)
 	if sv == nil {
 		return nil, errdefs.New(errdefs.WorkerNotFound, "no such worker was left").At(where)
@@ -275,7 +280,7 @@ func (l *Launcher) Reattach(ctx context.Context, spec driver.Spec, serve driver.
 	defer cancel()
 	s := &startup{
 		l: l, spec: spec, dir: sv.rec.Dir, logger: l.log(spec.Worker), lastIncarnation: sv.incarnation, isSurvivor: true,
-		proc: l.attached(spec.Worker, sv, limitsOf(spec.Settings.Limits)),
+		proc: l.attached(spec, sv, policy),
 	}
 	w, err := s.reattach(ctx, sv.rec, serve)
 	if err != nil {
@@ -308,7 +313,7 @@ func (s *startup) reattach(ctx context.Context, rec ledger.Record, serve driver.
 		},
 		SyncStdout:      stdioWriter{s.proc},
 		SyncStderr:      stdioWriter{s.proc},
-		GRPCDialOptions: []grpc.DialOption{grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList)},
+		GRPCDialOptions: s.proc.dialOptions(),
 		Logger:          hclog.NewNullLogger(),
 	})
 	return s.start(ctx, serve)

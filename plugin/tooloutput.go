@@ -103,6 +103,9 @@ func (o *toolOutput) write(text []byte) {
 	if len(text) == 0 {
 		return
 	}
+	if o.log.isUntrusted { // it may be shown on a terminal
+		text = []byte(cleanLines(string(text), len(text)))
+	}
 	s := o.shared
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,12 +129,15 @@ func (o *toolOutput) record(line []byte) bool {
 	}
 	logger, ok := o.shared.to.(recordLogger)
 	if !ok {
-		e := parseEntry(line)
+		e := o.log.entry(line)
 		e.logTo(o.log.logger)
 		o.log.notice(e, line)
 		return true
 	}
-	args := append([]any{"logger", clean(module, maxValue)}, fieldsOf(fields)...)
+	args := append([]any{"logger", clean(module, maxValue)}, o.log.entry(line).fields...)
+	if o.log.isUntrusted {
+		message = clean(message, maxLine)
+	}
 	o.shared.mu.Lock()
 	defer o.shared.mu.Unlock()
 	o.shared.lineOpen = false

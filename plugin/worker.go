@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
+	"github.com/snakepit-go/snakepit/plugin/internal/confined"
 	"github.com/snakepit-go/snakepit/plugin/invocation"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/plugin/proc"
@@ -53,6 +54,8 @@ type worker struct {
 	crashDir    string
 	memory      atomic.Uint64 // the last sample of RSS
 	dumping     chan struct{} // capacity 1: full while the stack file is in use
+
+	watchdog *confined.Watchdog // nil without a sandbox
 
 	conn   *grpc.ClientConn // go-plugin's connection to the worker
 	mark   *shim.Mark       // set while it runs a session's call; nil if there's no shim to look at it
@@ -96,7 +99,7 @@ func (s *startup) worker(ctx context.Context, desc driver.Description, conn *con
 		w.mark = &m
 		w.unmark = w.endSessionCall
 	}
-	l, err := conn.open(ctx, lane.Config{
+	cfg := lane.Config{
 		Agent:  "snakepit",
 		Limits: lane.Limits{MaxPayload: int(conn.maxPayload)},
 		Serve:  w.serve(serve),
@@ -104,7 +107,14 @@ func (s *startup) worker(ctx context.Context, desc driver.Description, conn *con
 
 		ArenaSize: int(s.spec.Settings.SharedMemory), LoanThreshold: int(s.spec.Settings.SharedMemoryThreshold), RevokeAfter: revokeAfter,
 		MarkAfter: markAfter(desc),
-	})
+	}
+	if s.proc.isUntrusted() {
+		distrust(&cfg)
+	}
+	if err := w.guard(ctx, s.spec); err != nil {
+		return nil, err
+	}
+	l, err := conn.open(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -129,6 +139,9 @@ func (w *worker) Err() error {
 // Start implements driver.Worker.
 func (w *worker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
 	req := invocation.Request(inv, time.Now())
+	if w.watchdog != nil {
+		w.beginConfinedCall(&req)
+	}
 	if inv.Session != "" && !inv.Local && w.mark != nil {
 		if !w.mark.Enter() {
 			return nil, errFenced(w.id)

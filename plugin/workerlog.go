@@ -26,6 +26,9 @@ type workerLog struct {
 	notices hclog.Logger // see Config.Notices
 	output  *toolOutput  // gets what the worker prints, in place of logger; if it's nil, logger gets it
 
+	isUntrusted bool       // the worker runs code in a sandbox
+	allowance   *allowance // nil if it may print without bound
+
 	mu          sync.Mutex // guards the fields below
 	tail        []string
 	fatal       []string // the lines since the beginning of faulthandler's last report
@@ -38,7 +41,7 @@ type workerLog struct {
 
 // line takes one line of standard error.
 func (l *workerLog) line(raw []byte, cut bool) {
-	e := parseEntry(raw)
+	e := l.entry(raw)
 	if cut {
 		e.message += " …"
 		e.lines += " …"
@@ -51,6 +54,18 @@ func (l *workerLog) line(raw []byte, cut bool) {
 	} else if keeper, ok := l.logger.(lineKeeper); ok && l.bypassesLogger(raw) {
 		keeper.Keep(e.level, e.lines, e.fields...)
 	}
+}
+
+// entry reads a line. An untrusted worker can't set the fields that say whose line it is.
+func (l *workerLog) entry(raw []byte) logEntry {
+	e := parseEntry(raw)
+	for i := 0; l.isUntrusted && i < len(e.fields); i += 2 {
+		switch e.fields[i] {
+		case "worker", "pool", "node", "time", "level", "msg":
+			e.fields[i] = fmt.Sprint("claimed_", e.fields[i])
+		}
+	}
+	return e
 }
 
 // lineKeeper is a logger that can remember a line for the web page, without writing it.

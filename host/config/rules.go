@@ -18,6 +18,7 @@ func (r *rules) judge(d *draft, p declared, multi bool) {
 		r.fault(d, key, "env", "%v", err)
 	}
 	r.judgeSessionWorkers(d, key)
+	r.judgeSandbox(d, key)
 	r.judgeSize(d, key)
 	r.judgeSlots(d, key)
 	r.judgeDirectory(d, key)

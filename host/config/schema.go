@@ -163,7 +163,7 @@ func (k Knob) ranged(kind Kind) map[string]any {
 
 // groups returns the prefixes that may be written as a map: retry: {jitter: …} means retry_jitter.
 func groups() []string {
-	return []string{"heartbeat", "crash_barrier", "retry", "breaker", "circuit_breaker", "limit", "python_thread_limits", "session"}
+	return []string{"heartbeat", "crash_barrier", "retry", "breaker", "circuit_breaker", "limit", "python_thread_limits", "session", sandboxKnob}
 }
 
 func cutGroup(name, group string) (string, bool) {

@@ -155,6 +155,16 @@ type Settings struct {
 	MaxSessionWorkersPerToken int
 	HostTools                 []string // patterns of names
 
+	// Of a pool: its sandbox.
+	Sandbox           bool
+	SandboxRead       []string
+	SandboxPreload    []string
+	SandboxNamespaces string
+	SandboxCPUTime    time.Duration
+	SandboxFileSize   int64
+	SandboxFolderSize int64
+	SandboxOutput     int64
+
 	// Of a pool: how workers start and stop, and when they're replaced.
 	Start           string
 	StartBatchSize  int

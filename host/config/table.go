@@ -10,7 +10,7 @@ import (
 // Knobs is the table, in the order in which it is shown.
 func Knobs() []Knob {
 	return slices.Concat(
-		workerKnobs(), sizeKnobs(), scheduleKnobs(), callKnobs(), sessionKnobs(), memoryKnobs(), sessionWorkerKnobs(),
+		workerKnobs(), sizeKnobs(), scheduleKnobs(), callKnobs(), sessionKnobs(), memoryKnobs(), sessionWorkerKnobs(), sandboxKnobs(),
 		startKnobs(), recycleKnobs(), retryKnobs(), barrierKnobs(), breakerKnobs(), heartbeatKnobs(), limitKnobs(), hostKnobs(), deployKnobs(), httpKnobs(), proxyKnobs(), jwtKnobs(), subjectKnobs(), telemetryKnobs(), clusterKnobs(), formationKnobs(),
 	)
 }

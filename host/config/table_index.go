@@ -39,6 +39,9 @@ func (t *table) find(name string) (found, bool) {
 	if !ok {
 		f, ok = t.named[canonical(name)]
 	}
+	if part, dotted := strings.CutPrefix(canonical(name), sandboxKnob+"."); dotted {
+		f, ok = t.named[sandboxKnob+"_"+part]
+	}
 	return f, ok
 }
 

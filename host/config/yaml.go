@@ -148,6 +148,9 @@ func (r *reader) readKnob(key, value *yaml.Node, prefix, pool string, seen keys)
 		for k, v := range r.pairs(value, name) {
 			r.readKnob(k, v, name+"_", pool, seen)
 		}
+		if canonical(name) == sandboxKnob { // a map turns it on, even an empty one
+			r.readKnob(key, &yaml.Node{Kind: yaml.ScalarNode, Value: "true", Line: key.Line}, "", pool, seen)
+		}
 		return
 	}
 	at := r.at(key)

@@ -224,6 +224,8 @@ type Description struct {
 	NotForked string
 	// BufferScope says from where the worker can fetch a buffer of Put (proto/VALUES.md); empty: from nowhere.
 	BufferScope string
+	// Sandbox is the level at which the launcher has found the worker's code confined: "landlock", "namespaces", or empty.
+	Sandbox string
 	// AwaitsOnOneSlot says that the worker has `async def` tools, and yet runs one call at a time.
 	AwaitsOnOneSlot bool
 }

@@ -30,6 +30,7 @@ type PoolPreflight struct {
 
 	Environment environment.Spec // without Python for a pool in another language
 	spec        driver.Spec
+	closed      []string // as in plugin.Config
 }
 
 // Examine looks at what a host with this configuration would use. It fails as Check does, and changes
@@ -46,7 +47,7 @@ func Examine(cfg Config) (Preflight, error) {
 	}
 	for i, p := range s.pools {
 		spec := driver.Spec{Pool: p.Name, Worker: "trial", Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
-		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], s.environmentOf(i), spec})
+		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], s.environmentOf(i), spec, ownPaths(s.loaded, cfg.DataDir)})
 	}
 	return f, nil
 }
@@ -58,7 +59,7 @@ func (p PoolPreflight) Try(ctx context.Context, env environment.Environment) (dr
 		return driver.Description{}, err
 	}
 	defer func() { _ = d.Close() }() // the next host sweeps what is left
-	launcher := plugin.NewLauncher(plugin.Config{Dir: d.Run(), Instance: d.Instance()})
+	launcher := plugin.NewLauncher(plugin.Config{Dir: d.Run(), Instance: d.Instance(), Closed: append(d.RunBases(), p.closed...)})
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)

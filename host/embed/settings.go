@@ -90,6 +90,9 @@ func (s *settings) addPool(cfg Config, p config.Pool) error {
 		pc.Command.Env = withVariables(pc.Command.Env, map[string]string{bundleVariable: s.deployed.Dir})
 		pc.Command.Former = nil // No earlier version has started a deployed worker.
 	}
+	if err := addSandbox(&pc, p); err != nil {
+		return withPool(err, p, s.loaded.Multi)
+	}
 	s.pools = append(s.pools, pc)
 	return nil
 }

@@ -42,6 +42,7 @@ type Status struct {
 	LastStartError string  // why the newest worker couldn't start; empty when it could
 	Events         []Event // the latest 64, the oldest first
 	NotForked      string  // as in driver.Description, of one of its workers
+	Sandbox        string  // the weakest level among its ready workers; empty if one of them has none
 }
 
 // WorkerStatus is the state of a worker.
@@ -63,6 +64,7 @@ type WorkerStatus struct {
 	Runtime, SDK, Executable string        // as in driver.Description
 	StartedAt                time.Time
 	NotForked, BufferScope   string // as in driver.Description
+	Sandbox                  string // as in driver.Description
 }
 
 // Status is the present state of the pool.
@@ -113,11 +115,20 @@ func (m *Member) addTo(s *Status) {
 	case WorkerSpare:
 		s.Spare++
 	case WorkerReady:
+		s.noteSandbox(m.worker.Description().Sandbox)
 		s.Slots += m.slots
 		s.NotForked = cmp.Or(s.NotForked, m.worker.Description().NotForked)
 	case WorkerDraining, WorkerStopping:
 		s.Draining++
 	case WorkerDead:
+	}
+}
+
+// noteSandbox takes the level of a ready worker whose slots aren't counted yet.
+func (s *Status) noteSandbox(level string) {
+	isFirst := s.Slots == 0
+	if isFirst || level < s.Sandbox { // the weaker level also sorts first
+		s.Sandbox = level
 	}
 }
 
@@ -155,7 +166,7 @@ func (m *Member) status(worker driver.Worker) WorkerStatus {
 	if worker != nil {
 		d := worker.Description()
 		s.Runtime, s.SDK, s.Executable = d.Runtime, d.SDK, d.Executable
-		s.NotForked, s.BufferScope = d.NotForked, d.BufferScope
+		s.NotForked, s.BufferScope, s.Sandbox = d.NotForked, d.BufferScope, d.Sandbox
 	}
 	if d, ok := worker.(driver.DeviceHolder); ok {
 		s.Devices = d.Devices()

@@ -53,7 +53,7 @@ func poolOf(p host.PoolStatus, overrides map[string]string) *snakepitv1.PoolStat
 		Busy: count(p.Busy), Slots: count(p.Slots), Queued: count(p.Queued),
 		Received: p.Received, Open: p.Open, Calls: p.Calls, Ok: p.OK, Errors: counts(p.Errors), Rejected: p.Rejected, Retried: p.Retried,
 		QueueTime: histogramOf(p.QueueTime), RunTime: histogramOf(p.RunTime), BytesIn: p.BytesIn, BytesOut: p.BytesOut,
-		Replaced: p.Replaced, Recycled: counts(p.Recycled), LastStartError: p.LastStartError, Overrides: overrides,
+		Replaced: p.Replaced, Recycled: counts(p.Recycled), LastStartError: p.LastStartError, Sandbox: p.Sandbox, Overrides: overrides,
 		Breaker: &snakepitv1.Breaker{State: string(p.Breaker.State), Failures: count(p.Breaker.Failures), RetryAt: stamp(p.Breaker.RetryAt)},
 	}
 	for _, e := range p.Events {
@@ -89,7 +89,7 @@ func workerOf(w host.WorkerStatus) *snakepitv1.WorkerStatus {
 		Id: string(w.ID), Pool: w.Pool, Node: w.Node, State: string(w.State), Calls: w.Calls, RssBytes: w.RSS,
 		Pid: int32(w.Process.PID), Slots: count(w.Slots), Busy: count(w.Busy), SessionCount: count(w.Sessions), //nolint:gosec // a pid is an int32
 		StartedAt: stamp(w.StartedAt), Errors: w.Errors, LastError: string(w.LastError), RunTimeUs: micros(w.RunTime), Devices: w.Devices,
-		NotForked: w.NotForked, BufferScope: w.BufferScope, Runtime: w.Runtime, Sdk: w.SDK, Executable: strings.ToValidUTF8(w.Executable, "?"),
+		NotForked: w.NotForked, Sandbox: w.Sandbox, BufferScope: w.BufferScope, Runtime: w.Runtime, Sdk: w.SDK, Executable: strings.ToValidUTF8(w.Executable, "?"),
 	}
 }
 

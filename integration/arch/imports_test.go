@@ -73,8 +73,9 @@ func mayImport() map[string][]string {
 		"host/snakepittest":    {"", "host", "host/driver", "host/inprocess", "plugin/invocation", "plugin/lane", "plugin/worker", "proto/errdefs", "proto/snakepit/v1"},
 		"host/client":          {"", "host/discover", "host/events", "host/input", "host/internal/mux", "host/internal/outcome", "host/toolfunc", "host/tracing", "internal/callrequest", "internal/putbuffer", "internal/sleep", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 		"host/rpc":             {"cluster/link", "host", "host/access", "host/config", "host/direct", "host/driver", "host/events", "host/internal/callerloss", "host/internal/mux", "host/members", "host/stacks", "host/tracing", "internal/callread", "internal/callrequest", "internal/identity", "internal/sessionpage", "internal/unixpeer", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
-		"plugin":               {"adapters/python/venv", "host/boltfile", "host/crashes", "host/driver", "host/stacks", "internal/importlist", "internal/workerdir", "plugin/hardware", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
+		"plugin":               {"adapters/python/venv", "host/boltfile", "host/crashes", "host/driver", "host/stacks", "internal/fdpass", "internal/importlist", "internal/sandbox", "internal/workerdir", "plugin/hardware", "plugin/internal/confined", "plugin/invocation", "plugin/lane", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"internal/workerdir":   {},
+		"internal/sandbox":     {},
 		"plugin/hardware":      {},
 		"plugin/invocation":    {"host/driver", "plugin/lane", "proto/snakepit/v1"},
 		"plugin/proc":          {},
@@ -110,6 +111,7 @@ func mayImport() map[string][]string {
 		"internal/sleep":              {},
 		"internal/fdpass":             {},
 		"host/internal/preface":       {"proto/errdefs"},
+		"plugin/internal/confined":    {"internal/sandbox", "internal/sleep", "internal/workerdir", "plugin/proc"},
 		"internal/putbuffer":          {"plugin/arena", "proto/errdefs", "proto/values"},
 		"internal/unixpeer":           {"proto/errdefs"},
 		"host/internal/jobs":          {"host/driver", "proto/errdefs"},
@@ -153,7 +155,7 @@ func mayImport() map[string][]string {
 		"internal/checkpoint/checkpointtest": {"host/driver", "internal/checkpoint", "proto/errdefs", "proto/names"},
 
 		"python":     {},
-		"host/embed": {"", "internal/checkpoint", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/activity", "host/internal/arrival", "host/internal/carry", "host/internal/datadir", "host/internal/deploy", "host/internal/edge", "host/internal/keptresults", "host/internal/node", "host/internal/oidc", "host/internal/porthandover", "host/internal/probes", "host/internal/socket", "host/internal/upgrade", "host/internal/workerlogs", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/pool", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/bundle", "internal/checkpoint", "internal/clustersecret", "internal/credentials", "internal/importlist", "internal/joining", "internal/memorystore", "internal/otelenv", "internal/putbuffer", "internal/records", "internal/safejson", "internal/tokens", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"host/embed": {"", "internal/checkpoint", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/activity", "host/internal/arrival", "host/internal/carry", "host/internal/datadir", "host/internal/deploy", "host/internal/edge", "host/internal/keptresults", "host/internal/node", "host/internal/oidc", "host/internal/porthandover", "host/internal/probes", "host/internal/socket", "host/internal/upgrade", "host/internal/workerlogs", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/pool", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/bundle", "internal/checkpoint", "internal/clustersecret", "internal/credentials", "internal/importlist", "internal/joining", "internal/memorystore", "internal/otelenv", "internal/putbuffer", "internal/records", "internal/safejson", "internal/sandbox", "internal/tokens", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 
 		"host/internal/filelock":        {"host/discover"},
 		"host/internal/datadir":         {"host/boltfile", "host/discover", "host/internal/filelock", "host/internal/workerlogs", "host/members", "host/userfile", "internal/workerdir", "plugin", "plugin/ledger", "plugin/shim", "proto/errdefs"},

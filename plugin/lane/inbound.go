@@ -17,6 +17,7 @@ type Inbound struct {
 	started     time.Time               // when Serve began; zero: the arguments haven't all come
 	inputClosed bool                    // the caller sends no more chunks
 	answered    bool                    // End was called, or the call was refused
+	received    int                     // bytes of arguments and chunks, if Config.MaxInbound is set
 	children    int                     // open calls of this side that name it as parent
 	stop        context.CancelCauseFunc // of Serve's context
 }

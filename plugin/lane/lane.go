@@ -38,6 +38,9 @@ type Config struct {
 	// that finds so many calls open can be recalled until the worker begins it. Zero: the worker
 	// begins its calls in order.
 	MarkAfter int
+	// MaxInbound is how many bytes all open calls of the other side may have sent together. A call
+	// that exceeds it ends with queue_full. Zero: only Limits bound them.
+	MaxInbound int
 }
 
 // Lane is one channel of frames. It's safe for concurrent use.

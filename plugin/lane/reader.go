@@ -167,6 +167,9 @@ func (l *Lane) onArguments(in *Inbound, f *snakepitv1.Frame, payload []byte, now
 	if !in.started.IsZero() {
 		return arrival{}, broken("call %d has arguments already", in.id)
 	}
+	if err := l.countInbound(in, payload); err != nil {
+		return arrival{effects: l.cancelInbound(in, err)}, nil
+	}
 	msg, whole, err := in.in.add(kindCall, payload, f.GetMore(), l.own.MaxFrame, l.own.MaxPayload)
 	if errors.Is(err, errTooLarge) {
 		return arrival{effects: l.cancelInbound(in, tooLarge("arguments", 0, l.own.MaxPayload).At(in.at))}, nil
@@ -184,6 +187,22 @@ func (l *Lane) onArguments(in *Inbound, f *snakepitv1.Frame, payload []byte, now
 		l.returnCredit(&in.stream)
 	}
 	return a, nil
+}
+
+// countInbound counts a frame of the other side's call against Config.MaxInbound.
+func (l *Lane) countInbound(in *Inbound, payload []byte) error {
+	if l.cfg.MaxInbound == 0 || in.cause != nil { // the frames of a cancelled call are dropped
+		return nil
+	}
+	total := len(payload)
+	for _, open := range l.served {
+		total += open.received
+	}
+	if total > l.cfg.MaxInbound {
+		return errdefs.New(errdefs.QueueFull, "the open calls of this worker may send %d bytes together", l.cfg.MaxInbound).At(in.at)
+	}
+	in.received += len(payload)
+	return nil
 }
 
 // refuse says why a call from the other side isn't run, if so.
@@ -230,6 +249,9 @@ func (l *Lane) onData(f *snakepitv1.Frame, payload []byte) (arrival, error) {
 		tooEarly := in.started.IsZero() && in.cause == nil
 		if in.inputClosed || tooEarly {
 			return arrival{}, broken("a chunk for call %d, which takes none now", id)
+		}
+		if err := l.countInbound(in, payload); err != nil {
+			return arrival{effects: l.cancelInbound(in, err)}, nil
 		}
 	}
 	msg, whole, err := s.in.add(kindData, payload, f.GetMore(), l.own.MaxFrame, l.own.MaxPayload)

@@ -6,6 +6,10 @@ type Limits struct {
 	OpenFiles int     `json:"open_files,omitempty"` // descriptors
 	Processes int     `json:"processes,omitempty"`  // and threads
 	CPU       float64 `json:"cpu,omitempty"`        // CPUs' worth of time
+	// GroupMemory and GroupProcesses hold only where a cgroup can count them, and no rlimit takes their
+	// place. Above GroupMemory the kernel kills one process, and not all.
+	GroupMemory    int64 `json:"group_memory,omitempty"`
+	GroupProcesses int   `json:"group_processes,omitempty"`
 }
 
 // Limit says whether a limit that was asked for is enforced.

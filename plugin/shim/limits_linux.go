@@ -39,6 +39,13 @@ func applyLimits(pid int, c *cgroup, l Limits) []Limit {
 			return setRlimit(pid, unix.RLIMIT_NPROC, uint64(l.Processes)) //nolint:gosec // positive
 		}))
 	}
+	if l.GroupMemory > 0 && c.limitMemory(l.GroupMemory) == nil {
+		_ = writeCgroup(c.dir, "memory.oom.group", "0") // a kernel without this file does the same
+		out = append(out, Limit{What: LimitMemory, By: ByCgroup})
+	}
+	if l.GroupProcesses > 0 && c.limitProcesses(l.GroupProcesses) == nil {
+		out = append(out, Limit{What: LimitProcesses, By: ByCgroup})
+	}
 	if l.CPU > 0 {
 		out = append(out, limitBy(LimitCPU, c.limitCPU(l.CPU), func() error {
 			return errors.New("there's no cgroup with the controller cpu")

@@ -62,6 +62,7 @@ type PoolStatus struct {
 	Recycled       map[string]uint64 `json:"recycled" doc:"planned replacements of workers, counted by cause: age, calls, memory or reload"`
 	Breaker        BreakerStatus     `json:"breaker" doc:"the circuit breaker"`
 	LastStartError string            `json:"last_start_error,omitempty" doc:"why the newest worker couldn't start; absent if it could"`
+	Sandbox        string            `json:"sandbox,omitempty" doc:"the weakest level of the sandbox among its ready workers, landlock or namespaces; absent if there is none"`
 	Overrides      map[string]string `json:"overrides" doc:"the values from snakepit pools set that are in effect on this host, by the knob's name"`
 	Events         []Event           `json:"events,omitempty" doc:"the latest 64 events, oldest first; only in snakepit pools"`
 }
@@ -125,6 +126,7 @@ type WorkerStatus struct {
 	SDK          string    `json:"sdk,omitempty" doc:"version of its SDK"`
 	Executable   string    `json:"executable,omitempty" doc:"the interpreter or program that it was started with"`
 	NotForked    string    `json:"not_forked,omitempty" doc:"why it was executed although its pool has start: fork, and what to do"`
+	Sandbox      string    `json:"sandbox,omitempty" doc:"the level of its sandbox as the host has found it, landlock or namespaces; absent if it has none"`
 	StartedAt    time.Time `json:"started_at" doc:"when it started"`
 	Age          float64   `json:"age" doc:"seconds since then"`
 }
@@ -175,7 +177,7 @@ func poolOf(p host.PoolStatus) PoolStatus {
 		Ready: p.Ready, Starting: p.Starting, Spare: p.Spare, Draining: p.Draining, Busy: p.Busy, Slots: p.Slots, Queued: p.Queued,
 		Received: p.Received, Open: p.Open, Calls: p.Calls, OK: p.OK, Errors: byName(p.Errors), Rejected: p.Rejected, Retried: p.Retried,
 		QueueTime: NewTimes(p.QueueTime), RunTime: NewTimes(p.RunTime), BytesIn: p.BytesIn, BytesOut: p.BytesOut,
-		Replaced: p.Replaced, Recycled: byName(p.Recycled), LastStartError: p.LastStartError,
+		Replaced: p.Replaced, Recycled: byName(p.Recycled), LastStartError: p.LastStartError, Sandbox: p.Sandbox,
 		Breaker: BreakerStatus{State: string(p.Breaker.State), Failures: p.Breaker.Failures, RetryAt: p.Breaker.RetryAt},
 	}
 	for _, e := range p.Events {
@@ -191,7 +193,7 @@ func workerOf(w host.WorkerStatus) WorkerStatus {
 		ID: string(w.ID), Pool: w.Pool, Node: w.Node, PID: w.Process.PID, State: string(w.State), Slots: w.Slots, Busy: w.Busy,
 		Calls: w.Calls, Errors: w.Errors, LastError: string(w.LastError), RunTime: Seconds(w.RunTime), SessionCount: w.Sessions,
 		RSSBytes: w.RSS, Devices: output.Filled(w.Devices), Runtime: w.Runtime, SDK: w.SDK, Executable: w.Executable, StartedAt: w.StartedAt,
-		NotForked: w.NotForked,
+		NotForked: w.NotForked, Sandbox: w.Sandbox,
 	}
 }
 

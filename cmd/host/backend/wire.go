@@ -39,7 +39,7 @@ func poolFromWire(p *snakepitv1.PoolStatus) host.PoolStatus {
 		Rejected: p.GetRejected(), Retried: p.GetRetried(), QueueTime: histogramFromWire(p.GetQueueTime()), RunTime: histogramFromWire(p.GetRunTime()),
 		BytesIn: p.GetBytesIn(), BytesOut: p.GetBytesOut(), Replaced: p.GetReplaced(), Recycled: byKey[host.RecycleCause](p.GetRecycled()),
 		Breaker:        host.BreakerStatus{State: host.BreakerState(b.GetState()), Failures: int(b.GetFailures()), RetryAt: date(b.GetRetryAt())},
-		LastStartError: p.GetLastStartError(),
+		LastStartError: p.GetLastStartError(), Sandbox: p.GetSandbox(),
 	}
 	for _, e := range p.GetEvents() {
 		out.Events = append(out.Events, host.Event{
@@ -64,7 +64,7 @@ func workerFromWire(w *snakepitv1.WorkerStatus) host.WorkerStatus {
 		State: host.WorkerState(w.GetState()), Slots: int(w.GetSlots()), Busy: int(w.GetBusy()), Calls: w.GetCalls(),
 		Errors: w.GetErrors(), LastError: errdefs.Reason(w.GetLastError()), RunTime: micros(w.GetRunTimeUs()),
 		Sessions: int(w.GetSessionCount()), RSS: w.GetRssBytes(), Devices: w.GetDevices(), Runtime: w.GetRuntime(), SDK: w.GetSdk(), Executable: w.GetExecutable(), StartedAt: date(w.GetStartedAt()),
-		NotForked: w.GetNotForked(),
+		NotForked: w.GetNotForked(), Sandbox: w.GetSandbox(),
 	}
 }
 

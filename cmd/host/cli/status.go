@@ -127,6 +127,11 @@ func printStatus(w io.Writer, st backend.Status, now time.Time) error {
 		rows = append(rows, []string{"cluster", st.Cluster.Summary})
 	}
 	rows = append(rows, st.Deployed.Rows()...)
+	for _, pool := range st.Pools {
+		if pool.Sandbox != "" {
+			rows = append(rows, []string{"sandbox", "pool " + pool.Name + ": " + pool.Sandbox})
+		}
+	}
 	for _, warning := range st.Warnings {
 		rows = append(rows, []string{"warning", output.Clean(warning)})
 	}

@@ -85,6 +85,12 @@ func printWorkers(w io.Writer, list []backend.WorkerStatus, now time.Time) error
 			strconv.FormatUint(x.Errors, 10), x.LastError, strconv.Itoa(x.SessionCount), output.Bytes(x.RSSBytes), output.Age(x.StartedAt, now), runtimeText(x),
 		})
 	}
+	if slices.ContainsFunc(list, func(x backend.WorkerStatus) bool { return x.Sandbox != "" }) {
+		rows[0] = append(rows[0], "SANDBOX")
+		for i, x := range list {
+			rows[i+1] = append(rows[i+1], x.Sandbox)
+		}
+	}
 	if err := output.Table(w, rows); err != nil {
 		return err
 	}

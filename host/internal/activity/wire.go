@@ -18,7 +18,7 @@ func workerToWire(w host.WorkerStatus) *snakepitv1.WorkerStatus {
 		Id: string(w.ID), Pool: w.Pool, State: string(w.State), Calls: w.Calls, RssBytes: w.RSS,
 		Pid: int32(w.Process.PID), Slots: uint32(w.Slots), Busy: uint32(w.Busy), SessionCount: uint32(w.Sessions),
 		Errors: w.Errors, LastError: string(w.LastError), RunTimeUs: micros(w.RunTime), Devices: w.Devices,
-		NotForked: w.NotForked, Runtime: w.Runtime, Sdk: w.SDK, Executable: strings.ToValidUTF8(w.Executable, "?"),
+		NotForked: w.NotForked, Sandbox: w.Sandbox, Runtime: w.Runtime, Sdk: w.SDK, Executable: strings.ToValidUTF8(w.Executable, "?"),
 	}
 	if !w.StartedAt.IsZero() {
 		wire.StartedAt = timestamppb.New(w.StartedAt)

@@ -1593,7 +1593,9 @@ type PoolStatus struct {
 	// Knobs that are set for all hosts of the cluster, and hold here, with their values.
 	Overrides map[string]string `protobuf:"bytes,28,rep,name=overrides,proto3" json:"overrides,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Started workers that stand by, to take the place of those that die.
-	Spare         uint32 `protobuf:"varint,29,opt,name=spare,proto3" json:"spare,omitempty"`
+	Spare uint32 `protobuf:"varint,29,opt,name=spare,proto3" json:"spare,omitempty"`
+	// The weakest level of the sandbox among its ready workers; empty if one of them has none.
+	Sandbox       string `protobuf:"bytes,30,opt,name=sandbox,proto3" json:"sandbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1829,6 +1831,13 @@ func (x *PoolStatus) GetSpare() uint32 {
 		return x.Spare
 	}
 	return 0
+}
+
+func (x *PoolStatus) GetSandbox() string {
+	if x != nil {
+		return x.Sandbox
+	}
+	return ""
 }
 
 // Histogram is how long things took, in microseconds.
@@ -2441,7 +2450,9 @@ type WorkerStatus struct {
 	// Why it was executed although its pool has start: fork, and what to do; empty otherwise.
 	NotForked string `protobuf:"bytes,19,opt,name=not_forked,json=notForked,proto3" json:"not_forked,omitempty"`
 	// As in DescribeResponse.
-	BufferScope   string `protobuf:"bytes,20,opt,name=buffer_scope,json=bufferScope,proto3" json:"buffer_scope,omitempty"`
+	BufferScope string `protobuf:"bytes,20,opt,name=buffer_scope,json=bufferScope,proto3" json:"buffer_scope,omitempty"`
+	// The level of its sandbox, as its host has found it: "landlock" or "namespaces"; empty for none.
+	Sandbox       string `protobuf:"bytes,21,opt,name=sandbox,proto3" json:"sandbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2612,6 +2623,13 @@ func (x *WorkerStatus) GetNotForked() string {
 func (x *WorkerStatus) GetBufferScope() string {
 	if x != nil {
 		return x.BufferScope
+	}
+	return ""
+}
+
+func (x *WorkerStatus) GetSandbox() string {
+	if x != nil {
+		return x.Sandbox
 	}
 	return ""
 }
@@ -4533,7 +4551,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\bdeployed\x18\x14 \x01(\v2\x18.snakepit.v1.DeployStateR\bdeployed\x1a:\n" +
 	"\fRefusedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xf6\b\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x90\t\n" +
 	"\n" +
 	"PoolStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
@@ -4566,7 +4584,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\brecycled\x18\x1a \x03(\v2%.snakepit.v1.PoolStatus.RecycledEntryR\brecycled\x12*\n" +
 	"\x06events\x18\x1b \x03(\v2\x12.snakepit.v1.EventR\x06events\x12D\n" +
 	"\toverrides\x18\x1c \x03(\v2&.snakepit.v1.PoolStatus.OverridesEntryR\toverrides\x12\x14\n" +
-	"\x05spare\x18\x1d \x01(\rR\x05spare\x1a9\n" +
+	"\x05spare\x18\x1d \x01(\rR\x05spare\x12\x18\n" +
+	"\asandbox\x18\x1e \x01(\tR\asandbox\x1a9\n" +
 	"\vErrorsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +
@@ -4610,7 +4629,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x12ListWorkersRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"J\n" +
 	"\x13ListWorkersResponse\x123\n" +
-	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\xaa\x04\n" +
+	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\xc4\x04\n" +
 	"\fWorkerStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -4637,7 +4656,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"executable\x12\x1d\n" +
 	"\n" +
 	"not_forked\x18\x13 \x01(\tR\tnotForked\x12!\n" +
-	"\fbuffer_scope\x18\x14 \x01(\tR\vbufferScope\"m\n" +
+	"\fbuffer_scope\x18\x14 \x01(\tR\vbufferScope\x12\x18\n" +
+	"\asandbox\x18\x15 \x01(\tR\asandbox\"m\n" +
 	"\x13ListSessionsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06search\x18\x02 \x01(\tR\x06search\x12\x14\n" +

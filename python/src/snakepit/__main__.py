@@ -11,6 +11,9 @@ from snakepit.plugin import claim_stdout
 def main() -> None:
     """Runs the command line."""
     arguments = sys.argv[1:]
+    # A host adds this flag so that an SDK without a sandbox ends before it imports the adapter.
+    if arguments[1:] == ["--sandbox"] and os.environ.get("SNAKEPIT_WORKER_SANDBOX"):
+        del arguments[1:]
     if len(arguments) == 1 and not arguments[0].startswith("-"):
         claim_stdout()  # before anything that might print is imported
 

@@ -28,7 +28,7 @@ from snakepit._calls import pathhint, wire
 from snakepit._calls.dispatch import Dispatcher
 from snakepit._calls.runners import ThreadRunner
 from snakepit._lane.attachment import Attachment
-from snakepit._lane.listener import LaneListener
+from snakepit._lane.listener import LaneListener, bind_beside
 from snakepit._lane.mainthread import MainRunner
 from snakepit._process import exitfunctions, openfiles, stackdump
 from snakepit._process.reporter import Reporter
@@ -39,10 +39,12 @@ from snakepit.plugin import Handshake, Plugin, PluginError
 from snakepit.plugin._shutdown import ignore_interrupts
 
 if TYPE_CHECKING:
+    import socket
     from collections.abc import Callable
 
     import grpc.aio
 
+    from snakepit._sandbox.policy import Policy
     from snakepit._tools.toolbox import Toolbox
     from snakepit.plugin import RunningPlugin
     from snakepit.v1 import worker_pb2
@@ -88,6 +90,11 @@ def serve(target: str, load: Callable[[], Toolbox] | None = None) -> NoReturn:
         raise_oom_score()
     if target == _target.INTERPRETER:
         import_module("snakepit._interpreter.launch").fork_supervisor()
+    sandbox = own_sandbox()
+    if sandbox is not None:
+        from snakepit._sandbox import worker as confined  # noqa: PLC0415
+
+        confined.confine(sandbox, target)
     users = os.umask(0o077)  # the socket is for this user alone
     service = WorkerService(Attachment())
     plugin = Plugin(
@@ -100,8 +107,24 @@ def serve(target: str, load: Callable[[], Toolbox] | None = None) -> NoReturn:
     except PluginError as e:
         sys.stderr.write(f"snakepit: {e}\n")
         raise SystemExit(1) from e
+    lane = None if sandbox is None else confined.seal(sandbox, running.address)
     os.umask(users)  # the files of tools are the user's, as those of any program
-    _Worker(plugin, running, service).run(target, load or (lambda: _target.load(target)))
+    _Worker(plugin, running, service, lane).run(target, load or (lambda: _target.load(target)))
+
+
+def pool_sandbox() -> Policy | None:
+    """Gives the sandbox of this process's pool. Without one, nothing is imported."""
+    if not os.environ.get("SNAKEPIT_WORKER_SANDBOX"):
+        return None
+    from snakepit._sandbox import policy  # noqa: PLC0415
+
+    return policy.from_environment()
+
+
+def own_sandbox() -> Policy | None:
+    """Gives the sandbox that confines the worker itself, and not only a child of it."""
+    sandbox = pool_sandbox()
+    return None if sandbox is None or sandbox.supervised else sandbox
 
 
 def import_ahead() -> None:
@@ -124,7 +147,14 @@ def _register(service: WorkerService, server: grpc.aio.Server) -> None:
 
 
 class _Worker:
-    def __init__(self, plugin: Plugin, running: RunningPlugin, service: WorkerService) -> None:
+    def __init__(
+        self,
+        plugin: Plugin,
+        running: RunningPlugin,
+        service: WorkerService,
+        lane_socket: socket.socket | None,
+    ) -> None:
+        self._lane_socket = lane_socket  # a confined worker has had to bind it before the import
         self._plugin = plugin
         self._running = running
         self._service = service
@@ -181,7 +211,9 @@ class _Worker:
         self._runner.dispatcher = self._dispatcher = dispatcher
         loop = self._running.loop
         listener = LaneListener(self._service.host, dispatcher, self._runner)
-        if listener.listen_beside(self._running.address):
+        lane_socket = self._lane_socket or bind_beside(self._running.address)
+        if lane_socket is not None:
+            listener.listen_on(lane_socket)
             self._listener = listener
             self._plugin.sockets.addresses.add(listener.address)
             self._service.lane_address = listener.address

@@ -34,6 +34,7 @@ import stat
 import sys
 import traceback
 import warnings
+from importlib import import_module
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit import _adapter, _target, _worker
@@ -47,6 +48,7 @@ from snakepit.plugin import _stdout
 from snakepit.plugin._shutdown import ignore_interrupts
 
 if TYPE_CHECKING:
+    from snakepit._sandbox.policy import Policy
     from snakepit._tools.toolbox import Toolbox
 
 VARIABLE: Final = "SNAKEPIT_WORKER_FORKSERVER"
@@ -65,6 +67,9 @@ _DESCRIPTORS: Final = 5
 _HERE, _IN_CGROUP = b"h", b"c"
 
 _PR_SET_PDEATHSIG: Final = 1
+
+# Stands for an adapter that each worker imports itself, once it's confined.
+_UNTRUSTED: Final = object()
 
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -112,7 +117,8 @@ def serve(target: str) -> NoReturn:
 def _warm_up(found: object) -> None:
     """Does slow first steps of each worker once, before the fork."""
     with contextlib.suppress(Exception):  # the worker will report it
-        _adapter.read_ahead(found)
+        if found is not _UNTRUSTED:
+            _adapter.read_ahead(found)
         asyncio.new_event_loop().close()
         _libc.prctl.restype = ctypes.c_int  # the first use looks the function up
         platform.python_version()
@@ -127,6 +133,11 @@ class _Failure:
 
 def _find(target: str, arguments: dict[str, str]) -> object:
     try:
+        sandbox = _worker.pool_sandbox()
+        if sandbox is not None:
+            _prepare_sandbox(sandbox)
+        if _worker.own_sandbox() is not None:
+            return _UNTRUSTED
         found = _target.find(target)
         _adapter.preload(found, arguments)
         if target == _target.INTERPRETER:
@@ -136,6 +147,15 @@ def _find(target: str, arguments: dict[str, str]) -> object:
     except BaseException as e:  # noqa: BLE001  an adapter may call sys.exit
         return _Failure(e)
     return found
+
+
+def _prepare_sandbox(sandbox: Policy) -> None:
+    from snakepit._sandbox import confine  # noqa: PLC0415  other pools start without it
+
+    confine.prepare(sandbox)
+    import_module("snakepit._sandbox.worker")
+    for module in sandbox.preload:
+        import_module(module)
 
 
 def _requests() -> socket.socket | None:
@@ -276,6 +296,8 @@ class Forkserver:
     def _load(self) -> Toolbox:
         if isinstance(self._found, _Failure):
             raise self._found.exception
+        if self._found is _UNTRUSTED:
+            return _target.load(self._target)
         return _target.assemble(self._found, adapterargs.take())
 
 

@@ -42,6 +42,24 @@ _FEATURES: Final = (
 )
 
 
+def bind_beside(address: str) -> socket.socket | None:
+    """Listens in the folder of this address; None where Unix sockets can't be used."""
+    if not address.startswith("/") or not hasattr(socket, "AF_UNIX"):
+        return None
+    path = Path(address).parent / f"lane{secrets.token_hex(4)}"
+    listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+    try:
+        listener.bind(str(path))
+        path.chmod(0o600)  # tools may run already, so the umask stays theirs
+        listener.listen(8)
+    except OSError as e:
+        listener.close()
+        sys.stderr.write(f"snakepit: no local lane at {path}: {e}\n")
+        return None
+    listener.setblocking(False)
+    return listener
+
+
 class LaneListener:
     """Accepts local lanes on a Unix socket beside the gRPC one, on the plugin's loop."""
 
@@ -60,23 +78,9 @@ class LaneListener:
         self._listener: socket.socket | None = None
         self._carrier: LocalCarrier | None = None
 
-    def listen_beside(self, address: str) -> bool:
-        """Listens in the folder of this address; False where Unix sockets can't be used."""
-        if not address.startswith("/") or not hasattr(socket, "AF_UNIX"):
-            return False
-        path = Path(address).parent / f"lane{secrets.token_hex(4)}"
-        listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        try:
-            listener.bind(str(path))
-            path.chmod(0o600)  # tools may run already, so the umask stays theirs
-            listener.listen(8)
-        except OSError as e:
-            listener.close()
-            sys.stderr.write(f"snakepit: no local lane at {path}: {e}\n")
-            return False
-        listener.setblocking(False)
-        self._listener, self.address = listener, str(path)
-        return True
+    def listen_on(self, listener: socket.socket) -> None:
+        """Takes the socket that bind_beside has given."""
+        self._listener, self.address = listener, listener.getsockname()
 
     async def accept(self) -> None:
         """Accepts connections until the loop ends."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import faulthandler
+import functools
 import os
 import signal
 from typing import Final, NoReturn
@@ -23,6 +24,15 @@ def print_during_start() -> None:
             faulthandler.register(_SIGNAL, all_threads=False)
 
 
+@functools.cache
+def open_file() -> int | None:
+    """Opens the host's file for stacks, once; None if there is none."""
+    try:
+        return os.open(os.environ.get("SNAKEPIT_WORKER_STACKS", ""), os.O_WRONLY | os.O_APPEND)
+    except OSError:
+        return None
+
+
 def write_in_service() -> bool:
     """Makes the signal and os._exit write to the host's file; False: there is none.
 
@@ -32,9 +42,8 @@ def write_in_service() -> bool:
     if _SIGNAL is None:
         return False
     faulthandler.unregister(_SIGNAL)
-    try:
-        fd = os.open(os.environ.get("SNAKEPIT_WORKER_STACKS", ""), os.O_WRONLY | os.O_APPEND)
-    except OSError:
+    fd = open_file()
+    if fd is None:
         return False
     faulthandler.register(_SIGNAL, fd, all_threads=True)
     signal.pthread_sigmask(signal.SIG_BLOCK, [_SIGNAL])

@@ -72,9 +72,8 @@ def narrow(policy: Policy, level: Level) -> None:
 
     Before Linux 6.12 and without namespaces, the child can send no signal at all afterwards.
     """
-    abi = layers.abi_of(policy)
-    landlock.nest(abi)
-    if abi < landlock.SCOPE_ABI and level is Level.LANDLOCK:
+    landlock.nest(layers.abi_of(policy))
+    if not layers.scopes_signals(policy) and level is Level.LANDLOCK:
         bpf.install(seccomp.no_signals(but_to=None))
 
 

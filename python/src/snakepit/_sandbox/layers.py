@@ -31,7 +31,7 @@ class Needs:
     code: tuple[str, ...] = ()
     """Folders that aren't on sys.path yet, from which it will import."""
     socket_folder: str | None = None
-    """Where it will listen. It must add the filter seccomp.no_listening once it does."""
+    """Where it will listen. It must call seal once it does."""
     may_fork: bool = False
     """It may go on as a child of itself, which a pid namespace takes."""
 
@@ -63,7 +63,7 @@ def abi_of(policy: Policy) -> int:
 def apply(policy: Policy, needs: Needs) -> Level:
     """Confines this process, which must have one thread.
 
-    Before Landlock's SCOPE_ABI signals stay open, and the caller must add seccomp.no_signals.
+    Before Landlock's SCOPE_ABI signals stay open, until seal or confine.narrow is called.
 
     Raises:
         SandboxError: a layer is missing, or can't be applied.
@@ -75,10 +75,27 @@ def apply(policy: Policy, needs: Needs) -> Level:
         raise SandboxError(msg) from e
 
 
+def seal(policy: Policy) -> None:
+    """Takes the right to listen from all threads of a process that had a socket folder.
+
+    Raises:
+        SandboxError: the filter can't be added.
+    """
+    rules = seccomp.no_listening()
+    if not scopes_signals(policy):
+        rules += seccomp.no_signals(but_to=os.getpid())
+    bpf.install(rules)
+
+
+def scopes_signals(policy: Policy) -> bool:
+    """Tells whether Landlock keeps signals inside the sandbox."""
+    return abi_of(policy) >= landlock.SCOPE_ABI
+
+
 def _apply(policy: Policy, needs: Needs) -> Level:
     abi, level = abi_of(policy), level_of(policy)
     _refuse_threads()
-    found = readable.find(policy, needs.code)
+    found = readable.find(policy, (*policy.code, *needs.code))
     policy.home.mkdir(mode=0o700, exist_ok=True)
     rules = [(path, landlock.READ) for path in (*found.paths, *_OF_PROC)]
     rules += [(path, landlock.DEVICE) for path in _DEVICES]
@@ -144,6 +161,11 @@ def _move_in(policy: Policy) -> None:
     os.chdir(policy.files)
     os.environ.update(HOME=str(policy.home), TMPDIR=str(policy.temp), PWD=str(policy.files))
     tempfile.tempdir = None  # a preloaded module may have asked for the forkserver's
+    # As in a worker without a sandbox, the working folder comes last, and hides no module.
+    sys.path[:] = [*policy.code, *sys.path, ""]
+    search_path = [*policy.code, *filter(None, [os.environ.get("PYTHONPATH")])]
+    if search_path:
+        os.environ["PYTHONPATH"] = os.pathsep.join(search_path)
 
 
 def _filter(abi: int, level: Level, needs: Needs) -> list[bpf.Rule]:

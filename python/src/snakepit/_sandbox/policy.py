@@ -16,7 +16,10 @@ _FOLDER: Final = "SNAKEPIT_WORKER_FOLDER"
 
 
 class SandboxError(Exception):
-    """The sandbox can't be set up. The process may be half confined, and must end."""
+    """The sandbox can't be set up. The process may be half confined, and must end.
+
+    A worker ends with its traceback, whose last line the host puts into the error of the start.
+    """
 
 
 class Level(enum.StrEnum):
@@ -38,6 +41,8 @@ class Policy:
     """The files and folders that the operator has opened for reading."""
     closed: tuple[str, ...] = ()
     """The host's own files and folders. No readable folder may contain one of them."""
+    code: tuple[str, ...] = ()
+    """The application's folders. They join sys.path only once the process is confined."""
     preload: tuple[str, ...] = ()
     """Trusted modules, which a forkserver imports unconfined."""
     namespaces: Literal["auto", "required", "off"] = "auto"
@@ -87,7 +92,8 @@ def from_environment() -> Policy | None:
         return None
     try:
         fields = {k: tuple(v) if isinstance(v, list) else v for k, v in json.loads(text).items()}
-        return Policy(Path(os.environ[_FOLDER]).parent, **fields)
+        folder = os.environ.get(_FOLDER, os.devnull + "/files")  # a forkserver has none
+        return Policy(Path(folder).parent, **fields)
     except (ValueError, TypeError, KeyError, AttributeError) as e:
         msg = f"this SDK can't read the sandbox's policy ({e!r}); install the host's own SDK"
         raise SandboxError(msg) from e

@@ -27,8 +27,7 @@ _KERNEL: Final = """bpf perf_event_open userfaultfd io_uring_setup io_uring_ente
     kexec_file_load init_module finit_module delete_module iopl ioperm vhangup sethostname
     setdomainname settimeofday clock_settime clock_adjtime adjtimex sync syncfs"""
 
-_MODES_AND_TIMES: Final = "chmod fchmod fchmodat utime utimes futimesat utimensat"
-_OWNERS: Final = "chown fchown lchown fchownat"
+_OWNERS_AND_OLD_TIMES: Final = "chown fchown lchown fchownat utime utimes futimesat"
 _ATTRIBUTES: Final = """setxattr lsetxattr fsetxattr removexattr lremovexattr fremovexattr getxattr
     lgetxattr listxattr llistxattr"""
 
@@ -44,8 +43,10 @@ def always() -> list[Rule]:
         *_fail(f"{_OTHER_PROCESSES} {_MOUNTS} {_SHARED_WITH_THE_USER} {_KERNEL}", EPERM),
         # A filter can't read their flags, which lie in memory. The C library uses the older calls.
         *_fail("clone3 openat2", ENOSYS),
+        Rule("memfd_create", ENOSYS),  # no limit counts such memory
         # fallocate takes disk space at once, and beyond the limit on a file's size.
         *_fail(f"fallocate {_ATTRIBUTES}", ENOTSUP),
+        *_fail("mknod mknodat", EPERM),  # it would make sockets in the folder of the worker's own
         *_only("clone", Argument(0, 0, _CLONE_NAMESPACES | _CLONE_PARENT)),
         *_sockets(),
         *_own_process_only(),
@@ -103,7 +104,13 @@ def no_metadata() -> list[Rule]:
 
     Changes of mode and time report success, since shutil.copy and many libraries make them.
     """
-    return [*_fail(_MODES_AND_TIMES, 0), *_fail(_OWNERS, EPERM)]
+    by_descriptor, to_now = Argument(1, 0), Argument(2, 0)
+    return [
+        Rule("utimensat", 0, (by_descriptor,)),
+        Rule("utimensat", EPERM, (to_now,)),  # after a success Path.touch wouldn't make the file
+        *_fail("utimensat chmod fchmod fchmodat", 0),
+        *_fail(_OWNERS_AND_OLD_TIMES, EPERM),
+    ]
 
 
 def no_truncation() -> list[Rule]:
@@ -126,12 +133,14 @@ def no_signals(but_to: int | None) -> list[Rule]:
     """Forbids signals, where Landlock doesn't guard them. A filter can't tell children apart.
 
     Args:
-        but_to: a process that outlives all confined ones, so that no other can get its pid.
+        but_to: the leader of the session, which outlives all confined processes, so that no other
+            can get its pid. It may be signalled, and so may the sender's own group.
     """
     rules = _fail("kill tgkill tkill rt_sigqueueinfo rt_tgsigqueueinfo pidfd_send_signal", EPERM)
     if but_to is None:
         return rules
-    return [*(Rule(name, None, (Argument(0, but_to),)) for name in ("kill", "tgkill")), *rules]
+    allowed = ("kill", but_to), ("kill", 0), ("tgkill", but_to)
+    return [*(Rule(name, None, (Argument(0, pid),)) for name, pid in allowed), *rules]
 
 
 def _fail(names: str, error: int) -> list[Rule]:

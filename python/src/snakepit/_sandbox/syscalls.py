@@ -44,6 +44,7 @@ _OLD: Final[dict[str, tuple[int, int | None]]] = {
     "tgkill": (234, 131), "tkill": (200, 130), "truncate": (76, 45), "umount2": (166, 39),
     "unshare": (272, 97), "uselib": (134, None), "userfaultfd": (323, 282), "utime": (132, None),
     "utimensat": (280, 88), "utimes": (235, None), "vhangup": (153, 58),
+    "mknod": (133, None), "mknodat": (259, 33), "memfd_create": (319, 279),
 }  # fmt: skip
 
 # Since Linux 5.1 a new call has the same number on both.

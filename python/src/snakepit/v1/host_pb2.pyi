@@ -261,7 +261,7 @@ class StatusResponse(_message.Message):
     def __init__(self, node: _Optional[str] = ..., pid: _Optional[int] = ..., version: _Optional[str] = ..., state: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pools: _Optional[_Iterable[_Union[PoolStatus, _Mapping]]] = ..., session_count: _Optional[int] = ..., data_dir: _Optional[str] = ..., refused: _Optional[_Mapping[str, int]] = ..., other_nodes: _Optional[_Iterable[str]] = ..., warnings: _Optional[_Iterable[str]] = ..., call_ids: _Optional[bool] = ..., resume_wait_us: _Optional[int] = ..., is_node: _Optional[bool] = ..., checks_input: _Optional[bool] = ..., deployed: _Optional[_Union[_deploy_pb2.DeployState, _Mapping]] = ...) -> None: ...
 
 class PoolStatus(_message.Message):
-    __slots__ = ("name", "adapter", "size", "ready", "busy", "slots", "queued", "calls", "errors", "replaced", "last_start_error", "received", "ok", "open", "rejected", "retried", "queue_time", "run_time", "bytes_in", "bytes_out", "min_size", "max_size", "starting", "draining", "breaker", "recycled", "events", "overrides", "spare")
+    __slots__ = ("name", "adapter", "size", "ready", "busy", "slots", "queued", "calls", "errors", "replaced", "last_start_error", "received", "ok", "open", "rejected", "retried", "queue_time", "run_time", "bytes_in", "bytes_out", "min_size", "max_size", "starting", "draining", "breaker", "recycled", "events", "overrides", "spare", "sandbox")
     class ErrorsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -312,6 +312,7 @@ class PoolStatus(_message.Message):
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     OVERRIDES_FIELD_NUMBER: _ClassVar[int]
     SPARE_FIELD_NUMBER: _ClassVar[int]
+    SANDBOX_FIELD_NUMBER: _ClassVar[int]
     name: str
     adapter: str
     size: int
@@ -341,7 +342,8 @@ class PoolStatus(_message.Message):
     events: _containers.RepeatedCompositeFieldContainer[Event]
     overrides: _containers.ScalarMap[str, str]
     spare: int
-    def __init__(self, name: _Optional[str] = ..., adapter: _Optional[str] = ..., size: _Optional[int] = ..., ready: _Optional[int] = ..., busy: _Optional[int] = ..., slots: _Optional[int] = ..., queued: _Optional[int] = ..., calls: _Optional[int] = ..., errors: _Optional[_Mapping[str, int]] = ..., replaced: _Optional[int] = ..., last_start_error: _Optional[str] = ..., received: _Optional[int] = ..., ok: _Optional[int] = ..., open: _Optional[int] = ..., rejected: _Optional[int] = ..., retried: _Optional[int] = ..., queue_time: _Optional[_Union[Histogram, _Mapping]] = ..., run_time: _Optional[_Union[Histogram, _Mapping]] = ..., bytes_in: _Optional[int] = ..., bytes_out: _Optional[int] = ..., min_size: _Optional[int] = ..., max_size: _Optional[int] = ..., starting: _Optional[int] = ..., draining: _Optional[int] = ..., breaker: _Optional[_Union[Breaker, _Mapping]] = ..., recycled: _Optional[_Mapping[str, int]] = ..., events: _Optional[_Iterable[_Union[Event, _Mapping]]] = ..., overrides: _Optional[_Mapping[str, str]] = ..., spare: _Optional[int] = ...) -> None: ...
+    sandbox: str
+    def __init__(self, name: _Optional[str] = ..., adapter: _Optional[str] = ..., size: _Optional[int] = ..., ready: _Optional[int] = ..., busy: _Optional[int] = ..., slots: _Optional[int] = ..., queued: _Optional[int] = ..., calls: _Optional[int] = ..., errors: _Optional[_Mapping[str, int]] = ..., replaced: _Optional[int] = ..., last_start_error: _Optional[str] = ..., received: _Optional[int] = ..., ok: _Optional[int] = ..., open: _Optional[int] = ..., rejected: _Optional[int] = ..., retried: _Optional[int] = ..., queue_time: _Optional[_Union[Histogram, _Mapping]] = ..., run_time: _Optional[_Union[Histogram, _Mapping]] = ..., bytes_in: _Optional[int] = ..., bytes_out: _Optional[int] = ..., min_size: _Optional[int] = ..., max_size: _Optional[int] = ..., starting: _Optional[int] = ..., draining: _Optional[int] = ..., breaker: _Optional[_Union[Breaker, _Mapping]] = ..., recycled: _Optional[_Mapping[str, int]] = ..., events: _Optional[_Iterable[_Union[Event, _Mapping]]] = ..., overrides: _Optional[_Mapping[str, str]] = ..., spare: _Optional[int] = ..., sandbox: _Optional[str] = ...) -> None: ...
 
 class Histogram(_message.Message):
     __slots__ = ("count", "sum_us", "p50_us", "p90_us", "p99_us", "max_us", "buckets")
@@ -432,7 +434,7 @@ class ListWorkersResponse(_message.Message):
     def __init__(self, workers: _Optional[_Iterable[_Union[WorkerStatus, _Mapping]]] = ...) -> None: ...
 
 class WorkerStatus(_message.Message):
-    __slots__ = ("id", "pool", "node", "pid", "state", "slots", "busy", "calls", "session_count", "rss_bytes", "started_at", "errors", "last_error", "run_time_us", "devices", "runtime", "sdk", "executable", "not_forked", "buffer_scope")
+    __slots__ = ("id", "pool", "node", "pid", "state", "slots", "busy", "calls", "session_count", "rss_bytes", "started_at", "errors", "last_error", "run_time_us", "devices", "runtime", "sdk", "executable", "not_forked", "buffer_scope", "sandbox")
     ID_FIELD_NUMBER: _ClassVar[int]
     POOL_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
@@ -453,6 +455,7 @@ class WorkerStatus(_message.Message):
     EXECUTABLE_FIELD_NUMBER: _ClassVar[int]
     NOT_FORKED_FIELD_NUMBER: _ClassVar[int]
     BUFFER_SCOPE_FIELD_NUMBER: _ClassVar[int]
+    SANDBOX_FIELD_NUMBER: _ClassVar[int]
     id: str
     pool: str
     node: str
@@ -473,7 +476,8 @@ class WorkerStatus(_message.Message):
     executable: str
     not_forked: str
     buffer_scope: str
-    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., pid: _Optional[int] = ..., state: _Optional[str] = ..., slots: _Optional[int] = ..., busy: _Optional[int] = ..., calls: _Optional[int] = ..., session_count: _Optional[int] = ..., rss_bytes: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[int] = ..., last_error: _Optional[str] = ..., run_time_us: _Optional[int] = ..., devices: _Optional[_Iterable[str]] = ..., runtime: _Optional[str] = ..., sdk: _Optional[str] = ..., executable: _Optional[str] = ..., not_forked: _Optional[str] = ..., buffer_scope: _Optional[str] = ...) -> None: ...
+    sandbox: str
+    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., pid: _Optional[int] = ..., state: _Optional[str] = ..., slots: _Optional[int] = ..., busy: _Optional[int] = ..., calls: _Optional[int] = ..., session_count: _Optional[int] = ..., rss_bytes: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[int] = ..., last_error: _Optional[str] = ..., run_time_us: _Optional[int] = ..., devices: _Optional[_Iterable[str]] = ..., runtime: _Optional[str] = ..., sdk: _Optional[str] = ..., executable: _Optional[str] = ..., not_forked: _Optional[str] = ..., buffer_scope: _Optional[str] = ..., sandbox: _Optional[str] = ...) -> None: ...
 
 class ListSessionsRequest(_message.Message):
     __slots__ = ("pool", "search", "after", "limit")

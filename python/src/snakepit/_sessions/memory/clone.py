@@ -34,13 +34,16 @@ _PR_SET_PDEATHSIG: Final = 1
 _NO_DESCRIPTOR: Final = 1 << 31
 _WALL: Final = 0x40000000  # waits for a child that sends no SIGCHLD
 
+can_kill_children = True
+"""Is False in a sandbox on a kernel before 6.12, where a child that hangs would stay."""
+
 
 @cache
 def is_supported() -> bool:
     """Tells whether this system can fork in this way."""
     is_known = sys.platform == "linux" and os.uname().machine in _CLONE and sys.maxsize > 1 << 32
     has_lock = getattr(sys, "_is_gil_enabled", lambda: True)()
-    if not (is_known and has_lock and sys.implementation.name == "cpython"):
+    if not (can_kill_children and is_known and has_lock and sys.implementation.name == "cpython"):
         return False
     closes_nothing = _longs(_CLOSE_RANGE, _NO_DESCRIPTOR, _NO_DESCRIPTOR, 0)
     return bool(ctypes.PyDLL(None).syscall(*closes_nothing) == 0)

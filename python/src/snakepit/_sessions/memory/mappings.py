@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import os
 from pathlib import Path
 from typing import Final
 
@@ -16,7 +17,7 @@ class SharedMappings:
     def __init__(self) -> None:
         """Reads those of this process."""
         self.ranges: list[range] = []
-        for line in Path("/proc/self/maps").read_bytes().splitlines():
+        for line in _maps().splitlines():
             if b" rw-s " in line and not any(name in line for name in _NO_VALUES):
                 start, end = line.partition(b" ")[0].split(b"-")
                 self.ranges.append(range(int(start, 16), int(end, 16)))
@@ -27,6 +28,13 @@ class SharedMappings:
             return False
         start = _address_of(view)
         return any(start < r.stop and r.start < start + len(view) for r in self.ranges)
+
+
+def _maps() -> bytes:
+    try:
+        return Path("/proc/self/maps").read_bytes()
+    except PermissionError:  # in a sandbox only the worker's are readable, and they are what counts
+        return Path(f"/proc/{os.getppid()}/maps").read_bytes()
 
 
 def _address_of(view: memoryview) -> int:

@@ -7,7 +7,7 @@ import hashlib
 import socket
 import struct
 from functools import partial
-from typing import TYPE_CHECKING, Final, Self, TypeVar
+from typing import TYPE_CHECKING, ClassVar, Final, Self, TypeVar
 
 import msgspec
 
@@ -40,13 +40,14 @@ class StoreError(errors.UnavailableError):
 class Connection:
     """Writes or reads one checkpoint."""
 
+    through_host: ClassVar[Callable[[bytes], socket.socket] | None] = None
+    """Is set in a worker that may not connect. It gives a connection that has shown a ticket."""
+
     def __init__(self, check: Callable[[], None]) -> None:
         """Takes a function that is called at least every 50 ms, and raises to stop the work."""
         self.check = check
-        self._socket = socket.socket(socket.AF_UNIX)
-        self._socket.settimeout(None)
-        for option in (socket.SO_RCVTIMEO, socket.SO_SNDTIMEO):
-            self._socket.setsockopt(socket.SOL_SOCKET, option, _PATIENCE)
+        self._socket: socket.socket  # is set by open
+        self._is_open = False
         self._sizes: list[int] = []  # of the chunks that are still to be read, the next one last
         self._left = 0  # bytes of the chunk that is being read
 
@@ -54,6 +55,8 @@ class Connection:
         return self
 
     def __exit__(self, *_raised: object) -> None:
+        if not self._is_open:
+            return
         with contextlib.suppress(OSError):  # a tool's forked child may have the descriptor too
             self._socket.shutdown(socket.SHUT_WR)
         self._socket.close()
@@ -64,8 +67,18 @@ class Connection:
 
     def open(self, path: str, ticket: bytes) -> None:
         """Connects, and shows the ticket."""
+        if Connection.through_host is not None:
+            self._use(self._retry(Connection.through_host, ticket))
+            return
+        self._use(socket.socket(socket.AF_UNIX))
         self._retry(self._socket.connect, path)
         self._send(ticket)
+
+    def _use(self, connection: socket.socket) -> None:
+        self._socket, self._is_open = connection, True
+        connection.settimeout(None)
+        for option in (socket.SO_RCVTIMEO, socket.SO_SNDTIMEO):
+            connection.setsockopt(socket.SOL_SOCKET, option, _PATIENCE)
 
     # Writing.
 
@@ -161,6 +174,6 @@ class Connection:
                 return operation(*arguments)
             except BlockingIOError:
                 continue
-            except (ConnectionError, FileNotFoundError, PermissionError) as e:
+            except (ConnectionError, FileNotFoundError, PermissionError, TimeoutError) as e:
                 text = f"the connection to the store of checkpoints has failed: {e}"
                 raise StoreError(text) from None

@@ -1,0 +1,94 @@
+package embed
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// sandboxFlag makes an SDK that has no sandbox end before it imports the adapter.
+const sandboxFlag = "--sandbox"
+
+// addSandbox gives a pool the policy and the command that its knobs ask for.
+func addSandbox(pc *host.PoolConfig, p config.Pool) error {
+	k := p.Settings
+	if !k.Sandbox {
+		return nil
+	}
+	read, err := readablePaths(p)
+	if err != nil {
+		return err
+	}
+	code := confineCommand(&pc.Command)
+	pc.Settings.Sandbox = sandbox.Policy{
+		Read: read, Code: code, Preload: k.SandboxPreload, Namespaces: k.SandboxNamespaces,
+		Memory: pc.Settings.Limits.Memory, Processes: pc.Settings.Limits.Processes, OpenFiles: pc.Settings.Limits.OpenFiles,
+		CPUSeconds: unbounded(k.SandboxCPUTime, config.Forever, 0).Seconds(),
+		FileSize:   unbounded(k.SandboxFileSize, config.Unlimited, 0),
+		FolderSize: unbounded(k.SandboxFolderSize, config.Unlimited, 0),
+		Output:     unbounded(k.SandboxOutput, config.Unlimited, 0),
+		Supervised: k.Adapter == "builtin:interpreter",
+	}.String()
+	return nil
+}
+
+// readablePaths returns the knob sandbox_read as absolute paths.
+func readablePaths(p config.Pool) (all []string, err error) {
+	for _, named := range p.Settings.SandboxRead {
+		path, err := userfile.Expand(named, userfile.Home(os.Getenv))
+		if err == nil && !filepath.IsAbs(path) {
+			path, err = filepath.Abs(filepath.Join(folderOfKnob(p, "sandbox_read"), path))
+		}
+		if err != nil {
+			return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "sandbox_read: %s", named)
+		}
+		all = append(all, filepath.Clean(path))
+	}
+	return all, nil
+}
+
+// confineCommand keeps the adapter's folder and the working folder off Python's path, and returns the adapter's
+// folder. Otherwise a sitecustomize.py or a json.py there would run before the worker is confined.
+func confineCommand(cmd *host.Command) (code []string) {
+	cmd.Args = slices.Concat([]string{"-P"}, cmd.Args, []string{sandboxFlag})
+	cmd.Former = nil // No earlier version has started a worker in a sandbox.
+	cmd.Hints = append(cmd.Hints, driver.Hint{
+		Match: "unrecognized arguments: " + sandboxFlag,
+		Hint:  "this SDK is older than the sandbox; install the host's own with `snakepit install-sdk`",
+	})
+	for i, kv := range cmd.Env {
+		if path, ok := strings.CutPrefix(kv, "PYTHONPATH="); ok {
+			own, others, _ := strings.Cut(path, string(filepath.ListSeparator))
+			cmd.Env[i] = "PYTHONPATH=" + others
+			if own != "" {
+				code = []string{own}
+			}
+		}
+	}
+	return code
+}
+
+// ownPaths returns the host's files and folders that no code in a sandbox may read. data is the data directory.
+func ownPaths(c *config.Config, data string) (all []string) {
+	paths := []string{data, c.File, c.SocketPath(), c.BackupDirectory()}
+	for knob, path := range map[string]string{"tls_dir": c.TLSDir, "http_tls_key": c.HTTPTLSKey, "cluster_secret_file": c.ClusterSecretFile} {
+		if path != "" && !filepath.IsAbs(path) && c.Origin(knob).Kind == config.FromFile {
+			path = filepath.Join(c.Folder(), path)
+		}
+		paths = append(paths, path)
+	}
+	for _, path := range paths {
+		if abs, err := filepath.Abs(path); err == nil && path != "" {
+			all = append(all, abs)
+		}
+	}
+	return all
+}

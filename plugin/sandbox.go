@@ -1,0 +1,183 @@
+package plugin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/sandbox"
+	"github.com/snakepit-go/snakepit/internal/workerdir"
+	"github.com/snakepit-go/snakepit/plugin/internal/confined"
+	"github.com/snakepit-go/snakepit/plugin/lane"
+	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// sandboxVariable holds the policy, for workers and their forkserver.
+const sandboxVariable = "SNAKEPIT_WORKER_SANDBOX"
+
+// Bounds of what an untrusted worker makes the host hold.
+const (
+	maxUntrustedMessage = 4 << 20 // of gRPC, such as the description; go-plugin takes 2 GiB
+	maxUntrustedCalls   = 64      // open calls of host tools
+	defaultMaxPayload   = 256 << 20
+)
+
+// policyOf returns the sandbox of a pool's workers, or nil if the pool has none. It refuses what would open the host to them.
+func (l *Launcher) policyOf(spec driver.Spec) (*sandbox.Policy, error) {
+	if spec.Settings.Sandbox == "" {
+		return nil, nil //nolint:nilnil // no sandbox is no error
+	}
+	policy, err := sandbox.Parse(spec.Settings.Sandbox)
+	if err != nil {
+		return nil, fmt.Errorf("the sandbox's policy: %w", err)
+	}
+	if l.cfg.Debugger != "" && !filepath.IsAbs(l.cfg.Debugger) { // a terminal's socket is offered without being asked for
+		return nil, errors.New("a debugger can't reach code in a sandbox; set sandbox=off while you debug")
+	}
+	closed := slices.Concat(l.cfg.Closed, []string{l.cfg.Dir, l.cfg.LogDir})
+	policy.Closed = slices.DeleteFunc(closed, func(path string) bool { return path == "" })
+	for _, path := range policy.Read {
+		if err := checkReadable(path, policy); err != nil {
+			return nil, fmt.Errorf("sandbox.read can't have %s: %w", path, err)
+		}
+	}
+	return &policy, nil
+}
+
+// checkReadable refuses a path that overlaps with the host's own. A deployed folder lies in the data directory,
+// and may be read all the same.
+func checkReadable(named string, policy sandbox.Policy) error {
+	path := realPath(named)
+	if workerdir.IsInPrivate(path) {
+		return errors.New("it belongs to another worker")
+	}
+	if isOrIsIn(path, "/proc") || isOrIsIn(path, "/dev") {
+		return errors.New("it shows other processes or their memory")
+	}
+	for _, closed := range policy.Closed {
+		closed = realPath(closed)
+		isDeployed := slices.ContainsFunc(policy.Code, func(code string) bool {
+			return within(realPath(code), closed) && isOrIsIn(path, realPath(code))
+		})
+		if isOrIsIn(closed, path) || isOrIsIn(path, closed) && !isDeployed {
+			return fmt.Errorf("code in the sandbox would read the host's %s", closed)
+		}
+	}
+	return nil
+}
+
+func realPath(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	return filepath.Clean(path)
+}
+
+func isOrIsIn(path, folder string) bool {
+	return path == folder || folder == "/" || within(path, folder)
+}
+
+// isUntrusted reports whether the process itself runs confined code, so that all it sends may be hostile.
+func (p *process) isUntrusted() bool { return p.sandbox != nil && !p.sandbox.Supervised }
+
+// socketFolder is where the worker's sockets are. It's from the handshake, which precedes the adapter's import.
+func (p *process) socketFolder() string { return filepath.Dir(p.record().Reattach.Address) }
+
+// dialOptions returns the options of go-plugin's connection.
+func (p *process) dialOptions() []grpc.DialOption {
+	options := []grpc.DialOption{grpc.WithMaxHeaderListSize(errdefs.MaxHeaderList)}
+	if !p.isUntrusted() {
+		return options
+	}
+	return append(options, grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxUntrustedMessage)), grpc.WithStreamInterceptor(onlyTheLane))
+}
+
+// onlyTheLane keeps go-plugin from opening its own streams. Its broker keeps an entry and a goroutine for each
+// message of a plugin, without bound.
+func onlyTheLane(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	if method != snakepitv1.Worker_Lane_FullMethodName {
+		return nil, status.Error(codes.Unimplemented, "a worker in a sandbox has no stream but its lane")
+	}
+	return open(ctx, desc, cc, method, opts...)
+}
+
+// checkSandbox asks the kernel how the worker's code is confined, and notes that in its description.
+func (s *startup) checkSandbox(desc *driver.Description) (err error) {
+	policy := s.proc.sandbox
+	if policy == nil {
+		return nil
+	}
+	desc.Sandbox, err = confined.Level(desc.Process.PID, *policy)
+	if err != nil {
+		return fmt.Errorf("sandbox: %w", err)
+	}
+	if s.proc.isUntrusted() {
+		desc.BufferScope = "" // it can fetch no buffer of Put, so it gets copies
+	}
+	return nil
+}
+
+// checkLaneAddress keeps an untrusted worker from leading the host through a link. It can make none beside its sockets.
+func (s *startup) checkLaneAddress(address string) error {
+	isBesideTheOthers := address == filepath.Join(s.proc.socketFolder(), filepath.Base(address))
+	if s.proc.isUntrusted() && !isBesideTheOthers {
+		return fmt.Errorf("attach: the socket %q isn't in the worker's folder", clean(address, maxWord))
+	}
+	return nil
+}
+
+// distrust bounds what a worker's calls of host tools make the host hold.
+func distrust(cfg *lane.Config) {
+	cfg.Limits.MaxCalls = maxUntrustedCalls
+	cfg.MaxInbound = 2 * cmp.Or(cfg.Limits.MaxPayload, defaultMaxPayload)
+}
+
+// guard starts what a worker in a sandbox has beside it: the watchdog, and its way to the store of checkpoints.
+// Both end with the process, or when it's left to the next host.
+func (w *worker) guard(ctx context.Context, spec driver.Spec) error {
+	p := w.proc
+	if p.sandbox == nil {
+		return nil
+	}
+	lifetime, end := context.WithCancel(context.WithoutCancel(ctx))
+	p.l.wg.Go(func() {
+		defer end()
+		_ = p.Wait(lifetime) // nothing else ends lifetime
+	})
+	if p.isUntrusted() {
+		link, err := dialStoreLink(ctx, p)
+		if err != nil {
+			return err
+		}
+		p.l.wg.Go(func() { link.run(lifetime) })
+	}
+	w.watchdog = &confined.Watchdog{
+		Worker: proc.ID{PID: w.desc.Process.PID, Start: w.desc.Process.StartTime}, Census: &p.l.census,
+		Private: string(workerdir.PrivateOf(w.dir)), Sockets: w.dir, Totals: confined.TotalsOf(*p.sandbox, spec.Settings.SharedMemory),
+	}
+	p.l.wg.Go(func() {
+		if excess := w.watchdog.Run(lifetime); excess != nil {
+			p.kill(excess)
+		}
+	})
+	return nil
+}
+
+// beginConfinedCall renews the limits that hold for one call.
+func (w *worker) beginConfinedCall(req *lane.Request) {
+	w.watchdog.NoteCall()
+	w.proc.log.allowance.renew()
+	if w.proc.isUntrusted() {
+		req.InPlace = false // the worker could change the result while the host decodes it, or afterwards
+	}
+}
