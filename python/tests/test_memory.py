@@ -295,7 +295,8 @@ def test_passing_failure_fails_the_checkpoint_and_costs_no_key(notes, failures):
 
 
 def test_without_cloudpickle_a_lambda_gets_a_hint(notes, monkeypatch):
-    monkeypatch.setattr(picklers, "pickler_class", lambda: pickle.Pickler)
+    monkeypatch.setattr(picklers, "_cloudpickler", lambda: None)
+    monkeypatch.setattr(picklers, "pickler_class", picklers.pickler_class.__wrapped__)
     notes.memory().update(f=[], n=[1])
     notes.memory()["f"].append(lambda: 1)
     assert "install cloudpickle" in notes.checkpoint()["f"]

@@ -15,6 +15,7 @@ import re
 import sys
 from dataclasses import dataclass, replace
 from pathlib import Path
+from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Final
 
 from snakepit._adapter import collect
@@ -25,13 +26,22 @@ from snakepit._tools.toolbox import MAX_SLOTS, Toolbox
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
-    from types import ModuleType
 
 SLOTS: Final = "SNAKEPIT_WORKER_SLOTS"
 """The environment variable in which a host sets the number of slots."""
 
 INTERPRETER: Final = "builtin:interpreter"
 """The adapter that runs callers' code."""
+
+_STANDARD_LIBRARY: Final = os.path.dirname(os.__file__) + os.sep  # noqa: PTH120  it's a prefix
+
+_packages: Final[set[str]] = set()  # of the targets
+_own_modules: Final[dict[str, ModuleType]] = {}
+bound_at_start: Final[dict[str, dict[str, object]]] = {}
+"""The names of the adapter's own modules before its first call, by the module's name.
+
+A name has its class or function, or else None. Checkpoints of sessions' memory refer to these.
+"""
 
 
 @dataclass(frozen=True)
@@ -100,6 +110,8 @@ def find(target: str) -> object:
         return _Library(_import_module(name))
     module = _import_file(Path(where)) if is_file(where) else _import_module(where)
     _refuse_shadowed(module)
+    _packages.add(module.__name__.partition(".")[0])
+    _own_modules.update(own_modules())  # here, so that a forkserver does it for all its workers
     if not name:
         return module
     found: object = getattr(module, name, None)
@@ -108,6 +120,33 @@ def find(target: str) -> object:
     with contextlib.suppress(Exception):  # the module may hold a proxy that has no object yet
         _report_tools_beside(found, name, module)
     return found
+
+
+def own_modules() -> dict[str, ModuleType]:
+    """Gives the imported modules that are of the adapter's package, or of no installed package."""
+    return {name: module for name, module in sys.modules.copy().items() if is_own(name, module)}
+
+
+def is_own(name: str, module: object) -> bool:
+    """Tells whether own_modules has an item of sys.modules. It wakes no lazy module."""
+    top = name.partition(".")[0]
+    if top in ("snakepit", "__main__", "__mp_main__") or not issubclass(type(module), ModuleType):
+        return False
+    file = object.__getattribute__(module, "__dict__").get("__file__")
+    if not isinstance(file, str):
+        return False
+    is_installed = "site-packages" in file or "dist-packages" in file
+    return top in _packages or not (is_installed or file.startswith(_STANDARD_LIBRARY))
+
+
+def record_names() -> None:
+    """Fills bound_at_start."""
+    for module_name, module in _own_modules.items():
+        if type(module) is ModuleType:  # a lazy module hasn't run yet
+            bound_at_start[module_name] = {
+                name: value if issubclass(type(value), (type, FunctionType)) else None
+                for name, value in vars(module).copy().items()
+            }
 
 
 def _report_tools_beside(found: object, name: str, module: ModuleType) -> None:

@@ -178,6 +178,7 @@ class _Worker:
         try:
             toolbox = load()
             _adapter.setup(toolbox, self._loop)
+            _target.record_names()
         except BaseException as e:  # noqa: BLE001  sys.exit in an adapter too
             self._fail_start(target, e)
         self._service.stacks = stackdump.write_in_service()

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
+from snakepit._sessions.memory import names
 from snakepit._sessions.memory.layout import Saved
 
 if TYPE_CHECKING:
@@ -43,14 +44,14 @@ class Image:
     def unpickle(self) -> Memory:
         """Makes the memory. Its arrays use the image's buffers."""
         buffers = map(pickle.PickleBuffer, self._buffers)
-        return _filled(*pickle.loads(self._pickle, buffers=buffers))  # noqa: S301  the pool's own
+        return _filled(*names.Unpickler(_View(self._pickle), buffers=buffers).load())
 
     def unpickle_copy(self, renamed: Mapping[str, object]) -> Memory:
         """Makes a memory that shares nothing with the image."""
         copies = [allocate(len(buffer)) for buffer in self._buffers]
         for copy, buffer in zip(copies, self._buffers, strict=True):
             copy[:] = buffer
-        unpickler = _Renaming(io.BytesIO(self._pickle), buffers=map(pickle.PickleBuffer, copies))
+        unpickler = _Renaming(_View(self._pickle), buffers=map(pickle.PickleBuffer, copies))
         unpickler.renamed = renamed
         return _filled(*unpickler.load())
 
@@ -67,7 +68,7 @@ class Image:
         yield from payloads
 
 
-class _Renaming(pickle.Unpickler):
+class _Renaming(names.Unpickler):
     renamed: Mapping[str, object]
 
     @override
@@ -76,6 +77,31 @@ class _Renaming(pickle.Unpickler):
             return self.renamed[f"{module}.{name}"]
         moved = self.renamed.get(module, module)
         return super().find_class(getattr(moved, "__name__", str(moved)), name)
+
+    @override
+    def find(self, module: str, name: str, own_name: str) -> Any:
+        if f"{module}.{name}" in self.renamed:
+            return self.renamed[f"{module}.{name}"]
+        return super().find(module, name, own_name)
+
+
+class _View(io.RawIOBase):
+    """Reads a memoryview as a file, without the copy that a BytesIO makes."""
+
+    def __init__(self, view: memoryview) -> None:
+        self._rest = view
+
+    @override
+    def read(self, size: int = -1, /) -> Any:
+        taken = self._rest if size < 0 else self._rest[:size]
+        self._rest = self._rest[len(taken) :]
+        return taken
+
+    @override
+    def readinto(self, buffer: Any, /) -> int:
+        taken = self.read(len(buffer))
+        buffer[: len(taken)] = taken
+        return len(taken)
 
 
 def _filled(memory: Memory, items: dict[Any, Any]) -> Memory:

@@ -2,25 +2,23 @@
 
 from __future__ import annotations
 
-import contextlib
 import copyreg
+import enum
 import errno
 import functools
-import inspect
 import io
 import operator
 import pickle
-import re
 import reprlib
 import sys
 from importlib import import_module
+from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from snakepit._sessions.memory import exceptions
+from snakepit._sessions.memory import exceptions, names
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from types import ModuleType
 
 _SHORTAGES: Final = (errno.ENOMEM, errno.EMFILE, errno.ENFILE, errno.ENOSPC, errno.EAGAIN)
 # How the containers of the standard library say that another thread has changed them.
@@ -29,6 +27,7 @@ _CHANGES: Final = ("changed size during", "changed during iteration", "mutated d
 _MAX_KEY: Final = 256
 _MAX_REASON: Final = 1024
 
+_NAMED: Final = (type, FunctionType)
 _REDUCE: Final = operator.methodcaller("__reduce_ex__", 5)
 
 # cloudpickle's class attribute of this name hides the field that the pickler reads.
@@ -53,8 +52,10 @@ class _Reducers(dict[type, Any]):
     def __missing__(self, kind: type) -> Any:
         if issubclass(kind, type):  # the pickler names classes itself
             raise KeyError(kind)
-        if exceptions.needs_reducer(kind):
-            self[kind] = exceptions.reduce
+        if issubclass(kind, enum.Enum) and kind.__reduce_ex__ is enum.Enum.__reduce_ex__:
+            self[kind] = _reduce_member
+        elif issubclass(kind, BaseException):
+            self[kind] = exceptions.reducer_of(kind)
         elif issubclass(kind, getattr(sys.modules.get("pandas.core.generic"), "NDFrame", ())):
             self[kind] = _reduce_frame
         else:
@@ -64,55 +65,69 @@ class _Reducers(dict[type, Any]):
 
 @functools.cache
 def pickler_class() -> Any:
-    """Gives cloudpickle's Pickler if that is installed, else the standard one."""
-    try:
-        found = import_module("cloudpickle").CloudPickler
-    except ImportError:
-        return pickle.Pickler
-    if not issubclass(found, pickle.Pickler):  # before version 1.3
-        return pickle.Pickler
-    inherited = found.reducer_override
+    """Gives the class of a memory's picklers. It builds on cloudpickle's, if that is installed."""
+    base = _cloudpickler() or pickle.Pickler
+    inherited = getattr(base, "reducer_override", None)
 
-    def reducer_override(self: object, value: object) -> Any:
-        name = _other_name_of(value) if isinstance(value, type) else None
-        return inherited(self, value) if name is None else name
+    def reducer_override(self: object, value: Any) -> Any:
+        if issubclass(type(value), _NAMED):
+            reduced = _reduce_named(self, value)
+            if reduced is not None:
+                return reduced
+        return NotImplemented if inherited is None else inherited(self, value)
 
-    return type("MemoryPickler", (found,), {"reducer_override": reducer_override})
-
-
-def _other_name_of(kind: type) -> str | None:
-    """Finds a class that its module has only under another name than the class's own.
-
-    ``Role = Enum("UserRole", …)`` makes such a class. cloudpickle would store a copy of it, whose
-    objects differ from those of the module's class.
-    """
-    module = sys.modules.get(kind.__module__)
-    if module is None or kind.__module__ == "builtins":
-        return None
-    with contextlib.suppress(AttributeError):
-        if operator.attrgetter(kind.__qualname__)(module) is kind:
-            return None
-    names = (name for name, value in vars(module).copy().items() if value is kind)
-    return next((name for name in names if _is_bound_at_import(module, name)), None)
+    return type("MemoryPickler", (base,), {"reducer_override": reducer_override})
 
 
 @functools.cache
-def _is_bound_at_import(module: ModuleType, name: str) -> bool:
-    """Tells a name that means the same in each worker from a variable that calls may set."""
+def _cloudpickler() -> Any:
+    """Gives cloudpickle's Pickler, or None."""
     try:
-        source = inspect.getsource(module)
-    except (OSError, TypeError):
-        return False
-    word = re.escape(name)
-    is_assigned = re.search(rf"^{word}\s*[:=]", source, re.MULTILINE)
-    return bool(is_assigned) and not re.search(rf"\bglobal\b.*\b{word}\b", source)
+        found = import_module("cloudpickle").CloudPickler
+    except ImportError:
+        return None
+    return found if issubclass(found, pickle.Pickler) else None  # since version 1.3
+
+
+def _reduce_named(pickler: Any, value: Any) -> Any:
+    """Reduces a class or a function. Gives None where the pickler's own way is right."""
+    is_bound_now = names.is_bound_now(value)
+    if names.is_bound_at_start(value):
+        place = value.__module__, value.__qualname__
+        return None if is_bound_now else (names.find, (*place, value.__name__))
+    other = names.other_name_of(value) if isinstance(value, type) else None
+    if other is not None:
+        return names.find, (*other, value.__name__)
+    return _reduce_by_value(pickler, value) if is_bound_now else None
+
+
+def _reduce_by_value(pickler: Any, value: Any) -> Any:
+    """Reduces a class or a function that a call has bound to its own name."""
+    if _cloudpickler() is None:
+        msg = (
+            f"a call has made {value.__module__}.{value.__qualname__}, so a new worker doesn't "
+            "have it; install cloudpickle to keep it"
+        )
+        raise pickle.PicklingError(msg)
+    # cloudpickle's public way to ask for this covers whole modules, and all its users.
+    if isinstance(value, type):
+        return sys.modules[_cloudpickler().__module__]._dynamic_class_reduce(value)  # noqa: SLF001
+    return pickler._dynamic_function_reduce(value)  # noqa: SLF001
+
+
+def _reduce_member(member: enum.Enum) -> Any:
+    """Pickles a member of an enum by its name, if a copy of its value may not equal the value."""
+    kind = type(member)
+    if type(member._value_) in (int, str) or kind.__members__.get(member._name_) is not member:
+        return member.__reduce_ex__(5)
+    return operator.getitem, (kind, member._name_)
 
 
 def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink], None]:
     """Makes a function that pickles some items of a memory with a class of picklers."""
     reducers = _Reducers(copyreg.dispatch_table)
-    if pickler_class() is not pickle.Pickler:
-        reducers.update(pickler_class().dispatch_table)
+    if _cloudpickler() is not None:
+        reducers.update(_cloudpickler().dispatch_table)
     reducers.pop(io.TextIOWrapper, None)  # cloudpickle would turn an open file into a StringIO
 
     def reduce_memory(found: dict[Any, Any]) -> Any:
@@ -161,7 +176,7 @@ def name_of(key: object) -> str:
 def reason_of(failure: BaseException) -> str:
     """Says why a value can't be pickled."""
     text = _cut(f"{type(failure).__name__}: {failure}", _MAX_REASON)
-    if pickler_class() is pickle.Pickler and ("<lambda>" in text or "<locals>" in text):
+    if _cloudpickler() is None and ("<lambda>" in text or "<locals>" in text):
         return f"{text}; install cloudpickle to keep lambdas, local functions and local classes"
     return text
 

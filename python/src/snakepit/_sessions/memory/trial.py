@@ -65,11 +65,11 @@ def run(memory: dict[Any, Any], key: object, value: object) -> None:
 @functools.cache
 def _pickler_class() -> type:
     base = picklers.pickler_class()
-    inherited = getattr(base, "reducer_override", None)
+    inherited = base.reducer_override
 
     def reducer_override(self: object, value: object) -> Any:
         if str(type(value).__module__).partition(".")[0] in _BULKY:
             return int, ()
-        return NotImplemented if inherited is None else inherited(self, value)
+        return inherited(self, value)
 
     return type("TrialPickler", (base,), {"reducer_override": reducer_override})

@@ -1,0 +1,138 @@
+"""Knows which names give the same class or function in each worker.
+
+pickle refers to a class by its own name, if its module has it under that name at that moment. But
+calls may bind a name anew, and a module may have a class under another name only. So a checkpoint
+uses the names that the adapter's modules had before the first call. For a module that a call has
+imported, and in the harness, there is no such record, and the module's source says what it can.
+
+Stored checkpoints name the function find, so it keeps its name and its parameters.
+"""
+
+from __future__ import annotations
+
+import ast
+import functools
+import inspect
+import io
+import pickle
+import sys
+from dataclasses import dataclass
+from types import ModuleType
+from typing import Any, Final
+
+from typing_extensions import override
+
+from snakepit import _target
+
+_IS_HEAP_TYPE: Final = 1 << 9
+
+
+@dataclass(frozen=True)
+class _Source:
+    """What the source of a module does with its names."""
+
+    assigned: frozenset[str] = frozenset()
+    """At the top level."""
+    rebound: frozenset[str] = frozenset()
+    """By a function, with ``global``."""
+
+
+class Unpickler(pickle.Unpickler):
+    """Gives the classes and functions of the worker's start, whatever calls have bound since."""
+
+    @override
+    def find_class(self, module: str, name: str, /) -> Any:
+        if (module, name) == (__name__, "find"):
+            return self.find
+        first, *rest = name.split(".")
+        found = _target.bound_at_start.get(module, {}).get(first)
+        if found is None:
+            return super().find_class(module, name)
+        return functools.reduce(getattr, rest, found)
+
+    def find(self, module: str, name: str, own_name: str) -> Any:
+        """Stands in for the function find."""
+        found = self.find_class(module, name)
+        if getattr(found, "__name__", None) not in (own_name, name):
+            msg = f"{module}.{name} was {own_name} when the checkpoint was taken, and is {found!r}"
+            raise pickle.UnpicklingError(msg)
+        return found
+
+
+def find(module: str, name: str, own_name: str) -> Any:
+    """Gives what a module had under a name, if that is still called own_name."""
+    return Unpickler(io.BytesIO()).find(module, name, own_name)
+
+
+def is_bound_now(value: Any) -> bool:
+    """Tells whether pickle would find a class or function under its own name."""
+    module = sys.modules.get(value.__module__)
+    return _follow(module, value.__qualname__.split(".")) is value
+
+
+def is_bound_at_start(value: Any) -> bool:
+    """Tells whether a new worker has a class or function under its own name."""
+    module = sys.modules.get(value.__module__)
+    first, *rest = value.__qualname__.split(".")
+    recorded = _target.bound_at_start.get(value.__module__)
+    if recorded is not None and (first in recorded or "__getattr__" not in recorded):
+        return _follow(recorded.get(first), rest) is value
+    if not is_bound_now(value):
+        return False
+    return not _target.is_own(value.__module__, module) or first not in _source_of(module).rebound
+
+
+def other_name_of(kind: type) -> tuple[str, str] | None:
+    """Finds a module and a name under which a new worker has a class.
+
+    ``Role = Enum("UserRole", …)`` makes a class that needs this. cloudpickle would store a copy of
+    the class, whose objects differ from those of the module's class.
+    """
+    if not kind.__flags__ & _IS_HEAP_TYPE:
+        return None
+    for module_name in (kind.__module__, *_own_modules(len(sys.modules))):
+        name = _name_in(module_name, kind)
+        if name is not None:
+            return module_name, name
+    return None
+
+
+def _name_in(module_name: str, kind: type) -> str | None:
+    recorded = _target.bound_at_start.get(module_name)
+    if recorded is not None:
+        return next((name for name, value in recorded.items() if value is kind), None)
+    module = sys.modules.get(module_name)
+    if type(module) is not ModuleType or module_name == "__main__":
+        return None
+    for name, value in vars(module).copy().items():
+        if value is kind and name in _source_of(module).assigned - _source_of(module).rebound:
+            return name
+    return None
+
+
+def _follow(start: object, path: list[str]) -> object:
+    try:
+        return functools.reduce(getattr, path, start)
+    except AttributeError:
+        return None
+
+
+@functools.lru_cache(maxsize=1)
+def _own_modules(_count: int) -> list[str]:
+    """Lists the adapter's modules. The count of all modules makes an import renew the list."""
+    return list(_target.own_modules())
+
+
+@functools.cache
+def _source_of(module: ModuleType) -> _Source:
+    try:
+        tree = ast.parse(inspect.getsource(module))
+    except (OSError, TypeError, SyntaxError):
+        return _Source()
+    targets = [t for node in tree.body if isinstance(node, ast.Assign) for t in node.targets]
+    targets += [node.target for node in tree.body if isinstance(node, ast.AnnAssign)]
+    declarations = [node for node in ast.walk(tree) if isinstance(node, ast.Global)]
+    return _Source(
+        assigned=frozenset(target.id for target in targets if isinstance(target, ast.Name)),
+        rebound=frozenset(name for node in declarations for name in node.names),
+    )
