@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -137,22 +138,33 @@ func (h *Host) handOverBatch(ctx context.Context, pool string, ids []driver.Sess
 	return int(moved.Load()), err
 }
 
-// handOverAnywhere tries the other nodes that have the pool, if the first one doesn't take a session.
+// handOverAnywhere tries the other nodes that have the pool, if the first one doesn't take a session. If no node
+// has room for the session's memory, the session moves all the same, as it would after this node's end.
 func (h *Host) handOverAnywhere(ctx context.Context, pool string, id driver.SessionID, first driver.Owner, slots chan struct{}) error {
-	err := h.handOver(ctx, id, first, slots)
+	err := h.handOver(ctx, id, destination{first, sessionmemory.AskForRoom}, slots)
 	isSettled := func() bool {
 		return err == nil || isGone(err) || errdefs.ReasonOf(err) == errdefs.SessionMoved || ctx.Err() != nil
 	}
 	if isSettled() {
 		return err
 	}
+	var full []driver.Owner
+	if errdefs.ReasonOf(err) == errdefs.DiskFull {
+		full = append(full, first)
+	}
 	for _, to := range h.ownersWithPool(pool, first.Node) {
-		err = h.handOver(ctx, id, to, slots)
+		err = h.handOver(ctx, id, destination{to, sessionmemory.AskForRoom}, slots)
 		if isSettled() {
-			break
+			return err
+		}
+		if errdefs.ReasonOf(err) == errdefs.DiskFull {
+			full = append(full, to)
 		}
 	}
-	return err
+	if len(full) == 0 {
+		return err
+	}
+	return h.handOver(ctx, id, destination{full[0], sessionmemory.IgnoreRoom}, slots)
 }
 
 func (h *Host) ownersWithPool(pool, except string) []driver.Owner {
@@ -168,8 +180,8 @@ func (h *Host) ownersWithPool(pool, except string) []driver.Owner {
 
 // HandOverSession moves one session to another node, as HandOver does. Errors:
 // session_not_found; session_expired; session_moved and fenced when this node doesn't own
-// it; conflict for a local session, and when to is this node; host_unreachable, and those
-// of OwnerRegistry.MoveSession.
+// it; conflict for a local session, and when to is this node; disk_full when that node has no
+// room for the session's memory; host_unreachable, and those of OwnerRegistry.MoveSession.
 func (h *Host) HandOverSession(ctx context.Context, id driver.SessionID, to driver.Owner) error {
 	if h.routes == nil {
 		return errSingleNode()
@@ -177,12 +189,12 @@ func (h *Host) HandOverSession(ctx context.Context, id driver.SessionID, to driv
 	if self, _ := h.routes.owners.Self(); self.Node == to.Node {
 		return h.atSession(errdefs.New(errdefs.Conflict, "the session is there already"), id)
 	}
-	return h.handOver(ctx, id, to, make(chan struct{}, 1))
+	return h.handOver(ctx, id, destination{to, sessionmemory.SendCheckpoint}, make(chan struct{}, 1))
 }
 
 // handOver takes the session's turn, ahead of all waiting calls, and moves the session once
 // it has one of the slots.
-func (h *Host) handOver(ctx context.Context, id driver.SessionID, to driver.Owner, slots chan struct{}) error {
+func (h *Host) handOver(ctx context.Context, id driver.SessionID, to destination, slots chan struct{}) error {
 	s, err := h.ownSession(ctx, id)
 	if err == nil && s.State().Record.Local() {
 		err = driver.SessionNeverMoves()

@@ -2,14 +2,16 @@ package host
 
 import (
 	"context"
+	"sync"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // restoreForEnd is session.Engine.Restore. It waits for a worker as a call does.
-func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn) (session.HeldSlot, error) {
+func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn, hurried <-chan struct{}) (session.HeldSlot, error) {
 	if err := h.gate.enter(onlyWhileOpen); err != nil {
 		return nil, err
 	}
@@ -20,7 +22,7 @@ func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn) (session.H
 	t := pool.NewTicket(s.Pool(), c.id, c.req, nil)
 	defer t.Close()
 	t.LeaveAtLeaseEnd(turn.LeaseOver())
-	g, err := s.Pool().Checkout(ctx, turn.Placement(), t)
+	g, err := checkoutUnlessHurried(ctx, turn, t, hurried)
 	if err != nil {
 		h.gate.leave()
 		return nil, err
@@ -38,6 +40,21 @@ func (h *Host) restoreForEnd(ctx context.Context, turn *session.Turn) (session.H
 		return nil, err
 	}
 	return slot, nil
+}
+
+func checkoutUnlessHurried(ctx context.Context, turn *session.Turn, t *pool.Ticket, hurried <-chan struct{}) (*pool.Grant, error) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watching.Go(func() {
+		select {
+		case <-hurried:
+			cancel(errdefs.New(errdefs.QueueTimeout, "a new call needed the session's id"))
+		case <-ctx.Done():
+		}
+	})
+	return turn.Entry().Pool().Checkout(ctx, turn.Placement(), t)
 }
 
 // endSlot is the slot of a session's last wake. It has a place in the gate, so a host that stops waits for the close hook.

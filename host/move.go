@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -17,11 +18,18 @@ const (
 	moveRetry = 250 * time.Millisecond
 )
 
+// destination is the next owner of a session.
+type destination struct {
+	driver.Owner
+
+	roomCheck sessionmemory.RoomCheck
+}
+
 // move is a planned move of a session. The move holds the session's turn alone.
 type move struct {
 	host      *Host
 	session   *session.Entry
-	to        driver.Owner
+	to        destination
 	from      driver.Session // the record before the move
 	savedSent bool           // the other node has, or may have, the saved bytes
 }
@@ -52,7 +60,7 @@ func (m *move) run(ctx context.Context) error {
 	finishJobs := m.host.callIDs.AnnounceJobs(ctx, m.from.ID, m.to.Node)
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), moveWait)
 	defer cancel()
-	_, err = m.host.routes.owners.MoveSession(bounded, m.from.ID, m.from.Epoch, m.to)
+	_, err = m.host.routes.owners.MoveSession(bounded, m.from.ID, m.from.Epoch, m.to.Owner)
 	switch {
 	case err == nil, errdefs.ReasonOf(err) == errdefs.Conflict:
 		m.done(err == nil)
@@ -73,11 +81,17 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 		return err
 	}
 	saved := m.save(ctx, s)
+	if ctx.Err() != nil && m.session.UsesMemory() {
+		return errdefs.Ended(ctx, "while the session's save hook ran")
+	}
 	m.endResources(ctx, s)
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
 	if err := m.host.memory.Seal(ctx, m.session, saved); err != nil {
+		return err
+	}
+	if err := m.host.memory.CheckRoom(ctx, m.from.ID, m.to.Node, m.to.roomCheck); err != nil {
 		return err
 	}
 	if len(saved) == 0 {

@@ -32,6 +32,7 @@ type SessionMemory struct {
 	UnpicklableKeys int       // how many keys the checkpoint lacks, because their values can't be pickled
 	LostCalls       uint64    // the calls that were lost with a worker, until the session's next checkpoint
 	MayHaveLostMore bool      // further calls may be lost, which no host has counted
+	CheckpointsFail bool      // the last attempt at a checkpoint has failed
 }
 
 // SessionStatuses lists the sessions of one pool, or with an empty name of all pools,

@@ -76,6 +76,33 @@ func TestSessionThatEndsAsleepGetsItsCloseHook(t *testing.T) {
 	diarist{t: t, client: c, session: "expires"}.want()
 }
 
+func TestSessionThatExpiresAsleepInABusyPoolFreesItsID(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, data := p.adapter(t, "hooked.py"), filepath.Join(p.dir, "data")
+	file := filepath.Join(p.dir, "pools.yaml")
+	text := fmt.Sprintf("pool_size: 1\nsleep_after: 1ms\nsession_ttl: 3s\nqueue_timeout: 10m\npools:\n  busy: {adapter: %q}\n  free: {adapter: %[1]q}\n", adapter)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := dial(t, p.servePools(t, "-c", file, "--data-dir", data))
+	diarist{t: t, client: c, session: "ann", options: []snakepit.CallOption{snakepit.Pool("busy")}}.add(1)
+	p.awaitFile(t, "moved-ann-1")
+	details, err := c.SessionDetails(t.Context(), "ann")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var blocking sync.WaitGroup
+	defer blocking.Wait()
+	blocking.Go(func() { _ = c.Call(t.Context(), "block", nil, nil, snakepit.Pool("busy")) }) // only its slot matters
+	defer func() { _ = os.WriteFile(filepath.Join(p.dir, "end"), nil, 0o600) }()
+	p.awaitFile(t, "begun")
+	again := diarist{t: t, client: c, session: "ann", options: []snakepit.CallOption{snakepit.Pool("free"), snakepit.Timeout(20 * time.Second)}}
+	expiry := details.GetStatus().GetExpiresAt().AsTime() // Any earlier call under the id would count as a use.
+	eventually(t, "the session doesn't expire", func() bool { return time.Now().After(expiry) })
+	again.add(2) // It fails while the old session, which is of another pool, is open.
+}
+
 func TestSessionWhoseCheckpointCannotBeLoadedCanBeClosed(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)

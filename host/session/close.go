@@ -22,7 +22,7 @@ func (t *Table) Close(ctx context.Context, id driver.SessionID) error {
 	if err := s.take(ctx, tk, forItself); err != nil {
 		return unlessEnded(err)
 	}
-	if err := t.lastWake(ctx, s); err != nil {
+	if err := t.lastWake(ctx, s, nil); err != nil {
 		s.PassUnused()
 		return err
 	}

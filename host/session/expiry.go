@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -26,10 +27,15 @@ type expiry struct {
 	over     chan struct{} // closed when the entry is out of use too, after its close hook
 	giveUp   func()        // ends the wait for the close hook; set before answered is closed
 	wakes    bool          // the session is restored first, and stays open with its turn taken until then
+
+	hurried chan struct{} // closed when a call has waited CloseHookWait; the last wake then waits for no worker
+	hurry   func()        // closes hurried, once
 }
 
 func newExpiry() *expiry {
-	return &expiry{answered: make(chan struct{}), over: make(chan struct{}), giveUp: func() {}}
+	x := &expiry{answered: make(chan struct{}), over: make(chan struct{}), giveUp: func() {}, hurried: make(chan struct{})}
+	x.hurry = sync.OnceFunc(func() { close(x.hurried) })
+	return x
 }
 
 // beginExpiry marks an unused session whose time to live has passed as expired, if own says
@@ -124,6 +130,8 @@ func (t *Table) tellExpired(ctx context.Context, s *Entry) error {
 // the close hook, or had CloseHookWait for it. A call that may not open a new session doesn't
 // wait for that. The wait counts against the pool's queue_size and queue_timeout.
 func (x *expiry) await(ctx context.Context, r *driver.Request, p *pool.Pool, tk *pool.Ticket) error {
+	hurryWake := time.AfterFunc(CloseHookWait, x.hurry)
+	defer hurryWake.Stop()
 	if err := x.awaitStep(ctx, x.answered, tk); err != nil {
 		return err
 	}

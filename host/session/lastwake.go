@@ -57,12 +57,12 @@ func (s *Entry) needsLastWakeLocked() bool {
 
 // lastWake restores a session that needs that before its end. The caller has the turn alone, and keeps it.
 // After an error the session must stay open, since a later wake may succeed. A failure of the checkpoint or
-// of the pool is only logged, because closing is the way out of it.
-func (t *Table) lastWake(ctx context.Context, s *Entry) error {
+// of the pool is only logged, because closing is the way out of it. hurried is as for Engine.Restore.
+func (t *Table) lastWake(ctx context.Context, s *Entry, hurried <-chan struct{}) error {
 	if !s.needsLastWake() {
 		return nil
 	}
-	err := t.restoreUnlessGone(ctx, s)
+	err := t.restoreUnlessGone(ctx, s, hurried)
 	switch {
 	case err == nil, pool.IsDone(s.gone):
 		return nil
@@ -78,7 +78,7 @@ func (t *Table) lastWake(ctx context.Context, s *Entry) error {
 }
 
 // restoreUnlessGone gives up when the session is terminated or disowned.
-func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry) error {
+func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry, hurried <-chan struct{}) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -94,7 +94,7 @@ func (t *Table) restoreUnlessGone(ctx context.Context, s *Entry) error {
 	if err := turn.prepare(ctx, s.pool); err != nil {
 		return err
 	}
-	slot, err := t.engine.Restore(ctx, turn)
+	slot, err := t.engine.Restore(ctx, turn, hurried)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.endSlot = slot
@@ -110,7 +110,7 @@ func (t *Table) expireAfterWake(ctx context.Context, s *Entry, x *expiry) {
 		s.endExpiry(x, err)
 	}
 	hasBegun := t.engine.Background(func() {
-		if err := t.lastWake(ctx, s); err != nil {
+		if err := t.lastWake(ctx, s, x.hurried); err != nil {
 			giveUp(err)
 			return
 		}

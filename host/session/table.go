@@ -66,7 +66,8 @@ type Engine struct {
 	Rejoin func(s *Entry, record driver.Session, left driver.Left, settled func())
 	// Restore gives the turn's session a live home, with its memory and the restore hook. It passes the turn, and
 	// keeps the slot unless it fails.
-	Restore func(ctx context.Context, turn *Turn) (HeldSlot, error)
+	// It stops waiting for a worker once hurried is closed; nil: never. A wake that has begun goes on.
+	Restore func(ctx context.Context, turn *Turn, hurried <-chan struct{}) (HeldSlot, error)
 	// Background runs a function in a goroutine that the host waits for. It returns false, and runs nothing,
 	// once the host takes no more work.
 	Background func(func()) bool

@@ -58,3 +58,7 @@ class Hooked(Adapter):
     @tool
     def nothing(self) -> None:
         pass
+
+    @tool
+    def block(self) -> None:
+        wait_for_end()

@@ -42,10 +42,11 @@ type Record struct {
 	LeftOut     uint32    // how many keys couldn't be pickled
 
 	// The live dict.
-	Worker driver.WorkerID // the worker that has loaded it last
-	Stay   uint64          // random; tells that dict from any other that a worker has under the session's id
-	Asleep bool            // no call has changed it since the checkpoint, and none will before the next SetMemory
-	Sync   bool            // no call is answered before its checkpoint
+	Worker  driver.WorkerID // the worker that has loaded it last
+	Stay    uint64          // random; tells that dict from any other that a worker has under the session's id
+	Asleep  bool            // no call has changed it since the checkpoint, and none will before the next SetMemory
+	Sync    bool            // no call is answered before its checkpoint
+	Failing bool            // the last attempt at a checkpoint of it has failed; for display only
 
 	// The calls that the checkpoint lacks, because earlier workers were lost.
 	Lost        uint64

@@ -21,6 +21,12 @@ type Store interface {
 	// row, and then nodes that have the row's pool. It returns the value for Record.Nodes, also with an
 	// error. A node that is its cluster's only member needs no copy.
 	Replicate(ctx context.Context, manifest Hash, of Row) (nodes []string, err error)
+	// CheckRoom asks another node whether its store has room for a row's checkpoint. It sends no chunk.
+	//
+	// Errors: disk_full, with the node's name; host_unreachable; not_found if no node has the checkpoint.
+	CheckRoom(ctx context.Context, of Row, node string) error
+	// Send blocks until another node has a row's checkpoint on its disk. Its errors are those of CheckRoom.
+	Send(ctx context.Context, of Row, node string) error
 	// Offer lets one worker read a row's checkpoint. It doesn't block. What this node lacks, or finds
 	// damaged, is fetched from other nodes while the worker reads. A ticket that isn't used expires.
 	Offer(of Row) (Ticket, error)

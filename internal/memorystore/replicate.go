@@ -110,18 +110,8 @@ func (r *reader) put(ctx context.Context, c call) error {
 }
 
 func (r *reader) send(ctx context.Context, stream snakepitv1.Memory_PutClient, progress func()) error {
-	request := &snakepitv1.MemoryPutRequest{Manifest: r.m.hash[:], ManifestSize: uint32(len(r.m.encoded))} //nolint:gosec // it's at most maxManifest
-	sendData := func(data []byte) error {
-		defer progress()
-		request.Data = data
-		err := stream.Send(request)
-		request = &snakepitv1.MemoryPutRequest{}
+	if err := r.sendManifest(stream, progress); err != nil {
 		return err
-	}
-	for piece := range slices.Chunk(r.m.encoded, pieceSize) {
-		if err := sendData(piece); err != nil {
-			return err
-		}
 	}
 	response, err := stream.Recv()
 	if err != nil {
@@ -131,7 +121,23 @@ func (r *reader) send(ctx context.Context, stream snakepitv1.Memory_PutClient, p
 	if len(response.GetWanted()) != len(r.m.chunks) {
 		return errdefs.New(errdefs.Protocol, "the answer is about %d chunks, and the checkpoint has %d", len(response.GetWanted()), len(r.m.chunks))
 	}
-	return r.each(ctx, r.m.marked(response.GetWanted()), sendData)
+	return r.each(ctx, r.m.marked(response.GetWanted()), func(data []byte) error {
+		defer progress()
+		return stream.Send(&snakepitv1.MemoryPutRequest{Data: data})
+	})
+}
+
+func (r *reader) sendManifest(stream snakepitv1.Memory_PutClient, progress func()) error {
+	request := &snakepitv1.MemoryPutRequest{Manifest: r.m.hash[:], ManifestSize: uint32(len(r.m.encoded))} //nolint:gosec // it's at most maxManifest
+	for piece := range slices.Chunk(r.m.encoded, pieceSize) {
+		request.Data = piece
+		if err := stream.Send(request); err != nil {
+			return err
+		}
+		progress()
+		request = &snakepitv1.MemoryPutRequest{}
+	}
+	return nil
 }
 
 func hasNode(nodes []Member, id string) bool {

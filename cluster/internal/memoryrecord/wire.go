@@ -33,6 +33,7 @@ func ToWire(r *checkpoint.Record) *snakepitv1.MemoryRecord {
 	w := &snakepitv1.MemoryRecord{
 		Number: r.Number, Manifest: hashToWire(r.Manifest), Size: r.Size, Nodes: r.Nodes, StateDigest: r.StateDigest, LeftOut: r.LeftOut,
 		Worker: string(r.Worker), Stay: r.Stay, Asleep: r.Asleep, Sync: r.Sync, Lost: r.Lost, LostUnknown: r.LostUnknown,
+		Failing: r.Failing,
 	}
 	if !r.TakenAt.IsZero() {
 		w.TakenAt = timestamppb.New(r.TakenAt)
@@ -49,6 +50,7 @@ func FromWire(w *snakepitv1.MemoryRecord) (checkpoint.Record, error) {
 	r := checkpoint.Record{
 		Number: w.GetNumber(), Manifest: manifest, Size: w.GetSize(), Nodes: w.GetNodes(), StateDigest: w.GetStateDigest(), LeftOut: w.GetLeftOut(),
 		Worker: driver.WorkerID(w.GetWorker()), Stay: w.GetStay(), Asleep: w.GetAsleep(), Sync: w.GetSync(), Lost: w.GetLost(), LostUnknown: w.GetLostUnknown(),
+		Failing: w.GetFailing(),
 	}
 	if w.GetTakenAt() != nil {
 		r.TakenAt = w.GetTakenAt().AsTime()

@@ -116,7 +116,7 @@ func unmoved(err error, c *members.Cluster) error {
 	}
 	if out.Hint == "" {
 		hints := map[errdefs.Reason]string{
-			errdefs.Deadline:        "calls of the session are still running: wait longer with --timeout",
+			errdefs.Deadline:        "a move waits for the session's calls, its save hook and its checkpoint: wait longer with --timeout",
 			errdefs.HostUnreachable: "`snakepit cluster status` shows the nodes that answer, `snakepit sessions` which node has a session",
 		}
 		out.Hint = hints[out.Reason]

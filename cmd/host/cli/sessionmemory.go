@@ -53,6 +53,9 @@ func sleepText(m *backend.SessionMemory) string {
 // troubleText says what a session's checkpoint lacks; empty: nothing.
 func troubleText(m *backend.SessionMemory) string {
 	var all []string
+	if m.CheckpointsFail {
+		all = append(all, "checkpoints fail")
+	}
 	lost := output.Count(int(m.LostCalls), "call", "s") + " lost" //nolint:gosec // a count of calls
 	switch {
 	case m.LostCalls > 0 && m.MayHaveLostMore:

@@ -92,7 +92,7 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	if err != nil {
 		d.failCheckpoint(errdefs.ReasonOf(err) == errdefs.PayloadTooLarge)
 		m.reportFailure(ctx, d, err)
-		m.withdrawSync(ctx, d, err)
+		m.recordFailure(ctx, d, err)
 		return err
 	}
 	m.keeper.unstored.CompareAndDelete(d.id, d.stay)
@@ -102,21 +102,23 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	return nil
 }
 
-// withdrawSync takes Sync out of the record after a checkpoint has failed with err, so that the session is told of
-// a loss if this host ends before the next one. That is left out if the registry or the worker is at fault.
-func (m *memory) withdrawSync(ctx context.Context, d *dict, err error) {
+// recordFailure notes in the record that a checkpoint has failed with err, so that each node can show that. It takes Sync
+// out, so that the session is told of a loss if this host ends before the next checkpoint. It writes nothing if the
+// registry or the worker is at fault.
+func (m *memory) recordFailure(ctx context.Context, d *dict, err error) {
 	const wait = 2 * time.Second // The call's error waits for this, also without a majority.
 	if mayTryAgain(err) || errdefs.ReasonOf(err) == errdefs.WorkerCrashed || d.failedWrite != nil || d.isLost() {
 		return
 	}
+	isGivenUp := ctx.Err() != nil
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	row, err := m.row(d)
-	if err != nil || !row.Sync {
+	if err != nil || (!row.Sync && (row.Failing || isGivenUp)) {
 		return
 	}
 	next := row.Record
-	next.Sync = false
+	next.Sync, next.Failing = false, true
 	if err := m.write(ctx, row, next); err != nil {
 		m.keeper.Log.Warn("a failed checkpoint of a session's memory isn't recorded", "session", m.id, "error", err)
 	}
@@ -137,7 +139,7 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	}
 	next := u.fate.of(row.Record)
 	next.Lost, next.LostUnknown = 0, false // The worker has been told, and keeps that in the checkpoint.
-	next.Sync = u.isSync
+	next.Sync, next.Failing = u.isSync, false
 	next.Asleep = d.isSealed.Load()
 	next.StateDigest, err = m.keeper.stateDigest(ctx, m.id)
 	if err != nil {

@@ -254,7 +254,7 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	member := o.grant.Member()
 	next.LostUnknown = hasUncountedCalls(row.Record)
 	next.Worker, next.Stay = member.ID(), o.Stay
-	next.Asleep = false
+	next.Asleep, next.Failing = false, false
 	next.Sync = member.Pool().Config().Memory.Sync
 	if err := m.write(ctx, row, next); err != nil {
 		return err

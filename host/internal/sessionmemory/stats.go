@@ -73,6 +73,7 @@ type Status struct {
 	UnpicklableKeys int
 	LostCalls       uint64
 	MayHaveLostMore bool
+	CheckpointsFail bool
 }
 
 // Status describes the memory of a session of any node. It reports false if the session has never used its memory.
@@ -94,5 +95,6 @@ func (k *Keeper) Status(s driver.Session) (Status, bool) {
 		status.Asleep = k.dictOf(s.ID) == nil
 	}
 	status.MayHaveLostMore = row.LostUnknown || (status.Asleep && hasUncountedCalls(row.Record))
+	status.CheckpointsFail = row.Failing && !status.Asleep
 	return status, true
 }

@@ -2906,6 +2906,8 @@ type SessionMemoryStatus struct {
 	LostCalls uint64 `protobuf:"varint,6,opt,name=lost_calls,json=lostCalls,proto3" json:"lost_calls,omitempty"`
 	// Further calls may be lost, which no host has counted.
 	MayHaveLostMore bool `protobuf:"varint,7,opt,name=may_have_lost_more,json=mayHaveLostMore,proto3" json:"may_have_lost_more,omitempty"`
+	// The last attempt at a checkpoint has failed, so a worker has changes that no checkpoint has.
+	CheckpointsFail bool `protobuf:"varint,8,opt,name=checkpoints_fail,json=checkpointsFail,proto3" json:"checkpoints_fail,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2985,6 +2987,13 @@ func (x *SessionMemoryStatus) GetLostCalls() uint64 {
 func (x *SessionMemoryStatus) GetMayHaveLostMore() bool {
 	if x != nil {
 		return x.MayHaveLostMore
+	}
+	return false
+}
+
+func (x *SessionMemoryStatus) GetCheckpointsFail() bool {
+	if x != nil {
+		return x.CheckpointsFail
 	}
 	return false
 }
@@ -4680,7 +4689,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\topened_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\bopenedAt\x12\x12\n" +
 	"\x04away\x18\b \x01(\bR\x04away\x12=\n" +
 	"\x06memory\x18\t \x01(\v2 .snakepit.v1.SessionMemoryStatusH\x00R\x06memory\x88\x01\x01B\t\n" +
-	"\a_memory\"\x8f\x02\n" +
+	"\a_memory\"\xba\x02\n" +
 	"\x13SessionMemoryStatus\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x04R\x04size\x12?\n" +
 	"\rcheckpoint_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\fcheckpointAt\x12\x14\n" +
@@ -4689,7 +4698,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x10unpicklable_keys\x18\x05 \x01(\rR\x0funpicklableKeys\x12\x1d\n" +
 	"\n" +
 	"lost_calls\x18\x06 \x01(\x04R\tlostCalls\x12+\n" +
-	"\x12may_have_lost_more\x18\a \x01(\bR\x0fmayHaveLostMore\"-\n" +
+	"\x12may_have_lost_more\x18\a \x01(\bR\x0fmayHaveLostMore\x12)\n" +
+	"\x10checkpoints_fail\x18\b \x01(\bR\x0fcheckpointsFail\"-\n" +
 	"\x11GetSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\"\x9b\x02\n" +
 	"\x12GetSessionResponse\x122\n" +

@@ -4449,7 +4449,9 @@ type MemoryRecord struct {
 	// How many calls the checkpoint lacks, because workers were lost.
 	Lost uint64 `protobuf:"varint,12,opt,name=lost,proto3" json:"lost,omitempty"`
 	// Further calls may be lost, which no host has counted.
-	LostUnknown   bool `protobuf:"varint,13,opt,name=lost_unknown,json=lostUnknown,proto3" json:"lost_unknown,omitempty"`
+	LostUnknown bool `protobuf:"varint,13,opt,name=lost_unknown,json=lostUnknown,proto3" json:"lost_unknown,omitempty"`
+	// For people: the last attempt at a checkpoint of the worker's memory has failed.
+	Failing       bool `protobuf:"varint,14,opt,name=failing,proto3" json:"failing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4571,6 +4573,13 @@ func (x *MemoryRecord) GetLost() uint64 {
 func (x *MemoryRecord) GetLostUnknown() bool {
 	if x != nil {
 		return x.LostUnknown
+	}
+	return false
+}
+
+func (x *MemoryRecord) GetFailing() bool {
+	if x != nil {
+		return x.Failing
 	}
 	return false
 }
@@ -5128,7 +5137,7 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x0eSnapshotClaims\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\x06R\x05start\x12\x12\n" +
-	"\x04rows\x18\x03 \x01(\fR\x04rows\"\xf0\x02\n" +
+	"\x04rows\x18\x03 \x01(\fR\x04rows\"\x8a\x03\n" +
 	"\fMemoryRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x1a\n" +
 	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x12\n" +
@@ -5143,7 +5152,8 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	" \x01(\bR\x06asleep\x12\x12\n" +
 	"\x04sync\x18\v \x01(\bR\x04sync\x12\x12\n" +
 	"\x04lost\x18\f \x01(\x04R\x04lost\x12!\n" +
-	"\flost_unknown\x18\r \x01(\bR\vlostUnknown\"\x89\x01\n" +
+	"\flost_unknown\x18\r \x01(\bR\vlostUnknown\x12\x18\n" +
+	"\afailing\x18\x0e \x01(\bR\afailing\"\x89\x01\n" +
 	"\tSetMemory\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12#\n" +

@@ -524,7 +524,7 @@ class SessionStatus(_message.Message):
     def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., away: _Optional[bool] = ..., memory: _Optional[_Union[SessionMemoryStatus, _Mapping]] = ...) -> None: ...
 
 class SessionMemoryStatus(_message.Message):
-    __slots__ = ("size", "checkpoint_at", "nodes", "asleep", "unpicklable_keys", "lost_calls", "may_have_lost_more")
+    __slots__ = ("size", "checkpoint_at", "nodes", "asleep", "unpicklable_keys", "lost_calls", "may_have_lost_more", "checkpoints_fail")
     SIZE_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_AT_FIELD_NUMBER: _ClassVar[int]
     NODES_FIELD_NUMBER: _ClassVar[int]
@@ -532,6 +532,7 @@ class SessionMemoryStatus(_message.Message):
     UNPICKLABLE_KEYS_FIELD_NUMBER: _ClassVar[int]
     LOST_CALLS_FIELD_NUMBER: _ClassVar[int]
     MAY_HAVE_LOST_MORE_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINTS_FAIL_FIELD_NUMBER: _ClassVar[int]
     size: int
     checkpoint_at: _timestamp_pb2.Timestamp
     nodes: _containers.RepeatedScalarFieldContainer[str]
@@ -539,7 +540,8 @@ class SessionMemoryStatus(_message.Message):
     unpicklable_keys: int
     lost_calls: int
     may_have_lost_more: bool
-    def __init__(self, size: _Optional[int] = ..., checkpoint_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., asleep: _Optional[bool] = ..., unpicklable_keys: _Optional[int] = ..., lost_calls: _Optional[int] = ..., may_have_lost_more: _Optional[bool] = ...) -> None: ...
+    checkpoints_fail: bool
+    def __init__(self, size: _Optional[int] = ..., checkpoint_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., asleep: _Optional[bool] = ..., unpicklable_keys: _Optional[int] = ..., lost_calls: _Optional[int] = ..., may_have_lost_more: _Optional[bool] = ..., checkpoints_fail: _Optional[bool] = ...) -> None: ...
 
 class GetSessionRequest(_message.Message):
     __slots__ = ("session",)

@@ -712,7 +712,7 @@ class SnapshotClaims(_message.Message):
     def __init__(self, node: _Optional[str] = ..., start: _Optional[int] = ..., rows: _Optional[bytes] = ...) -> None: ...
 
 class MemoryRecord(_message.Message):
-    __slots__ = ("number", "manifest", "size", "taken_at", "nodes", "state_digest", "left_out", "worker", "stay", "asleep", "sync", "lost", "lost_unknown")
+    __slots__ = ("number", "manifest", "size", "taken_at", "nodes", "state_digest", "left_out", "worker", "stay", "asleep", "sync", "lost", "lost_unknown", "failing")
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     MANIFEST_FIELD_NUMBER: _ClassVar[int]
     SIZE_FIELD_NUMBER: _ClassVar[int]
@@ -726,6 +726,7 @@ class MemoryRecord(_message.Message):
     SYNC_FIELD_NUMBER: _ClassVar[int]
     LOST_FIELD_NUMBER: _ClassVar[int]
     LOST_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
+    FAILING_FIELD_NUMBER: _ClassVar[int]
     number: int
     manifest: bytes
     size: int
@@ -739,7 +740,8 @@ class MemoryRecord(_message.Message):
     sync: bool
     lost: int
     lost_unknown: bool
-    def __init__(self, number: _Optional[int] = ..., manifest: _Optional[bytes] = ..., size: _Optional[int] = ..., taken_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., state_digest: _Optional[int] = ..., left_out: _Optional[int] = ..., worker: _Optional[str] = ..., stay: _Optional[int] = ..., asleep: _Optional[bool] = ..., sync: _Optional[bool] = ..., lost: _Optional[int] = ..., lost_unknown: _Optional[bool] = ...) -> None: ...
+    failing: bool
+    def __init__(self, number: _Optional[int] = ..., manifest: _Optional[bytes] = ..., size: _Optional[int] = ..., taken_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., state_digest: _Optional[int] = ..., left_out: _Optional[int] = ..., worker: _Optional[str] = ..., stay: _Optional[int] = ..., asleep: _Optional[bool] = ..., sync: _Optional[bool] = ..., lost: _Optional[int] = ..., lost_unknown: _Optional[bool] = ..., failing: _Optional[bool] = ...) -> None: ...
 
 class SetMemory(_message.Message):
     __slots__ = ("id", "epoch", "from_manifest", "memory")
