@@ -35,6 +35,8 @@ type place struct {
 	// timing is that of the place's nodes, unless a test gives them another. Their leases of 3 s
 	// outlast a busy machine's stalls. A test that is about leases clears it.
 	timing []string
+	// prepare changes each command before it starts, for example its user. It may be nil.
+	prepare func(*exec.Cmd)
 }
 
 func newPlace(t *testing.T) *place {
@@ -96,6 +98,9 @@ func (p *place) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Env, cmd.Dir = p.env, p.dir
 	cmd.WaitDelay = time.Second
+	if p.prepare != nil {
+		p.prepare(cmd)
+	}
 	return cmd
 }
 

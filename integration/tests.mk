@@ -2,7 +2,7 @@
 
 # The slices of `make test` and of `make test-full`. Each is a target; SLICES picks some.
 TEST_SLICES := prepare lint generate-check compat test-arch test-go test-python integration
-FULL_SLICES := prepare cross test-pythons test-slow test-norace test-tags failovers formations containers installs guides models faults releases
+FULL_SLICES := prepare cross test-pythons test-slow test-norace test-tags failovers formations containers installs guides models sandbox faults releases
 SLICES ?=
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
@@ -153,6 +153,17 @@ models: build $(BIN)/models/.ready ## Real libraries, and models from the hub
 $(BIN)/models/.ready: integration/models/requirements.txt python/pyproject.toml
 	@.ci/step "making the environment for models" .ci/python venv $(@D)
 	@.ci/step "installing torch and others" .ci/python install $(@D) --no-compile -e ./python -r $<
+	@touch $@
+
+# The libraries that must work in the sandbox have an environment of their own.
+.PHONY: sandbox
+sandbox: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
+sandbox: need-go need-cc $(BIN)/sandbox/.ready ## The libraries in the sandbox, and its long runs
+	$(BLACK_BOX) ./integration
+
+$(BIN)/sandbox/.ready: integration/testdata/sandbox-requirements.txt python/pyproject.toml
+	@.ci/step "making the environment for the sandbox" .ci/python venv $(@D)
+	@.ci/step "installing pandas and others" .ci/python install $(@D) -e ./python -r $<
 	@touch $@
 
 .PHONY: releases

@@ -32,7 +32,8 @@ func (a *allowance) take(bytes int, log *workerLog) bool {
 	left := a.left.Add(-int64(bytes))
 	hadSome := left+int64(bytes) > 0
 	if hadSome && left <= 0 {
-		log.logger.Warn("the worker has printed all that sandbox_output allows; the rest is dropped until its next call", "bytes", a.each)
+		// It's an error, since errors may be among what is dropped.
+		log.logger.Error("the worker has printed all that sandbox_output allows; the rest is dropped until its next call", "bytes", a.each)
 	}
 	return hadSome
 }

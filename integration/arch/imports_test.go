@@ -188,7 +188,7 @@ func mayImport() map[string][]string {
 		"cmd/host/arguments":           {"cmd/host/output", "host/config", "host/nearest", "host/userfile", "proto/values"},
 		"cmd/host/backend":             {"", "cluster/link", "cmd/host/internal/deploying", "cmd/host/output", "host", "host/client", "host/config", "host/driver", "host/embed", "host/events", "host/members", "host/stacks", "internal/callread", "internal/callrequest", "proto/errdefs", "proto/snakepit/v1", "proto/values"},
 		"cmd/host/backend/backendtest": {"cmd/host/backend", "host"},
-		"cmd/host/doctor":              {"adapters/python/environment", "cluster/link", "cmd/host/output", "host/config", "host/discover", "host/driver", "host/embed", "host/jsontool", "internal/clustersecret", "internal/credentials", "internal/otelenv", "plugin", "plugin/arena", "plugin/hardware", "plugin/shim", "proto/errdefs"},
+		"cmd/host/doctor":              {"adapters/python/environment", "cluster/link", "cmd/host/output", "host/config", "host/discover", "host/driver", "host/embed", "host/jsontool", "internal/clustersecret", "internal/credentials", "internal/otelenv", "internal/sandbox", "plugin", "plugin/arena", "plugin/hardware", "plugin/shim", "proto/errdefs"},
 		"cmd/host/flamegraph":          {"proto/errdefs", "proto/names"},
 		"cmd/host/loadgen":             {},
 		"cmd/host/sdk":                 {"adapters/program", "adapters/python/venv", "proto/errdefs", "python"},

@@ -83,7 +83,7 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		const most = 1 << 16
 		limits := Limits{MaxFrame: 4096, MaxPayload: 8192, CallWindow: 8192, LaneWindow: 16384, MaxCalls: 8}
-		l := newLane(nil, Config{Serve: echo, Limits: limits}, false, limits)
+		l := newLane(nil, Config{Serve: echo, Limits: limits, MaxInbound: 2 * limits.MaxPayload}, false, limits)
 		for range 2 { // calls of this side: 2 and 4
 			openCall(t, l, Request{Tool: "x", Stream: true, Input: true})
 			l.step()

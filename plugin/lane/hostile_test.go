@@ -203,6 +203,27 @@ func TestCallsAboveOurLimitAreRefused(t *testing.T) {
 	})
 }
 
+func TestOpenCallsOfThePeerShareOneBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		serve := func(_ context.Context, in *lane.Inbound) { in.End(nil, nil) }
+		_, r := toRawWorker(t, lane.Config{Serve: serve, MaxInbound: 1000}, greeting())
+		withBytes := func(f *snakepitv1.Frame) *snakepitv1.Frame {
+			f.GetCall().Payload = make([]byte, 600)
+			return f
+		}
+		r.send(withBytes(more(callFrame(2, "x"))), withBytes(callFrame(4, "x")))
+		if e := r.end(4); e.GetError().GetReason() != "queue_full" {
+			t.Errorf("ended with %v", e)
+		}
+		r.send(callFrame(2, ""))
+		r.end(2)
+		r.send(withBytes(callFrame(6, "x")))
+		if e := r.end(6); e.GetError() != nil {
+			t.Errorf("once there is room, a call ended with %v", e)
+		}
+	})
+}
+
 // TestPeerThatReadsNothingIsNotOwedWithoutBound floods a host that can't write.
 func TestPeerThatReadsNothingIsNotOwedWithoutBound(t *testing.T) {
 	for name, flood := range map[string]func(i uint64) *snakepitv1.Frame{

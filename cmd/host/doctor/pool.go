@@ -46,6 +46,7 @@ func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
 	} else {
 		d.okf("adapter", "%s", found)
 	}
+	d.sandbox(ctx, p.Settings, worker)
 	d.forking(p.Settings, worker)
 	d.slots(p.Settings, worker)
 	d.profile(p.Settings, took)

@@ -110,6 +110,7 @@ def _apply(policy: Policy, needs: Needs) -> Level:
             sys.path_importer_cache[folder] = readable.UnlistedFolder(folder)
     _move_in(policy)
     limits.apply(policy, level)
+    limits.announce(policy)
     # A rule holds for an inode, and /proc makes a new one for a folder that nobody has open.
     os.open("/proc/self", os.O_PATH)
     syscalls.call("capset", struct.pack("Ii", _CAPABILITIES_VERSION_3, 0), bytes(24))
@@ -148,7 +149,7 @@ def _enter_namespaces(policy: Policy, needs: Needs, paths: list[str]) -> list[tu
     root.enter(writable)
     rules = [(namespaces.SHARED_MEMORY, landlock.WRITE)]
     rules += [(path, landlock.LIST) for path in _top_folders()]
-    if has_own_proc and os.geteuid() != 0:  # root would read the kernel's own files there
+    if has_own_proc:
         rules.append(("/proc", landlock.READ))
     return rules
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import resource
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -26,6 +27,17 @@ def apply(policy: Policy, level: Level) -> None:
         _lower(resource.RLIMIT_NPROC, policy.processes)
     elif policy.processes:
         _lower(resource.RLIMIT_NPROC, _most_tasks() // 2)
+
+
+def announce(policy: Policy) -> None:
+    """Tells duckdb the limits, by the variables that it prefers to /proc/self/cgroup.
+
+    duckdb fails if that file exists and can't be read, and Landlock can't open it to a process
+    that is yet to be forked.
+    """
+    memory = policy.memory or os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    os.environ.setdefault("SLURM_MEM_PER_NODE", str(memory >> 20))
+    os.environ.setdefault("SLURM_CPUS_ON_NODE", str(len(os.sched_getaffinity(0))))
 
 
 def _most_tasks() -> int:

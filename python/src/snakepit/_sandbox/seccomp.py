@@ -20,8 +20,8 @@ _OTHER_PROCESSES: Final = """ptrace process_vm_readv process_vm_writev process_m
 _MOUNTS: Final = """mount umount2 pivot_root chroot open_tree move_mount fsopen fsconfig fsmount
     fspick mount_setattr unshare setns name_to_handle_at open_by_handle_at"""
 _SHARED_WITH_THE_USER: Final = """add_key request_key keyctl shmget shmat shmctl semget semop
-    semtimedop semctl msgget msgsnd msgrcv msgctl mq_open mq_unlink inotify_add_watch
-    fanotify_init"""
+    semtimedop semctl msgget msgsnd msgrcv msgctl mq_open mq_unlink inotify_init inotify_init1
+    inotify_add_watch fanotify_init"""
 _KERNEL: Final = """bpf perf_event_open userfaultfd io_uring_setup io_uring_enter io_uring_register
     memfd_secret modify_ldt uselib syslog acct quotactl quotactl_fd swapon swapoff reboot kexec_load
     kexec_file_load init_module finit_module delete_module iopl ioperm vhangup sethostname
