@@ -11,8 +11,9 @@ import textwrap
 from collections.abc import Iterator
 from pathlib import Path
 
-import plainuser
 import pytest
+
+import plainuser
 
 if sys.platform != "linux":
     pytest.skip("only Linux has a sandbox", allow_module_level=True)
@@ -63,7 +64,7 @@ def user() -> Iterator[plainuser.PlainUser]:
 
 def run(user: plainuser.PlainUser, code: str) -> str:
     command = [user.python, "-c", PRELUDE + textwrap.dedent(code)]
-    done = subprocess.run(
+    done = subprocess.run(  # noqa: S603
         command, capture_output=True, text=True, timeout=120, check=False, **user.options()
     )
     if "this system refuses them" in done.stdout + done.stderr and "feign" not in code:

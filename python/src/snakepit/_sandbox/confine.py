@@ -82,6 +82,6 @@ def _drop_descriptors(keep: Collection[int]) -> None:
     null = os.open(os.devnull, os.O_RDWR)
     for fd in [int(entry.name) for entry in Path("/proc/self/fd").iterdir()]:
         if fd not in keep and fd != null:
-            os.dup2(null, fd, inheritable=fd <= 2)  # noqa: PLR2004  standard error
-    if null > 2:  # noqa: PLR2004
+            os.dup2(null, fd, inheritable=fd <= 2)
+    if null > 2:
         os.close(null)

@@ -66,7 +66,7 @@ def unshare(*, with_pids: bool) -> None:
 
 
 def fork_into_pid_namespace() -> None:
-    """Returns in a child, which is process 1 there. The parent waits, and ends as the child does."""
+    """Returns in a child, which is process 1 there. The parent waits, and ends as it does."""
     parent_lives, held_by_parent = os.pipe()
     child = os.fork()
     if child != 0:

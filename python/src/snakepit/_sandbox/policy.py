@@ -91,7 +91,8 @@ def from_environment() -> Policy | None:
     if not text:
         return None
     try:
-        fields = {k: tuple(v) if isinstance(v, list) else v for k, v in json.loads(text).items()}
+        fields = json.loads(text)
+        fields |= {name: tuple(value) for name, value in fields.items() if isinstance(value, list)}
         folder = os.environ.get(_FOLDER, os.devnull + "/files")  # a forkserver has none
         return Policy(Path(folder).parent, **fields)
     except (ValueError, TypeError, KeyError, AttributeError) as e:

@@ -72,7 +72,7 @@ def find(policy: Policy, code: Iterable[str] = ()) -> Readable:
             module_folders.append(entry)
             paths += _modules_in(entry)
     existing = [path for path in (*paths, sys.executable) if os.access(path, os.F_OK)]
-    closed = [os.path.realpath(path) for path in (*policy.closed, policy.private.parent)]
+    closed = [os.path.realpath(path) for path in (*policy.closed, str(policy.private.parent))]
     _refuse_closed(existing, closed)
     closed_folders = [path for path in closed if Path(path).is_dir()]
     unlisted = [folder for folder in module_folders if _inside(folder, closed_folders)]

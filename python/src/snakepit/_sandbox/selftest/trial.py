@@ -74,7 +74,7 @@ def _works(name: str, t: Targets) -> bool:
     return True
 
 
-def _in_child(work: Callable[[], object]) -> Any:  # noqa: ANN401  it's JSON
+def _in_child(work: Callable[[], object]) -> Any:
     """Gives the result of work, which can't change this process."""
     reader, writer = os.pipe()
     child = os.fork()
