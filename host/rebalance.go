@@ -1,13 +1,16 @@
 package host
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/balance"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -69,6 +72,14 @@ func (h *Host) Balance(ctx context.Context, pool string, nodes []balance.NodeRoo
 	records, err := h.cfg.Registry.Sessions(ctx)
 	if err != nil {
 		return balance.Balance{}, err
+	}
+	if h.memory.Registry != nil { // Sessions with little memory move first: they are quick, and fit where others don't.
+		sizes := make(map[driver.SessionID]int64, len(records))
+		for _, r := range records {
+			row, _ := h.memory.Registry.Row(r.ID)
+			sizes[r.ID] = row.Size
+		}
+		slices.SortStableFunc(records, func(a, b driver.Session) int { return cmp.Compare(sizes[a.ID], sizes[b.ID]) })
 	}
 	return balance.Of(records, pool, nodes), nil
 }

@@ -5,6 +5,7 @@ package integration_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -77,5 +78,16 @@ func TestNodeThatJoinsARecoveredClusterBringsItsCheckpoints(t *testing.T) {
 	eventually(t, "the checkpoint gets no second copy", shows("2, on "))
 	if got := ann.read().Entries; len(got) != 2 {
 		t.Errorf("the session has %v", got)
+	}
+}
+
+func TestWorkerFreesTheGlobalsThatACallGivesUp(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	for _, start := range []string{"exec", "fork"} {
+		out := p.call(t, p.adapter(t, "freeing.py"), "unload", "--set", "start="+start, "-o", "json")
+		if freed := decode[[]bool](t, out.stdout); !slices.Equal(freed, []bool{true, true}) {
+			t.Errorf("with %s, the object and the closure are freed: %v", start, freed)
+		}
 	}
 }

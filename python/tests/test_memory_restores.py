@@ -200,3 +200,61 @@ def test_name_that_new_code_gives_to_another_class_is_an_error():
     assert names.find("base64", "b64encode", "b64encode") is base64.b64encode
     with pytest.raises(pickle.UnpicklingError, match="was Point when the checkpoint was taken"):
         names.find("os", "error", "Point")
+
+
+PRICES = """
+import collections, threading, typing
+import pydantic
+from snakepit import Context, tool
+
+RATE, LOCK, T = 1, threading.Lock(), typing.TypeVar("T")
+
+def bare(function):
+    def wrapper(*arguments):
+        return function(*arguments)
+    return wrapper
+
+class Order:
+    @classmethod
+    def new(cls):
+        with LOCK:
+            return RATE
+    @classmethod
+    @bare
+    def wrapped(cls):
+        return RATE
+    @bare
+    def price(self):
+        return RATE
+    class Line:
+        @classmethod
+        def new(cls):
+            return RATE
+
+class Rush(Order):
+    pass
+
+class Page(pydantic.BaseModel, typing.Generic[T]):
+    item: T
+
+@bare
+def step():
+    return RATE
+
+named = lambda: RATE
+
+@tool
+def run(ctx: Context, code: str):
+    return eval(code, globals(), {"m": ctx.session.memory})
+"""
+
+
+def test_functions_of_a_module_come_back_with_its_new_code(tmp_path):
+    functions = "[Order.new, Rush.new, Order.wrapped, Order().price, Order.Line.new, step, named]"
+    with worker_after(None, tmp_path, PRICES) as first:
+        first.run(f"m.update(functions={functions}, page=Page[str](item='a'))")
+        assert first.save().left_out == {}
+    with worker_after(first, tmp_path, PRICES.replace("= 1,", "= 22,")) as second:
+        assert second.run("[function() for function in m['functions']]") == [22] * 7
+        assert second.run("m['functions'][1] == Rush.new and m['functions'][5] is step")
+        assert second.run("type(m['page']) is Page[str]")

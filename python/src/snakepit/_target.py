@@ -13,6 +13,7 @@ import logging
 import os
 import re
 import sys
+import weakref
 from dataclasses import dataclass, replace
 from pathlib import Path
 from types import FunctionType, ModuleType
@@ -37,10 +38,11 @@ _STANDARD_LIBRARY: Final = os.path.dirname(os.__file__) + os.sep  # noqa: PTH120
 
 _packages: Final[set[str]] = set()  # of the targets
 _own_modules: Final[dict[str, ModuleType]] = {}
-bound_at_start: Final[dict[str, dict[str, object]]] = {}
+bound_at_start: Final[dict[str, dict[str, weakref.ref[object] | None]]] = {}
 """The names of the adapter's own modules before its first call, by the module's name.
 
-A name has its class or function, or else None. Checkpoints of sessions' memory refer to these.
+A name has its class or function, or else None. Checkpoints of sessions' memory refer to these. The
+references are weak, so that an adapter without memory can free what they hold.
 """
 
 
@@ -144,7 +146,7 @@ def record_names() -> None:
     for module_name, module in _own_modules.items():
         if type(module) is ModuleType:  # a lazy module hasn't run yet
             bound_at_start[module_name] = {
-                name: value if issubclass(type(value), (type, FunctionType)) else None
+                name: weakref.ref(value) if issubclass(type(value), (type, FunctionType)) else None
                 for name, value in vars(module).copy().items()
             }
 

@@ -50,7 +50,10 @@ class Generators:
             groups = (things for things in by_class.values() if issubclass(type(things[0]), kind))
             return [thing for things in groups for thing in things]
 
-        return [step for library in self._libraries for step in library.steps(instances)]
+        try:
+            return [step for library in self._libraries for step in library.steps(instances)]
+        finally:  # the lists are part of a cycle, which would be frozen and keep all objects alive
+            by_class.clear()
 
 
 def _key_of(state: object) -> str:

@@ -17,14 +17,21 @@ import io
 import pickle
 import sys
 from dataclasses import dataclass
-from types import ModuleType
-from typing import Any, Final
+from types import FunctionType, MethodType, ModuleType
+from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
 from snakepit import _target
 
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
 _IS_HEAP_TYPE: Final = 1 << 9
+_FREED: Final = object()
+_METHODS: Final = (FunctionType, classmethod, staticmethod)
+
+_kept: Final[list[object]] = []  # no other function may get the id of one that has a place
 
 
 @dataclass(frozen=True)
@@ -45,9 +52,12 @@ class Unpickler(pickle.Unpickler):
         if (module, name) == (__name__, "find"):
             return self.find
         first, *rest = name.split(".")
-        found = _target.bound_at_start.get(module, {}).get(first)
+        found = _recorded().get(module, {}).get(first)
         if found is None:
             return super().find_class(module, name)
+        if found is _FREED:
+            msg = f"a call has replaced {module}.{first} in this worker; reload the pool"
+            raise pickle.UnpicklingError(msg)
         return functools.reduce(getattr, rest, found)
 
     def find(self, module: str, name: str, own_name: str) -> Any:
@@ -74,7 +84,7 @@ def is_bound_at_start(value: Any) -> bool:
     """Tells whether a new worker has a class or function under its own name."""
     module = sys.modules.get(value.__module__)
     first, *rest = value.__qualname__.split(".")
-    recorded = _target.bound_at_start.get(value.__module__)
+    recorded = _recorded().get(value.__module__)
     if recorded is not None and (first in recorded or "__getattr__" not in recorded):
         return _follow(recorded.get(first), rest) is value
     if not is_bound_now(value):
@@ -97,8 +107,58 @@ def other_name_of(kind: type) -> tuple[str, str] | None:
     return None
 
 
+def other_name_of_function(function: FunctionType) -> tuple[str, str] | None:
+    """Finds a module and a path under which a new worker has a function that lacks its own name.
+
+    That of a classmethod is such a function, and so is what a decorator without ``wraps`` returns.
+    """
+    place = _recorded_functions().get(id(function))
+    if place is not None:
+        return place
+    method: Any = _follow(sys.modules.get(function.__module__), function.__qualname__.split("."))
+    owner = method.__self__ if type(method) is MethodType and method.__func__ is function else None
+    if isinstance(owner, type) and is_bound_at_start(owner):
+        return function.__module__, f"{function.__qualname__}.__func__"
+    return None
+
+
+@functools.cache
+def _recorded() -> dict[str, dict[str, object]]:
+    """Gives the record of the worker's start, and keeps what it names alive from now on."""
+    return {
+        module: {name: _value_of(reference) for name, reference in names.items()}
+        for module, names in _target.bound_at_start.items()
+    }
+
+
+def _value_of(reference: Callable[[], object] | None) -> object:
+    if reference is None:
+        return None
+    value = reference()
+    return _FREED if value is None else value
+
+
+@functools.cache
+def _recorded_functions() -> dict[int, tuple[str, str]]:
+    """Gives the places of the recorded functions and methods, by their ids."""
+    found: dict[int, tuple[str, str]] = {}
+    for module, names in _recorded().items():
+        for name, value in names.items():
+            is_own_class = isinstance(value, type) and value.__module__ == module
+            members = vars(value).copy() if is_own_class else {}
+            paths = [f"{name}.{m}" for m, member in members.items() if type(member) in _METHODS]
+            for path in name, *paths:
+                function, end = _follow(value, path.split(".")[1:]), ""
+                if type(function) is MethodType:
+                    function, end = function.__func__, ".__func__"
+                if type(function) is FunctionType:
+                    _kept.append(function)
+                    found.setdefault(id(function), (module, path + end))
+    return found
+
+
 def _name_in(module_name: str, kind: type) -> str | None:
-    recorded = _target.bound_at_start.get(module_name)
+    recorded = _recorded().get(module_name)
     if recorded is not None:
         return next((name for name, value in recorded.items() if value is kind), None)
     module = sys.modules.get(module_name)

@@ -91,11 +91,15 @@ def _cloudpickler() -> Any:
 
 def _reduce_named(pickler: Any, value: Any) -> Any:
     """Reduces a class or a function. Gives None where the pickler's own way is right."""
+    generic = vars(value).get("__pydantic_generic_metadata__")
+    if generic and generic["origin"] is not None:  # pydantic makes Page[str] once, at its first use
+        return operator.getitem, (generic["origin"], generic["args"])
     is_bound_now = names.is_bound_now(value)
     if names.is_bound_at_start(value):
         place = value.__module__, value.__qualname__
         return None if is_bound_now else (names.find, (*place, value.__name__))
-    other = names.other_name_of(value) if isinstance(value, type) else None
+    is_class = isinstance(value, type)
+    other = names.other_name_of(value) if is_class else names.other_name_of_function(value)
     if other is not None:
         return names.find, (*other, value.__name__)
     return _reduce_by_value(pickler, value) if is_bound_now else None
