@@ -85,6 +85,7 @@ func plant(t *testing.T, path, text string) {
 func TestSandboxedAdapterServesAndReachesNothingOfItsHost(t *testing.T) {
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
+		t.Helper()
 		escape := fmt.Sprintf("open(%q, 'w')", filepath.Join(p.dir, "escaped"))
 		plant(t, filepath.Join(p.dir, "sitecustomize.py"), escape)
 		plant(t, filepath.Join(p.dir, "runpy.py"), escape)
@@ -187,6 +188,7 @@ func wantOrdinaryCalls(t *testing.T, b *boxed) {
 func TestSandboxedWorkerOutlivesItsHostAndKeepsItsMemory(t *testing.T) {
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
+		t.Helper()
 		b := p.serveHostile(t, knob, "start=fork", "session_durability=sync", "orphan_grace=5m")
 		ann := snakepit.Session("ann")
 		const grow = "m = ctx.session.memory; m['n'] = m.get('n', 0) + 1; m.setdefault('large', bytearray(80 << 20)); result = m['n'], os.getpid()"
@@ -246,6 +248,7 @@ func TestDoctorTriesTheForbiddenActions(t *testing.T) {
 func TestLibrariesDoOrdinaryWorkInTheSandbox(t *testing.T) {
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
+		t.Helper()
 		s := p.serve(t, p.adapter(t, "libraries.py"), "--set", knob, "--set", "pool_size=1", "--set", "call_timeout=5m",
 			"--set", "start=fork", "--set", "sandbox.preload=numpy,pandas")
 		c := dial(t, s)

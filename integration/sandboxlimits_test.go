@@ -18,6 +18,7 @@ func forks(count, work string) string {
 func TestWorkerThatExceedsATotalIsEndedAndTheErrorNamesTheKnob(t *testing.T) {
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
+		t.Helper()
 		b := p.serveHostile(t, knob, "start=fork", "cgroups=off", "breaker_threshold=100", "call_timeout=2m", "shared_memory=0",
 			"sandbox.cpu_time=2s", "sandbox.folder_size=8MiB", "sandbox.file_size=4MiB", "limit_memory=512MiB", "limit_processes=64")
 		b.want(t, "try: bytearray(600 << 20)\nexcept MemoryError: result = 'refused'", "refused")

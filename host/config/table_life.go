@@ -75,17 +75,17 @@ func limitKnobs() []Knob {
 	return []Knob{
 		{
 			Name: "limit_memory", Kind: Bytes, Default: "unlimited", Min: "16MiB", Max: "64TiB", Words: unlimitedBytes(), Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "A hard limit on a worker's memory. With a cgroup, it covers the worker together with all processes that it starts. Without a cgroup, it limits the data of each process separately.",
+			Text: "A hard limit on a worker's memory. With a cgroup, it covers the worker together with all processes that it starts. Without a cgroup, it limits the data of each process separately. With a sandbox the default is 4GiB, and security.md says how it's enforced.",
 			slot: in(func(s *Settings) *int64 { return &s.LimitMemory }),
 		},
 		{
 			Name: "limit_open_files", Kind: Int, Default: "unlimited", Min: "16", Max: "1048576", Words: unlimited(), Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "How many files and sockets a worker may have open.",
+			Text: "How many files and sockets a worker may have open. With a sandbox the default is 1024.",
 			slot: in(func(s *Settings) *int { return &s.LimitOpenFiles }),
 		},
 		{
 			Name: "limit_processes", Kind: Int, Default: "unlimited", Min: "1", Max: "4194304", Words: unlimited(), Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "How many processes and threads a worker may have. Without a cgroup, the limit counts all processes of the user.",
+			Text: "How many processes and threads a worker may have. Without a cgroup, the limit counts all processes of the user. With a sandbox it counts only the worker's, and the default is 512.",
 			slot: in(func(s *Settings) *int { return &s.LimitProcesses }),
 		},
 		{

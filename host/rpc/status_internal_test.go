@@ -24,7 +24,7 @@ func fullPool(at time.Time) host.PoolStatus {
 		Received: 20, Open: 8, Calls: 15, OK: 11, Errors: map[errdefs.Reason]uint64{errdefs.QueueFull: 1}, Rejected: 1, Retried: 2,
 		QueueTime: times(), RunTime: times(), BytesIn: 100, BytesOut: 200, Replaced: 3,
 		Recycled: map[host.RecycleCause]uint64{host.RecycleAge: 2},
-		Breaker:  host.BreakerStatus{State: host.BreakerOpen, Failures: 5, RetryAt: at}, LastStartError: "no torch",
+		Breaker:  host.BreakerStatus{State: host.BreakerOpen, Failures: 5, RetryAt: at}, Sandbox: "landlock", LastStartError: "no torch",
 		Events: []host.Event{{Kind: host.EventWorkerDied, At: at, Pool: "p", Worker: "w", Reason: errdefs.WorkerCrashed, Detail: "SIGSEGV"}},
 	}
 }
@@ -70,7 +70,7 @@ func TestWorkerStatusKeepsEveryField(t *testing.T) {
 	got := workerOf(host.WorkerStatus{
 		ID: "w", Pool: "p", Node: "n", Process: host.Process{PID: 7}, State: "ready", Slots: 2, Busy: 1, Calls: 9, Sessions: 3, RSS: 4, StartedAt: started,
 		Errors: 5, LastError: errdefs.Deadline, RunTime: 6 * time.Microsecond, Devices: []string{"0"},
-		Runtime: "cpython", SDK: "1", Executable: "python", NotForked: "a thread", BufferScope: "here",
+		Runtime: "cpython", SDK: "1", Executable: "python", NotForked: "a thread", Sandbox: "landlock", BufferScope: "here",
 	})
 	everyFieldIsSet(t, got.ProtoReflect())
 	if got.GetId() != "w" || got.GetPool() != "p" || got.GetNode() != "n" || got.GetPid() != 7 || got.GetState() != "ready" || got.GetSlots() != 2 ||

@@ -33,7 +33,7 @@ def evaluate(ctx: Context, code: str) -> object:
     """Runs statements, and gives what they have put into `result`."""
     modules = {"os": os, "sys": sys, "threading": threading, "time": time}
     names = {**globals(), **modules, "ctx": ctx}
-    exec(code, names)  # noqa: S102
+    exec(code, names)
     return names.get("result")
 
 

@@ -96,4 +96,4 @@ def names() -> list[str]:
 
 @tool
 def work(name: str) -> None:
-    exec(WORK[name], {})  # noqa: S102
+    exec(WORK[name], {})

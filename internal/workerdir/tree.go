@@ -1,6 +1,7 @@
 package workerdir
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -81,9 +82,7 @@ func (r *removal) empty(parent *os.Root, name string, depth int) error {
 	}
 	var first error
 	err = eachName(folder, func(entry string) error {
-		if err := r.remove(folder, entry, depth+1); first == nil {
-			first = err // the other entries are removed all the same
-		}
+		first = cmp.Or(first, r.remove(folder, entry, depth+1)) // the other entries are removed all the same
 		return nil
 	})
 	return errors.Join(first, err)

@@ -191,7 +191,7 @@ func (l *Lane) onArguments(in *Inbound, f *snakepitv1.Frame, payload []byte, now
 
 // countInbound counts a frame of the other side's call against Config.MaxInbound.
 func (l *Lane) countInbound(in *Inbound, payload []byte) error {
-	if l.cfg.MaxInbound == 0 || in.cause != nil { // the frames of a cancelled call are dropped
+	if l.cfg.MaxInbound == 0 || in.isCancelled() { // the frames of a cancelled call are dropped
 		return nil
 	}
 	total := len(payload)
