@@ -94,7 +94,9 @@ def serve(target: str, load: Callable[[], Toolbox] | None = None) -> NoReturn:
     if sandbox is not None:
         from snakepit._sandbox import worker as confined  # noqa: PLC0415
 
-        confined.confine(sandbox, target)
+        stackdump.open_file()  # it's out of reach afterwards
+        where, _ = _target.split(target)
+        confined.confine(sandbox, Path(where) if _target.is_file(where) else None)
     users = os.umask(0o077)  # the socket is for this user alone
     service = WorkerService(Attachment())
     plugin = Plugin(

@@ -13,9 +13,7 @@ import threading
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from snakepit import _target
 from snakepit._lane.listener import bind_beside
-from snakepit._process import stackdump
 from snakepit._sandbox import layers
 from snakepit._sandbox.policy import SandboxError
 from snakepit._sessions.memory import clone, store
@@ -30,16 +28,15 @@ _HOST_TIMEOUT: Final = 10.0
 _USELESS_VARIABLES: Final = "SNAKEPIT_WORKER_SCRATCH", "SNAKEPIT_WORKER_STACKS"
 
 
-def confine(policy: Policy, target: str) -> None:
-    """Does the first step.
+def confine(policy: Policy, adapter_file: Path | None) -> None:
+    """Does the first step. adapter_file is None for an adapter that is a module.
 
     Raises:
         SandboxError: a layer is missing, or can't be applied.
     """
-    stackdump.open_file()
     for name in _USELESS_VARIABLES:
         os.environ.pop(name, None)
-    needs = layers.Needs(_folders_of(target), os.environ["PLUGIN_UNIX_SOCKET_DIR"])
+    needs = layers.Needs(_folders_of(adapter_file), os.environ["PLUGIN_UNIX_SOCKET_DIR"])
     layers.apply(policy, needs)
     clone.can_kill_children = layers.scopes_signals(policy)
 
@@ -58,12 +55,10 @@ def seal(policy: Policy, address: str) -> socket.socket:
     return lane
 
 
-def _folders_of(target: str) -> tuple[str, ...]:
-    where, _ = _target.split(target)
-    if not _target.is_file(where):
+def _folders_of(file: Path | None) -> tuple[str, ...]:
+    if file is None:
         return ()
-    file = Path(where).absolute()
-    return str(file.parent), str(file.resolve().parent)
+    return str(file.absolute().parent), str(file.resolve().parent)
 
 
 class _StoreLink:
