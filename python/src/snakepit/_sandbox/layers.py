@@ -162,6 +162,10 @@ def _move_in(policy: Policy) -> None:
     os.chdir(policy.files)
     os.environ.update(HOME=str(policy.home), TMPDIR=str(policy.temp), PWD=str(policy.files))
     tempfile.tempdir = None  # a preloaded module may have asked for the forkserver's
+    # Without these two, duckdb reads /proc/self/cgroup, and fails in a child that may not.
+    memory = policy.memory or os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    os.environ.setdefault("SLURM_MEM_PER_NODE", str(memory // 1_000_000))
+    os.environ.setdefault("SLURM_CPUS_ON_NODE", str(len(os.sched_getaffinity(0))))
     # As in a worker without a sandbox, the working folder comes last, and hides no module.
     sys.path[:] = [*policy.code, *sys.path, ""]
     search_path = [*policy.code, *filter(None, [os.environ.get("PYTHONPATH")])]

@@ -40,9 +40,8 @@ class _Store(Connection):
     """A connection that the worker has opened."""
 
     def __init__(self, link: socket.socket) -> None:
-        self.check = _go_on
-        self._socket = link
-        self._sizes, self._left = [], 0
+        super().__init__(_go_on)
+        self._use(link)
 
 
 def write(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import faulthandler
 import gc
 import importlib
@@ -31,6 +32,8 @@ def import_ahead() -> None:
     reducers.pickler_class()
     if sys.platform == "linux":
         importlib.import_module("snakepit._sandbox.confine")
+    with contextlib.suppress(ImportError):
+        importlib.import_module("threadpoolctl")
 
 
 def run(

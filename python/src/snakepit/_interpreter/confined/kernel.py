@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import importlib
 import os
 import select
 import signal
@@ -38,7 +40,20 @@ def run(
     signal.signal(signal.SIGINT, signal.default_int_handler)
     if "numpy.random" in sys.modules:  # each kernel of a session would draw the same numbers
         sys.modules["numpy.random"].seed()
+    _adapt_threadpoolctl()
     _Kernel(Standby(control, line), folder, cpu_seconds).serve()
+
+
+def _adapt_threadpoolctl() -> None:
+    """Lets scikit-learn find its libraries where Landlock hides the kernel's own /proc folder.
+
+    threadpoolctl then asks the dynamic linker, as it does on a system without /proc.
+    """
+    try:
+        os.close(os.open("/proc/self/maps", os.O_RDONLY))
+    except OSError:
+        with contextlib.suppress(ImportError):
+            vars(importlib.import_module("threadpoolctl"))["_HAS_PROCFS"] = False
 
 
 class _Kernel:

@@ -1,0 +1,80 @@
+//go:build integration && linux
+
+package interpreter_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/adapters/interpreter"
+)
+
+// libraries has for each library a cell that makes a variable, and one that works with it and gives True.
+func libraries() []struct{ name, make, work string } {
+	return []struct{ name, make, work string }{
+		{"numpy", "import numpy as np; v = np.eye(300) * 2", "bool(np.linalg.inv(v @ v)[0, 0] == 0.25)"},
+		{
+			"pandas", "import pandas as pd; v = pd.DataFrame({'k': list('aab'), 'n': [1, 2, 3]})",
+			"v.to_parquet('t.parquet'); pd.read_parquet('t.parquet').groupby('k').n.sum().tolist() == [3, 3]",
+		},
+		{
+			"pyarrow", "import pyarrow as pa, pyarrow.parquet as pq; v = pa.table({'k': [1, 2] * 100_000})",
+			"pq.write_table(v, 't.parquet'); pq.read_table('t.parquet').group_by('k').aggregate([]).num_rows == 2",
+		},
+		{
+			"polars", "import polars as pl; v = pl.DataFrame({'k': ['a', 'b'] * 100_000})",
+			"v.write_parquet('t.parquet'); pl.scan_parquet('t.parquet').group_by('k').len().collect().height == 2",
+		},
+		{
+			"duckdb", "import duckdb; v = duckdb.connect(); v.sql('create table t as from range(1000000)')",
+			"v.sql('select count(distinct range % 7) from t').fetchall() == duckdb.sql('select 7').fetchall()",
+		},
+		{
+			"matplotlib", "import matplotlib.pyplot as plt; v = [1, 4, 9]",
+			"plt.plot(v); plt.title('$x^2$'); plt.savefig('p.png'); open('p.png', 'rb').read(4) == b'\\x89PNG'",
+		},
+		{
+			"scikit-learn", "from sklearn import cluster, datasets, ensemble; v = datasets.load_iris()",
+			"cluster.KMeans(3).fit(v.data); " +
+				"ensemble.RandomForestClassifier(10, n_jobs=2).fit(v.data, v.target).score(v.data, v.target) > 0.9",
+		},
+		{
+			"scipy", "from scipy import fft, optimize, sparse; v = sparse.eye(50).tocsr()",
+			"fft.fft2(v.toarray(), workers=2); round(optimize.brentq(lambda x: x - v.sum(), 0, 99)) == 50",
+		},
+		{"sympy", "import sympy; x = sympy.Symbol('x'); v = x**2", "sympy.integrate(v, x) == x**3 / 3"},
+		{"Pillow", "from PIL import Image; v = Image.new('RGB', (9, 9))", "v.resize((3, 3)).save('i.jpg'); Image.open('i.jpg').size == (3, 3)"},
+		{
+			"openpyxl", "import openpyxl; v = openpyxl.Workbook(); v.active['A1'] = 7",
+			"v.save('w.xlsx'); openpyxl.load_workbook('w.xlsx').active['A1'].value == 7",
+		},
+		{
+			"sqlite3", "import sqlite3; v = sqlite3.connect('d.db'); v.execute('create table t(n)')",
+			"v.execute('insert into t values (7)'); v.commit(); v.execute('select max(n) from t').fetchone() == (7,)",
+		},
+		{
+			"subprocess", "import subprocess, sys; v = [sys.executable, '-c', 'print(6 * 7)']",
+			"subprocess.run(v, capture_output=True, text=True, check=True).stdout == '42\\n'",
+		},
+	}
+}
+
+func TestLibrariesWorkInCellsAlsoAfterARollback(t *testing.T) {
+	t.Parallel()
+	for _, namespaces := range []string{"auto", "off"} {
+		t.Run("namespaces="+namespaces, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, "sandbox_namespaces="+namespaces)
+			for _, library := range libraries() {
+				h.run(library.name, library.make)
+				h.wantTrue(library.name, library.work)
+				crashed := h.crash(library.name, "del v\n"+segfault)
+				if crashed.State != interpreter.RolledBack || slices.Contains(crashed.NotKept, "v") {
+					t.Errorf("%s: after the crash: %+v", library.name, crashed)
+				}
+				h.wantTrue(library.name, library.work)
+				h.must(h.CloseSession(t.Context(), library.name))
+			}
+		})
+	}
+}

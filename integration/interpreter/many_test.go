@@ -1,0 +1,160 @@
+//go:build integration && linux
+
+package interpreter_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/adapters/interpreter"
+)
+
+const neighbours = 20
+
+func TestFaultyCellsLoseNoVariableAndFailNoNeighbour(t *testing.T) {
+	t.Parallel()
+	runFaultyCells(t, shrunk(1000))
+}
+
+func BenchmarkInterpreterFaults(b *testing.B) {
+	count := shrunk(1000)
+	lost, failed, calls := runFaultyCells(b, count)
+	show(fmt.Sprintf("faulty cells that lost a variable, of %d", count), fmt.Sprint(lost), "0", lost == 0, "")
+	show(fmt.Sprintf("failed calls of %d other sessions", neighbours), fmt.Sprint(failed), "0", failed == 0, fmt.Sprint("of ", calls))
+}
+
+// runFaultyCells lets one session alternate between good and faulty cells, while its neighbours count.
+func runFaultyCells(tb testing.TB, count int) (lost, failed, calls int64) {
+	tb.Helper()
+	h := newHost(tb, "limit_memory=1GiB")
+	var failures, answers atomic.Int64
+	var counting sync.WaitGroup
+	done := make(chan struct{})
+	for i := range neighbours {
+		id := fmt.Sprint("neighbour-", i)
+		h.run(id, "n = 0")
+		counting.Go(func() { h.count(id, done, &answers, &failures) })
+	}
+	defer func() {
+		close(done)
+		counting.Wait()
+		failed, calls = failures.Load(), answers.Load()
+	}()
+	h.run("faulty", "import ctypes, itertools, os, time, numpy as np, pandas as pd\n"+
+		"df = pd.DataFrame({'n': np.zeros(100_000, int)}); steps = itertools.count(1); generator = (n for n in steps)")
+	dice := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // The order is to be the same in each run.
+	for i := range count {
+		if !h.survives(faults()[dice.IntN(len(faults()))], i+1) {
+			lost++
+		}
+	}
+	return lost, 0, 0
+}
+
+// fault is a way for a cell to go wrong, and the timeout that it needs to end, in seconds.
+type fault struct {
+	code    string
+	timeout float64
+}
+
+func faults() []fault {
+	const enough, short = 120, 0.05
+	return []fault{
+		{segfault, enough},
+		{"os._exit(0)", enough},
+		{"os.abort()", enough},
+		{"bytearray(2 << 30)", enough},
+		{"hoard = [np.empty(8 << 20) for _ in range(64)]", enough},
+		{"hoard = [bytes(1 << 20) for _ in range(4096)]", enough},
+		{"sum(range(10**15))", short},
+		{"time.sleep(600)", short},
+		{"while True: print('flood' * 999)", short},
+	}
+}
+
+// survives runs the nth faulty cell, and reports whether the session has seen exactly n good ones afterwards.
+func (h *host) survives(f fault, n int) bool {
+	h.tb.Helper()
+	arguments := map[string]any{"code": "df.n -= 9; next(generator); del df\n" + f.code, "timeout": f.timeout}
+	faulty, err := snakepit.Call[interpreter.Result](h.tb.Context(), h, "run", arguments, snakepit.Session("faulty"), snakepit.Timeout(patience))
+	h.must(err)
+	good := h.run("faulty", "df.n += 1; int(df.n.mean()), next(generator)")
+	isIntact := faulty.State == interpreter.RolledBack && good.Value == fmt.Sprintf("(%d, %d)", n, n)
+	if !isIntact {
+		h.tb.Errorf("cell %d, %q: %s, %v, %v; then %s", n, f.code, faulty.State, faulty.Error, faulty.Notes, good.Value)
+	}
+	return isIntact
+}
+
+// count lets a session add to its variable until done is closed.
+func (h *host) count(id string, done <-chan struct{}, answers, failures *atomic.Int64) {
+	for n := 1; ; n++ {
+		result, err := h.session(id).Run(h.tb.Context(), "n += 1; n")
+		answers.Add(1)
+		if err != nil || result.Value != fmt.Sprint(n) || result.State != interpreter.Kept {
+			failures.Add(1)
+			h.tb.Errorf("call %d of %s: %+v, %v", n, id, result, err)
+			return
+		}
+		select {
+		case <-done:
+			return
+		case <-time.After(500 * time.Millisecond):
+		}
+	}
+}
+
+func TestInterpretersLeaveNothing(t *testing.T) {
+	t.Parallel()
+	if left := leftovers(t, shrunk(200)); left != (usage{}) {
+		t.Errorf("left: %+v", left)
+	}
+}
+
+func BenchmarkInterpreterLeftovers(b *testing.B) {
+	count := shrunk(5000)
+	left := leftovers(b, count)
+	figure := fmt.Sprintf("%d, %d, %d", left.processes, left.files, left.descriptors)
+	show(fmt.Sprintf("processes, files, descriptors after %d sessions", count), figure, "0, 0, 0", left == usage{}, "")
+}
+
+// leftovers returns what so many sessions add to a host that has had a few.
+func leftovers(tb testing.TB, count int) (left usage) {
+	tb.Helper()
+	h := newHost(tb)
+	h.useAndClose("first", 8)
+	before := h.usageAtRest()
+	h.useAndClose("later", count)
+	h.poll(func() bool {
+		now := h.usage()
+		left = usage{max(now.processes-before.processes, 0), max(now.descriptors-before.descriptors, 0), max(now.files-before.files, 0)}
+		return left == usage{}
+	})
+	return left
+}
+
+// useAndClose runs sessions that write files and leave programs, two at a time. Some crash, and some get a checkpoint.
+func (h *host) useAndClose(prefix string, count int) {
+	h.tb.Helper()
+	const cell = "import subprocess, tempfile; open('f', 'w').write('x'); tempfile.mkstemp(); subprocess.Popen(['sleep', '600'])\n"
+	h.each(count, func(i int) error {
+		ctx, id := h.tb.Context(), fmt.Sprint(prefix, "-", i)
+		if _, err := h.session(id).Run(ctx, cell+[]string{"", "", segfault}[i%3]); err != nil {
+			return err
+		}
+		if i%7 == 0 {
+			if err := h.CopySession(ctx, id, id+"-copy"); err != nil {
+				return err
+			}
+			if err := h.CloseSession(ctx, id+"-copy"); err != nil {
+				return err
+			}
+		}
+		return h.CloseSession(ctx, id)
+	})
+}

@@ -1,0 +1,116 @@
+//go:build integration && linux
+
+package interpreter_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/adapters/interpreter"
+)
+
+func TestInterpreterSleepsAndWakesWithoutWhatCannotBeKept(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "session_durability=sync", "sleep_after=200ms")
+	h.must(h.session("ann").PutFile(t.Context(), "in.txt", []byte("7")))
+	h.run("ann", "import pandas as pd\nclass A:\n  def n(self): return int(df.n.sum())\n"+
+		"a, f = A(), open('in.txt'); df = pd.DataFrame({'n': range(100_000)})")
+	h.await("the session's sleep", func() bool {
+		details, err := h.SessionDetails(t.Context(), "ann")
+		h.must(err)
+		return details.GetStatus().GetMemory().GetAsleep()
+	})
+	woken := h.run("ann", "df = df.head(int(open('in.txt').read())); a.n()")
+	if woken.Value != "21" || woken.State != interpreter.Restored || !slices.Equal(woken.NotKept, []string{"f"}) {
+		t.Errorf("after the sleep: %+v", woken)
+	}
+}
+
+func TestInterpreterGoesOnFromItsCheckpointWhenACellKillsItsStandby(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "session_durability=sync")
+	h.run("ann", "x = 1")
+	crashed := h.crash("ann", "import gc, os, signal; x = 2\n"+
+		"standby = next(o for o in gc.get_objects() if type(o).__name__ == 'Standby')\n"+
+		"standby._line.sendall(b'\\4s\\0\\0\\0'); os.kill(standby._pid, 9); os.waitpid(standby._pid, 0)\n"+segfault)
+	if crashed.State != interpreter.RolledBack || !strings.Contains(fmt.Sprint(crashed.Notes), "restored") {
+		t.Errorf("the cell: %+v", crashed)
+	}
+	h.wantTrue("ann", "x == 1")
+}
+
+func TestInterpreterTellsOfCellsThatAreLostWithTheirWorker(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "checkpoint_interval=1h")
+	h.run("ann", "x = 1")
+	h.must(h.CopySession(t.Context(), "ann", "copy")) // It takes a checkpoint.
+	h.run("ann", "x = 2")
+	h.must(h.KillWorker(t.Context(), h.workerOf("ann")))
+	if lost := h.run("ann", "x"); lost.Value != "1" || lost.State != interpreter.Lost || lost.LostCalls != 1 {
+		t.Errorf("after the kill: %+v", lost)
+	}
+	if copied := h.run("copy", "x"); copied.Value != "1" || copied.State != interpreter.Restored {
+		t.Errorf("the copy: %+v", copied)
+	}
+}
+
+// leaving is a writer whose caller gives up at the first output.
+type leaving struct{}
+
+func (leaving) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+func TestCancelledCellKeepsItsWorker(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "cancel_grace="+patience.String())
+	h.run("ann", "g = iter(lambda: 1, 0); x = 1")
+	worker := h.workerOf("ann")
+	_, err := h.session("ann").Stream(t.Context(), "x = 2; print('in'); sum(range(10**15))", leaving{}, leaving{})
+	if !errors.Is(err, io.ErrClosedPipe) {
+		t.Fatalf("the stream has ended with %v", err)
+	}
+	if next := h.run("ann", "x"); next.Value != "1" || !next.PreviousRolledBack || h.workerOf("ann") != worker {
+		t.Errorf("the next cell: %+v", next)
+	}
+}
+
+func TestCellsReachOnlyTheirListedHostToolsAndNoOtherProcess(t *testing.T) {
+	t.Parallel()
+	for _, namespaces := range []string{"auto", "off"} {
+		h := newHost(t, "host_tools=search", "sandbox_cpu_time=2s", "sandbox_namespaces="+namespaces)
+		echo := func(_ context.Context, in map[string]string) (string, error) { return in["q"], nil }
+		h.must(snakepit.Handle(t.Context(), h, "search", echo))
+		h.must(snakepit.Handle(t.Context(), h, "other", echo))
+		h.wantTrue("ann", "import os; x = 1; host.search(q='tea') == 'tea'")
+		for cell, want := range map[string]string{
+			"host.other(q='tea')":      "DeniedError",
+			"os.kill(os.getppid(), 0)": "PermissionError",
+			"x = 2\nwhile True: pass":  "sandbox_cpu_time",
+		} {
+			if got := h.crash("ann", cell).Error; !strings.Contains(got.Error(), want) {
+				t.Errorf("namespaces=%s: %q gives %v, want %s", namespaces, cell, got, want)
+			}
+		}
+		h.wantTrue("ann", "x == 1")
+	}
+}
+
+func TestNoInterpreterGetsAnothersRandomNumbers(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	seen := map[string]bool{}
+	for _, id := range []string{"ann", "bob", "ann"} {
+		for _, draw := range []string{"import random; random.random()", "import numpy; numpy.random.rand()"} {
+			seen[h.run(id, draw).Value] = true
+		}
+		h.must(h.session(id).Reset(t.Context()))
+	}
+	if len(seen) != 6 {
+		t.Errorf("six draws gave %v", seen)
+	}
+}
