@@ -12,7 +12,7 @@ FAULTS ?= 1000
 SEED ?= 0
 # How many faults `make chaos-memory` brings about, from SEED.
 MEMORY_FAULTS ?= 300
-# The part of a benchmark's name that follows BenchmarkMemory, for `make bench-memory`; empty: all.
+# The part of a benchmark's name that follows BenchmarkMemory or BenchmarkInterpreter, for their targets; empty: all.
 ONLY ?=
 
 # Runs the tests that integration/slices.txt gives the target. The linter has run vet.
@@ -159,7 +159,7 @@ $(BIN)/models/.ready: integration/models/requirements.txt python/pyproject.toml
 .PHONY: sandbox
 sandbox: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
 sandbox: need-go need-cc $(BIN)/sandbox/.ready ## The libraries in the sandbox, and its long runs
-	$(BLACK_BOX) ./integration
+	$(BLACK_BOX) -p 1 ./integration ./integration/interpreter
 
 $(BIN)/sandbox/.ready: integration/testdata/sandbox-requirements.txt python/pyproject.toml
 	@.ci/step "making the environment for the sandbox" .ci/python venv $(@D)
@@ -189,6 +189,11 @@ chaos-memory: need-go setup ## MEMORY_FAULTS faults from SEED on the memory of s
 .PHONY: bench-memory
 bench-memory: need-go setup ## Measure the memory of sessions beside its limits; ONLY=Wake picks some; needs a quiet machine
 	go test -v -p 1 -tags integration -timeout 30m -run '^$$' -bench '^BenchmarkMemory($(ONLY))' -benchtime 1x ./integration/memorybench ./integration/failover
+
+.PHONY: bench-interpreter
+bench-interpreter: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
+bench-interpreter: need-go $(BIN)/sandbox/.ready ## Measure builtin:interpreter beside its limits; ONLY=Start picks some; needs a quiet machine
+	go test -v -tags integration -timeout 60m -run '^$$' -bench '^BenchmarkInterpreter($(ONLY))' -benchtime 1x ./integration/interpreter
 
 .PHONY: bench-times
 bench-times: export SNAKEPIT_TEST_TIMES := 1

@@ -221,6 +221,7 @@ func mayImport() map[string][]string {
 		"integration/failover":  {"", "cluster/link", "host/client", "proto/errdefs"},
 		"integration":           {},
 
+		"integration/interpreter":      {},
 		"integration/memorybench":      {},
 		"integration/internal/release": {},
 		"integration/internal/testrun": {},

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -36,9 +38,9 @@ func TestInterpreterGoesOnFromItsCheckpointWhenACellKillsItsStandby(t *testing.T
 	t.Parallel()
 	h := newHost(t, "session_durability=sync")
 	h.run("ann", "x = 1")
-	crashed := h.crash("ann", "import gc, os, signal; x = 2\n"+
+	crashed := h.crash("ann", "import gc, os; x = 2\n"+
 		"standby = next(o for o in gc.get_objects() if type(o).__name__ == 'Standby')\n"+
-		"standby._line.sendall(b'\\4s\\0\\0\\0'); os.kill(standby._pid, 9); os.waitpid(standby._pid, 0)\n"+segfault)
+		"os.kill(standby._pid, 9); os.waitpid(standby._pid, 0)\n"+segfault)
 	if crashed.State != interpreter.RolledBack || !strings.Contains(fmt.Sprint(crashed.Notes), "restored") {
 		t.Errorf("the cell: %+v", crashed)
 	}
@@ -97,6 +99,17 @@ func TestCellsReachOnlyTheirListedHostToolsAndNoOtherProcess(t *testing.T) {
 			}
 		}
 		h.wantTrue("ann", "x == 1")
+	}
+}
+
+func TestCellsCannotReadTheModulesOfTheHostsFolder(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	h.must(os.WriteFile(filepath.Join(h.dir, "settings.py"), []byte("secret = 1"), 0o644))
+	for i := range 3 { // The third worker has started after the file was written.
+		if got := h.crash(fmt.Sprint("s-", i), "import settings").Error; got.Type != "ModuleNotFoundError" {
+			t.Errorf("the import gives %v", got)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@
 
 import json
 import os
+import sys
 
 import grpc
 import pytest
@@ -245,3 +246,9 @@ def test_call_without_a_session_needs_no_checkpoint():
 def test_host_that_shares_workers_is_refused():
     with pytest.raises(grpc.RpcError, match="a worker of its own"):
         notebook(SNAKEPIT_WORKER_PER_SESSION="").__enter__()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a sandbox")
+def test_sandbox_that_cannot_be_entered_fails_the_start(tmp_path):
+    with pytest.raises(grpc.RpcError, match=r"gone, which doesn.*t exist|Landlock"):
+        notebook({"read": [str(tmp_path / "gone")]}).__enter__()

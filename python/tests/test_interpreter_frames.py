@@ -55,7 +55,9 @@ def mutated(dice):
     body = bytearray(msgspec.msgpack.encode(dice.choice(VALID)))
     for _ in range(dice.randrange(3)):
         at = dice.randrange(len(body) + 1)
-        body[at : at + dice.randrange(3)] = dice.choice([dice.randbytes(1), b"", dice.choice(NASTY)])
+        body[at : at + dice.randrange(3)] = dice.choice(
+            [dice.randbytes(1), b"", dice.choice(NASTY)]
+        )
     data = framed(body)
     return dice.choices([data, data[:-1], dice.randbytes(4) + body], [8, 1, 1])[0]
 
@@ -137,7 +139,15 @@ def test_session_outlives_any_frames_of_its_cell(nb):
 @linux
 @pytest.mark.parametrize(
     "data",
-    [b"[" * 30000, b"[" * 40 + b"]" * 40, b"1e999", b"9" * 5000, b'"\\ud800"', b"\xff", b" " * 70_000 + b"1"],
+    [
+        b"[" * 30000,
+        b"[" * 40 + b"]" * 40,
+        b"1e999",
+        b"9" * 5000,
+        b'"\\ud800"',
+        b"\xff",
+        b" " * 70_000 + b"1",
+    ],
     ids=range(7),
 )
 def test_forged_result_is_bounded_and_plain(nb, data):
@@ -155,7 +165,6 @@ def test_supervisor_outlives_any_packets_and_signals_only_its_own(nb):
         named = dice.choice([0, 1, os.getpid(), nb.worker.process.pid]).to_bytes(3)
         packet = dice.choice([b"\4s" + named, b"\4w" + named, dice.randbytes(dice.randint(1, 300))])
         fd = dice.choice(["", "0", "os.pipe()[1]", "socket.socketpair()[0].detach()"])
-        nb.run(
-            f"{SOCKETS}socket.send_fds(of_kernel('Standby')._line, [{packet!r}], [{fd}])\nos._exit(1)"
-        )
+        forge = f"socket.send_fds(of_kernel('Standby')._line, [{packet!r}], [{fd}])"
+        nb.run(f"{SOCKETS}{forge}; os._exit(1)")
         assert nb.value("6 * 7") == 42

@@ -30,7 +30,7 @@ func Level(worker int, policy sandbox.Policy) (string, error) {
 	return sandbox.Landlock, nil
 }
 
-// supervisorOf returns the confined child of a trusted worker, or zero. With a pid namespace it's a grandchild.
+// supervisorOf returns the confined child of a trusted worker, or zero. With a pid namespace it may be a grandchild.
 func supervisorOf(worker int) int {
 	for _, child := range childrenOf(worker) {
 		for _, pid := range append([]int{child}, childrenOf(child)...) {

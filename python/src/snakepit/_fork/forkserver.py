@@ -110,6 +110,8 @@ def serve(target: str) -> NoReturn:
     # Workers share the current objects' memory until they write to it; the collector would write.
     gc.disable()
     gc.freeze()
+    if target == _target.INTERPRETER:
+        import_module("snakepit._interpreter.heap").fill_gaps()
     _stdout.announce(_FAILED if isinstance(found, _Failure) else _READY)
     Forkserver(requests, target, found, imported, collects=collects).run()
 

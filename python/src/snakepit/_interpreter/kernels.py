@@ -49,11 +49,10 @@ class Change:
 class Kernels:
     """Opens requests, and replaces the kernel. One thread uses it at a time."""
 
-    def __init__(self, pid: int, supervisor: socket.socket, outputs: tuple[Output, Output]) -> None:
-        """Takes the worker's child, the socket to it, and its standard output and error."""
+    def __init__(self, supervisor: socket.socket, outputs: tuple[Output, Output]) -> None:
+        """Takes the socket to the supervisor, and its standard output and error."""
         supervisor.settimeout(_PATIENCE)
         self.outputs = outputs
-        self._pid = pid
         self._supervisor = supervisor
         self._kernel: socket.socket | None = None
 
@@ -65,6 +64,7 @@ class Kernels:
         """
         if not self._replace(messages.FRESH).has_kernel:
             raise SupervisorError("no process can be forked for the cells; is a limit too low?")
+        os.waitpid(-1, os.WNOHANG)  # the process that has made a pid namespace has exited
 
     def close(self) -> None:
         """Ends all confined processes, and waits for that."""
@@ -73,7 +73,9 @@ class Kernels:
             self._kernel.close()
         for output in self.outputs:
             os.close(output.fd)
-        os.waitpid(self._pid, 0)
+        with contextlib.suppress(ChildProcessError):
+            while True:
+                os.wait()
 
     def open(self, request: messages.Request, *fds: int) -> Exchange:
         """Sends a request with some descriptors.

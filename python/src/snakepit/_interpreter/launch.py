@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import importlib
 import importlib.util
 import logging
 import os
 import socket
 import sys
-import warnings
 from typing import TYPE_CHECKING, Final
 
-from snakepit._interpreter.confined import entry
+from snakepit._interpreter.confined import entry, libraries, processes
 from snakepit._interpreter.kernels import Kernels, SupervisorError
 from snakepit._interpreter.output import Output
 from snakepit._sandbox import policy as policies
@@ -34,7 +34,7 @@ def import_ahead(arguments: Mapping[str, str]) -> None:
     Raises:
         ImportError: a module that the adapter's argument preload names is missing.
     """
-    os.environ.setdefault("MPLBACKEND", "agg")
+    libraries.set_variables()
     for name in arguments.get("preload", PRELOAD).replace(",", " ").split():
         if "preload" in arguments:
             importlib.import_module(name)
@@ -42,6 +42,7 @@ def import_ahead(arguments: Mapping[str, str]) -> None:
             _try_import(name)
     importlib.import_module("snakepit._calls.memoryrequests")
     entry.import_ahead()
+    libraries.warm_up()
 
 
 def _try_import(name: str) -> None:
@@ -59,10 +60,16 @@ def fork_supervisor() -> None:
     try:
         folder = own_folder()
         if folder is not None:
-            _forked.append(start(folder, policies.from_environment()))
+            _forked.append(start(folder, _policy()))
             os.chdir("/")  # no relative path of the worker may lead to what cells have written
     except (OSError, policies.SandboxError) as e:
         _forked.append(e)
+
+
+def _policy() -> policies.Policy | None:
+    """Gives the pool's policy without the host's working folder, which holds no adapter here."""
+    policy = policies.from_environment()
+    return None if policy is None else dataclasses.replace(policy, code=())
 
 
 def take_kernels() -> Kernels:
@@ -87,8 +94,9 @@ def start(folder: Path, policy: policies.Policy | None) -> Kernels:
     for stream in (sys.stdout, sys.stderr):
         with contextlib.suppress(Exception):
             stream.flush()
-    with warnings.catch_warnings(action="ignore"):  # of Arrow's idle threads
-        pid = os.fork()
+    if policy is not None:
+        processes.adopt_orphans()  # in a pid namespace the supervisor is a child of the child
+    pid = processes.fork()
     if pid == 0:
         entry.run(theirs, (their_out, their_err), folder, policy)
     theirs.close()
@@ -98,4 +106,4 @@ def start(folder: Path, policy: policies.Policy | None) -> Kernels:
     if policy is not None and policy.output:
         for output in outputs:
             output.max_streamed = policy.output
-    return Kernels(pid, ours, outputs)
+    return Kernels(ours, outputs)

@@ -36,7 +36,7 @@ def prepare(policy: Policy) -> None:
     layers.level_of(policy)
 
 
-def enter(policy: Policy, keep_fds: Collection[int]) -> Level:
+def enter(policy: Policy, keep_fds: Collection[int], *, is_adopted: bool = False) -> Level:
     """Confines this process, which was just forked and has one thread.
 
     The process ends with the thread that has forked it. At the level NAMESPACES the function forks
@@ -46,6 +46,8 @@ def enter(policy: Policy, keep_fds: Collection[int]) -> Level:
     Args:
         policy: from policy.from_environment.
         keep_fds: the descriptors that stay. All others lead to /dev/null afterwards, also 0 to 2.
+        is_adopted: the parent is a subreaper, and the calling process may exit instead of waiting.
+            The child must then also end by itself when it finds that parent gone.
 
     Raises:
         SandboxError: it has failed. The process must report that and end.
@@ -60,7 +62,7 @@ def enter(policy: Policy, keep_fds: Collection[int]) -> Level:
             del os.environ[name]
     with contextlib.suppress(OSError):
         Path("/proc/self/oom_score_adj").write_bytes(_OOM_SCORE)
-    return layers.apply(policy, layers.Needs(may_fork=True))
+    return layers.apply(policy, layers.Needs(may_fork=True, is_adopted=is_adopted))
 
 
 def narrow(policy: Policy, level: Level) -> None:

@@ -34,6 +34,8 @@ class Needs:
     """Where it will listen. It must call seal once it does."""
     may_fork: bool = False
     """It may go on as a child of itself, which a pid namespace takes."""
+    is_adopted: bool = False
+    """Its parent is a subreaper, so no process has to stay between the two."""
 
 
 def level_of(policy: Policy) -> Level:
@@ -138,7 +140,9 @@ def _own_folders(policy: Policy) -> list[str]:
 def _enter_namespaces(policy: Policy, needs: Needs, paths: list[str]) -> list[tuple[str, int]]:
     """Moves into a root that has only these paths; gives the rights that it makes harmless."""
     namespaces.unshare(with_pids=needs.may_fork)
-    if needs.may_fork:
+    if needs.is_adopted and hasattr(os, "pidfd_open"):  # conda's Python lacks it
+        namespaces.hand_over_to_pid_namespace()
+    elif needs.may_fork:
         namespaces.fork_into_pid_namespace()
     root = namespaces.Root(policy.private / "root")
     root.add_shared_memory(policy.folder_size)
@@ -162,10 +166,6 @@ def _move_in(policy: Policy) -> None:
     os.chdir(policy.files)
     os.environ.update(HOME=str(policy.home), TMPDIR=str(policy.temp), PWD=str(policy.files))
     tempfile.tempdir = None  # a preloaded module may have asked for the forkserver's
-    # Without these two, duckdb reads /proc/self/cgroup, and fails in a child that may not.
-    memory = policy.memory or os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    os.environ.setdefault("SLURM_MEM_PER_NODE", str(memory // 1_000_000))
-    os.environ.setdefault("SLURM_CPUS_ON_NODE", str(len(os.sched_getaffinity(0))))
     # As in a worker without a sandbox, the working folder comes last, and hides no module.
     sys.path[:] = [*policy.code, *sys.path, ""]
     search_path = [*policy.code, *filter(None, [os.environ.get("PYTHONPATH")])]

@@ -82,6 +82,19 @@ def fork_into_pid_namespace() -> None:
     os.setpgid(0, 0)  # a signal to the old group would leave the namespace
 
 
+def hand_over_to_pid_namespace() -> None:
+    """Returns in a child, which is process 1 there. The parent exits, and its parent adopts it."""
+    parent = os.pidfd_open(os.getpid())
+    if os.fork() != 0:
+        os._exit(0)
+    poll = select.poll()
+    poll.register(parent, select.POLLIN)
+    poll.poll()  # until then the signal below would come at the first parent's end
+    os.close(parent)
+    syscalls.call("prctl", syscalls.PR_SET_PDEATHSIG, signal.SIGKILL)
+    os.setpgid(0, 0)  # a signal to the old group would leave the namespace
+
+
 def _wait_for(child: int, keep: int) -> NoReturn:
     try:
         os.closerange(0, keep)

@@ -54,8 +54,6 @@ class Cells:
         )
         sys.stdout, sys.stderr = _unbuffered(1), _unbuffered(2)
         vars(sys).update(__stdout__=sys.stdout, __stderr__=sys.stderr)
-        os.environ.setdefault("MPLBACKEND", "agg")
-        os.environ.setdefault("PYTHONUNBUFFERED", "1")  # for the programs that cells start
 
     def run(self, request: messages.Run, channel: Channel) -> messages.Ended:
         """Runs a cell. Its pictures and calls of host tools go through the channel."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import faulthandler
 import gc
 import importlib
@@ -32,8 +31,6 @@ def import_ahead() -> None:
     reducers.pickler_class()
     if sys.platform == "linux":
         importlib.import_module("snakepit._sandbox.confine")
-    with contextlib.suppress(ImportError):
-        importlib.import_module("threadpoolctl")
 
 
 def run(
@@ -76,7 +73,7 @@ def _enter(keep: list[int], folder: Path, policy: Policy | None) -> Callable[[],
         return lambda: None
     from snakepit._sandbox import confine  # noqa: PLC0415  only Linux has it
 
-    return partial(confine.narrow, policy, confine.enter(policy, keep))
+    return partial(confine.narrow, policy, confine.enter(policy, keep, is_adopted=True))
 
 
 def _leave_unconfined(keep: list[int], folder: Path) -> None:

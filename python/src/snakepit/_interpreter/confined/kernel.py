@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
-import importlib
 import os
 import select
 import signal
-import sys
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit._interpreter import messages, packets
-from snakepit._interpreter.confined import checkpoints, processes
+from snakepit._interpreter.confined import checkpoints, libraries, processes
 from snakepit._interpreter.confined.cell import Cells
 from snakepit._interpreter.confined.channel import Channel
 from snakepit._interpreter.confined.folder import Folder
@@ -38,22 +35,8 @@ def run(
     narrow()
     processes.end_with_parent()
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    if "numpy.random" in sys.modules:  # each kernel of a session would draw the same numbers
-        sys.modules["numpy.random"].seed()
-    _adapt_threadpoolctl()
+    libraries.prepare_kernel()
     _Kernel(Standby(control, line), folder, cpu_seconds).serve()
-
-
-def _adapt_threadpoolctl() -> None:
-    """Lets scikit-learn find its libraries where Landlock hides the kernel's own /proc folder.
-
-    threadpoolctl then asks the dynamic linker, as it does on a system without /proc.
-    """
-    try:
-        os.close(os.open("/proc/self/maps", os.O_RDONLY))
-    except OSError:
-        with contextlib.suppress(ImportError):
-            vars(importlib.import_module("threadpoolctl"))["_HAS_PROCFS"] = False
 
 
 class _Kernel:

@@ -1,0 +1,47 @@
+"""What well-known libraries need in order to work well in a kernel."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import os
+import sys
+from typing import Final
+
+_VARIABLES: Final = {
+    "MPLBACKEND": "agg",
+    # Arrow's own allocator reserves 1 GiB of limit_memory, and takes huge pages for small tables.
+    "ARROW_DEFAULT_MEMORY_POOL": "system",
+    "PYTHONUNBUFFERED": "1",  # for the programs that cells start
+}
+
+
+def set_variables() -> None:
+    """Sets the environment variables that the pool doesn't set, before the libraries' imports."""
+    for name, value in _VARIABLES.items():
+        os.environ.setdefault(name, value)
+
+
+def warm_up() -> None:
+    """Does in a forkserver the imports and set-ups that a first use would do in each session."""
+    with contextlib.suppress(ImportError):
+        importlib.import_module("threadpoolctl")
+    pandas = sys.modules.get("pandas")
+    if pandas is None:
+        return
+    with contextlib.suppress(Exception):  # a cell that does the same gets the error
+        frame = pandas.DataFrame({"key": ["a", "b"], "number": [1, 2]})
+        repr([frame, frame.describe(), frame.groupby("key")["number"].sum()])
+
+
+def prepare_kernel() -> None:
+    """Sets the libraries up in a kernel that has no variables yet."""
+    set_variables()
+    if "numpy.random" in sys.modules:  # each kernel of a session would draw the same numbers
+        sys.modules["numpy.random"].seed()
+    try:
+        os.close(os.open("/proc/self/maps", os.O_RDONLY))
+    except OSError:  # Landlock shows only the supervisor's own folder
+        # scikit-learn then asks the dynamic linker for its libraries, as on a system without /proc.
+        with contextlib.suppress(ImportError):
+            vars(importlib.import_module("threadpoolctl"))["_HAS_PROCFS"] = False
