@@ -26,7 +26,7 @@ const (
 	segfault = "import ctypes; ctypes.string_at(0)"
 )
 
-//nolint:gochecknoglobals // They are made once for all tests.
+// These are made once for all tests.
 var (
 	binary   string
 	userLock sync.Mutex
@@ -121,7 +121,9 @@ func (h *host) must(err error) {
 	}
 }
 
-func (h *host) session(id string) *interpreter.Client { return interpreter.New(h, snakepit.Session(id)) }
+func (h *host) session(id string) *interpreter.Client {
+	return interpreter.New(h, snakepit.Session(id))
+}
 
 // run runs a cell that must come to its end.
 func (h *host) run(id, code string) interpreter.Result {

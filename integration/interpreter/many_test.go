@@ -47,7 +47,7 @@ func runFaultyCells(tb testing.TB, count int) (lost, failed, calls int64) {
 	}()
 	h.run("faulty", "import ctypes, itertools, os, time, numpy as np, pandas as pd\n"+
 		"df = pd.DataFrame({'n': np.zeros(100_000, int)}); steps = itertools.count(1); generator = (n for n in steps)")
-	dice := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // The order is to be the same in each run.
+	dice := rand.New(rand.NewPCG(1, 2))
 	for i := range count {
 		if !h.survives(faults()[dice.IntN(len(faults()))], i+1) {
 			lost++

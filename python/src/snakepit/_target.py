@@ -33,6 +33,8 @@ SLOTS: Final = "SNAKEPIT_WORKER_SLOTS"
 
 INTERPRETER: Final = "builtin:interpreter"
 """The adapter that runs callers' code."""
+# It builds on the SDK as any adapter does, and is likewise imported by its name.
+_INTERPRETER_MODULE: Final = "snakepit._interpreter.adapter"
 
 _STANDARD_LIBRARY: Final = os.path.dirname(os.__file__) + os.sep  # noqa: PTH120  it's a prefix
 
@@ -106,7 +108,7 @@ def find(target: str) -> object:
         BaseException: an exception of the import.
     """
     if target == INTERPRETER:
-        return importlib.import_module("snakepit._interpreter.adapter").Interpreter
+        return importlib.import_module(_INTERPRETER_MODULE).Interpreter
     where, name = split(target)
     if where == "module" and name and not _is_module(where):
         return _Library(_import_module(name))
