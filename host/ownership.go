@@ -76,7 +76,7 @@ func (h *Host) Room() map[string]uint32 {
 	room := map[string]uint32{}
 	for _, p := range h.pools.Serving() {
 		room[p.Name()] = 0
-		if p.MayServe() {
+		if p.MayServe() && !p.IsFull() {
 			room[p.Name()] = uint32(min(left, math.MaxUint32))
 		}
 	}

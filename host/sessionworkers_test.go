@@ -154,9 +154,7 @@ func TestOtherSettingsReachTheWorkersOfSessionsOnceTheyStart(t *testing.T) {
 			return nil
 		}
 		sandbox := func(policy string) *hosttest.Worker {
-			next := host.PoolConfig{Name: "ml", Command: host.Command{Path: "fake", Adapter: "fake.py"}, Size: 2}
-			next.Settings = host.WorkerSettings{PerSession: true, Sandbox: policy}
-			if _, err := r.Reconfigure(r.Context(), []host.PoolConfig{next}); err != nil {
+			if _, err := r.Reconfigure(r.Context(), mlWith(host.WorkerSettings{PerSession: true, Sandbox: policy})); err != nil {
 				r.Fatal(err)
 			}
 			r.wantNoDrain()
@@ -266,4 +264,97 @@ func (r *rig) actAtRandom(dice *rand.Rand) {
 			}
 		}
 	}
+}
+
+// mlWith is the pool of these tests with some settings.
+func mlWith(settings host.WorkerSettings) []host.PoolConfig {
+	return []host.PoolConfig{{Name: "ml", Command: host.Command{Path: "fake", Adapter: "fake.py"}, Size: 2, Settings: settings}}
+}
+
+func TestChangeThatFailsHalfwayLeavesNoWorkerThatIsolatesLess(t *testing.T) {
+	strict := host.WorkerSettings{PerSession: true, Sandbox: "{}"}
+	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.Settings, p.HostTools = strict, []string{} }), func(r *rig) {
+		r.ready()
+		r.offerAll(says("ok"), "secret")
+		shared := 0
+		r.launcher.OnLaunch = func(_ context.Context, spec host.Spec, _ int) error {
+			if !spec.Settings.PerSession {
+				shared++
+			}
+			if !spec.Settings.PerSession && shared > 1 {
+				return errdefs.New(errdefs.StartFailed, "the second fails")
+			}
+			return nil
+		}
+		if changes, err := r.Reconfigure(r.Context(), mlWith(host.WorkerSettings{})); err != nil || changes[0].Err == nil {
+			r.Fatalf("%+v, %v", changes, err)
+		}
+		for i := range 4 {
+			w := r.launcher.Worker(r.ranOn(host.Request{Session: host.SessionID(fmt.Sprint(i))}))
+			if got := w.Spec.Settings; !got.PerSession || got.Sandbox == "" {
+				r.Errorf("a session runs with %+v", got)
+			}
+		}
+		r.fails(asks("secret"), errdefs.PermissionDenied)
+		r.wantLive(6)
+	})
+}
+
+func TestNoNewSessionSharesAWorkerWhileTheKnobIsTurnedOn(t *testing.T) {
+	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) {
+		l.OnLaunch = func(context.Context, host.Spec, int) error { time.Sleep(10 * time.Second); return nil }
+	}, func(r *rig) {
+		r.ready()
+		var change sync.WaitGroup
+		defer change.Wait()
+		change.Go(func() { _, _ = r.Reconfigure(r.Context(), mlWith(host.WorkerSettings{PerSession: true})) })
+		synctest.Wait()
+		if w := r.launcher.Worker(r.ranOn(host.Request{Session: "ann"})); !w.Spec.Settings.PerSession {
+			r.Error("a new session has a shared worker")
+		}
+	})
+}
+
+func TestSurvivorsServeTheirSessionsAndCountAlthoughNoWorkerStarts(t *testing.T) {
+	s := newSpy()
+	bounded := perSessionWith(func(p *host.PoolConfig) { p.SessionWorkers.MaxPerCaller = 1 })
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { withRegistry(s)(c, l); bounded(c, l) }, func(r *rig) {
+		home := r.ranOn(host.Request{Session: "shop/a", Caller: "shop"})
+		next := r.restart(s, func(c *host.Config, l *hosttest.Launcher) {
+			bounded(c, l)
+			l.OnLaunch = func(context.Context, host.Spec, int) error {
+				time.Sleep(time.Second)
+				return errdefs.New(errdefs.StartFailed, "broken")
+			}
+		})
+		time.Sleep(time.Minute)
+		next.fails(host.Request{Tool: "echo", Session: "shop/b", Caller: "shop"}, errdefs.SessionQuota)
+		next.fails(host.Request{Tool: "echo", Session: "new"}, errdefs.NoWorkers)
+		if next.ranOn(host.Request{Session: "shop/a", Caller: "shop"}) != home || next.Room()["ml"] > 0 {
+			r.Error("the session has lost its worker, or the node offers room")
+		}
+	})
+}
+
+func TestCallsOfAConcurrentSessionCountOnceAndStayInItsWorker(t *testing.T) {
+	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.SessionWorkers.Max = 1 }), func(r *rig) {
+		r.fails(host.Request{Tool: "crash", Session: "ann", Concurrent: true}, errdefs.WorkerCrashed)
+		var calls sync.WaitGroup
+		for range 6 {
+			calls.Go(func() {
+				if _, err := r.do(r.Context(), host.Request{Tool: "short", Session: "ann"}); err != nil {
+					r.Error(err)
+				}
+			})
+		}
+		calls.Wait()
+		r.offerAll(func(ctx context.Context, _ []byte) ([]byte, error) {
+			return r.do(ctx, host.Request{Tool: "echo", Session: "ann"})
+		}, "nest")
+		r.fails(host.Request{Tool: "ask", Payload: []byte("nest"), Session: "ann"}, errdefs.CallCycle)
+		if r.Room()["ml"] > 0 {
+			r.Error("a full pool offers room")
+		}
+		r.wantLive(3)
+	})
 }

@@ -124,12 +124,13 @@ func TestFilesAndMemoryOfACheckpointAreOfOneMoment(t *testing.T) {
 	t.Parallel()
 	_, c := newPlace(t).lodgerHost(t, "checkpoint_interval=1ms")
 	inOwnWorker[any](t, c, "ann", "furnish", nil)
-	for range 3 {
-		inOwnWorker[int](t, c, "ann", "grow", nil)
+	for round := range 4 {
+		args := map[string]any{"mapped": round%2 == 1}
+		inOwnWorker[int](t, c, "ann", "grow", args)
 		checkpoints := map[int64]bool{}
 		eventually(t, "a busy session gets no checkpoints", func() bool {
 			for range 20 {
-				inOwnWorker[int](t, c, "ann", "grow", nil)
+				inOwnWorker[int](t, c, "ann", "grow", args)
 			}
 			details, err := c.SessionDetails(t.Context(), "ann")
 			checkpoints[details.GetStatus().GetMemory().GetCheckpointAt().AsTime().UnixNano()] = true

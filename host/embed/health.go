@@ -79,7 +79,7 @@ func (h *Host) failingPools() (all []string) {
 		all = append(all, set.deployed.Pools...)
 	}
 	for _, p := range h.engine.Status().Pools {
-		cannotStart := p.Ready == 0 && p.LastStartError != ""
+		cannotStart := p.Ready == p.Claimed && p.LastStartError != ""
 		if cannotStart || time.Now().Before(p.Breaker.RetryAt) {
 			all = append(all, p.Name)
 		}

@@ -135,7 +135,7 @@ func (s *settings) keepWorkersOf(was *settings, pool string) {
 	named := func(p host.PoolConfig) bool { return p.Name == pool }
 	i, j := slices.IndexFunc(s.pools, named), slices.IndexFunc(was.pools, named)
 	if i >= 0 && j >= 0 {
-		s.pools[i].Command, s.pools[i].Settings = was.pools[j].Command, was.pools[j].Settings
+		s.pools[i] = s.pools[i].WithWorkersOf(was.pools[j])
 	}
 }
 

@@ -142,7 +142,7 @@ func (p *Pool) place(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	if err := at.refuse(); err != nil {
 		return nil, nil, err
 	}
-	if p.Config().Settings.PerSession && (at.homeGone() || t.away) {
+	if p.Config().Settings.PerSession && at.homeGone() {
 		if err := p.refuseClaim(t); err != nil {
 			return nil, nil, err
 		}
@@ -158,7 +158,7 @@ func (p *Pool) place(at Placement, t *Ticket) (*Grant, *waiter, error) {
 		return nil, nil, err
 	}
 	w, err := p.enqueue(at, t)
-	if err != nil && at.Strict == driver.AffinityHome {
+	if err != nil && at.Strict == driver.AffinityHome && !at.Home.exclusive {
 		// The home's slots are held by calls that wait for this call, so it takes another worker.
 		t.away = true
 		at.Strict = ""
@@ -320,9 +320,12 @@ func (p *Pool) rejectAll(q *fairqueue.Queue[*waiter], why func(*waiter) error, o
 	}
 }
 
-// Overloaded reports whether more than Spill calls wait for each slot.
+// Overloaded reports whether more than Spill calls wait for each slot that they can get, or the pool is full.
 func (p *Pool) Overloaded() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if conf := p.Config(); conf.Settings.PerSession {
+		return p.queue.Len() > conf.Spill*p.want || p.refuseClaim(&Ticket{}) != nil
+	}
 	return p.queue.Len()+p.auto.held > p.Config().Spill*max(p.readySlots, 1)
 }

@@ -1,6 +1,8 @@
 package pool
 
 import (
+	"iter"
+	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -16,8 +18,14 @@ const closeHookLinger = time.Second
 // A claimed worker is in no list of free workers, so only calls that name it as their home find it.
 // The claim lasts until the worker's end. The pool's mutex guards it.
 type claim struct {
-	caller    string    // whose bound it counts against; empty: nobody's
-	keptUntil time.Time // it isn't ended before, although it's unused
+	session   driver.SessionID // empty: a call without one, or it isn't known yet
+	caller    string           // whose bound it counts against; empty: nobody's, or no call has said that since a restart
+	keptUntil time.Time        // it isn't ended before, although it's unused
+}
+
+// countsAgainst reports whether the claim is a caller's. The sessions of a token have its name in front.
+func (c *claim) countsAgainst(caller string) bool {
+	return c.caller == caller || (c.caller == "" && strings.HasPrefix(string(c.session), caller+"/"))
 }
 
 // markExclusive has the first call claim a worker that was started with Settings.PerSession.
@@ -34,7 +42,7 @@ func (m *Member) claimFor(t *Ticket) {
 		return
 	}
 	if m.claim == nil {
-		m.claim = &claim{}
+		m.claim = &claim{session: t.session}
 		m.pool.wakeReconciler()
 	}
 	if m.claim.caller == "" {
@@ -51,7 +59,12 @@ func (m *Member) claimInherited() {
 }
 
 // takesStrangers reports whether calls that don't name the worker as their home may get it. The pool's mutex is held.
-func (m *Member) takesStrangers() bool { return m.claim == nil && !m.withheld }
+func (m *Member) takesStrangers() bool {
+	if m.exclusive {
+		return m.claim == nil && !m.withheld
+	}
+	return !m.pool.Config().Settings.PerSession // It's from before that was set.
+}
 
 // isInUse reports whether a claimed worker has a session or a call. The pool's mutex is held.
 func (m *Member) isInUse() bool { return m.sessions > 0 || m.busy > 0 || m.pins.Len() > 0 }
@@ -72,18 +85,16 @@ func (p *Pool) isClaimed(m *Member) bool {
 }
 
 // refuseClaim fails with session_quota if the ticket's call may not have one more worker of its own. Hooks
-// always may, so that a sleeping session can be closed. The pool's mutex is held.
+// always may, so that a sleeping session can be closed. So may the calls of a concurrent session that look for
+// its next home together: one worker stays, and the others end unused. The pool's mutex is held.
 func (p *Pool) refuseClaim(t *Ticket) error {
-	if t.isHook {
-		return nil
-	}
 	all, callers := 0, 0
-	for _, m := range p.members {
-		if m.claim == nil || m.gone() || !m.isInUse() {
-			continue
+	for c := range p.claimsInUse() {
+		if t.isHook || (t.session != "" && c.session == t.session) {
+			return nil
 		}
 		all++
-		if m.claim.caller == t.caller {
+		if c.countsAgainst(t.caller) {
 			callers++
 		}
 	}
@@ -105,4 +116,41 @@ func (p *Pool) refuseClaim(t *Ticket) error {
 func (p *Pool) startsWorkersForSessions() bool {
 	s := p.startState()
 	return p.Config().Settings.PerSession && !s.closed && s.err == nil
+}
+
+// claimsInUse gives one claim for each session that has a worker, and for each call without a session. The pool's mutex is held.
+func (p *Pool) claimsInUse() iter.Seq[*claim] {
+	return func(yield func(*claim) bool) {
+		seen := map[driver.SessionID]bool{}
+		for _, m := range p.members {
+			if m.claim == nil || m.gone() || !m.isInUse() || seen[m.claim.session] {
+				continue
+			}
+			seen[m.claim.session] = m.claim.session != ""
+			if !yield(m.claim) {
+				return
+			}
+		}
+	}
+}
+
+// IsFull reports whether SessionWorkers.Max leaves no worker for a further session.
+func (p *Pool) IsFull() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.Config().Settings.PerSession && p.refuseClaim(&Ticket{}) != nil
+}
+
+// readyForStrangers is how many workers in service no call has claimed. The pool's mutex is held.
+func (p *Pool) readyForStrangers() int {
+	if !p.Config().Settings.PerSession {
+		return p.ready
+	}
+	n := 0
+	for _, m := range p.members {
+		if m.state == WorkerReady && m.claim == nil && !m.retiring {
+			n++
+		}
+	}
+	return n
 }

@@ -32,6 +32,9 @@ func (p *Pool) check(ctx context.Context) error {
 		return errdefs.New(errdefs.CircuitOpen, "the circuit breaker is open")
 	}
 	s := p.startState()
+	if p.Config().Settings.PerSession && s.err != nil && !p.MayServe() {
+		return errdefs.New(errdefs.NoWorkers, "no worker starts for a further session")
+	}
 	if s.ready == 0 {
 		scale := p.Config().Scale
 		mayBeEmpty := (scale.Max > 0 && scale.Min == 0) || p.Config().Settings.PerSession

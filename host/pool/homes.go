@@ -14,6 +14,9 @@ func (p *Pool) MoveHome(from, to *Member, s driver.Session) {
 	b := bindingOf(s)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if to != nil && to.claim != nil {
+		to.claim.session = s.ID
+	}
 	to.countSession(1, b)
 	from.countSession(-1, b)
 }

@@ -19,8 +19,11 @@ const evacuateBound = 5 * time.Minute
 // markReady takes a worker into service and gives its slots to calls that wait.
 func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	d := worker.Description()
-	speaksForPool := !m.retiring && !p.isClaimed(m) // A session may have changed what its own worker says.
-	if speaksForPool {
+	switch {
+	case m.retiring:
+	case p.isClaimed(m): // A session may have changed what its own worker says, so that holds only until another is ready.
+		p.tools.CompareAndSwap(nil, newToolset(d))
+	default:
 		p.tools.Store(newToolset(d))
 	}
 	p.mu.Lock()
@@ -39,9 +42,9 @@ func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	if !m.retiring {
 		p.ready++
 		p.readySlots += m.slots
-	}
-	if speaksForPool {
 		p.everReady = true
+	}
+	if !m.retiring && m.claim == nil {
 		p.startErr = nil
 	}
 	var out replies

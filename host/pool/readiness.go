@@ -40,7 +40,7 @@ func (p *Pool) AwaitWorkers(ctx context.Context, n int) error {
 		switch {
 		case s.closed:
 			return driver.Draining()
-		case s.ready >= n && (s.everReady || n == 0):
+		case s.ready >= n:
 			return nil
 		case s.err != nil && !s.everReady:
 			return s.err
@@ -84,5 +84,5 @@ func (p *Pool) notStarted(ctx context.Context, s startState, n int) error {
 func (p *Pool) MayServe() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.closed && (p.ready > 0 || p.startErr == nil)
+	return !p.closed && (p.startErr == nil || p.readyForStrangers() > 0)
 }

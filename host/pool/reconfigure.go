@@ -3,6 +3,7 @@ package pool
 import (
 	"context"
 	"reflect"
+	"slices"
 )
 
 // Change is the outcome of a pool's new configuration.
@@ -40,9 +41,35 @@ func (p *Pool) Reconfigure(ctx context.Context, stopped <-chan struct{}, cfg *Co
 	if c.Err == nil {
 		return c, nil
 	}
-	former := *cfg
-	former.Command, former.Settings = old.Command, old.Settings
-	return c, p.do(context.WithoutCancel(ctx), stopped, func(_ context.Context, rec *reconciler) { rec.configure(&former) })
+	former := cfg.WithWorkersOf(*old)
+	return c, p.do(context.WithoutCancel(ctx), stopped, func(_ context.Context, rec *reconciler) {
+		rec.configure(&former)
+		if former.Settings.PerSession || former.Settings.Sandbox != "" {
+			rec.retireOutdated()
+		}
+	})
+}
+
+// WithWorkersOf returns the configuration with the command and the settings of was. If those isolate workers
+// in another way, it also has the fields of was that belong to that way.
+func (p Config) WithWorkersOf(was Config) Config {
+	if p.Settings.PerSession != was.Settings.PerSession {
+		p.SessionWorkers, p.Scale, p.Prefetch, p.AutoPrefetch = was.SessionWorkers, was.Scale, was.Prefetch, was.AutoPrefetch
+	}
+	if p.Settings.Sandbox != was.Settings.Sandbox {
+		p.HostTools = was.HostTools
+	}
+	p.Command, p.Settings = was.Command, was.Settings
+	return p
+}
+
+// retireOutdated ends the workers of a change that was undone. They may isolate less than the pool promises.
+func (rec *reconciler) retireOutdated() {
+	for _, s := range slices.Clone(rec.seats) {
+		if m := rec.workerIn(s); m != nil && !s.retired && rec.pool.isOutdated(m) {
+			rec.retire(s)
+		}
+	}
 }
 
 // differing names the fields in which two configurations differ.
@@ -77,7 +104,14 @@ func (rec *reconciler) configure(cfg *Config) {
 			m.setAge(cfg.Recycle)
 		}
 	}
+	var out replies
+	if was.Settings.PerSession != cfg.Settings.PerSession { // Other workers take strangers now.
+		for _, m := range p.members {
+			p.grantWaiting(m, &out)
+		}
+	}
 	p.mu.Unlock()
+	out.send()
 	switch {
 	case by > 0:
 		p.resize(by, EventPoolGrown)

@@ -19,6 +19,7 @@ type Status struct {
 	MinSize        int // between these Size follows the load; the same in a pool that is fixed
 	MaxSize        int
 	Ready          int // workers that can take calls
+	Claimed        int // those of them that belong to one session or call
 	Starting       int // workers that can't yet
 	Spare          int // started workers that stand by
 	Draining       int // workers that take no more calls and haven't ended
@@ -116,6 +117,9 @@ func (m *Member) addTo(s *Status) {
 		s.Spare++
 	case WorkerReady:
 		s.noteSandbox(m.worker.Description().Sandbox)
+		if m.claim != nil {
+			s.Claimed++
+		}
 		s.Slots += m.slots
 		s.NotForked = cmp.Or(s.NotForked, m.worker.Description().NotForked)
 	case WorkerDraining, WorkerStopping:

@@ -1,12 +1,14 @@
 """Sessions that have a worker and a folder of their own."""
 
 import hashlib
+import mmap
 import os
 from pathlib import Path
 
 from snakepit import Context, tool
 
 seen = []
+mappings = []
 
 
 @tool
@@ -34,13 +36,16 @@ def furnish(ctx: Context) -> None:
 
 
 @tool
-def grow(ctx: Context) -> int:
+def grow(ctx: Context, mapped: bool) -> int:
     """Changes the large file and the memory together."""
     count = ctx.session.memory["count"] = ctx.session.memory.get("count", 0) + 1
     with (ctx.session.folder / "large").open("r+b") as file:
+        if mapped and not mappings:
+            mappings.append(mmap.mmap(file.fileno(), 0))
+        target = mappings[0] if mapped else file
         for offset in (0, 8 << 20):
-            file.seek(offset)
-            file.write(count.to_bytes(8))
+            target.seek(offset)
+            target.write(count.to_bytes(8))
     return count
 
 

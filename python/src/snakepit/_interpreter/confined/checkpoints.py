@@ -70,8 +70,7 @@ def _to_store(
     """Lets the calls go on, and gives the function that writes the checkpoint."""
     store = _Store(link)
     files = Files(folder, _go_on)
-    if not request.holds_calls:
-        files.freeze()
+    if not request.holds_calls and files.freeze():
         store.tell_taken()
 
     def send(packed: Packed) -> None:

@@ -16,6 +16,7 @@ import msgspec
 
 from snakepit import errors
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
+from snakepit._sessions.memory.mappings import SharedMappings
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -46,7 +47,7 @@ class _Source:
         self.size = listed.st_size
         self.changed = listed.st_ctime_ns
         self.copy: bytes | None = None
-        self._inode = listed.st_ino
+        self.inode = listed.st_ino
 
     def read(self, offset: int, size: int, *, must_be_unchanged: bool) -> bytes:
         if self.copy is not None:
@@ -60,7 +61,7 @@ class _Source:
             now = os.fstat(descriptor)
         finally:
             os.close(descriptor)
-        is_same = (now.st_ino, now.st_ctime_ns) == (self._inode, self.changed)
+        is_same = (now.st_ino, now.st_ctime_ns) == (self.inode, self.changed)
         if len(data) != size or (must_be_unchanged and not is_same):
             raise self._has_changed()
         return data
@@ -93,16 +94,21 @@ class Files:
         self.size: Final = sum(source.size for source in self._sources)
         """The bytes of all regular files."""
 
-    def freeze(self) -> None:
-        """Makes sure that no later call changes the checkpoint unnoticed."""
+    def freeze(self) -> bool:
+        """Makes sure that no later call changes the checkpoint unnoticed; False if it can't."""
         room = _MAX_COPY
         for source in sorted(self._sources, key=lambda source: -source.changed):
             if source.size <= room:
                 source.copy = source.read(0, source.size, must_be_unchanged=False)
                 room -= source.size
-        newest = max((s.changed for s in self._sources if s.copy is None), default=0)
+        left = [source for source in self._sources if source.copy is None]
+        # A write through a mapping, as of numpy.memmap, needn't change a file's times.
+        if left and not SharedMappings().inodes.isdisjoint(source.inode for source in left):
+            return False
+        newest = max((source.changed for source in left), default=0)
         time.sleep(min(max(newest + _TICK - time.time_ns(), 0), _TICK) / 1e9)
         self.calls_go_on = True
+        return True
 
     def chunks(self) -> Iterator[Callable[[], bytes]]:
         """Gives a function for each chunk, which reads it."""

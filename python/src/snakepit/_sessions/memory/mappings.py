@@ -17,10 +17,13 @@ class SharedMappings:
     def __init__(self) -> None:
         """Reads those of this process."""
         self.ranges: list[range] = []
+        self.inodes: set[int] = set()
+        """Those of the mapped files."""
         for line in _maps().splitlines():
             if b" rw-s " in line and not any(name in line for name in _NO_VALUES):
                 start, end = line.partition(b" ")[0].split(b"-")
                 self.ranges.append(range(int(start, 16), int(end, 16)))
+                self.inodes.add(int(line.split()[4]))
 
     def overlap(self, view: memoryview) -> bool:
         """Tells whether a part of a view is shared."""
@@ -33,6 +36,8 @@ class SharedMappings:
 def _maps() -> bytes:
     try:
         return Path("/proc/self/maps").read_bytes()
+    except FileNotFoundError:  # it isn't Linux
+        return b""
     except PermissionError:  # in a sandbox only the worker's are readable, and they are what counts
         return Path(f"/proc/{os.getppid()}/maps").read_bytes()
 

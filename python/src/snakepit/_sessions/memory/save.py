@@ -56,13 +56,12 @@ def save(stay: Stay, store: Connection) -> None:
 
 
 def _save_with_files(stay: Stay, files: Files, store: Connection) -> None:
-    if stay.calls_await_files:
-        stay.calls_await_files = False
-        _write(stay, snapshot.take(stay, store.check), store)
-        return
+    calls_wait, stay.calls_await_files = stay.calls_await_files, False
     try:
-        files.freeze()
-        _save_beside_calls(stay, store)
+        if calls_wait or not files.freeze():
+            _write(stay, snapshot.take(stay, store.check), store)
+        else:
+            _save_beside_calls(stay, store)
     except errors.Error as e:
         stay.calls_await_files = e.reason == "worker_busy"
         raise
