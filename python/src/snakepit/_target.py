@@ -13,20 +13,20 @@ import logging
 import os
 import re
 import sys
-import weakref
 from dataclasses import dataclass, replace
 from pathlib import Path
-from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Final
 
 from snakepit._adapter import collect
 from snakepit._api.tool import Definition, DefinitionError, definitions_in
+from snakepit._sessions import ownmodules
 from snakepit._tools import adapterargs, check, childmain, marked, shadowing
 from snakepit._tools.collection import own_adapters
 from snakepit._tools.toolbox import MAX_SLOTS, Toolbox
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+    from types import ModuleType
 
 SLOTS: Final = "SNAKEPIT_WORKER_SLOTS"
 """The environment variable in which a host sets the number of slots."""
@@ -35,17 +35,6 @@ INTERPRETER: Final = "builtin:interpreter"
 """The adapter that runs callers' code."""
 # It builds on the SDK as any adapter does, and is likewise imported by its name.
 _INTERPRETER_MODULE: Final = "snakepit._interpreter.adapter"
-
-_STANDARD_LIBRARY: Final = os.path.dirname(os.__file__) + os.sep  # noqa: PTH120  it's a prefix
-
-_packages: Final[set[str]] = set()  # of the targets
-_own_modules: Final[dict[str, ModuleType]] = {}
-bound_at_start: Final[dict[str, dict[str, weakref.ref[object] | None]]] = {}
-"""The names of the adapter's own modules before its first call, by the module's name.
-
-A name has its class or function, or else None. Checkpoints of sessions' memory refer to these. The
-references are weak, so that an adapter without memory can free what they hold.
-"""
 
 
 @dataclass(frozen=True)
@@ -114,8 +103,7 @@ def find(target: str) -> object:
         return _Library(_import_module(name))
     module = _import_file(Path(where)) if is_file(where) else _import_module(where)
     _refuse_shadowed(module)
-    _packages.add(module.__name__.partition(".")[0])
-    _own_modules.update(own_modules())  # here, so that a forkserver does it for all its workers
+    ownmodules.note_import(module)
     if not name:
         return module
     found: object = getattr(module, name, None)
@@ -124,33 +112,6 @@ def find(target: str) -> object:
     with contextlib.suppress(Exception):  # the module may hold a proxy that has no object yet
         _report_tools_beside(found, name, module)
     return found
-
-
-def own_modules() -> dict[str, ModuleType]:
-    """Gives the imported modules that are of the adapter's package, or of no installed package."""
-    return {name: module for name, module in sys.modules.copy().items() if is_own(name, module)}
-
-
-def is_own(name: str, module: object) -> bool:
-    """Tells whether own_modules has an item of sys.modules. It wakes no lazy module."""
-    top = name.partition(".")[0]
-    if top in ("snakepit", "__main__", "__mp_main__") or not issubclass(type(module), ModuleType):
-        return False
-    file = object.__getattribute__(module, "__dict__").get("__file__")
-    if not isinstance(file, str):
-        return False
-    is_installed = "site-packages" in file or "dist-packages" in file
-    return top in _packages or not (is_installed or file.startswith(_STANDARD_LIBRARY))
-
-
-def record_names() -> None:
-    """Fills bound_at_start."""
-    for module_name, module in _own_modules.items():
-        if type(module) is ModuleType:  # a lazy module hasn't run yet
-            bound_at_start[module_name] = {
-                name: weakref.ref(value) if issubclass(type(value), (type, FunctionType)) else None
-                for name, value in vars(module).copy().items()
-            }
 
 
 def _report_tools_beside(found: object, name: str, module: ModuleType) -> None:

@@ -33,6 +33,7 @@ from snakepit._lane.mainthread import MainRunner
 from snakepit._process import exitfunctions, openfiles, stackdump
 from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
+from snakepit._sessions import ownmodules
 from snakepit._telemetry import log
 from snakepit._tools.toolloop import ToolLoop
 from snakepit.plugin import Handshake, Plugin, PluginError
@@ -180,7 +181,7 @@ class _Worker:
         try:
             toolbox = load()
             _adapter.setup(toolbox, self._loop)
-            _target.record_names()
+            ownmodules.record_names()
         except BaseException as e:  # noqa: BLE001  sys.exit in an adapter too
             self._fail_start(target, e)
         self._service.stacks = stackdump.write_in_service()

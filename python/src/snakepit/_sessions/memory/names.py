@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit import _target
+from snakepit._sessions import ownmodules
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -89,7 +89,9 @@ def is_bound_at_start(value: Any) -> bool:
         return _follow(recorded.get(first), rest) is value
     if not is_bound_now(value):
         return False
-    return not _target.is_own(value.__module__, module) or first not in _source_of(module).rebound
+    return (
+        not ownmodules.is_own(value.__module__, module) or first not in _source_of(module).rebound
+    )
 
 
 def other_name_of(kind: type) -> tuple[str, str] | None:
@@ -127,7 +129,7 @@ def _recorded() -> dict[str, dict[str, object]]:
     """Gives the record of the worker's start, and keeps what it names alive from now on."""
     return {
         module: {name: _value_of(reference) for name, reference in names.items()}
-        for module, names in _target.bound_at_start.items()
+        for module, names in ownmodules.bound_at_start.items()
     }
 
 
@@ -180,7 +182,7 @@ def _follow(start: object, path: list[str]) -> object:
 @functools.lru_cache(maxsize=1)
 def _own_modules(_count: int) -> list[str]:
     """Lists the adapter's modules. The count of all modules makes an import renew the list."""
-    return list(_target.own_modules())
+    return list(ownmodules.own_modules())
 
 
 @functools.cache

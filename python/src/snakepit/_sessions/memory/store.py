@@ -6,7 +6,6 @@ import contextlib
 import hashlib
 import socket
 import struct
-from functools import partial
 from typing import TYPE_CHECKING, ClassVar, Final, Self, TypeVar
 
 import msgspec
@@ -89,7 +88,7 @@ class Connection:
     def write(self, snapshot: Snapshot) -> None:
         """Sends the list of chunks, and then the chunks that the store asks for."""
         chunks: list[Callable[[], bytes | memoryview]] = [
-            partial(memoryview, chunk) for chunk in snapshot.chunks()
+            chunk.toreadonly for chunk in snapshot.chunks()
         ]
         if snapshot.files is not None:
             chunks += snapshot.files.chunks()
