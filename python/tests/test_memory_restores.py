@@ -203,7 +203,7 @@ def test_name_that_new_code_gives_to_another_class_is_an_error():
 
 
 PRICES = """
-import collections, threading, typing
+import collections, functools, threading, typing
 import pydantic
 from snakepit import Context, tool
 
@@ -241,7 +241,34 @@ class Page(pydantic.BaseModel, typing.Generic[T]):
 def step():
     return RATE
 
-named = lambda: RATE
+class Counted:
+    def __init__(self, function):
+        functools.update_wrapper(self, function)
+    def __call__(self):
+        return self.__wrapped__()
+
+@Counted
+def named():
+    return RATE
+
+def scaled(factor):
+    class Scaled:
+        def size(self):
+            return factor
+    return Scaled, lambda: factor
+
+default = None
+default = step
+SCALES = {}
+for factor in (3, RATE + 10):
+    Scale, scale = SCALES[factor] = scaled(factor)
+
+def account():
+    total = 0
+    def add():
+        nonlocal total
+        total += 1
+    return add, lambda: total
 
 @tool
 def run(ctx: Context, code: str):
@@ -253,8 +280,12 @@ def test_functions_of_a_module_come_back_with_its_new_code(tmp_path):
     functions = "[Order.new, Rush.new, Order.wrapped, Order().price, Order.Line.new, step, named]"
     with worker_after(None, tmp_path, PRICES) as first:
         first.run(f"m.update(functions={functions}, page=Page[str](item='a'))")
+        first.run("m.update(last=[Scale(), scale], account=account())")
         assert first.save().left_out == {}
-    with worker_after(first, tmp_path, PRICES.replace("= 1,", "= 22,")) as second:
+    changed = PRICES.replace("= 1,", "= 22,").replace("default = step", "default = bare(int)")
+    with worker_after(first, tmp_path, changed) as second:
+        assert second.run("[m['last'][0].size(), m['last'][1]()]") == [11, 11]
+        assert second.run("[function() for function in m['account']]") == [None, 1]
         assert second.run("[function() for function in m['functions']]") == [22] * 7
         assert second.run("m['functions'][1] == Rush.new and m['functions'][5] is step")
         assert second.run("type(m['page']) is Page[str]")

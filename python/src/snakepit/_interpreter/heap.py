@@ -24,7 +24,7 @@ _MAX_TAKEN: Final = 1 << 20
 def fill_gaps() -> None:
     """Takes the free blocks of Python's allocator and of malloc, for good."""
     gc.collect()  # it also empties the free lists of tuples, dicts and floats
-    # A fork that replaces an entry of this cache writes to the old entry's name, wherever that lies.
+    # A fork that replaces an entry of this cache copies the page of the old entry's name.
     (getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache)()  # noqa: SLF001
     for size in _MALLOC_SIZES:
         _take_scattered(ctypes.CDLL(None)["malloc"], size, 4 * _POOL)

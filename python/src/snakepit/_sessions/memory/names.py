@@ -11,11 +11,13 @@ Stored checkpoints name the function find, so it keeps its name and its paramete
 from __future__ import annotations
 
 import ast
+import contextlib
 import functools
 import inspect
 import io
 import pickle
 import sys
+from collections import Counter
 from dataclasses import dataclass
 from types import FunctionType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any, Final
@@ -25,13 +27,11 @@ from typing_extensions import override
 from snakepit._sessions import ownmodules
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
 _IS_HEAP_TYPE: Final = 1 << 9
 _FREED: Final = object()
-_METHODS: Final = (FunctionType, classmethod, staticmethod)
-
-_kept: Final[list[object]] = []  # no other function may get the id of one that has a place
+_MAX_LAYERS: Final = 16
 
 
 @dataclass(frozen=True)
@@ -42,6 +42,8 @@ class _Source:
     """At the top level."""
     rebound: frozenset[str] = frozenset()
     """By a function, with ``global``."""
+    reused: frozenset[str] = frozenset()
+    """At the top level in a loop, or several times. New code may have another class there."""
 
 
 class Unpickler(pickle.Unpickler):
@@ -113,15 +115,42 @@ def other_name_of_function(function: FunctionType) -> tuple[str, str] | None:
     """Finds a module and a path under which a new worker has a function that lacks its own name.
 
     That of a classmethod is such a function, and so is what a decorator without ``wraps`` returns.
+    Only the name of a ``def`` counts, since new code may have another function under an alias.
     """
-    place = _recorded_functions().get(id(function))
-    if place is not None:
-        return place
-    method: Any = _follow(sys.modules.get(function.__module__), function.__qualname__.split("."))
-    owner = method.__self__ if type(method) is MethodType and method.__func__ is function else None
-    if isinstance(owner, type) and is_bound_at_start(owner):
-        return function.__module__, f"{function.__qualname__}.__func__"
+    for defined in _wrapped_by(function):
+        module, path = defined.__module__, defined.__qualname__
+        first, *rest = path.split(".")
+        recorded = _recorded().get(module)
+        top = _follow(sys.modules.get(module), [first]) if recorded is None else recorded.get(first)
+        if recorded is None and not (isinstance(top, type) and is_bound_at_start(top)):
+            continue
+        found = _follow(top, rest)
+        if found is function:
+            return module, path
+        if type(found) is MethodType and found.__func__ is function:
+            return module, f"{path}.__func__"
     return None
+
+
+def is_decorated_def(value: Any) -> bool:
+    """Tells an object that a decorator has made of a module's ``def``, with the same name."""
+    own = getattr(value, "__dict__", None)
+    if type(own) is not dict or type(own.get("__wrapped__")) is not FunctionType:
+        return False
+    name = own.get("__qualname__")
+    return name in _recorded().get(own.get("__module__", ""), ()) and is_bound_now(value)
+
+
+def _wrapped_by(function: FunctionType) -> list[FunctionType]:
+    """Lists a function and those that it closes over, at any depth."""
+    found = [function]
+    for outer in found:
+        for cell in outer.__closure__ or ():
+            with contextlib.suppress(ValueError):  # the cell is empty
+                inner = cell.cell_contents
+                if type(inner) is FunctionType and inner not in found and len(found) < _MAX_LAYERS:
+                    found.append(inner)
+    return found
 
 
 @functools.cache
@@ -140,29 +169,12 @@ def _value_of(reference: Callable[[], object] | None) -> object:
     return _FREED if value is None else value
 
 
-@functools.cache
-def _recorded_functions() -> dict[int, tuple[str, str]]:
-    """Gives the places of the recorded functions and methods, by their ids."""
-    found: dict[int, tuple[str, str]] = {}
-    for module, names in _recorded().items():
-        for name, value in names.items():
-            is_own_class = isinstance(value, type) and value.__module__ == module
-            members = vars(value).copy() if is_own_class else {}
-            paths = [f"{name}.{m}" for m, member in members.items() if type(member) in _METHODS]
-            for path in name, *paths:
-                function, end = _follow(value, path.split(".")[1:]), ""
-                if type(function) is MethodType:
-                    function, end = function.__func__, ".__func__"
-                if type(function) is FunctionType:
-                    _kept.append(function)
-                    found.setdefault(id(function), (module, path + end))
-    return found
-
-
 def _name_in(module_name: str, kind: type) -> str | None:
     recorded = _recorded().get(module_name)
     if recorded is not None:
-        return next((name for name, value in recorded.items() if value is kind), None)
+        bound = [name for name, value in recorded.items() if value is kind]
+        reused = _source_of(sys.modules.get(module_name)).reused if bound else frozenset()
+        return next((name for name in bound if name not in reused), None)
     module = sys.modules.get(module_name)
     if type(module) is not ModuleType or module_name == "__main__":
         return None
@@ -186,7 +198,7 @@ def _own_modules(_count: int) -> list[str]:
 
 
 @functools.cache
-def _source_of(module: ModuleType) -> _Source:
+def _source_of(module: Any) -> _Source:
     try:
         tree = ast.parse(inspect.getsource(module))
     except (OSError, TypeError, SyntaxError):
@@ -197,4 +209,15 @@ def _source_of(module: ModuleType) -> _Source:
     return _Source(
         assigned=frozenset(target.id for target in targets if isinstance(target, ast.Name)),
         rebound=frozenset(name for node in declarations for name in node.names),
+        reused=frozenset(name for name, times in Counter(_stores(tree)).items() if times > 1),
     )
+
+
+def _stores(node: ast.AST) -> Iterator[str]:
+    """Gives each name that the top level assigns to, and twice for an assignment in a loop."""
+    if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
+        yield node.id
+    if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+        return
+    for child in ast.iter_child_nodes(node):
+        yield from list(_stores(child)) * (2 if isinstance(node, ast.For | ast.While) else 1)

@@ -70,11 +70,14 @@ def pickler_class() -> Any:
     inherited = getattr(base, "reducer_override", None)
 
     def reducer_override(self: object, value: Any) -> Any:
+        reduced = None
         if issubclass(type(value), _NAMED):
             reduced = _reduce_named(self, value)
-            if reduced is not None:
-                return reduced
-        return NotImplemented if inherited is None else inherited(self, value)
+        elif callable(value) and names.is_decorated_def(value):
+            reduced = value.__qualname__
+        if reduced is None:
+            reduced = NotImplemented if inherited is None else inherited(self, value)
+        return share_cells(self, value, reduced) if type(value) is FunctionType else reduced
 
     return type("MemoryPickler", (base,), {"reducer_override": reducer_override})
 
@@ -117,6 +120,19 @@ def _reduce_by_value(pickler: Any, value: Any) -> Any:
     if isinstance(value, type):
         return sys.modules[_cloudpickler().__module__]._dynamic_class_reduce(value)  # noqa: SLF001
     return pickler._dynamic_function_reduce(value)  # noqa: SLF001
+
+
+def share_cells(pickler: object, function: FunctionType, reduced: Any) -> Any:
+    """Lets closures that share a variable go on doing so. cloudpickle gives each its own cells."""
+    if not function.__closure__ or type(reduced) is not tuple:
+        return reduced
+    make, (*arguments, cells), *rest = reduced
+    if type(cells) is not tuple or len(cells) != len(function.__closure__):
+        return reduced
+    known = vars(pickler).setdefault("cells", {})  # it keeps each cell alive, and so its id
+    pairs = zip(function.__closure__, cells, strict=True)
+    shared = tuple(known.setdefault(id(pair[0]), pair)[1] for pair in pairs)
+    return make, (*arguments, shared), *rest
 
 
 def _reduce_member(member: enum.Enum) -> Any:
