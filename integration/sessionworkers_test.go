@@ -120,6 +120,38 @@ func TestSessionSleepsWithoutAWorkerAndKeepsItsFiles(t *testing.T) {
 	}
 }
 
+func TestWhatChangesAfterTheLastCallIsInACopyAndOutlivesAStop(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	s, c := p.lodgerHost(t, "session_durability=sync")
+	inOwnWorker[any](t, c, "ann", "survey", nil)
+	folder := noteWord(t, c, "ann", "a").Folder
+	wantFiles := func(session string, want ...string) {
+		t.Helper()
+		got := slices.Sorted(maps.Keys(inOwnWorker[surveyed](t, c, session, "survey", nil).Found))
+		if !slices.Equal(got, want) {
+			t.Errorf("session %q has the files %v; want %v", session, got, want)
+		}
+	}
+	writeLate := func(name string) { // As a child process of the worker would.
+		t.Helper()
+		if err := os.WriteFile(filepath.Join(folder, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	writeLate("b")
+	if err := snakepit.CopySession(t.Context(), c, "ann", "twin"); err != nil {
+		t.Fatal(err)
+	}
+	wantFiles("twin", "'a'", "'b'")
+
+	writeLate("c")
+	s.stop(t, syscall.SIGTERM)
+	_, c = p.lodgerHost(t)
+	wantFiles("ann", "'a'", "'b'", "'c'")
+}
+
 func TestFilesAndMemoryOfACheckpointAreOfOneMoment(t *testing.T) {
 	t.Parallel()
 	_, c := newPlace(t).lodgerHost(t, "checkpoint_interval=1ms")

@@ -41,7 +41,7 @@ func (k *Keeper) Copy(ctx context.Context, s *session.Entry, to driver.SessionID
 // prepareCopy makes the record say all that a copy must know: a checkpoint with every call, or what is lost.
 func (m *memory) prepareCopy(ctx context.Context, s *session.Entry, epoch uint64) error {
 	if d := m.dict.Load(); d != nil && d.entry.Load() == s {
-		if d.isClean() && !d.isLost() {
+		if d.isClean() && !d.isLost() && !d.hasOwnWorker() {
 			return nil
 		}
 		return m.seal(ctx, d, staysInWorker)

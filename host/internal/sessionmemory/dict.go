@@ -233,3 +233,10 @@ func (d *dict) hasHooks() bool {
 	w := d.member.Worker()
 	return w != nil && len(driver.HooksOf(w.Description().Capabilities)) > 0
 }
+
+// hasOwnWorker reports whether the worker is the session's alone. Its threads and child processes may then go on
+// to change the dict and the folder after a call has ended.
+func (d *dict) hasOwnWorker() bool { return d.member.Pool().Config().Settings.PerSession }
+
+// changesBetweenCalls reports whether a dict may differ from a checkpoint that has all its calls.
+func (d *dict) changesBetweenCalls() bool { return d.hasHooks() || d.hasOwnWorker() }

@@ -157,11 +157,11 @@ func (m *memory) sealLive(ctx context.Context, d *dict, f fate) error {
 		return err
 	}
 	m.keeper.noteMissingFiles(d)
-	if d.isSealed.Load() && row.Asleep && d.isClean() && f == staysInWorker && !d.hasHooks() {
+	if d.isSealed.Load() && row.Asleep && d.isClean() && f == staysInWorker && !d.changesBetweenCalls() {
 		return nil
 	}
 	d.isSealed.Store(true)
-	if !d.isClean() || d.hasHooks() {
+	if !d.isClean() || d.changesBetweenCalls() {
 		return m.saveAtRest(ctx, d, f)
 	}
 	return m.recordAsleep(ctx, row, f)
