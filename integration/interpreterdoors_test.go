@@ -87,9 +87,9 @@ func TestReplRunsAPipeAndATerminal(t *testing.T) {
 	p := newPlace(t)
 	args := []string{"repl", "--set", "python=" + program.Python(t), "--set", "adapter_args.preload="}
 	script := "x = 6\nfor i in range(2):\n    print(i)\n\n    x += i\nimport os; x = 0; os._exit(1)\nx * 6\n1 / 0\n" +
-		"from PIL import Image\nImage.new('RGB', (3, 2))\n"
-	out := p.runWithInput(t, script, args...)
-	if out.code != 0 || !strings.HasPrefix(out.stdout, "0\n1\n42\n") || !strings.Contains(out.stderr, "Crash") || !strings.Contains(out.stderr, "ZeroDivisionError") {
+		"from PIL import Image\nhost.price() + host.tax()\nImage.new('RGB', (3, 2))\n"
+	out := p.runWithInput(t, script, append(args, "--host-tool", "price=7", "--host-tool", "tax=2")...)
+	if out.code != 0 || !strings.HasPrefix(out.stdout, "0\n1\n42\n9\n") || !strings.Contains(out.stderr, "Crash") || !strings.Contains(out.stderr, "ZeroDivisionError") {
 		t.Errorf("%+v", out)
 	}
 	wantPicture(t, filepath.Join(p.dir, "image-1.png"))

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/cmd/host/arguments"
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
@@ -221,6 +222,9 @@ func (p *program) connect(ctx context.Context, f callFlags) (backend.Host, strin
 	}
 	if l.Workers == 0 && !c.Multi && !sets(c, "pool_size") {
 		l.Workers = 1
+	}
+	if f.adapter == interpreter.Adapter && len(f.hostTools) > 0 && !sets(c, "host_tools") { // By default it allows none.
+		l.Set = append(l.Set, "host_tools="+strings.Join(standInNames(f.hostTools), ","))
 	}
 	if l.DataDir, l.Private, err = p.callDataDir(c); err != nil {
 		return nil, "", err

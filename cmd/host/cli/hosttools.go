@@ -52,6 +52,15 @@ func (p *program) standInTools(flags []string) ([]snakepit.HostTool, error) {
 	return tools, nil
 }
 
+// standInNames are the names in the values of --host-tool.
+func standInNames(flags []string) []string {
+	all := make([]string, len(flags))
+	for i, flag := range flags {
+		all[i], _, _ = strings.Cut(flag, "=")
+	}
+	return all
+}
+
 func offerAll(ctx context.Context, e backend.Host, tools []snakepit.HostTool) error {
 	for _, t := range tools {
 		if err := e.Offer(ctx, t); err != nil {
