@@ -72,22 +72,22 @@ func analyse(ctx context.Context, sp snakepit.Caller, o options) error {
 	}
 	var result interpreter.Result
 	for _, code := range cells() {
-		fmt.Println(">>> " + strings.ReplaceAll(code, "\n", "\n... "))
+		say(">>> %s\n", strings.ReplaceAll(code, "\n", "\n... "))
 		result, err = py.Stream(ctx, code, os.Stdout, os.Stderr)
 		if err != nil {
 			return err
 		}
 		if result.Value != "" {
-			fmt.Println(result.Value)
+			say("%s\n", result.Value)
 		}
 		if result.Error != nil {
-			fmt.Printf("%v (state: %s)\n", result.Error, result.State)
+			say("%v (state: %s)\n", result.Error, result.State)
 		}
 	}
 	if len(result.Images) == 0 {
 		return errors.New("the last cell has drawn no chart")
 	}
-	fmt.Println("The chart is in", o.chart)
+	say("The chart is in %s\n", o.chart)
 	return os.WriteFile(o.chart, result.Images[0].Content, 0o600)
 }
 
@@ -104,3 +104,5 @@ func rate(_ context.Context, q rateQuery) (float64, error) {
 	}
 	return euros, nil
 }
+
+func say(format string, args ...any) { _, _ = fmt.Fprintf(os.Stdout, format, args...) }

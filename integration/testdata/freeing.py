@@ -20,7 +20,7 @@ references = [weakref.ref(model), weakref.ref(predict())]
 
 @tool
 def unload() -> list[bool]:
-    global model, predict
+    global model, predict  # noqa: PLW0603
     model = predict = None
     gc.collect()
     return [reference() is None for reference in references]
