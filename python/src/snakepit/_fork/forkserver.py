@@ -48,6 +48,8 @@ from snakepit.plugin import _stdout
 from snakepit.plugin._shutdown import ignore_interrupts
 
 if TYPE_CHECKING:
+    from contextlib import AbstractContextManager
+
     from snakepit._sandbox.policy import Policy
     from snakepit._tools.toolbox import Toolbox
 
@@ -145,7 +147,8 @@ def _find(target: str, arguments: dict[str, str]) -> object:
         if target == _target.INTERPRETER:
             from snakepit._interpreter import launch  # noqa: PLC0415  other pools start without it
 
-            launch.import_ahead(arguments)
+            with _plot_cache():
+                launch.import_ahead(arguments)
     except BaseException as e:  # noqa: BLE001  an adapter may call sys.exit
         return _Failure(e)
     return found
@@ -156,8 +159,15 @@ def _prepare_sandbox(sandbox: Policy) -> None:
 
     confine.prepare(sandbox)
     import_module("snakepit._sandbox.worker")
-    for module in sandbox.preload:
-        import_module(module)
+    with _plot_cache():
+        for module in sandbox.preload:
+            import_module(module)
+
+
+def _plot_cache() -> AbstractContextManager[None]:
+    from snakepit._fork import plotcache  # noqa: PLC0415  other pools start without it
+
+    return plotcache.during_imports()
 
 
 def _requests() -> socket.socket | None:
