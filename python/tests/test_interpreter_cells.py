@@ -80,7 +80,7 @@ def test_last_expression_is_the_value(shared, code, value, data):
         ("input('name? ')", "EOFError", "nobody to ask"),
         ("import sys; sys.exit(3)", "SystemExit", "3"),
         ("raise KeyboardInterrupt", "KeyboardInterrupt", ""),
-        ("%timeit 1", "UsageError", "%timeit is a magic"),
+        ("%prun 1", "UsageError", "%prun is a magic"),
         ("import asyncio\nawait asyncio.sleep(0)\n1/0", "ZeroDivisionError", "1/0"),
         ("class A:\n  __repr__ = None\nA()", "TypeError", ""),
         ("class E(Exception):\n  __str__ = None\nraise E", "E", ""),

@@ -2,6 +2,7 @@
 
 # The annotations aren't postponed: the SDK reads them.
 
+from base64 import b64decode
 from collections.abc import Callable
 from importlib import import_module
 from pathlib import PurePosixPath
@@ -78,17 +79,21 @@ class Interpreter(Adapter, Keeper):
         return self._session.run(self._call(), code, timeout)
 
     @tool(cancel="cooperative", idempotent=True, title="Write a file")
-    def put_file(self, name: str, content: bytes = b"", text: str = "") -> FileEntry:
+    def put_file(
+        self, name: str, text: str = "", base64: str = "", content: str | bytes = ""
+    ) -> FileEntry:
         """Write a file into the session's folder, in which cells run. It replaces one of that name.
 
         Args:
             name: a relative path, such as "data/sales.csv". Missing folders are made.
-            content: the file's bytes.
-            text: the file's text, in the place of content. It's written as UTF-8.
+            text: the text of a text file. It's written as UTF-8.
+            base64: the bytes of a binary file, in base64.
+            content: for programs that send bytes. A string here is written as text is.
         """
-        if content and text:
-            raise errors.InvalidArgumentsError("give content or text, not both")
-        data = content or text.encode()
+        if sum(map(bool, (text, base64, content))) > 1:
+            raise errors.InvalidArgumentsError("give only one of text, base64 and content")
+        given = _decoded(base64) or text or content
+        data = given.encode() if isinstance(given, str) else given
         self._session.ask(self._call(), messages.PutFile(name, data), messages.Done)
         return FileEntry(name, len(data))
 
@@ -145,3 +150,11 @@ class Interpreter(Adapter, Keeper):
             raise errors.InternalError("this interpreter has served another caller")
         self._owner = session
         return call
+
+
+def _decoded(base64: str) -> bytes:
+    try:
+        return b64decode("".join(base64.split()), validate=True)
+    except ValueError as e:
+        text = f"the argument base64 isn't base64 ({e})"
+        raise errors.InvalidArgumentsError(text, hint="give a text file as text") from None

@@ -204,6 +204,13 @@ class CellRun:
             notes.append("The variables are restored copies; settings inside modules are reset.")
         if news.not_kept:
             notes.append("What not_kept names couldn't be restored; make it again.")
+        notes += news.explanations
+        if news.new_folder:
+            notes.append(
+                f"The session's folder is now {news.new_folder}. Variables that are paths have "
+                "followed it, but not paths in longer texts, arrays, frames, files or code. "
+                "Files in the temporary folder and in HOME aren't kept."
+            )
         if self.is_rolled_back:
             notes.append("This cell's changes to variables are undone; those to files aren't.")
         return notes

@@ -17,6 +17,7 @@ MAX_NAMES: Final = 1000
 """How many files or variables a result names."""
 MAX_LISTED: Final = 10_000
 """How many files or variables a listing has."""
+MAX_EXPLANATIONS: Final = 20
 MAX_PICTURE: Final = 16 << 20
 MAX_HOST_CALL: Final = 32 << 20
 
@@ -43,6 +44,10 @@ class News(msgspec.Struct):
     lost_calls: Count = 0
     not_kept: Annotated[list[Name], msgspec.Meta(max_length=MAX_NAMES)] = []
     previous_rolled_back: bool = False
+    explanations: Annotated[list[Name], msgspec.Meta(max_length=MAX_EXPLANATIONS)] = []
+    """Sentences about the variables that aren't as they were."""
+    new_folder: Name = ""
+    """The path of the session's folder, if it has changed."""
 
     def add(self, other: "News") -> None:
         """Adds later news."""
@@ -51,6 +56,9 @@ class News(msgspec.Struct):
         self.lost_calls += other.lost_calls
         self.not_kept = list(dict.fromkeys(self.not_kept + other.not_kept))[:MAX_NAMES]
         self.previous_rolled_back |= other.previous_rolled_back
+        explanations = dict.fromkeys(self.explanations + other.explanations)
+        self.explanations = list(explanations)[:MAX_EXPLANATIONS]
+        self.new_folder = other.new_folder or self.new_folder
 
 
 class _Message(msgspec.Struct, tag=True):

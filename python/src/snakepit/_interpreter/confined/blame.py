@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 STALL: float = 10.0
 """After so many seconds without progress, SIGALRM ends an attempt."""
 MAX_ATTEMPTS: Final = 16
+FATAL: Final = "its own code crashes or hangs when it's saved or loaded"
 
 _ATTEMPTS, _STEP, _FATAL = 0, 1, 2
 _NO_STEP: Final = 0

@@ -16,9 +16,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 import msgspec
+from typing_extensions import override
 
 from snakepit._interpreter import messages
-from snakepit._interpreter.confined import processes, source
+from snakepit._interpreter.confined import magics, moduleobjects, processes, source
 from snakepit._interpreter.confined.hostlink import Host, HostLink
 from snakepit._interpreter.confined.pictures import Pictures
 from snakepit._interpreter.plain import NotPlainError, TooLargeError, cut, plain
@@ -50,10 +51,12 @@ class Cells:
             host=Host(self._link),
             display=self._pictures.display,
             input=_input,
-            __run_special__=source.run_special,
+            __magics__=magics,
         )
         sys.stdout, sys.stderr = _unbuffered(1), _unbuffered(2)
         vars(sys).update(__stdout__=sys.stdout, __stderr__=sys.stderr)
+        moduleobjects.note("sys")
+        moduleobjects.note("builtins")
 
     def run(self, request: messages.Run, channel: Channel) -> messages.Ended:
         """Runs a cell. Its pictures and calls of host tools go through the channel."""
@@ -84,11 +87,13 @@ class Cells:
             _reopen_streams()
             code = request.code.replace("\r\n", "\n").replace("\r", "\n")
             self._workspace.add_source(name, code)
-            cell = source.compile_cell(code, name)
+            cell = source.compile_cell(code, name, self._workspace.futures)
+            self._workspace.futures = cell.futures
             self._workspace.imports.update(dict.fromkeys(cell.imports))
             self._pictures.prepare(cell.imports)
-            self._evaluate(cell.body)
-            value = None if cell.last is None else self._evaluate(cell.last)
+            with magics.timed() if cell.is_timed else contextlib.nullcontext():
+                self._evaluate(cell.body)
+                value = None if cell.last is None else self._evaluate(cell.last)
             if value is not None:
                 self._show(value, ended, request.max_value)
         except BaseException as e:  # noqa: BLE001  sys.exit ends only the cell
@@ -200,16 +205,32 @@ def _input(_prompt: object = "", /) -> NoReturn:
     raise EOFError("a cell has nobody to ask: put the value into the code")
 
 
+class _Unclosable(io.FileIO):
+    """Stays open for later cells, and for the loggers and libraries that hold it."""
+
+    @override
+    def close(self) -> None:
+        pass
+
+
 def _unbuffered(fd: int) -> io.TextIOWrapper:
     """Makes a stream that loses nothing in a crash, and has no lock for a fork to find taken."""
-    file = io.FileIO(fd, "w", closefd=False)
+    file = _Unclosable(fd, "w", closefd=False)
     return io.TextIOWrapper(file, "utf-8", "backslashreplace", write_through=True)
 
 
 def _reopen_streams() -> None:
     for fd, name in enumerate(("stdout", "stderr"), 1):
-        if getattr(getattr(sys, name, None), "closed", False):
-            setattr(sys, name, _unbuffered(fd))
+        for attribute in (name, f"__{name}__"):
+            if _is_unusable(getattr(sys, attribute, None)):
+                setattr(sys, attribute, _unbuffered(fd))
+
+
+def _is_unusable(stream: object) -> bool:
+    try:
+        return bool(getattr(stream, "closed", False))
+    except ValueError:  # its buffer is detached
+        return True
 
 
 def _flush() -> None:

@@ -34,6 +34,10 @@ class Channel:
         with contextlib.suppress(ConnectionError):
             self._socket.sendall(messages.frame(message))
 
+    def transfer(self, message: messages.Picture | messages.HostCall) -> Transfer:
+        """Prepares a message of a running cell."""
+        return Transfer(self._socket, message)
+
     def refuse(self, cause: Exception) -> None:
         """Answers with an error."""
         reason, text = "internal", f"{type(cause).__name__}: {cause}"
@@ -59,3 +63,46 @@ class Channel:
                 raise EOFError
             rest = rest[count:]
         return data
+
+
+class Transfer:
+    """A message and its answer, which can go on after a signal's handler has raised.
+
+    A handler can run between any two calls of Python code. ``extend(map(…))`` moves bytes and
+    records that in one call, so no count is ever lost.
+    """
+
+    def __init__(self, link: socket.socket, message: messages.Picture | messages.HostCall) -> None:
+        """Sends nothing yet."""
+        self._socket = link
+        self._frame = memoryview(messages.frame(message))
+        self._has_answer = isinstance(message, messages.HostCall)
+        self._sent: list[int] = []
+        self._head: list[bytes] = []
+        self._body: list[bytes] = []
+
+    def finish(self) -> messages.Order | None:
+        """Does what is left, and gives the answer; None if there is none or the worker has gone."""
+        try:
+            while sum(self._sent) < len(self._frame):
+                self._sent.extend(map(self._socket.send, [self._frame[sum(self._sent) :]]))
+            if not self._has_answer:
+                return None
+            size = int.from_bytes(self._take(self._head, 4))
+            answer: messages.Order = messages.requests.decode(self._take(self._body, size))
+        except (_GoneError, BrokenPipeError, ConnectionResetError):
+            return None
+        return answer
+
+    def _take(self, pieces: list[bytes], size: int) -> bytes:
+        missing = size - sum(map(len, pieces))
+        while missing:
+            pieces.extend(map(self._socket.recv, [min(missing, 1 << 20)]))
+            if not pieces[-1]:
+                raise _GoneError
+            missing -= len(pieces[-1])
+        return b"".join(pieces)
+
+
+class _GoneError(Exception):
+    """The worker has closed its end."""

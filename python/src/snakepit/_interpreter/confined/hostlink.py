@@ -15,7 +15,7 @@ from snakepit._interpreter import messages
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from snakepit._interpreter.confined.channel import Channel
+    from snakepit._interpreter.confined.channel import Channel, Transfer
 
 
 class HostLink:
@@ -25,6 +25,7 @@ class HostLink:
         """Begins without a cell."""
         self._lock = threading.Lock()
         self._channel: Channel | None = None
+        self._unfinished: Transfer | None = None
         self._pid = 0
         self._tables = False
 
@@ -33,18 +34,27 @@ class HostLink:
         if self._pid != os.getpid():  # a thread of the last kernel may have held the lock
             self._lock, self._pid = threading.Lock(), os.getpid()
         self._channel, self._tables = channel, tables
+        self._unfinished = None
 
     def close(self) -> None:
-        """Ends the cell, once its threads have their answers."""
-        with self._lock:
-            self._channel = None
+        """Ends the cell, once its threads and an interrupted call have their answers."""
+        while self._channel is not None:
+            try:
+                with self._lock:
+                    self._settle()
+                    self._channel = None
+            except (MemoryError, OSError) as e:
+                if isinstance(e, MemoryError) or e.errno is not None:
+                    os._exit(1)  # the answer can't be read, and would be taken for the next order
+            except BaseException:  # noqa: BLE001, S112  from a handler, and the cell is over
+                continue
 
     def send_picture(self, content: bytes) -> None:
         """Adds a picture to the result; does nothing between cells and in a forked child."""
         if self._pid == os.getpid():
             with self._lock:
                 if self._channel is not None:
-                    self._channel.send(messages.Picture(content))
+                    self._exchange(self._channel.transfer(messages.Picture(content)))
 
     def call(self, tool: str, arguments: dict[str, object]) -> Any:
         """Calls a host tool.
@@ -55,7 +65,11 @@ class HostLink:
         """
         if self._pid != os.getpid():
             raise RuntimeError("a forked child can't call host tools: do it in the cell")
-        payload = _values.encode(arguments, strict=True, tables=self._tables)
+        try:
+            payload = _values.encode(arguments, strict=True, tables=self._tables)
+        except errors.InvalidResultError as e:
+            text = f"{tool} wasn't called, since an argument can't be sent: {e.message}"
+            raise errors.InvalidArgumentsError(text) from None
         if len(payload) > messages.MAX_HOST_CALL:
             text = f"the arguments have {len(payload)} bytes, of at most {messages.MAX_HOST_CALL}"
             raise errors.PayloadTooLargeError(text)
@@ -64,20 +78,23 @@ class HostLink:
         with self._lock:
             if self._channel is None:
                 raise RuntimeError("host tools can be called only while a cell runs")
-            answer = self._ask(self._channel, messages.HostCall(tool, payload))
+            answer = self._exchange(self._channel.transfer(messages.HostCall(tool, payload)))
+        if not isinstance(answer, messages.HostAnswer):
+            os._exit(1)  # the worker has given the cell up
         if answer.reason:
             reason = answer.reason if answer.reason in errors.REASONS else "internal"
             raise errors.make(reason, answer.message)
         return _values.decode(answer.payload)
 
-    def _ask(self, channel: Channel, asked: messages.HostCall) -> messages.HostAnswer:
-        try:
-            channel.send(asked)
-            answer = channel.receive()
-        except BaseException:  # noqa: BLE001  as from a signal's handler
-            answer = None
-        if not isinstance(answer, messages.HostAnswer):
-            os._exit(1)  # the next call would get this call's answer
+    def _exchange(self, transfer: Transfer) -> messages.Order | None:
+        self._settle()
+        self._unfinished = transfer
+        return self._settle()
+
+    def _settle(self) -> messages.Order | None:
+        """Finishes the last transfer, so that no call gets the answer of an interrupted one."""
+        answer = None if self._unfinished is None else self._unfinished.finish()
+        self._unfinished = None
         return answer
 
 

@@ -6,7 +6,10 @@ import contextlib
 import importlib
 import os
 import sys
+from pathlib import Path
 from typing import Final
+
+from snakepit._interpreter.confined import moduleobjects
 
 _VARIABLES: Final = {
     "MPLBACKEND": "agg",
@@ -24,6 +27,7 @@ def set_variables() -> None:
 
 def warm_up() -> None:
     """Does in a forkserver the imports and set-ups that a first use would do in each session."""
+    moduleobjects.watch_imports()
     with contextlib.suppress(ImportError):
         importlib.import_module("threadpoolctl")
     pandas = sys.modules.get("pandas")
@@ -37,6 +41,8 @@ def warm_up() -> None:
 def prepare_kernel() -> None:
     """Sets the libraries up in a kernel that has no variables yet."""
     set_variables()
+    moduleobjects.watch_imports()
+    _move_cache_of_tex()
     if "numpy.random" in sys.modules:  # each kernel of a session would draw the same numbers
         sys.modules["numpy.random"].seed()
     try:
@@ -45,3 +51,12 @@ def prepare_kernel() -> None:
         # scikit-learn then asks the dynamic linker for its libraries, as on a system without /proc.
         with contextlib.suppress(ImportError):
             vars(importlib.import_module("threadpoolctl"))["_HAS_PROCFS"] = False
+
+
+def _move_cache_of_tex() -> None:
+    """Replaces the folder that matplotlib has chosen at its import, outside the session."""
+    manager = getattr(sys.modules.get("matplotlib.texmanager"), "TexManager", None)
+    folder = Path(os.environ.get("TMPDIR", "/tmp"), "tex.cache")  # noqa: S108  the host sets it
+    for name in ("_cache_dir", "_texcache"):  # the name depends on the version
+        if hasattr(manager, name):
+            setattr(manager, name, type(getattr(manager, name))(folder))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import importlib
+import inspect
 import io
 import pickle
 from dataclasses import dataclass, field
@@ -15,23 +16,25 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import reducers
+from snakepit._interpreter.confined import moduleobjects, reducers
+from snakepit._interpreter.confined.blame import FATAL
 from snakepit._interpreter.confined.salvage import Salvage
 from snakepit._interpreter.confined.workspace import Surroundings  # noqa: TC001  for msgspec
-from snakepit._interpreter.messages import MAX_NAMES, News
+from snakepit._interpreter.messages import MAX_EXPLANATIONS, MAX_NAMES, News
 from snakepit._interpreter.plain import cut
 from snakepit._sessions.memory import picklers
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
 from snakepit._sessions.memory.memory import Memory
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable
 
     from snakepit._interpreter.confined.blame import Blame
     from snakepit._interpreter.confined.workspace import Workspace
 
 # An import may take so many times as long as another step.
 _IMPORT_STALLS: Final = 3
+_GIVEN_UP: Final = "too many variables crash or hang when they are loaded"
 
 
 class _Header(msgspec.Struct):
@@ -59,28 +62,34 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
         k: reducers.Namespace() if v is workspace.namespace else v for k, v in variables.items()
     }
     packed = None
+    reasons: dict[str, str] = {}
     with blame.attempt():
         if blame.is_first:
             with contextlib.suppress(BaseException):
                 packed = _dumped(dump, items, blame)
         if packed is None:
-            items = _picklable(dump, items, blame)
+            reasons = _unpicklable(dump, items, blame)
+            items = {name: value for name, value in items.items() if name not in reasons}
             packed = _dumped(dump, items, blame)
-    news.add(_not_kept(name for name in variables if name not in items))
+    news.add(_not_kept(reasons))
     names = [cut(name, 256) for name in items]
     packed.header = msgspec.msgpack.encode(_Header(news, names, workspace.surroundings()))
     return packed
 
 
-def _picklable(dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> dict[str, Any]:
-    good = {}
+def _unpicklable(dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> dict[str, str]:
+    """Gives the variables that fail on their own, with the reasons."""
+    reasons = {}
     for step, (name, value) in enumerate(items.items(), 1):
-        if blame.begin(step):
-            with contextlib.suppress(BaseException):
-                _dumped(dump, {name: value}, blame)
-                good[name] = value
+        if not blame.begin(step):
+            reasons[name] = FATAL
+            continue
+        try:
+            _dumped(dump, {name: value}, blame)
+        except BaseException as e:  # noqa: BLE001  a variable's own code may raise anything
+            reasons[name] = picklers.reason_of(e)
     blame.end_step()
-    return good
+    return reasons
 
 
 def _dumped(dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> Packed:
@@ -115,14 +124,19 @@ def unpack(packed: Packed, workspace: Workspace, blame: Blame, *, gives_up: bool
     """Fills an empty workspace, and gives the news of the checkpoint and of this step."""
     header = msgspec.msgpack.decode(packed.header, type=_Header)
     workspace.adopt(header.surroundings)
-    items = {}
+    items: dict[str, Any] = {}
+    reasons: dict[str, str] = {}
     if not gives_up:
         with blame.attempt():
             _import(header.surroundings.imports, blame)
-            items = _loaded(b"".join(packed.pieces), packed.buffers, blame)
+            items, reasons = _loaded(b"".join(packed.pieces), packed.buffers, blame)
     workspace.namespace.update(items)
     loaded = {cut(name, 256) for name in items}
-    header.news.add(_not_kept(name for name in header.names if name not in loaded))
+    missing = [name for name in header.names if name not in loaded]
+    header.news.add(_not_kept({name: reasons.get(name, _GIVEN_UP) for name in missing}))
+    header.news.add(_of_modules(items))
+    if header.surroundings.folder != str(workspace.folder):
+        header.news.new_folder = cut(str(workspace.folder), 1024)
     return header.news
 
 
@@ -135,13 +149,18 @@ def _import(modules: list[str], blame: Blame) -> None:
     blame.end_step()
 
 
-def _loaded(data: bytes, buffers: list[Any], blame: Blame) -> dict[str, Any]:
+def _loaded(data: bytes, buffers: list[Any], blame: Blame) -> tuple[dict[str, Any], dict[str, str]]:
+    """Gives the variables, and the reasons of those that are missing."""
     if blame.is_first:
         with contextlib.suppress(BaseException):
-            unpickler = pickle.Unpickler(_Source(data, blame), buffers=buffers)  # noqa: S301
-            items: dict[str, Any] = unpickler.load()[1]
-            return items
-    return Salvage(io.BytesIO(data), buffers, blame).intact_items()
+            return _Unpickler(_Source(data, blame), buffers=buffers).load()[1], {}
+    return Salvage(io.BytesIO(data), buffers, blame).load()
+
+
+class _Unpickler(pickle.Unpickler):
+    @override
+    def persistent_load(self, pid: Any, /) -> Any:
+        return reducers.persistent_load(pid)
 
 
 class _Source(io.BytesIO):
@@ -157,5 +176,27 @@ class _Source(io.BytesIO):
         return super().read(size)
 
 
-def _not_kept(names: Iterable[str]) -> News:
-    return News(not_kept=[cut(name, 256) for name in names][:MAX_NAMES])
+def _not_kept(reasons: dict[str, str]) -> News:
+    names: dict[str, list[str]] = {}
+    for name, reason in reasons.items():
+        names.setdefault(reason, []).append(name)
+    texts = [f"Not kept: {_listed(found)} ({cut(why, 512)})." for why, found in names.items()]
+    not_kept = [cut(name, 256) for name in reasons]
+    return News(not_kept=not_kept[:MAX_NAMES], explanations=texts[:MAX_EXPLANATIONS])
+
+
+def _of_modules(items: dict[str, Any]) -> News:
+    """Names the variables whose content a cell may have changed, and which is a module's."""
+    names = []
+    for name, value in items.items():
+        place = moduleobjects.place_of(value)
+        if place is None or place[0] in ("__future__", "typing"):
+            continue
+        if not inspect.isroutine(value) and not inspect.isclass(value):
+            names.append(name)
+    text = f"These belong to modules, and are as a new import makes them: {_listed(names)}."
+    return News(explanations=[text] if names else [])
+
+
+def _listed(names: list[str]) -> str:
+    return cut(", ".join(names), 256)

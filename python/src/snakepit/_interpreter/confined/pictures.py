@@ -9,6 +9,7 @@ import io
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._interpreter.confined import display
 from snakepit._interpreter.messages import MAX_PICTURE
 
 if TYPE_CHECKING:
@@ -39,12 +40,16 @@ class Pictures:
             with contextlib.suppress(ImportError):
                 image = importlib.import_module("PIL.Image").Image
                 image.show = lambda shown, *_, **__: self.display(shown)
+        if "IPython" in named:
+            with contextlib.suppress(ImportError):  # without a shell, its own only prints a repr
+                vars(importlib.import_module("IPython.display"))["display"] = display.display
 
     def display(self, *values: object, **_options: object) -> None:
         """Shows each value: as a picture if it is one, else as printed text."""
         for value in values:
             if not self.show(value):
-                sys.stdout.write(f"{value!r}\n")
+                is_text = _is_of(value, "IPython.core.display", "TextDisplayObject")
+                sys.stdout.write(f"{vars(value)['data'] if is_text else repr(value)}\n")
 
     def show(self, value: Any) -> bool:
         """Sends a value that is a picture, and tells whether it is one."""

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from typing_extensions import override
 
-from snakepit._interpreter.confined import polarsframes
+from snakepit._interpreter.confined import classes, moduleobjects, paths, polarsframes
 
 _ATTRIBUTES: Final = (
     "__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__",
@@ -33,9 +33,20 @@ class Namespace:
         return namespace, ()
 
 
+class _Call:
+    """Is unpickled as the result of a function."""
+
+    def __init__(self, function: Any, *arguments: object) -> None:
+        self._reduced = function, arguments
+
+    @override
+    def __reduce__(self) -> tuple[Any, ...]:
+        return self._reduced
+
+
 @functools.cache
 def pickler_class() -> Any:
-    """Gives the class that pickles variables."""
+    """Gives the class that pickles variables. Its unpickler needs persistent_load."""
     base = importlib.import_module("cloudpickle").Pickler
     inherited = base.reducer_override
 
@@ -51,9 +62,28 @@ def pickler_class() -> Any:
             reduced = polarsframes.reduce(value)
             if reduced is not None:
                 return reduced
-        return inherited(self, value)
+        if issubclass(kind, type):
+            return classes.without_hooks(value, inherited(self, value))
+        return paths.reduce(value) or classes.reduce_helper(value) or inherited(self, value)
 
-    return type("VariablePickler", (base,), {"reducer_override": reducer_override})
+    methods = {"reducer_override": reducer_override, "persistent_id": staticmethod(_stand_in)}
+    return type("VariablePickler", (base,), methods)
+
+
+def persistent_load(loaded: object) -> object:
+    """Takes what a stand-in has been unpickled as."""
+    return loaded
+
+
+def _stand_in(value: object) -> _Call | None:
+    """Replaces what belongs to this process. Only this hook of a pickler sees texts and dicts."""
+    if type(value) is str:
+        rest = paths.below_folder(value) if paths.folder in value else None
+        return None if rest is None else _Call(paths.in_folder, rest)
+    if id(value) not in moduleobjects.places:
+        return None
+    place = moduleobjects.place_of(value)
+    return None if place is None else _Call(moduleobjects.find, *place)
 
 
 def _reduce_function(function: types.FunctionType) -> tuple[Any, ...]:

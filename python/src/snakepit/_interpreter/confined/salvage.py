@@ -11,6 +11,10 @@ import pickle
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._interpreter.confined import reducers
+from snakepit._interpreter.confined.blame import FATAL
+from snakepit._sessions.memory.picklers import reason_of
+
 if TYPE_CHECKING:
     import io
     from collections.abc import Callable
@@ -56,9 +60,12 @@ class Salvage:
         self._steps = 0
         self._last_parts: list[Any] = []
         self._damaged: dict[int, object] = {}
+        self._reasons: dict[int, str] = {}
+        self._failure = ""
         self._holders: dict[int, list[object]] = {}
         self._alive: list[object] = []  # no other object may get a noted id
         self._unpickler = _UNPICKLER(file, buffers=buffers)
+        self._unpickler.persistent_load = reducers.persistent_load
         plain = _UNPICKLER.dispatch
         table = self._unpickler.dispatch = dict(plain)
         for code, count in _MAKERS.items():
@@ -67,10 +74,11 @@ class Salvage:
             table[code[0]] = partial(self._fill, plain[code[0]], count)
         table[pickle.POP[0]] = partial(self._pop, plain[pickle.POP[0]])
 
-    def intact_items(self) -> dict[str, Any]:
-        """Gives the variables that nothing is missing from."""
+    def load(self) -> tuple[dict[str, Any], dict[str, str]]:
+        """Gives the variables that nothing is missing from, and the reasons of the others."""
         _, items = self._unpickler.load()
-        return {name: value for name, value in items.items() if id(value) not in self._damaged}
+        intact = {name: value for name, value in items.items() if id(value) not in self._damaged}
+        return intact, {k: self._reasons[id(v)] for k, v in items.items() if k not in intact}
 
     def _make(self, opcode: Callable[[Any], None], count: int, unpickler: Any) -> None:
         self._steps += 1
@@ -83,7 +91,7 @@ class Salvage:
             return
         _drop_operands(unpickler, below, depth)
         below.append(_Placeholder())
-        self._damage(below[-1])
+        self._damage(below[-1], parts)
 
     def _fill(self, opcode: Callable[[Any], None], count: int, unpickler: Any) -> None:
         self._steps += 1
@@ -94,7 +102,7 @@ class Salvage:
         may_run = is_harmless or self._are_whole([target, *parts])
         if not (may_run and self._run(opcode, unpickler)):
             _drop_operands(unpickler, below, depth)
-            self._damage(target)
+            self._damage(target, parts)
         self._note(parts, target)
 
     def _pop(self, opcode: Callable[[Any], None], unpickler: Any) -> None:
@@ -106,10 +114,12 @@ class Salvage:
 
     def _run(self, opcode: Callable[[Any], None], unpickler: Any) -> bool:
         if not self._blame.begin(self._steps):
+            self._failure = FATAL
             return False
         try:
             opcode(unpickler)
-        except BaseException:  # noqa: BLE001  a variable's own code may raise anything
+        except BaseException as e:  # noqa: BLE001  a variable's own code may raise anything
+            self._failure = reason_of(e)
             return False
         return True
 
@@ -122,14 +132,17 @@ class Salvage:
             if type(part) not in _ATOMS:
                 self._holders.setdefault(id(part), []).append(holder)
         if not self._are_whole(parts):
-            self._damage(holder)
+            self._damage(holder, parts)
 
-    def _damage(self, first: object) -> None:
+    def _damage(self, first: object, parts: list[Any]) -> None:
+        of_parts = (self._reasons[id(part)] for part in parts if id(part) in self._reasons)
+        reason = next(of_parts, self._failure)
         waiting = [first]
         while waiting:
             found = waiting.pop()
             if type(found) not in _ATOMS and id(found) not in self._damaged:
                 self._damaged[id(found)] = found
+                self._reasons[id(found)] = reason
                 waiting += self._holders.get(id(found), ())
 
 

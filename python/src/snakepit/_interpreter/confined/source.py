@@ -1,24 +1,35 @@
 """Compiles a cell as a notebook does: with a last expression, await, and Jupyter's lines."""
 
 from __future__ import annotations
+import __future__
 
 import ast
 import re
-import subprocess
-import sys
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
+
+from snakepit._interpreter.confined import ipython
 
 if TYPE_CHECKING:
     from types import CodeType
 
 _FLAGS: Final = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
 _MAX_SPECIAL_LINES: Final = 100
-_SPECIAL: Final = re.compile(r"(\s*)([%!].*)")
+_FUTURES: Final = __future__.annotations.compiler_flag  # all others are always on
+_SPECIAL: Final = re.compile(r"(?P<target>[\w.,\[\]'\" *]+=\s*)?(?P<line>[%!].*)")
+_QUESTION: Final = re.compile(r"(\?{0,2})([^\W\d][\w.\[\]'\"]*)(\?{0,2})")
+_CELL_MAGIC: Final = re.compile(r"(\s*)%%(\w+)(.*)\n?")
 _INSTALLS: Final = re.compile(
-    r"[%!]\s*(\S*python\S* -m |\{sys.executable\} -m |uv )?"
+    r"[%!]?\s*(\S*python\S* -m |\{sys.executable\} -m |uv )?"
     r"(pip3?|conda|mamba|apt|apt-get) .*install"
 )
+# The functions of `magics` that take the rest of the line.
+_LINE_MAGICS: Final = {
+    "%time": "time_once",
+    "%timeit": "time_often",
+    "%cd": "change_folder",
+    "%pwd": "working_folder",
+}
 # These set a notebook up, and change nothing that a result shows.
 _NEEDLESS: Final = re.compile(r"%(matplotlib|config|load_ext|reload_ext|autoreload)\b")
 _DEFINITIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.GeneratorExp)
@@ -41,17 +52,22 @@ class Compiled:
     imports: list[str]
     has_definitions: bool
     """Code of it may run in later cells."""
+    futures: int
+    """The compiler's flags for the next cell."""
+    is_timed: bool
 
 
-def compile_cell(code: str, name: str) -> Compiled:
+def compile_cell(code: str, name: str, futures: int) -> Compiled:
     """Compiles a cell whose lines end with a line feed alone.
 
     Raises:
         SyntaxError: it isn't Python.
-        UsageError: it has a magic of IPython.
+        UsageError: it has a magic of IPython that `magics` lacks.
     """
-    tree = _parse(code, name)
+    code, is_timed = _without_cell_magic(_dedented(code))
+    tree, code = _parse(code, name)
     nodes = list(ast.walk(tree))
+    ipython.redirect_imports(nodes)
     imports = [alias.name for n in nodes if isinstance(n, ast.Import) for alias in n.names]
     imports += [n.module for n in nodes if isinstance(n, ast.ImportFrom) and n.module]
     last = None
@@ -59,43 +75,78 @@ def compile_cell(code: str, name: str) -> Compiled:
         expression = ast.Expression(tree.body[-1].value)
         last = compile(expression, name, "eval", _FLAGS, dont_inherit=True)
         del tree.body[-1]
-    body = compile(tree, name, "exec", _FLAGS, dont_inherit=True)
-    return Compiled(body, last, imports, any(isinstance(n, _DEFINITIONS) for n in nodes))
+    body = compile(tree, name, "exec", _FLAGS | futures, dont_inherit=True)
+    has_definitions = any(isinstance(n, _DEFINITIONS) for n in nodes)
+    return Compiled(body, last, imports, has_definitions, body.co_flags & _FUTURES, is_timed)
 
 
-def run_special(line: str) -> None:
-    """Does what a line that begins with ``!`` or ``%pip`` asks for."""
-    if _INSTALLS.match(line):
-        text = "packages can't be installed from a cell; import those that the pool has"
-        sys.stderr.write(f"Skipped `{line}`: {text}.\n")
-    else:
-        subprocess.run(line[1:], shell=True, check=False)  # noqa: S602  the cell's own command
+def _dedented(code: str) -> str:
+    """Takes the first statement's indentation from each line that has it."""
+    first = re.search(r"^([ \t]*)[^\s#]", code, re.MULTILINE)
+    if first is None or not first[1]:
+        return code
+    return "\n".join(line.removeprefix(first[1]) for line in code.split("\n"))
 
 
-def _parse(code: str, name: str) -> ast.Module:
+def _without_cell_magic(code: str) -> tuple[str, bool]:
+    """Gives the cell as Python, and whether it's to be timed. Its lines keep their numbers."""
+    magic = _CELL_MAGIC.match(code)
+    if magic is None:
+        return code, False
+    before, name, line, body = magic[1], magic[2], magic[3].strip(), code[magic.end() :]
+    match name:
+        case "time":
+            return f"{before}\n{_dedented(body)}", True
+        case "timeit":
+            return f"{before}__magics__.time_often({line!r}, {body!r})", False
+        case "bash" | "sh":
+            return f"{before}__magics__.script({name!r}, {body!r})", False
+        case "writefile":
+            return f"{before}__magics__.write_file({line!r}, {body!r})", False
+    raise _unknown("%%" + name)
+
+
+def _parse(code: str, name: str) -> tuple[ast.Module, str]:
     """Replaces only lines at which the parser fails, so texts and formulas stay as they are."""
     lines = code.split("\n")
     for _ in range(_MAX_SPECIAL_LINES):
         try:
-            return ast.parse("\n".join(lines), name)
+            return ast.parse(code, name), code
         except SyntaxError as e:
-            at = (e.lineno or 0) - 1
-            special = _SPECIAL.fullmatch(lines[at]) if 0 <= at < len(lines) else None
-            if special is None:
-                raise
-        lines[at] = special[1] + _statement_for(special[2].strip())
-    return ast.parse("\n".join(lines), name)
+            failure = e  # a UsageError raised here would show it as its context
+        at = (failure.lineno or 0) - 1
+        line = lines[at] if 0 <= at < len(lines) else ""
+        is_replaced = "__magics__" in line
+        statement = None if is_replaced else _statement_for(line.strip())
+        if statement is None:
+            raise failure
+        lines[at] = line.removesuffix(line.lstrip()) + statement
+        code = "\n".join(lines)
+    return ast.parse(code, name), code
 
 
-def _statement_for(line: str) -> str:
+def _statement_for(line: str) -> str | None:
     if _NEEDLESS.match(line):
         return "pass"
-    if line.startswith("!") or _INSTALLS.match(line):
-        return f"__run_special__({line!r})"
-    msg = (
-        f"{line.split(maxsplit=1)[0]} is a magic of IPython, and this is plain Python; leave it out"
-    )
-    raise UsageError(msg)
+    if _INSTALLS.match(line):
+        return f"__magics__.skip_install({line!r})"
+    question = _QUESTION.fullmatch(line)
+    if question is not None and "?" in line:
+        return f"__magics__.describe({question[2]}, with_source={'??' in line})"
+    special = _SPECIAL.fullmatch(line)
+    if special is None:
+        return None
+    target, line = special["target"] or "", special["line"]
+    magic, _, rest = line.partition(" ")
+    if line.startswith("!") or magic == "%ls":
+        return f"{target}__magics__.{'shell_lines' if target else 'shell'}({line[1:]!r})"
+    if magic not in _LINE_MAGICS:
+        raise _unknown(magic)
+    return f"{target}__magics__.{_LINE_MAGICS[magic]}({rest.strip()!r})"
+
+
+def _unknown(magic: str) -> UsageError:
+    return UsageError(f"{magic} is a magic of IPython that this interpreter lacks; leave it out")
 
 
 def _is_muted(code: str, last: ast.stmt) -> bool:

@@ -15,6 +15,7 @@ from typing import Any, Final
 import msgspec
 
 from snakepit import errors
+from snakepit._interpreter.confined import paths
 from snakepit._interpreter.messages import MAX_LISTED
 from snakepit._interpreter.plain import cut
 from snakepit._interpreter.results import Variable
@@ -37,6 +38,8 @@ class Surroundings(msgspec.Struct):
     paths: list[str]
     """What cells have added to sys.path. These and cwd are relative if they are in the folder."""
     cwd: str
+    folder: str = ""
+    futures: int = 0
 
 
 class Workspace:
@@ -45,6 +48,9 @@ class Workspace:
     def __init__(self, folder: Path) -> None:
         """Makes an empty namespace, whose cells can import from the folder."""
         self.folder = folder.resolve()
+        paths.folder = str(self.folder)
+        self.futures = 0
+        """The compiler's flags for what cells have imported from __future__."""
         self.cells = 0
         """How many cells have run."""
         self.imports: dict[str, None] = {}
@@ -99,11 +105,13 @@ class Workspace:
             cwd = self._relative(str(Path.cwd()))
         except OSError:  # it's removed
             cwd = "."
-        return Surroundings(self.cells, self._sources, imports, added, cwd)
+        return Surroundings(
+            self.cells, self._sources, imports, added, cwd, str(self.folder), self.futures
+        )
 
     def adopt(self, found: Surroundings) -> None:
         """Takes a checkpoint's surroundings. The caller imports its modules."""
-        self.cells = found.cells
+        self.cells, self.futures = found.cells, found.futures
         self.imports = dict.fromkeys(found.imports)
         for name, source in found.sources.items():
             self.add_source(name, source)

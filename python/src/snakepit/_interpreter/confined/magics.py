@@ -1,0 +1,146 @@
+"""What IPython's lines do when they run. `source` turns such a line into a call of this module."""
+
+from __future__ import annotations
+
+import ast
+import contextlib
+import inspect
+import os
+import re
+import subprocess
+import sys
+import time
+import timeit
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+_FIELD: Final = re.compile(r"\{\{|\}\}|\$\$|\$\{[^{}]*\}|\{(?P<code>[^{}]+)\}|\$(?P<name>\w+)")
+_TIMEIT_OPTION: Final = re.compile(r"-(?:([nrp]) *(\d+)|[qo]+)(?:\s+|$)")
+_UNITS: Final = (("s", 1.0), ("ms", 1e-3), ("µs", 1e-6))
+
+
+def skip_install(line: str) -> None:
+    """Stands for a line like ``!pip install``."""
+    text = "packages can't be installed from a cell; import those that the pool has"
+    sys.stderr.write(f"Skipped `{line}`: {text}.\n")
+
+
+def shell(command: str) -> None:
+    """Runs ``!command``."""
+    _run(_expanded(command, _names_of_caller()), None)
+
+
+def shell_lines(command: str) -> list[str]:
+    """Runs ``x = !command``, and gives the lines of its output."""
+    return _run(_expanded(command, _names_of_caller()), subprocess.PIPE).splitlines()
+
+
+def script(program: str, body: str) -> None:
+    """Runs ``%%bash`` or ``%%sh``."""
+    _tell_status(subprocess.run([program, "-c", body], check=False).returncode)  # noqa: S603
+
+
+def write_file(line: str, body: str) -> None:
+    """Runs ``%%writefile``."""
+    name = _expanded(line.removeprefix("-a "), _names_of_caller()).strip().strip("'\"")
+    with Path(name).open("a" if line.startswith("-a ") else "w", encoding="utf-8") as file:
+        file.write(body if body.endswith("\n") else body + "\n")
+
+
+def change_folder(line: str) -> None:
+    """Runs ``%cd``."""
+    os.chdir(Path(_expanded(line, _names_of_caller()).strip("'\"") or "~").expanduser())
+
+
+def working_folder(_line: str) -> str:
+    """Runs ``%pwd``."""
+    return str(Path.cwd())
+
+
+def describe(value: Any, *, with_source: bool) -> None:
+    """Runs ``value?`` or ``value??``."""
+    lines = [f"Type: {type(value).__name__}"]
+    with contextlib.suppress(TypeError, ValueError):
+        lines.append(f"Signature: {getattr(value, '__name__', '')}{inspect.signature(value)}")
+    text = inspect.getdoc(value) or "It has no docstring."
+    if with_source:
+        with contextlib.suppress(TypeError, OSError):
+            text = inspect.getsource(value)
+    sys.stdout.write("\n".join([*lines, text, ""]))
+
+
+@contextlib.contextmanager
+def timed() -> Iterator[None]:
+    """Prints the time of ``%time`` and ``%%time``."""
+    wall, cpu = time.perf_counter(), time.process_time()
+    yield
+    wall, cpu = time.perf_counter() - wall, time.process_time() - cpu
+    sys.stdout.write(f"CPU times: total: {_duration(cpu)}\nWall time: {_duration(wall)}\n")
+
+
+def time_once(code: str) -> Any:
+    """Runs ``%time``, and gives the value of an expression."""
+    frame = sys._getframe(1)  # noqa: SLF001  the cell's
+    is_expression = [type(node) for node in ast.parse(code).body] == [ast.Expr]
+    compiled = compile(code, "<timed>", "eval" if is_expression else "exec", dont_inherit=True)
+    with timed():
+        return eval(compiled, frame.f_globals, frame.f_locals)  # noqa: S307  the cell's own code
+
+
+def time_often(line: str, body: str | None = None) -> None:
+    """Runs ``%timeit``, or ``%%timeit``, whose line is the set-up."""
+    options = {}
+    while option := _TIMEIT_OPTION.match(line):
+        options[option[1]] = int(option[2] or 0)
+        line = line[option.end() :]
+    code, setup = (line, "") if body is None else (body, line)
+    timer = timeit.Timer(code, setup or "pass", globals=_names_of_caller())
+    loops, runs = options.get("n") or timer.autorange()[0], options.get("r") or 7
+    times = [total / loops for total in timer.repeat(runs, loops)]
+    mean = sum(times) / runs
+    deviation = (sum((each - mean) ** 2 for each in times) / runs) ** 0.5
+    counts = f"mean ± std. dev. of {runs} runs, {loops:,} loops each"
+    sys.stdout.write(f"{_duration(mean)} ± {_duration(deviation)} per loop ({counts})\n")
+
+
+def _names_of_caller() -> dict[str, Any]:
+    frame = sys._getframe(2)  # noqa: SLF001  the cell's
+    return {**frame.f_globals, **frame.f_locals}
+
+
+def _expanded(command: str, names: dict[str, Any]) -> str:
+    """Fills in ``{expression}`` and ``$variable``. What isn't Python's is left to the shell."""
+
+    def fill(field: re.Match[str]) -> str:
+        if field["code"]:
+            with contextlib.suppress(Exception):
+                return str(eval(field["code"], names))  # noqa: S307  the cell's own code
+        is_quoted = command.count("'", 0, field.start()) % 2 == 1
+        if field["name"] in names and not is_quoted:
+            return str(names[field["name"]])
+        is_escape = field[0] == "$$" or (field[0] in ("{{", "}}") and "{{" in command)
+        return field[0][0] if is_escape else field[0]
+
+    return _FIELD.sub(fill, command)
+
+
+def _run(command: str, output: int | None) -> str:
+    errors = None if output is None else subprocess.STDOUT
+    done = subprocess.run(command, shell=True, check=False, stdout=output, stderr=errors)  # noqa: S602
+    _tell_status(done.returncode)
+    return (done.stdout or b"").decode(errors="replace")
+
+
+def _tell_status(status: int) -> None:
+    if status > 0:
+        sys.stderr.write(f"The command has exited with status {status}.\n")
+    elif status < 0:
+        sys.stderr.write(f"The command was ended by signal {-status}.\n")
+
+
+def _duration(seconds: float) -> str:
+    unit, size = next((pair for pair in _UNITS if seconds >= pair[1]), ("ns", 1e-9))
+    return f"{float(f'{seconds / size:.3g}'):g} {unit}"

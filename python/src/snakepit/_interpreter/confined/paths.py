@@ -1,0 +1,78 @@
+"""Lets variables go on naming and mapping the session's files when its folder has another path.
+
+Checkpoints name this module's functions.
+"""
+
+from __future__ import annotations
+
+import mmap
+import sys
+from pathlib import Path, PurePath
+from typing import Any, Final
+
+_MAX_PATH: Final = 4096
+
+folder = ""
+"""The path of the session's folder in this process."""
+
+
+def below_folder(text: str) -> str | None:
+    """Gives what follows the folder's path, if the whole text is a path in the folder."""
+    if not text.startswith(folder) or len(text) > _MAX_PATH or "\n" in text:
+        return None
+    rest = text[len(folder) :]
+    return rest if rest[:1] in ("", "/") else None
+
+
+def in_folder(rest: str) -> str:
+    """Undoes below_folder."""
+    return folder + rest
+
+
+def reduce(value: Any) -> tuple[Any, ...] | None:
+    """Reduces a Path in the folder, and an array that maps a file. Gives None for all else."""
+    kind = type(value)
+    if issubclass(kind, PurePath) and kind.__reduce__ is PurePath.__reduce__:
+        return None if below_folder(str(value)) is None else (kind, (str(value),))
+    numpy = sys.modules.get("numpy")
+    if numpy is None or kind not in (numpy.ndarray, numpy.memmap):
+        return None
+    whole = value
+    while isinstance(whole.base, numpy.ndarray):
+        whole = whole.base
+    if not _maps_a_file(whole):
+        return None
+    if value is whole:
+        mode = "r" if whole.mode == "r" else "r+"  # w+ would empty the file
+        order = "C" if whole.flags.c_contiguous else "F"
+        layout = whole.dtype, mode, whole.offset, whole.shape, order
+        return map_file, (whole.filename, whole.offset + whole.nbytes, layout)
+    layout_of_view = value.shape, value.dtype, value.ctypes.data - whole.ctypes.data, value.strides
+    return view_of, (whole, kind, layout_of_view, value.flags.writeable)
+
+
+def map_file(name: str | Path, size: int, layout: tuple[Any, ...]) -> Any:
+    """Maps a file again. numpy would fill one that is too short with zeros."""
+    import numpy as np  # noqa: PLC0415  only sessions with such arrays have it
+
+    if Path(name).stat().st_size < size:
+        msg = f"{name} is shorter than the array that has mapped it"
+        raise ValueError(msg)
+    return np.memmap(name, *layout)
+
+
+def view_of(whole: Any, kind: type, layout: tuple[Any, ...], is_writable: bool) -> Any:
+    """Makes a view of a mapped array."""
+    shape, dtype, offset, strides = layout
+    view = sys.modules["numpy"].ndarray.__new__(kind, shape, dtype, whole, offset, strides)
+    if kind is type(whole):
+        vars(view).update(vars(whole))  # for flush
+    view.flags.writeable = is_writable
+    return view
+
+
+def _maps_a_file(array: Any) -> bool:
+    """A copy is right for an array whose writes reach no file, or one that nobody can open."""
+    name = getattr(array, "filename", None)
+    is_shared = isinstance(array.base, mmap.mmap) and name is not None and array.mode != "c"
+    return is_shared and Path(str(name)).exists()

@@ -1,0 +1,146 @@
+"""Variables of builtin:interpreter behave in another worker as they did in the first."""
+
+import sys
+
+import pytest
+
+from interpreter_host import notebook
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
+
+# A cell before the checkpoint, and an expression that is true after it.
+CASES = {
+    "methods of a module's generator": (
+        (
+            "import random, numpy as np\nfrom random import randint, random as uniform\n"
+            "from numpy.random import rand\nheld = [random.choice]"
+        ),
+        (
+            "len({(random.seed(2), np.random.seed(2), randint(0, 10**6), uniform(), rand(),"
+            " held[0](range(10**6))) for _ in range(2)}) == 1"
+        ),
+    ),
+    "objects of modules": (
+        "import os, sys\nfrom os import environ\nfrom sys import path, stdout\nboth = {1: [path]}",
+        "environ is os.environ and path is both[1][0] is sys.path and stdout is sys.stdout",
+    ),
+    "objects of a late import": (
+        (
+            "open('mine.py', 'w').write('table = {}; slot = None; get = lambda: table')\n"
+            "import mine; from mine import table, get; mine.slot = given = [1]"
+        ),
+        "table is mine.table is get() and given == [1]",
+    ),
+    "paths": (
+        (
+            "from pathlib import Path\nout = Path.cwd() / 'out'; out.mkdir()\n"
+            "(out / 'a').touch()\n"
+            "texts = {str(out / 'a'): os.getcwd()}; sibling = os.getcwd() + '2'"
+        ),
+        (
+            "list(out.glob('*')) == [Path.cwd() / 'out/a']"
+            " and texts == {str(out / 'a'): os.getcwd()}"
+            " and not sibling.startswith(os.getcwd())"
+        ),
+    ),
+    "mapped arrays": (
+        (
+            "m = np.memmap('m', 'u1', 'w+', offset=1, shape=(2, 2), order='F'); m[0, 0] = 1\n"
+            "row, flat = m[1, ::-1], np.asarray(m)[0]; private = np.memmap('m', mode='c')\n"
+            "private[0] = 9"
+        ),
+        (
+            "(row.put(0, 4), flat.put(1, 3), row.flush(), m.flush())"
+            " and open('m', 'rb').read() == bytes([0, 1, 0, 3, 4]) and private[0] == 9"
+        ),
+    ),
+    "functools": (
+        """import functools
+@functools.singledispatch
+def kind(x): return 'any'
+@kind.register
+def _kind(x: int): return 'int'
+class Lazy:
+    @functools.cached_property
+    def z(self): return []
+    @functools.singledispatchmethod
+    def of(self, x): return 'any'
+    @of.register
+    def _of(self, x: int): return 'int'
+lazy = Lazy()""",
+        (
+            "lazy.z is lazy.z and [kind(1), kind(''), lazy.of(1), lazy.of(''), kind.__name__]"
+            " == ['int', 'any', 'int', 'any', 'kind']"
+        ),
+    ),
+    "hooks of classes": (
+        """import abc
+registry = {}
+class Meta(abc.ABCMeta):
+    made = []
+    def __new__(meta, name, bases, names, **more):
+        Meta.made.append(name)
+        return super().__new__(meta, name, bases, names, **more)
+    def __init__(kind, *_, **__): kind.count = len(Meta.made)
+class Plugin(metaclass=Meta):
+    children = []
+    def __init_subclass__(kind, key):
+        registry[key] = kind; Plugin.children.append(kind)
+class Csv(Plugin, key='csv'): pass
+registry = {'first': Csv} | registry; plugin = Csv()""",
+        (
+            "Meta('New', (Plugin,), {}, key='new').count == 3 and Csv.count == 2"
+            " and Plugin.children == [type(plugin), registry['new']] and registry['csv'] is Csv"
+        ),
+    ),
+    "exceptions": (
+        """class Refused(Exception):
+    def __init__(self, code, *, why): super().__init__(f'{code}: {why}'); self.code = code
+refused, missing = Refused(4, why='no'), FileNotFoundError(2, 'gone', 'f')
+group = ExceptionGroup('all', [refused])""",
+        (
+            "(str(refused), refused.code, missing.filename) == ('4: no', 4, 'f')"
+            " and group.exceptions[0] is refused"
+        ),
+    ),
+    "futures": ("from __future__ import annotations", "True\nunknown: Nope = 1\nTrue"),
+}
+DAMAGED = """
+class Bad:
+    def __reduce__(self): return int, ('x',)
+bad = [Bad()]; numbers = (n for n in [1])
+"""
+
+
+@pytest.fixture(scope="module", params=["", DAMAGED], ids=["whole", "salvaged"])
+def woken(request):
+    with notebook() as first, notebook() as second:
+        for code in (*(before for before, _ in CASES.values()), request.param):
+            first.value(code)
+        first.save()
+        second.chunks, second.checkpoint = first.chunks, first.checkpoint
+        second.news, second.is_damaged = second.run("1"), bool(request.param)
+        yield second
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_variables_behave_as_before(woken, case):
+    assert woken.value(CASES[case][1]) is True
+
+
+def test_notes_tell_what_has_changed_and_why(woken):
+    notes = " ".join(woken.news.notes)
+    assert woken.news.not_kept == (["numbers", "bad"] if woken.is_damaged else []), notes
+    assert f"folder is now {woken.files.resolve()}." in notes
+    assert "as a new import makes them: environ, path, stdout, table." in notes
+    assert ("numbers (TypeError: cannot pickle 'generator'" in notes) == woken.is_damaged
+    assert ("bad (ValueError: invalid literal" in notes) == woken.is_damaged
+
+
+def test_each_checkpoint_has_the_writes_to_a_mapped_file():
+    with notebook() as nb:
+        nb.value("import numpy as np; m = np.memmap('m', mode='w+', shape=9 << 20); m[0] = 1")
+        nb.save()
+        nb.value("m[0] = 2")
+        nb.sleep()
+        assert nb.value("int(m[0])") == 2
