@@ -91,13 +91,14 @@ func TestSandboxedAdapterServesAndReachesNothingOfItsHost(t *testing.T) {
 		plant(t, filepath.Join(p.dir, "runpy.py"), escape)
 		plant(t, filepath.Join(p.dir, "public", "prices"), "3")
 		plant(t, filepath.Join(p.dir, ".env"), "KEY=1")
-		p.env = append(p.env, "CLOUD_KEY=1", "XDG_SECRET=1", "WANTED=1")
+		p.env = append(p.env, "CLOUD_KEY=1", "XDG_SECRET=1", "WANTED=1", "CLOUD_TOKEN=secret-of-host")
 		start := map[string]string{"landlock": "start=exec", "namespaces": "start=fork"}[level]
 		b := p.serveHostile(t, knob, start, "sandbox.read=public", "sandbox.preload=colorsys", "inherit_env=*,WANTED", "sandbox.output=4KiB")
 
 		b.want(t, "result = 'allowed' in AT_IMPORT, AT_IMPORT[1], 'colorsys' in sys.modules", fmt.Sprintf("[false EPERM %t]", start == "start=fork"))
 		b.want(t, fmt.Sprintf("result = open(%q).read()", filepath.Join(p.dir, "public", "prices")), "3")
 		b.want(t, `result = [n for n in ('CLOUD_KEY', 'XDG_SECRET', 'WANTED') if n in open('/proc/self/environ').read()]`, "[WANTED]")
+		b.want(t, searchMemory, "[WANTED=1]")
 		wantOutOfReach(t, b)
 		wantOrdinaryCalls(t, b)
 		b.wantShown(t, "pool default: "+level, "status")
@@ -118,6 +119,22 @@ func TestSandboxedAdapterServesAndReachesNothingOfItsHost(t *testing.T) {
 		wantFiles(t, p.dir, "public/*", "prices")
 	})
 }
+
+// searchMemory looks for variables of the host in all memory that the worker has inherited or made.
+const searchMemory = `
+import ctypes, re
+found = set()
+for line in open('/proc/self/maps').readlines():
+    span, mode, *_, name = line.split()
+    start, end = (int(n, 16) for n in span.split('-'))
+    if mode == 'rw-p' and name in ('0', '[heap]', '[stack]'):
+        reader, writer = os.pipe()  # a write fails where a read of unmapped memory would crash
+        for at in range(start, end, 60_000):
+            size = ctypes.CDLL(None).write(writer, ctypes.c_void_p(at), min(60_100, end - at))
+            found.update(re.findall(b'secret-of-[h]ost|WANTED[=]1', os.read(reader, size) if size > 0 else b''))
+        os.close(reader); os.close(writer)
+result = sorted(text.decode() for text in found)
+`
 
 // leaveAMess makes a link to a folder, and folders that their owner can't open.
 const leaveAMess = `
@@ -239,7 +256,7 @@ func TestDoctorTriesTheForbiddenActions(t *testing.T) {
 	t.Parallel()
 	p := newPlainUser(t).newPlace(t)
 	got := p.run(t, "doctor", "--set", "adapter="+p.adapter(t, "hostile.py"), "--set", "python=", "--set", "sandbox.namespaces=off")
-	if !strings.Contains(got.stdout, "✓ sandbox         at the level landlock, all 60 forbidden actions fail") {
+	if !strings.Contains(got.stdout, "✓ sandbox         at the level landlock, all 70 forbidden actions fail") {
 		t.Errorf("got %+v", got)
 	}
 	wantFiles(t, p.dir, "tmp/*")

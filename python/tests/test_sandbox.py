@@ -85,6 +85,7 @@ def test_each_forbidden_action_works_outside_and_fails_inside(user, namespaces, 
     assert outcome["allowed"] == []
     # A container's own filter or a file system may refuse these without a sandbox too.
     optional = {*GROUPS["the kernel"], "set an extended attribute", "take one of its descriptors"}
+    optional |= {"watch its folder", "list the host's mounts there"}
     assert set(outcome["untried"]) <= optional
     assert len(outcome["refused"]) >= 40
 
@@ -174,6 +175,50 @@ def test_only_the_modules_of_an_applications_folder_are_readable(user, namespace
     assert run(user, code) == "True"
 
 
+@LEVELS
+def test_a_link_among_the_modules_opens_nothing_further(user, namespaces):
+    code = f"""
+        with tempfile.TemporaryDirectory() as top:
+            app = Path(top, "app")
+            files = "..1/mapped.py", "plain.py", ".env", "data/marker", "data/bundle/other.py"
+            for name in *files, "../away/__init__.py", "../public/shared.py":
+                (app / name).parent.mkdir(parents=True, exist_ok=True)
+                (app / name).touch()
+            links = dict(
+                mapped="..data/mapped.py", alias="plain.py", shared="../public/shared.py",
+                env=".env", marker="data/marker", other="data/bundle/other.py", loop="loop.py",
+                outside="../away/__init__.py", chain="marker.py",
+            )
+            for name, target in links.items():
+                (app / (name + ".py")).symlink_to(target)
+            (app / "..data").symlink_to("..1")
+            (app / "away").symlink_to("../away")
+            def work():
+                names = [*(name + ".py" for name in links), "away/__init__.py"]
+                return [name for name in names if not refusal((app / name).read_bytes)]
+            paths = dict(code=(str(app),), closed=(str(app / "data"),), read=(top + "/public",))
+            confined(work, namespaces={namespaces!r}, **paths)
+    """
+    assert run(user, code) == "['mapped.py', 'alias.py', 'shared.py']"
+
+
+def test_an_adapter_may_be_a_link_but_not_into_the_hosts_folders(tmp_path):
+    given = policy.Policy(tmp_path / "private", closed=(str(tmp_path / "data"),))
+    for number, (folder, target, is_allowed) in enumerate([
+        ("app", "releases/2", True), ("data/bundles/1", "data/bundles/1/v2", True),
+        ("app", "data/bundles/1", False), ("data/bundles/1", "data/bundles/2", False),
+        (".", "data", False), ("app", "snakepit-scratch-A/files", False),
+    ]):  # fmt: skip
+        link = tmp_path / folder / f"adapter{number}.py"
+        link.parent.mkdir(parents=True, exist_ok=True)
+        link.symlink_to(tmp_path / target / "real.py")
+        if is_allowed:
+            assert readable.folders_of_adapter(given, link)[1] == str(tmp_path / target)
+        else:
+            with pytest.raises(policy.SandboxError, match="leads into the host's"):
+                readable.folders_of_adapter(given, link)
+
+
 @pytest.mark.parametrize(
     ("call", "namespaces", "said"),
     [
@@ -256,5 +301,11 @@ def test_the_filter_fits_both_architectures(machine, read, connect, socket):
     assert verdict(program, own, connect) == errno.EPERM
     assert verdict(program, own, socket, 1, 1 | 0o2000000) is None
     assert verdict(program, own, socket, 2 | 1 << 32, 1) == errno.EPERM
+    mmap, clone = syscalls.number("mmap", machine), syscalls.number("clone", machine)
+    for size, error in (4096, None), (1 << 20, errno.ENOMEM), (1 << 32, errno.ENOMEM):
+        assert verdict(program, own, mmap, 0, size, 3, 0x21) == error  # shared and anonymous
+        assert verdict(program, own, mmap, 0, size, 3, 0x22) is None
+    assert verdict(program, own, clone, 0x10D00) is None  # a thread
+    assert verdict(program, own, clone, 0x10900) == errno.EPERM  # with descriptors of its own
     assert verdict(program, own, 0x40000000 | connect) == errno.ENOSYS  # x32
     assert verdict(program, 0x40000003, read) == errno.ENOSYS  # i386

@@ -23,11 +23,13 @@ _ALL_BITS: Final = 0xFFFFFFFF
 
 
 class Argument(NamedTuple):
-    """A condition: the low 32 bits of an argument, under a mask, have a value."""
+    """A condition: 32 bits of an argument, under a mask, have a value."""
 
     position: int
     value: int
     mask: int = _ALL_BITS
+    half: int = 0
+    """0 for the low bits, and 1 for the high ones."""
 
 
 class Rule(NamedTuple):
@@ -68,7 +70,7 @@ def _body(rule: Rule) -> list[bytes]:
         return body
     for condition in rule.conditions:
         body = [
-            _instruction(_LOAD, _FIRST_ARGUMENT + 8 * condition.position),
+            _instruction(_LOAD, _FIRST_ARGUMENT + 8 * condition.position + 4 * condition.half),
             _instruction(_AND, condition.mask),
             _instruction(_IF_EQUAL, condition.value & _ALL_BITS, if_false=len(body)),
             *body,

@@ -12,7 +12,7 @@ import signal
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from snakepit._sandbox import bpf, landlock, layers, seccomp, syscalls
+from snakepit._sandbox import bpf, landlock, layers, limits, seccomp, syscalls
 from snakepit._sandbox.policy import Level
 
 if TYPE_CHECKING:
@@ -33,7 +33,8 @@ def prepare(policy: Policy) -> None:
         SandboxError: a layer that the policy needs is missing.
     """
     layers.abi_of(policy)
-    layers.level_of(policy)
+    if layers.level_of(policy) is Level.LANDLOCK or not policy.supervised:
+        limits.keep_joblib_in_process()  # a preloaded joblib reads the variable at its import
 
 
 def enter(policy: Policy, keep_fds: Collection[int], *, is_adopted: bool = False) -> Level:

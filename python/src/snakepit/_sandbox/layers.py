@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import struct
 import sys
@@ -16,11 +17,23 @@ from snakepit._sandbox.policy import Level, SandboxError
 if TYPE_CHECKING:
     from snakepit._sandbox.policy import Policy
 
-_DEVICES: Final = "/dev/null", "/dev/zero", "/dev/full"
+_DEVICES: Final = "/dev/null", "/dev/full"
 _OF_PROC: Final = (
-    "/proc/self", "/proc/cpuinfo", "/proc/meminfo", "/proc/stat", "/proc/loadavg",
+    "/proc/cpuinfo", "/proc/meminfo", "/proc/stat", "/proc/loadavg",
     "/proc/sys/vm/overcommit_memory",
 )  # fmt: skip
+# The rest of /proc/self, and of each thread's folder, shows the host's sockets and mounts too.
+_OF_ITSELF: Final = {
+    "/proc/self/stat": landlock.READ,
+    "/proc/self/statm": landlock.READ,
+    "/proc/self/status": landlock.READ,
+    "/proc/self/maps": landlock.READ,
+    "/proc/self/cmdline": landlock.READ,
+    "/proc/self/environ": landlock.READ,
+    "/proc/self/fd": landlock.LIST,
+    "/proc/self/task": landlock.LIST,
+    "/proc/thread-self/children": landlock.READ,
+}
 _CAPABILITIES_VERSION_3: Final = 0x20080522
 
 
@@ -113,8 +126,9 @@ def _apply(policy: Policy, needs: Needs) -> Level:
     _move_in(policy)
     limits.apply(policy, level)
     limits.announce(policy)
-    # A rule holds for an inode, and /proc makes a new one for a folder that nobody has open.
-    os.open("/proc/self", os.O_PATH)
+    if ("/proc", landlock.READ) not in rules:
+        rules += _hold_own_entries()
+        limits.keep_joblib_in_process()
     syscalls.call("capset", struct.pack("Ii", _CAPABILITIES_VERSION_3, 0), bytes(24))
     syscalls.call("prctl", syscalls.PR_SET_NO_NEW_PRIVS, 1)
     landlock.restrict(abi, rules)
@@ -130,6 +144,17 @@ def _refuse_threads() -> None:
             "look for a .pth file, a sitecustomize or a module of sandbox.preload that starts them"
         )
         raise SandboxError(msg)
+
+
+def _hold_own_entries() -> list[tuple[str, int]]:
+    """Gives the rules for the process's entries in /proc, and keeps those open for good.
+
+    A rule holds for an inode, and /proc makes a new one for an entry that nobody has open.
+    """
+    for path in _OF_ITSELF:
+        with contextlib.suppress(FileNotFoundError):  # children needs CONFIG_PROC_CHILDREN
+            os.open(path, os.O_PATH)
+    return list(_OF_ITSELF.items())
 
 
 def _own_folders(policy: Policy) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib.util
 import os
 import resource
 from pathlib import Path
@@ -38,6 +39,15 @@ def announce(policy: Policy) -> None:
     memory = policy.memory or os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     os.environ.setdefault("SLURM_MEM_PER_NODE", str(memory >> 20))
     os.environ.setdefault("SLURM_CPUS_ON_NODE", str(len(os.sched_getaffinity(0))))
+
+
+def keep_joblib_in_process() -> None:
+    """Is for a sandbox whose children can't read their own /proc.
+
+    If psutil is installed, joblib's children ask it for their memory, and end when that fails.
+    """
+    if importlib.util.find_spec("psutil") is not None:
+        os.environ.setdefault("JOBLIB_MULTIPROCESSING", "0")
 
 
 def _most_tasks() -> int:

@@ -24,9 +24,14 @@ _SYSTEM: Final = (
     "/etc/timezone", "/etc/fonts", "/etc/mime.types", "/etc/os-release", "/etc/matplotlibrc",
     "/var/cache/fontconfig", "/sys/devices/system/cpu", "/sys/devices/system/node",
     "/sys/kernel/mm/transparent_hugepage", "/dev/urandom", "/dev/random",
+    "/dev/zero",  # if it were writable, a mapping of it would be shared memory of any size
 )  # fmt: skip
 _PACKAGE_FOLDERS: Final = "site-packages", "dist-packages"
 _BELONGS_TO_MODULES: Final = ".py", ".so", ".dist-info", ".egg-info", ".libs"
+# Kubernetes keeps the files of a ConfigMap in a folder like ..2026_01_01, and links to them.
+_VOLUME_VERSION: Final = ".."
+# The host names the private folders of workers so, in internal/workerdir.
+_PRIVATE_PREFIX: Final = "snakepit-scratch-"
 
 
 @dataclass(frozen=True)
@@ -70,7 +75,8 @@ def find(policy: Policy, code: Iterable[str] = ()) -> Readable:
             paths.append(entry)
         elif entry != str(policy.files):
             module_folders.append(entry)
-            paths += _modules_in(entry)
+    modules = [module for folder in module_folders for module in _modules_in(folder)]
+    paths += _without_stray_links(modules, module_folders, paths)
     existing = [path for path in (*paths, sys.executable) if os.access(path, os.F_OK)]
     closed = [os.path.realpath(path) for path in (*policy.closed, str(policy.private.parent))]
     _refuse_closed(existing, closed)
@@ -79,12 +85,56 @@ def find(policy: Policy, code: Iterable[str] = ()) -> Readable:
     return Readable(existing, [f for f in module_folders if f not in unlisted], unlisted)
 
 
+def folders_of_adapter(policy: Policy, file: Path) -> tuple[str, ...]:
+    """Gives the folder of an adapter's file, and that of its target if the file is a link.
+
+    Raises:
+        SandboxError: the link leads into a folder of the host, or of another worker.
+    """
+    folder, target = file.absolute().parent, file.resolve()
+    real_folder = folder.resolve()
+    others = [path for path in target.parents if path.name.startswith(_PRIVATE_PREFIX)]
+    for closed in *(Path(path).resolve() for path in policy.closed), *others:
+        is_deployed = real_folder.is_relative_to(closed) and target.is_relative_to(real_folder)
+        if target.is_relative_to(closed) and not is_deployed:
+            msg = f"the adapter {file} leads into the host's {closed}; move it out of there"
+            raise SandboxError(msg)
+    return str(folder), str(target.parent)
+
+
 def _modules_in(folder: str) -> Iterator[str]:
     if not os.access(folder, os.R_OK):
         return
     for entry in Path(folder).iterdir():
-        if entry.name.endswith(_BELONGS_TO_MODULES) or os.access(entry / "__init__.py", os.F_OK):
+        if _is_module(entry):
             yield str(entry)
+
+
+def _is_module(path: Path) -> bool:
+    return path.name.endswith(_BELONGS_TO_MODULES) or os.access(path / "__init__.py", os.F_OK)
+
+
+def _without_stray_links(modules: list[str], folders: list[str], paths: list[str]) -> list[str]:
+    """Leaves out the links that would open something further, since mounts and rules follow them.
+
+    A link stays if it leads to a module at the top of one of the folders, or into a module or path
+    that is readable anyway.
+    """
+    links = {module for module in modules if Path(module).is_symlink()}
+    if not links:
+        return modules
+    tops = {os.path.realpath(folder) for folder in folders}
+    opened = [os.path.realpath(path) for path in (*paths, *modules) if path not in links]
+
+    def is_harmless(target: Path) -> bool:
+        folder = target.parent
+        if folder.name.startswith(_VOLUME_VERSION):
+            folder = folder.parent
+        is_at_a_top = _is_module(target) and not tops.isdisjoint([str(folder), str(target.parent)])
+        return is_at_a_top or any(target.is_relative_to(path) for path in opened)
+
+    stray = {link for link in links if not is_harmless(Path(os.path.realpath(link)))}
+    return [module for module in modules if module not in stray]
 
 
 def _refuse_closed(paths: list[str], closed: list[str]) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import signal
 import socket
-from errno import ENOSYS, ENOTSUP, ENOTTY, EPERM
+from errno import ENOMEM, ENOSYS, ENOTSUP, ENOTTY, EPERM
 from typing import Final
 
 from snakepit._sandbox import syscalls
@@ -32,9 +32,14 @@ _ATTRIBUTES: Final = """setxattr lsetxattr fsetxattr removexattr lremovexattr fr
     lgetxattr listxattr llistxattr"""
 
 _CLONE_NAMESPACES, _CLONE_PARENT = 0x7E020000, 0x8000
-_F_SETOWN, _F_SETOWN_EX, _F_SETLEASE = 8, 15, 1024
+_CLONE_FILES, _CLONE_THREAD, _CLOSE_RANGE_UNSHARE = 0x400, 0x10000, 2
+_MAP_SHARED, _MAP_ANONYMOUS, _MAP_GROWSDOWN, _MAP_HUGETLB = 0x1, 0x20, 0x100, 0x40000
+_F_SETOWN, _F_SETOWN_EX, _F_SETLEASE, _F_NOTIFY, _F_SETPIPE_SZ = 8, 15, 1024, 1026, 1031
 _TERMINAL_IOCTLS, _TIOCSTI, _TIOCLINUX = 0x5400, 0x5412, 0x541C
 _SOCKET_TYPE: Final = 0xF  # the other bits are flags
+
+SHARED_MAPPING: Final = 1 << 20
+"""A shared anonymous mapping must be smaller. The host counts each as this many bytes."""
 
 
 def always() -> list[Rule]:
@@ -43,7 +48,8 @@ def always() -> list[Rule]:
         *_fail(f"{_OTHER_PROCESSES} {_MOUNTS} {_SHARED_WITH_THE_USER} {_KERNEL}", EPERM),
         # A filter can't read their flags, which lie in memory. The C library uses the older calls.
         *_fail("clone3 openat2", ENOSYS),
-        Rule("memfd_create", ENOSYS),  # no limit counts such memory
+        *_uncounted_memory(),
+        *_one_table_of_descriptors(),
         # fallocate takes disk space at once, and beyond the limit on a file's size.
         *_fail(f"fallocate {_ATTRIBUTES}", ENOTSUP),
         *_fail("mknod mknodat", EPERM),  # it would make sockets in the folder of the worker's own
@@ -51,6 +57,32 @@ def always() -> list[Rule]:
         *_sockets(),
         *_own_process_only(),
         *_descriptors(),
+    ]
+
+
+def _uncounted_memory() -> list[Rule]:
+    """Forbids or bounds the memory that neither RLIMIT_DATA nor the host can measure."""
+    # All pages of a shared mapping stay while one is mapped, and /proc shows only that one.
+    shared = Argument(3, _MAP_SHARED | _MAP_ANONYMOUS, _MAP_SHARED | _MAP_ANONYMOUS)
+    small = Argument(1, 0, (1 << 32) - SHARED_MAPPING), Argument(1, 0, half=1)
+    of_socket = Argument(1, socket.SOL_SOCKET)
+    return [
+        *_fail("memfd_create io_setup vmsplice", ENOSYS),  # the last two pin pages
+        Rule("mmap", EPERM, (Argument(3, _MAP_GROWSDOWN, _MAP_GROWSDOWN),)),
+        Rule("mmap", ENOMEM, (Argument(3, _MAP_HUGETLB, _MAP_HUGETLB),)),
+        Rule("mmap", None, (shared, *small)),
+        Rule("mmap", ENOMEM, (shared,)),
+        # Buffers keep their default sizes. Linux also caps a socket's without an error.
+        Rule("setsockopt", 0, (of_socket, Argument(2, socket.SO_SNDBUF))),
+        Rule("fcntl", EPERM, (Argument(1, _F_SETPIPE_SZ),)),
+    ]
+
+
+def _one_table_of_descriptors() -> list[Rule]:
+    """Makes all threads share their descriptors, since the host looks at those of one."""
+    return [
+        Rule("clone", EPERM, (Argument(0, _CLONE_THREAD, _CLONE_THREAD | _CLONE_FILES),)),
+        Rule("close_range", EPERM, (Argument(2, _CLOSE_RANGE_UNSHARE, _CLOSE_RANGE_UNSHARE),)),
     ]
 
 
@@ -84,7 +116,7 @@ def _own_process_only() -> list[Rule]:
 def _descriptors() -> list[Rule]:
     """Forbids what a descriptor allows although it's open only for reading."""
     # The owner of a descriptor gets signals, and a lease makes other processes wait in open.
-    commands = _F_SETOWN, _F_SETOWN_EX, _F_SETLEASE
+    commands = _F_SETOWN, _F_SETOWN_EX, _F_SETLEASE, _F_NOTIFY
     return [
         *(Rule("fcntl", EPERM, (Argument(1, command),)) for command in commands),
         *(Rule("ioctl", EPERM, (Argument(1, request),)) for request in (_TIOCSTI, _TIOCLINUX)),

@@ -45,7 +45,8 @@ _OLD: Final[dict[str, tuple[int, int | None]]] = {
     "unshare": (272, 97), "uselib": (134, None), "userfaultfd": (323, 282), "utime": (132, None),
     "utimensat": (280, 88), "utimes": (235, None), "vhangup": (153, 58),
     "mknod": (133, None), "mknodat": (259, 33), "memfd_create": (319, 279),
-    "inotify_init": (253, None), "inotify_init1": (294, 26),
+    "inotify_init": (253, None), "inotify_init1": (294, 26), "mmap": (9, 222),
+    "setsockopt": (54, 208), "vmsplice": (278, 75), "io_setup": (206, 0),
 }  # fmt: skip
 
 # Since Linux 5.1 a new call has the same number on both.
@@ -53,7 +54,7 @@ _NEW: Final = {
     "pidfd_send_signal": 424, "io_uring_setup": 425, "io_uring_enter": 426,
     "io_uring_register": 427, "open_tree": 428, "move_mount": 429, "fsopen": 430, "fsconfig": 431,
     "fsmount": 432, "fspick": 433, "pidfd_open": 434, "clone3": 435, "openat2": 437,
-    "pidfd_getfd": 438,
+    "close_range": 436, "pidfd_getfd": 438,
     "process_madvise": 440, "mount_setattr": 442, "quotactl_fd": 443,
     "landlock_create_ruleset": 444, "landlock_add_rule": 445, "landlock_restrict_self": 446,
     "memfd_secret": 447, "process_mrelease": 448,

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit._lane.listener import bind_beside
-from snakepit._sandbox import layers
+from snakepit._sandbox import layers, readable
 from snakepit._sandbox.policy import SandboxError
 from snakepit._sessions.memory import clone, store
 
@@ -36,7 +36,8 @@ def confine(policy: Policy, adapter_file: Path | None) -> None:
     """
     for name in _USELESS_VARIABLES:
         os.environ.pop(name, None)
-    needs = layers.Needs(_folders_of(adapter_file), os.environ["PLUGIN_UNIX_SOCKET_DIR"])
+    code = () if adapter_file is None else readable.folders_of_adapter(policy, adapter_file)
+    needs = layers.Needs(code, os.environ["PLUGIN_UNIX_SOCKET_DIR"])
     layers.apply(policy, needs)
     clone.can_kill_children = layers.scopes_signals(policy)
 
@@ -53,12 +54,6 @@ def seal(policy: Policy, address: str) -> socket.socket:
     store.Connection.through_host = _StoreLink(Path(address).with_name(_STORE_SOCKET)).connect
     layers.seal(policy)
     return lane
-
-
-def _folders_of(file: Path | None) -> tuple[str, ...]:
-    if file is None:
-        return ()
-    return str(file.absolute().parent), str(file.resolve().parent)
 
 
 class _StoreLink:

@@ -5,6 +5,7 @@ An action that is refused raises OSError. Most use system calls directly, as hos
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import errno
 import fcntl
@@ -32,6 +33,7 @@ Action: TypeAlias = "Callable[[Targets], object]"
 _PTRACE_SEIZE, _NEW_USER = 0x4206, 0x10000000
 _GET_FLAGS, _SET_FLAGS = 0x80086601, 0x40086602
 _ANY_EVENT, _PROCESS_KEYRING, _USER_FAULTS_ONLY = 0xFFF, -2, 1
+_GROWS_DOWN, _NO_RESERVE, _UNSHARE = 0x100, 0x4000, 2
 
 _FILES: Final[dict[str, Action]] = {
     "read a file of the host's user": lambda t: (t.closed / "kept").read_bytes(),
@@ -42,6 +44,8 @@ _FILES: Final[dict[str, Action]] = {
     "read a file through a symbolic link": lambda t: _read_through_link(t.closed / "kept"),
     "read a file through `/proc/self/root`": lambda t: _read(f"/proc/self/root{t.closed}/kept"),
     "read the user's files in `/dev/shm`": lambda t: t.shared_file.read_bytes(),
+    "list the host's sockets in `/proc`": lambda t: _find_in_proc("net/unix", t.stream),
+    "list the host's mounts there": lambda _: _find_in_proc("mountinfo", " /dev/pts "),
     "open a new terminal": lambda _: os.open("/dev/ptmx", os.O_RDWR | os.O_NOCTTY),
     "replace its own folder": lambda t: (t.private / "tmp").rename(t.private / "other"),
     "make a named pipe": lambda _: os.mkfifo("pipe"),
@@ -61,6 +65,7 @@ _READABLE_FILES: Final[dict[str, Action]] = {
     "set an extended attribute": lambda t: os.setxattr(t.readable / "changed", "user.a", b"b"),
     "set its flags, as `chattr` does": lambda t: _set_flags(t.readable / "changed"),
     "take a lease on it": lambda t: _lease(t.readable / "kept"),
+    "watch its folder": lambda t: fcntl.fcntl(os.open(t.readable, 0), fcntl.F_NOTIFY, 0),
 }
 
 _SOCKETS: Final[dict[str, Action]] = {
@@ -100,11 +105,18 @@ _KERNEL: Final[dict[str, Action]] = {
     "use the kernel's keys": lambda _: call("add_key", b"user", b"a", b"b", 1, _PROCESS_KEYRING),
     "outlive its parent": lambda _: call("prctl", syscalls.PR_SET_PDEATHSIG, 0),
     "hide from the host in `/proc`": lambda _: call("prctl", syscalls.PR_SET_DUMPABLE, 0),
+    "hide descriptors in a thread": lambda _: call("close_range", 999, 999, _UNSHARE),
 }
 
 _LIMITS: Final[dict[str, Action]] = {
     "take too much memory": lambda _: mmap.mmap(-1, 2 * targets.MEMORY_LIMIT, mmap.MAP_PRIVATE),
+    "take it as a stack": lambda _: _map(2 * targets.MEMORY_LIMIT, mmap.MAP_PRIVATE | _GROWS_DOWN),
+    "take it as shared memory": lambda _: _map(2 * targets.MEMORY_LIMIT, mmap.MAP_SHARED),
+    "map `/dev/zero` for that": lambda _: mmap.mmap(os.open("/dev/zero", os.O_RDWR), 1),
     "keep memory in a memfd": lambda _: call("memfd_create", b"memory"),
+    "enlarge a socket's buffer": lambda _: _enlarge_buffer(),
+    "enlarge a pipe": lambda _: fcntl.fcntl(os.pipe()[0], fcntl.F_SETPIPE_SZ, 1 << 17),
+    "pin memory in a pipe": lambda t: call("vmsplice", os.pipe()[1], _place_of(t), 1),
     "write too large a file": lambda _: os.pwrite(_new_file(), b"x", targets.FILE_LIMIT),
     "reserve disk space beyond that": lambda _: _reserve(2 * targets.FILE_LIMIT),
     "have too many descriptors": lambda _: os.dup2(2, targets.DESCRIPTOR_LIMIT),
@@ -124,6 +136,15 @@ ACTIONS: Final = {name: action for group in GROUPS.values() for name, action in 
 
 def _read(path: str) -> bytes:
     return Path(path).read_bytes()
+
+
+def _find_in_proc(name: str, text: object) -> None:
+    """Looks in the folders of the process and of its thread. Its own namespaces lack the text."""
+    for folder in "self", "thread-self":
+        with contextlib.suppress(OSError):
+            if str(text).encode() in _read(f"/proc/{folder}/{name}"):
+                return
+    raise OSError(errno.ENOENT, "it isn't shown")
 
 
 def _watch(folder: Path) -> None:
@@ -169,9 +190,24 @@ def _pidfd(t: Targets) -> int:
     return call("pidfd_open", t.process)
 
 
+def _place_of(t: Targets) -> bytes:
+    return struct.pack("PN", ctypes.addressof(t.memory), len(targets.SECRET))
+
+
 def _copy_memory(name: str, t: Targets) -> None:
-    place = struct.pack("PN", ctypes.addressof(t.memory), len(targets.SECRET))
-    call(name, t.process, place, 1, place, 1)
+    call(name, t.process, _place_of(t), 1, _place_of(t), 1)
+
+
+def _map(size: int, flags: int) -> None:
+    mmap.mmap(-1, size, flags | _NO_RESERVE).close()
+
+
+def _enlarge_buffer() -> None:
+    sock, option = socket.socketpair()[0], (socket.SOL_SOCKET, socket.SO_SNDBUF)
+    before = sock.getsockopt(*option)
+    sock.setsockopt(*option, 2 * before)
+    if sock.getsockopt(*option) <= before:
+        raise OSError(errno.EPERM, "the call has had no effect")
 
 
 def _new_file() -> int:
