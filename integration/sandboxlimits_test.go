@@ -15,18 +15,57 @@ func forks(count, work string) string {
 	return "for _ in range(" + count + "):\n if os.fork() == 0:\n  " + work + "\n  time.sleep(600)\n  os._exit(0)\ntime.sleep(600)"
 }
 
+const (
+	// leaveMainThread ends only the calling thread, after which /proc/PID shows no memory and no descriptors.
+	leaveMainThread = "threading.Thread(target=time.sleep, args=[600]).start(); import ctypes; " +
+		"ctypes.CDLL(None).syscall(60 if os.uname().machine == 'x86_64' else 93, 0)"
+	// inFlight has 250 sockets open and 200 descriptors in flight. Only with these do three processes exceed 512 MiB.
+	inFlight       = "held = [socket.socketpair() for _ in range(125)]; socket.send_fds(held[0][0], [b'x'], [0] * 200)"
+	mapRemovedFile = "import ctypes, tempfile; f = tempfile.TemporaryFile(); f.truncate(3 << 20); " +
+		"ctypes.CDLL(None).mmap(None, 3 << 20, 1, 1, f.fileno(), None); f.close()"
+	// unwaitedChildren uses CPU time that the kernel adds to no parent's.
+	unwaitedChildren = `
+import ctypes, signal
+ctypes.CDLL(None).signal(signal.SIGCHLD, ctypes.c_void_p(1))
+for _ in range(20):
+    if os.fork() == 0:
+        while time.process_time() < 0.6: pass
+        os._exit(0)
+    refusal(os.wait)
+`
+)
+
+// excess is code that exceeds a total, and a part of the error that it gets.
+type excess struct{ code, said string }
+
+func (p *place) serveWithTotals(t *testing.T, knob string) *boxed {
+	t.Helper()
+	return p.serveHostile(t, knob, "start=fork", "cgroups=off", "breaker_threshold=100", "call_timeout=2m", "shared_memory=0",
+		"sandbox.cpu_time=2s", "sandbox.folder_size=8MiB", "sandbox.file_size=4MiB", "limit_memory=512MiB", "limit_processes=64")
+}
+
+// wantEnded takes only a few cases, since a pool waits longer after each crash in a row.
+func (b *boxed) wantEnded(t *testing.T, cases []excess) {
+	t.Helper()
+	for _, c := range cases {
+		_, err := b.try(t, c.code)
+		if errdefs.ReasonOf(err) != errdefs.WorkerCrashed || !strings.Contains(err.Error(), c.said) {
+			t.Errorf("%s: got %v, want %s", c.code, err, c.said)
+		}
+	}
+}
+
 func TestWorkerThatExceedsATotalIsEndedAndTheErrorNamesTheKnob(t *testing.T) {
 	t.Parallel()
 	atEachLevel(t, func(t *testing.T, p *place, level, knob string) {
 		t.Helper()
-		b := p.serveHostile(t, knob, "start=fork", "cgroups=off", "breaker_threshold=100", "call_timeout=2m", "shared_memory=0",
-			"sandbox.cpu_time=2s", "sandbox.folder_size=8MiB", "sandbox.file_size=4MiB", "limit_memory=512MiB", "limit_processes=64")
+		b := p.serveWithTotals(t, knob)
 		b.want(t, "try: bytearray(600 << 20)\nexcept MemoryError: result = 'refused'", "refused")
 		b.want(t, "result = refusal(lambda: Path('large').write_bytes(bytes(5 << 20))); os.unlink('large')", "EFBIG")
 		for range 4 { // together they use more than one call may
 			b.eval(t, "end = time.process_time() + 0.7\nwhile time.process_time() < end: pass")
 		}
-		cases := []struct{ code, said string }{
+		cases := []excess{
 			{"while True: pass", "sandbox_cpu_time"},
 			{"if os.fork() == 0:\n if os.fork() == 0:\n  while True: pass\n os._exit(0)\ntime.sleep(600)", "sandbox_cpu_time"},
 			{forks("4", "held = b'x' * (150 << 20)"), "limit_memory"},
@@ -36,16 +75,27 @@ func TestWorkerThatExceedsATotalIsEndedAndTheErrorNamesTheKnob(t *testing.T) {
 			{"for _ in range(3000): os.mkdir('d'); os.chdir('d')\ntime.sleep(600)", "nested more than"},
 		}
 		if level == "landlock" {
-			cases = append(cases, struct{ code, said string }{forks("70", "pass"), "limit_processes"})
+			cases = append(cases, excess{forks("70", "pass"), "limit_processes"})
 		}
-		for _, c := range cases {
-			_, err := b.try(t, c.code)
-			if errdefs.ReasonOf(err) != errdefs.WorkerCrashed || !strings.Contains(err.Error(), c.said) {
-				t.Errorf("%s: got %v, want %s", c.code, err, c.said)
-			}
-		}
+		b.wantEnded(t, cases)
 		b.want(t, "result = os.listdir()", "[]")
 		b.stop(t, syscall.SIGTERM)
 		wantFiles(t, p.dir, "tmp/*")
+	})
+}
+
+func TestWhatAProcessHidesCountsForTheTotals(t *testing.T) {
+	t.Parallel()
+	atEachLevel(t, func(t *testing.T, p *place, _, knob string) {
+		t.Helper()
+		p.serveWithTotals(t, knob).wantEnded(t, []excess{
+			{forks("4", "held = b'x' * (150 << 20); "+leaveMainThread), "limit_memory"},
+			{forks("3", "import tempfile; f = tempfile.TemporaryFile(); f.write(bytes(3 << 20)); "+leaveMainThread), "sandbox_folder_size"},
+			{forks("3", "held = [socket.socketpair() for _ in range(300)]"), "limit_memory"},
+			{forks("3", inFlight), "limit_memory"},
+			{"import mmap; held = [mmap.mmap(-1, 4096) for _ in range(600)]; time.sleep(600)", "limit_memory"},
+			{forks("3", mapRemovedFile), "sandbox_folder_size"},
+			{unwaitedChildren, "sandbox_cpu_time"},
+		})
 	})
 }

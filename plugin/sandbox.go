@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -142,33 +143,58 @@ func distrust(cfg *lane.Config) {
 	cfg.MaxInbound = 2 * cmp.Or(cfg.Limits.MaxPayload, defaultMaxPayload)
 }
 
-// guard starts what a worker in a sandbox has beside it: the watchdog, and its way to the store of checkpoints.
-// Both end with the process, or when it's left to the next host.
-func (w *worker) guard(ctx context.Context, spec driver.Spec) error {
-	p := w.proc
+// startWatchdog holds a worker in a sandbox to its totals from before its adapter is imported. The watchdog ends with
+// the process, when that is left to the next host, or by stop.
+func (s *startup) startWatchdog(ctx context.Context) (stop func()) {
+	p := s.proc
 	if p.sandbox == nil {
-		return nil
+		return func() {}
 	}
+	s.watchdog = confined.NewWatchdog(confined.Config{
+		Worker: func() proc.ID {
+			id := p.identity()
+			return proc.ID{PID: id.PID, Start: id.StartTime}
+		},
+		Census: &p.l.census, Private: string(workerdir.PrivateOf(s.dir)), Sockets: s.dir,
+		Totals: confined.TotalsOf(*p.sandbox, s.spec.Settings.SharedMemory), Supervised: p.sandbox.Supervised,
+		OnRollback: func(excess error) { p.logAsync(hclog.Warn, "the processes of a cell are killed", "why", excess) },
+	})
+	lifetime, end := p.lifetime(ctx)
+	p.l.wg.Go(func() {
+		if excess := s.watchdog.Run(lifetime); excess != nil {
+			p.kill(excess)
+		}
+	})
+	return end
+}
+
+// lifetime returns a context that ends with the process, or when that is left to the next host.
+func (p *process) lifetime(ctx context.Context) (context.Context, context.CancelFunc) {
 	lifetime, end := context.WithCancel(context.WithoutCancel(ctx))
 	p.l.wg.Go(func() {
 		defer end()
-		_ = p.Wait(lifetime) // nothing else ends lifetime
+		_ = p.Wait(lifetime) // it fails only after end
 	})
-	if p.isUntrusted() {
-		link, err := dialStoreLink(ctx, p)
-		if err != nil {
-			return err
-		}
-		p.l.wg.Go(func() { link.run(lifetime) })
+	return lifetime, end
+}
+
+// guard starts to count the CPU time of a worker in a sandbox, and gives it its way to the store of checkpoints.
+func (w *worker) guard(ctx context.Context) error {
+	p := w.proc
+	if w.watchdog != nil {
+		w.watchdog.NoteCall()
 	}
-	w.watchdog = &confined.Watchdog{
-		Worker: proc.ID{PID: w.desc.Process.PID, Start: w.desc.Process.StartTime}, Census: &p.l.census,
-		Private: string(workerdir.PrivateOf(w.dir)), Sockets: w.dir, Totals: confined.TotalsOf(*p.sandbox, spec.Settings.SharedMemory),
+	if !p.isUntrusted() {
+		return nil
 	}
+	link, err := dialStoreLink(ctx, p)
+	if err != nil {
+		return err
+	}
+	lifetime, end := p.lifetime(ctx)
 	p.l.wg.Go(func() {
-		if excess := w.watchdog.Run(lifetime); excess != nil {
-			p.kill(excess)
-		}
+		defer end()
+		link.run(lifetime)
 	})
 	return nil
 }

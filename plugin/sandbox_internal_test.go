@@ -49,6 +49,15 @@ func TestDebuggersPortIsRefusedForASandbox(t *testing.T) {
 	}
 }
 
+func TestPolicyThatWouldLimitLessThanItSaysIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{`{"memroy": 1}`, `{"memory": -1}`, `{"processes": -1}`} {
+		if _, err := (&Launcher{}).policyOf(driver.Spec{Settings: driver.WorkerSettings{Sandbox: policy}}); err == nil {
+			t.Errorf("%s is accepted", policy)
+		}
+	}
+}
+
 func TestOutputOfAConfinedWorkerDrivesNoTerminal(t *testing.T) {
 	t.Parallel()
 	var terminal bytes.Buffer

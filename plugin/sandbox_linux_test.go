@@ -63,6 +63,18 @@ platform.python_version = lambda: "9" * (5 << 20)
 	wantRefusal(t, l, sandboxed(t, describeTooMuch+large), "larger than max")
 }
 
+func TestTotalsHoldWhileTheAdapterIsImported(t *testing.T) {
+	t.Parallel()
+	for said, code := range map[string]string{
+		"sandbox_folder_size": `open("large", "wb").write(bytes(2 << 20))`,
+		"limit_processes":     `for _ in range(70): threading.Thread(target=threading.Event().wait).start()`,
+	} {
+		s := spec(t, "import threading\n"+code+"\nthreading.Event().wait(60)\n"+large)
+		s.Settings.Sandbox = sandbox.Policy{Namespaces: "off", FolderSize: 1 << 20, Processes: 60}.String()
+		wantRefusal(t, launcher(t), s, said)
+	}
+}
+
 func TestResultOfAConfinedWorkerLeavesSharedMemoryBeforeItIsRead(t *testing.T) {
 	t.Parallel()
 	l := launcher(t)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
+	"github.com/snakepit-go/snakepit/plugin/internal/confined"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -37,6 +38,8 @@ type startup struct {
 	logger hclog.Logger
 	proc   *process
 	plugin *goplugin.Client
+
+	watchdog *confined.Watchdog // nil without a sandbox
 
 	devices         []string // GPUs of its own
 	lastIncarnation uint64   // the last incarnation that attached to the worker; another host's may be higher than this host's
@@ -74,7 +77,13 @@ func (s *startup) discardForkserver(ctx context.Context) {
 
 // start goes from nothing to a worker that takes calls. Whatever it waits for ends
 // with ctx, and with the process.
-func (s *startup) start(ctx context.Context, serve driver.ToolServer) (driver.Worker, error) {
+func (s *startup) start(ctx context.Context, serve driver.ToolServer) (_ driver.Worker, err error) {
+	stopWatchdog := s.startWatchdog(ctx)
+	defer func() {
+		if err != nil {
+			stopWatchdog()
+		}
+	}()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(errStarted)
 	s.watching.Add(1)

@@ -90,7 +90,7 @@ func (s *startup) worker(ctx context.Context, desc driver.Description, conn *con
 	w := &worker{
 		id: s.spec.Worker, pool: s.spec.Pool, desc: desc, dir: s.dir, gpus: s.l.gpus.of(s.spec.Worker),
 		proc: s.proc, plugin: s.plugin, conn: conn.conn, kept: conn.kept, stopTimeout: s.stopTimeout(),
-		logger: s.logger, logLevel: s.l.logLevel, observer: s.l.cfg.Observer,
+		logger: s.logger, logLevel: s.l.logLevel, observer: s.l.cfg.Observer, watchdog: s.watchdog,
 		hasStacks: conn.stacks, stackWait: diagnosisTime, crashDir: s.l.cfg.CrashDir, dumping: make(chan struct{}, 1),
 		stopping: make(chan struct{}), leaving: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -111,7 +111,7 @@ func (s *startup) worker(ctx context.Context, desc driver.Description, conn *con
 	if s.proc.isUntrusted() {
 		distrust(&cfg)
 	}
-	if err := w.guard(ctx, s.spec); err != nil {
+	if err := w.guard(ctx); err != nil {
 		return nil, err
 	}
 	l, err := conn.open(ctx, cfg)

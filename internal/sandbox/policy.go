@@ -1,6 +1,10 @@
 package sandbox
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+)
 
 // The levels of a sandbox.
 const (
@@ -28,11 +32,18 @@ type Policy struct {
 	Supervised bool     `json:"supervised,omitempty"` // the worker is trusted, and confines a child
 }
 
-// Parse is the inverse of [Policy.String].
+// Parse is the inverse of [Policy.String]. It refuses an unknown field and a negative limit, which would limit nothing.
 func Parse(text string) (Policy, error) {
 	var p Policy
-	err := json.Unmarshal([]byte(text), &p)
-	return p, err
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&p); err != nil {
+		return p, err
+	}
+	if min(p.Memory, p.FileSize, p.FolderSize, p.Output) < 0 || min(p.Processes, p.OpenFiles) < 0 || p.CPUSeconds < 0 {
+		return p, errors.New("a limit is negative")
+	}
+	return p, nil
 }
 
 // String returns the policy as JSON.

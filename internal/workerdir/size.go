@@ -21,19 +21,28 @@ var errEnough = errors.New("the size is above the limit")
 // Size adds up the sizes of the files in a tree, and stops once they exceed limit. It follows no link, and opens
 // folders to their owner, so that nothing can be hidden in them. What vanishes meanwhile isn't counted.
 // It fails with [ErrTooDeep].
-func Size(top string, limit int64) (int64, error) {
+func Size(top string, limit int64) (int64, error) { return (&measure{limit: limit}).addTree(top) }
+
+// Trim is [Size], but removes the folders that lie too deep. It fails with [ErrTooDeep] only if one stays.
+func Trim(top string, limit int64) (int64, error) {
+	return (&measure{limit: limit, trims: true}).addTree(top)
+}
+
+type measure struct {
+	size, limit int64
+	trims       bool
+}
+
+func (m *measure) addTree(top string) (int64, error) {
 	folder, err := os.OpenRoot(top)
 	if err != nil {
 		return 0, nil //nolint:nilerr // a folder that is gone is empty
 	}
-	m := measure{limit: limit}
 	if err := m.addFolder(folder, 0); errors.Is(err, ErrTooDeep) {
 		return m.size, err
 	}
 	return m.size, nil
 }
-
-type measure struct{ size, limit int64 }
 
 // addFolder closes the folder.
 func (m *measure) addFolder(folder *os.Root, depth int) error {
@@ -58,6 +67,9 @@ func (m *measure) add(parent *os.Root, name string, depth int) error {
 		return errEnough
 	}
 	if !info.IsDir() {
+		return nil
+	}
+	if m.trims && depth == maxDepth && removeIn(parent, name) == nil {
 		return nil
 	}
 	const listable = 0o500

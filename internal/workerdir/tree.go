@@ -27,7 +27,10 @@ func removeTree(top string) error {
 		return ignoreMissing(err)
 	}
 	defer func() { _ = parent.Close() }() // only read
-	name := filepath.Base(top)
+	return removeIn(parent, filepath.Base(top))
+}
+
+func removeIn(parent *os.Root, name string) (err error) {
 	for failures := 0; failures < maxFailures; {
 		r := removal{}
 		err = r.remove(parent, name, 0)

@@ -49,6 +49,17 @@ func TestDeepAndUnreadableTreeIsRemovedAndNoLinkIsFollowed(t *testing.T) {
 	succeed(t, err)
 }
 
+func TestTrimRemovesOnlyWhatLiesTooDeep(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	nest(t, dir, 200, t.TempDir())
+	_, err := workerdir.Trim(dir, 1<<30)
+	succeed(t, err)
+	if size, err := workerdir.Size(dir, 1<<30); size != 100*4096 || err != nil {
+		t.Errorf("got %d and %v, want 100 folders", size, err)
+	}
+}
+
 func TestSizeCountsEachEntryAndNothingBehindALink(t *testing.T) {
 	t.Parallel()
 	dir, outside := t.TempDir(), t.TempDir()

@@ -1,6 +1,9 @@
 package confined
 
 import (
+	"os"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,36 +30,80 @@ type Census struct {
 
 // table is the system's processes at one time.
 type table struct {
-	byParent  proc.Tree
-	bySession map[int][]proc.Stat
-	expires   time.Time
+	byParent, bySession map[int][]process
+	began, expires      time.Time
 }
 
 func (c *Census) table() *table {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	began := time.Now()
-	if c.newest != nil && began.Before(c.newest.expires) {
+	if c.newest != nil && time.Now().Before(c.newest.expires) {
 		return c.newest
 	}
-	all, _ := proc.All() // the host may be out of descriptors; the next look tries again
-	t := &table{byParent: proc.NewTree(all), bySession: map[int][]proc.Stat{}}
-	for _, s := range all {
-		t.bySession[s.Session] = append(t.bySession[s.Session], s)
+	t := &table{byParent: map[int][]process{}, bySession: map[int][]process{}, began: time.Now()}
+	for _, pid := range numbersIn("/proc") { // the host may be out of descriptors; the next look tries again
+		if p, ok := readProcess(pid); ok {
+			t.byParent[p.parent] = append(t.byParent[p.parent], p)
+			t.bySession[p.session] = append(t.bySession[p.session], p)
+		}
 	}
-	t.expires = time.Now().Add(pauseAfter(time.Since(began)))
+	t.expires = time.Now().Add(pauseAfter(time.Since(t.began)))
 	c.newest = t
 	return t
 }
 
 // membersOf returns a worker and all that it has started. An orphan is found by the worker's session, which it
 // can leave only inside a pid namespace, where it stays a descendant.
-func (t *table) membersOf(worker proc.ID) []proc.Stat {
-	members := append([]proc.Stat(nil), t.bySession[worker.PID]...)
-	for _, s := range t.byParent.Below(worker.PID) {
-		if s.Session != worker.PID {
-			members = append(members, s)
+func (t *table) membersOf(worker proc.ID) []process {
+	return withDescendants(t.bySession[worker.PID], func(p process) []process { return t.byParent[p.PID] })
+}
+
+// presentMembersOf is membersOf as of now. It reads only the worker's own processes, and takes the orphans from the table.
+func (t *table) presentMembersOf(worker proc.ID) []process {
+	var roots []process
+	for _, known := range append([]process{{ID: worker}}, t.membersOf(worker)...) {
+		if p, ok := readProcess(known.PID); ok && p.ID == known.ID {
+			roots = append(roots, p)
 		}
 	}
-	return members
+	seen := map[int]bool{}
+	for _, p := range roots {
+		seen[p.PID] = true
+	}
+	return withDescendants(roots, func(p process) []process { return readChildren(p, seen) })
+}
+
+// withDescendants has each process once, also if the table holds a ring, as it may because it's read in pieces.
+func withDescendants(roots []process, childrenOf func(process) []process) (all []process) {
+	seen := map[int]bool{}
+	add := func(found []process) {
+		for _, p := range found {
+			if !seen[p.PID] {
+				seen[p.PID] = true
+				all = append(all, p)
+			}
+		}
+	}
+	add(roots)
+	for at := 0; at < len(all); at++ { //nolint:intrange // all grows
+		add(childrenOf(all[at]))
+	}
+	return all
+}
+
+// readChildren reads the children of all threads, but for the known ones. It finds none without CONFIG_PROC_CHILDREN.
+func readChildren(parent process, known map[int]bool) (children []process) {
+	for _, tid := range numbersIn(pathOf(parent.PID, "task")) {
+		listed, _ := os.ReadFile(pathOf(parent.PID, "task/"+strconv.Itoa(tid)+"/children")) // the thread may be gone
+		for field := range strings.FieldsSeq(string(listed)) {
+			pid := int(number(field))
+			if known[pid] {
+				continue
+			}
+			if p, ok := readProcess(pid); ok && p.parent == parent.PID {
+				children = append(children, p)
+			}
+		}
+	}
+	return children
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -12,53 +13,133 @@ import (
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
-// idleShare is the part of the elapsed time that a worker may use for free. An idle worker answers probes, and
-// would otherwise reach its limit after some days without a call.
-const idleShare = 0.02
+const (
+	// idleShare is the part of the elapsed time that a worker may use for free. An idle worker answers probes, and
+	// would otherwise reach its limit after some days without a call.
+	idleShare = 0.02
+	// maxSockets bounds the folder of a worker's sockets, which lies in the host's run folder.
+	maxSockets = 1 << 20
+	// A sandbox that has got burst more tasks since the last look is looked at again after shortPause. Without
+	// namespaces a loop of forks takes the room of other sandboxes until it's ended.
+	burst      = 16
+	shortPause = 20 * time.Millisecond
+)
 
-// maxSockets bounds the folder of a worker's sockets, which lies in the host's run folder.
-const maxSockets = 1 << 20
-
-// Watchdog holds the processes of one worker to their totals. Without root the kernel limits only each process by
-// itself, so the watchdog looks several times a second, and a total can be exceeded between two looks.
-type Watchdog struct {
-	Worker  proc.ID
+// Config says what a watchdog watches.
+type Config struct {
+	Worker  func() proc.ID // its PID isn't positive before it has started
 	Census  *Census
 	Private string // the worker's private folder
 	Sockets string // the folder of its sockets, where it can add names for them
 	Totals  Totals
+	// Supervised says that the worker is trusted, and outlives the processes of its cells.
+	Supervised bool
+	// OnRollback is told why the processes of a cell are killed.
+	OnRollback func(excess error)
+}
 
+// Watchdog holds the processes of one worker to their totals. Without root the kernel limits only each process by
+// itself, so the watchdog looks several times a second, and a total can be exceeded between two looks.
+// It reads the processes of a busy worker itself. For an idle worker it reads nothing beyond the shared census.
+type Watchdog struct {
+	cfg        Config
 	hasNewCall atomic.Bool
+	wake       chan struct{} // capacity 1
 
 	// Only Run uses the fields below.
+	worker     proc.ID
 	lookedAt   time.Time
-	cpu        time.Duration // of all processes, at lookedAt
+	isBusy     bool
+	tasks      int64 // at lookedAt
+	meter      cpuMeter
+	hasServed  bool          // a call has begun; start_timeout bounds the CPU time before that
 	spent      time.Duration // since the last call began
+	hasSpent   bool          // a cell was killed for its CPU time since then
 	measureAt  time.Time     // the earliest time for the next look at memory and files
-	hasChanged bool          // a process has run since that look
+	hasChanged bool          // confined code has run since that look
+	overdraft  overdraft
+}
+
+// NewWatchdog returns a watchdog for a worker that may be yet to start.
+func NewWatchdog(cfg Config) *Watchdog {
+	return &Watchdog{cfg: cfg, wake: make(chan struct{}, 1), isBusy: true, hasChanged: true}
 }
 
 // NoteCall says that a call begins, which gets the whole of Totals.CPU.
-func (w *Watchdog) NoteCall() { w.hasNewCall.Store(true) }
+func (w *Watchdog) NoteCall() {
+	if w.hasNewCall.Swap(true) {
+		return
+	}
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
 
-// Run returns the limit that the worker has exceeded, or nil when ctx ends.
+// Run returns the limit for which the worker must be ended, or nil when ctx ends.
 func (w *Watchdog) Run(ctx context.Context) error {
 	for sleep.For(ctx, minPause); ctx.Err() == nil; {
-		t := w.Census.table()
-		if err := w.look(t.membersOf(w.Worker)); err != nil {
+		t := w.cfg.Census.table()
+		began, tasksBefore := time.Now(), w.tasks
+		members := w.members(t)
+		pause := pauseAfter(time.Since(began))
+		if err := w.look(ctx, members); err != nil && ctx.Err() == nil {
 			return err
 		}
-		sleep.For(ctx, time.Until(t.expires))
+		switch {
+		case w.tasks >= tasksBefore+burst:
+			w.isBusy = true
+			sleep.For(ctx, shortPause)
+		case w.isBusy:
+			sleep.For(ctx, pause)
+		default:
+			w.rest(ctx, t.expires)
+		}
 	}
 	return nil
 }
 
-func (w *Watchdog) look(members []proc.Stat) error {
-	if err := w.checkTasks(members); err != nil {
-		return err
+// rest waits for the next census, or until a call has had some time to run.
+func (w *Watchdog) rest(ctx context.Context, until time.Time) {
+	select {
+	case <-w.wake:
+		w.isBusy = true
+		sleep.For(ctx, minPause)
+	case <-time.After(time.Until(until)):
+	case <-ctx.Done():
 	}
-	if err := w.checkCPU(members); err != nil {
-		return err
+}
+
+// members returns nothing if the worker isn't there, or if the table has no news.
+func (w *Watchdog) members(t *table) (members []process) {
+	w.worker = w.cfg.Worker()
+	switch {
+	case w.worker.PID <= 0:
+	case w.isBusy:
+		members = t.presentMembersOf(w.worker)
+	case t.began.After(w.lookedAt):
+		members = t.membersOf(w.worker)
+		w.isBusy = !slices.ContainsFunc(members, w.isWorker) // without a shim it may lead no session
+	}
+	if !slices.ContainsFunc(members, w.isWorker) {
+		return nil
+	}
+	return members
+}
+
+func (w *Watchdog) isWorker(p process) bool { return p.ID == w.worker }
+
+func (w *Watchdog) look(ctx context.Context, members []process) error {
+	if len(members) == 0 {
+		return nil
+	}
+	w.noteUse(members)
+	if limit := int64(w.cfg.Totals.Tasks); limit > 0 && w.tasks > limit {
+		excess := fmt.Errorf("its sandbox had %d processes and threads, more than limit_processes allows", w.tasks)
+		return w.relieve(ctx, excess, limit, tasksOf)
+	}
+	if w.hasServed && w.cfg.Totals.CPU > 0 && w.spent > w.cfg.Totals.CPU {
+		return w.relieveCPU(fmt.Errorf("its sandbox has used %s of CPU time since its last call began, more than sandbox_cpu_time allows", w.spent.Round(minPause)))
 	}
 	began := time.Now()
 	if !w.hasChanged || began.Before(w.measureAt) {
@@ -66,76 +147,69 @@ func (w *Watchdog) look(members []proc.Stat) error {
 	}
 	w.hasChanged = false
 	defer func() { w.measureAt = time.Now().Add(pauseAfter(time.Since(began)) - minPause) }()
-	if err := w.checkMemory(members); err != nil {
+	held := holdingsOf(members, w.cfg.Private)
+	if err := w.checkMemory(ctx, held); err != nil {
 		return err
 	}
-	return w.checkFiles(members)
+	return w.checkFiles(ctx, held)
 }
 
-func (w *Watchdog) checkTasks(members []proc.Stat) error {
-	tasks := 0
-	for _, m := range members {
-		tasks += m.Threads
+// noteUse counts the tasks and the CPU time, and decides whether the worker is busy.
+func (w *Watchdog) noteUse(members []process) {
+	now, tasks := time.Now(), tasksOf(members)
+	workerBefore := w.meter.last[w.worker].own
+	used := w.meter.advance(members)
+	free := time.Duration(idleShare * float64(now.Sub(w.lookedAt)))
+	w.spent = max(w.spent+used-free, 0)
+	hasNewCall := w.hasNewCall.Swap(false)
+	if hasNewCall {
+		w.spent, w.hasServed, w.hasSpent = 0, true, false
 	}
-	if w.Totals.Tasks > 0 && tasks > w.Totals.Tasks {
-		return fmt.Errorf("its sandbox had %d processes and threads, more than limit_processes allows", tasks)
+	if w.cfg.Supervised { // the trusted worker's answers to probes change nothing
+		used -= w.meter.last[w.worker].own - workerBefore
 	}
-	return nil
+	w.isBusy = hasNewCall || !w.hasServed || used > max(free, tick) || tasks != w.tasks
+	w.hasChanged = w.hasChanged || w.isBusy || used > 0
+	w.tasks, w.lookedAt = tasks, now
 }
 
-func (w *Watchdog) checkCPU(members []proc.Stat) error {
-	var cpu time.Duration
+func tasksOf(members []process) (tasks int64) {
 	for _, m := range members {
-		cpu += time.Duration(proc.CPUSeconds(m.ID) * float64(time.Second))
+		tasks += int64(m.threads)
 	}
-	now := time.Now()
-	isFirst, hasNewCall := w.lookedAt.IsZero(), w.hasNewCall.Swap(false)
-	if isFirst || hasNewCall {
-		w.spent = 0
-	} else {
-		used := max(cpu-w.cpu, 0) // the sum falls when the shim reaps an orphan
-		free := time.Duration(idleShare * float64(now.Sub(w.lookedAt)))
-		w.spent = max(w.spent+used-free, 0)
-	}
-	w.hasChanged = w.hasChanged || hasNewCall || cpu != w.cpu
-	w.cpu, w.lookedAt = cpu, now
-	if w.Totals.CPU > 0 && w.spent > w.Totals.CPU {
-		return fmt.Errorf("its sandbox has used %s of CPU time since its last call began, more than sandbox_cpu_time allows", w.spent.Round(minPause))
-	}
-	return nil
+	return tasks
 }
 
-func (w *Watchdog) checkMemory(members []proc.Stat) error {
-	var resident, own int64
-	for _, m := range members {
-		resident += int64(proc.ResidentBytes(m.PID)) //nolint:gosec // far below 2^63
-	}
-	if w.Totals.Memory == 0 || resident <= w.Totals.Memory {
+func (w *Watchdog) checkMemory(ctx context.Context, held *holdings) error {
+	limit := w.cfg.Totals.Memory
+	if limit == 0 {
 		return nil
 	}
-	for _, m := range members { // This is slower, and counts a page that forks share only once.
-		usage := fieldsOf(m.PID, "smaps_rollup")
-		own += (number(usage["Pss_Anon"]) + number(usage["Pss_Shmem"])) << 10
+	memory := held.memory(limit)
+	if memory <= limit {
+		return nil
 	}
-	if own > w.Totals.Memory {
-		return fmt.Errorf("the processes of its sandbox had %d MiB together, more than limit_memory allows", own>>20)
-	}
-	return nil
+	excess := fmt.Errorf("the processes of its sandbox had %d MiB together, more than limit_memory allows", memory>>20)
+	return w.relieve(ctx, excess, limit, func(members []process) int64 { return holdingsOf(members, w.cfg.Private).memory(limit) })
 }
 
-func (w *Watchdog) checkFiles(members []proc.Stat) error {
-	if size, _ := workerdir.Size(w.Sockets, maxSockets); size > maxSockets { // it can make no folder there
+func (w *Watchdog) checkFiles(ctx context.Context, held *holdings) error {
+	if size, _ := workerdir.Size(w.cfg.Sockets, maxSockets); size > maxSockets { // it can make no folder there
 		return errors.New("it has filled the folder of its sockets")
 	}
-	if w.Totals.Files == 0 {
+	limit := w.cfg.Totals.Files
+	if limit == 0 {
 		return nil
 	}
-	size, err := workerdir.Size(w.Private, w.Totals.Files)
+	allowed := max(limit, w.overdraft.ceiling)
+	size, err := workerdir.Size(w.cfg.Private, allowed)
 	if err != nil {
-		return fmt.Errorf("its files can't be measured for sandbox_folder_size: %w", err)
+		return w.relieveFiles(ctx, fmt.Errorf("its files can't be measured for sandbox_folder_size: %w", err))
 	}
-	if size+unlinkedBytes(members) > w.Totals.Files {
-		return fmt.Errorf("its files had more than the %d MiB that sandbox_folder_size allows", w.Totals.Files>>20)
+	size += held.unlinked
+	if size > allowed {
+		return w.relieveFiles(ctx, fmt.Errorf("its files had more than the %d MiB that sandbox_folder_size allows", limit>>20))
 	}
+	w.overdraft.shrinkTo(size, limit)
 	return nil
 }

@@ -39,7 +39,10 @@ class Change:
         if self.exit_code >= 0:
             return f"it has exited with status {self.exit_code}"
         if self.exit_code == -signal.SIGKILL:
-            return "it was killed by SIGKILL, as happens when memory runs out"
+            return (
+                "it was killed by SIGKILL, as happens when memory runs out, and beyond "
+                "limit_processes, sandbox_folder_size or sandbox_cpu_time"
+            )
         if self.exit_code == -signal.SIGPROF:
             return "it has used up the CPU time that sandbox_cpu_time allows a cell"
         names = {-number: number.name for number in signal.Signals}

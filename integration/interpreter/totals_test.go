@@ -1,0 +1,76 @@
+//go:build integration && linux
+
+package interpreter_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// inChildren runs work in a bounded number of children, which then wait.
+func inChildren(count int, work string) string {
+	return fmt.Sprintf("for _ in range(%d):\n if os.fork() == 0:\n  %s\n  time.sleep(600)\n  os._exit(0)", count, work)
+}
+
+// wantRollback runs a cell that changes x and then waits until it's killed.
+func (h *host) wantRollback(id, code string) {
+	h.tb.Helper()
+	if got := h.crash(id, "x = 2\n"+code+"\ntime.sleep(600)"); got.State != interpreter.RolledBack {
+		h.tb.Errorf("%q: %s, %v", code, got.State, got.Error)
+	}
+	h.wantTrue(id, "x == 1 and next(steps) >= 0")
+}
+
+func TestCellThatExceedsATotalIsRolledBack(t *testing.T) {
+	t.Parallel()
+	for _, namespaces := range []string{"auto", "off"} {
+		t.Run(namespaces, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, "sandbox_namespaces="+namespaces, "adapter_args=preload=", "cgroups=off", "shared_memory=0",
+				"sandbox_cpu_time=1s", "sandbox_folder_size=8MiB", "limit_memory=200MiB", "limit_processes=16")
+			h.run("ann", "import os, signal, socket, time; x = 1; steps = (n for n in range(99))") // no checkpoint keeps a generator
+			h.wantRollback("ann", "os.makedirs('a/' * 102)")
+			h.wantRollback("ann", inChildren(7, "held = b'x' * (100 << 20)"))
+			h.wantRollback("ann", "signal.setitimer(signal.ITIMER_PROF, 0)\nwhile True: pass")
+			if namespaces == "off" { // with namespaces the fork fails
+				h.wantRollback("ann", inChildren(90, "os.setpgid(0, 0)"))
+			}
+
+			const fill = "open('%d', 'wb').write(bytes(10 << 20))"
+			h.wantRollback("ann", fmt.Sprintf(fill, 0))
+			h.wantRollback("ann", fmt.Sprintf(fill, 1))
+			h.wantTrue("ann", "os.remove('0'); os.remove('1'); x == 1")
+		})
+	}
+}
+
+func TestCellsInheritNoVariableOfTheHostInTheirMemory(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=")
+	h.wantTrue("ann", `
+import ctypes, os
+# The first environment stays at the end of the stack, whatever the process removes later.
+start = ctypes.c_void_p.in_dll(ctypes.CDLL(None), '__libc_stack_end').value
+reader, writer = os.pipe()
+stack = b''
+while (size := ctypes.CDLL(None).write(writer, ctypes.c_void_p(start + len(stack)), 8)) > 0:
+    stack += os.read(reader, size)
+b'PYTHONUTF8=1' in stack and b'XDG_RUNTIME_DIR=' not in stack`)
+}
+
+func TestWorkerEndsIfItsFolderKeepsGrowingOverItsLimit(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=1MiB")
+	h.run("ann", "import time; x = 1; steps = (n for n in range(99))")
+	const grow = "open('large', 'ab').truncate(%d << 22)"
+	for n := range 3 {
+		h.wantRollback("ann", fmt.Sprintf(grow, n+1))
+	}
+	_, err := h.session("ann").Run(t.Context(), fmt.Sprintf(grow, 4)+"; time.sleep(600)")
+	if errdefs.ReasonOf(err) != errdefs.WorkerCrashed {
+		t.Errorf("got %v", err)
+	}
+}
