@@ -16,6 +16,9 @@ type Result struct {
 	Files  []FileEntry   `json:"files"`  // those that are new or changed
 	Error  *CellError    `json:"error"`  // nil: the cell has run to its end
 
+	// Cell is its number in the session. 1 says that it began without variables: the session is new, was reset or has
+	// expired. The number of a cell that is undone is used again.
+	Cell      int      `json:"cell"`
 	State     State    `json:"state"`
 	NotKept   []string `json:"not_kept"`   // variables and files that couldn't be restored, and are gone
 	LostCalls int      `json:"lost_calls"` // with Lost: at least so many earlier calls are missing

@@ -57,6 +57,11 @@ func TestInterpreterTellsOfCellsThatAreLostWithTheirWorker(t *testing.T) {
 	if lost := h.run("ann", "x"); lost.Value != "1" || lost.State != interpreter.Lost || lost.LostCalls != 1 {
 		t.Errorf("after the kill: %+v", lost)
 	}
+	h.run("ann", "x = 2")
+	h.must(h.KillWorker(t.Context(), h.workerOf("ann")))
+	if lost := h.run("ann", "x"); lost.LostCalls != 2 {
+		t.Errorf("after the second kill, which has cost the read and a cell: %+v", lost)
+	}
 	if copied := h.run("copy", "x"); copied.Value != "1" || copied.State != interpreter.Restored {
 		t.Errorf("the copy: %+v", copied)
 	}

@@ -24,6 +24,9 @@ class Notebook(Host):
         self.chunks_of_call = []
         self.lost_calls = 0
         self.parts = {}
+        self.state = {}
+        self.tools["snakepit.state.get"] = lambda: self.state
+        self.tools["snakepit.state.set"] = self.set_state
 
     def start(self, tool, /, fields=None, **arguments):
         fields = {"session": "ann", "epoch": self.epoch} | (fields or {})
@@ -83,6 +86,10 @@ class Notebook(Host):
             end.error.reason, end.error.message = "tool_not_found", "no such tool"
         self.lane.send(lane_pb2.Frame(call_id=frame.call_id, end=end))
 
+    def set_state(self, changes):
+        self.state |= {change["key"]: [change["value"], 1] for change in changes}
+        return 1
+
     def open(self, stay):
         opened = super().open(stay)
         if self.lost_calls and opened["stay"] != stay:
@@ -110,7 +117,7 @@ class Notebook(Host):
 
 
 @contextmanager
-def notebook(policy=None, **env):
+def notebook(policy=None, max_payload=256 << 20, **env):
     with tempfile.TemporaryDirectory() as top:
         private = Path(top, "workers", "private")
         for name in ("files", "tmp"):
@@ -125,7 +132,7 @@ def notebook(policy=None, **env):
             ours["SNAKEPIT_WORKER_SANDBOX"] = json.dumps({"supervised": True} | policy)
         with WorkerProcess(Path(top), "", target="builtin:interpreter", **ours | env) as worker:
             worker.describe()
-            with worker.lane() as lane:
+            with worker.lane(max_payload=max_payload) as lane:
                 made = Notebook(worker, lane, top, private / "files")
                 with made.listener:
                     yield made

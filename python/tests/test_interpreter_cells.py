@@ -35,6 +35,7 @@ def test_result_has_all_its_fields_and_variables_stay(nb):
         "images": [],
         "files": [],
         "error": None,
+        "cell": 1,
         "state": "kept",
         "not_kept": [],
         "lost_calls": 0,

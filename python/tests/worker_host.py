@@ -90,9 +90,9 @@ class WorkerProcess:
         request = worker_pb2.WorkerCallRequest(tool=tool, payload=_values.encode(arguments))
         return _values.decode(self.stub.Call(request, timeout=timeout).payload)
 
-    def lane(self, incarnation: int = 1) -> LaneHost:
+    def lane(self, incarnation: int = 1, **limits: int) -> LaneHost:
         attached = self.attach(incarnation)
-        return LaneHost(attached.lane_address, attached.lane_token)
+        return LaneHost(attached.lane_address, attached.lane_token, **limits)
 
 
 class LaneHost:

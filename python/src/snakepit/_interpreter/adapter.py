@@ -6,7 +6,7 @@ from base64 import b64decode
 from collections.abc import Callable
 from importlib import import_module
 from pathlib import PurePosixPath
-from typing import Annotated, Final
+from typing import Annotated, Final, cast
 
 import msgspec
 from typing_extensions import override
@@ -76,7 +76,8 @@ class Interpreter(Adapter, Keeper):
             timeout: after so many seconds the cell is stopped and undone. It's stopped before the
                 call's deadline in any case.
         """
-        return self._session.run(self._call(), code, timeout)
+        # The SDK sends an encoded result as it is, and takes the schema from the annotation.
+        return cast("Result", self._session.run(self._call(), code, timeout))
 
     @tool(cancel="cooperative", idempotent=True, title="Write a file")
     def put_file(
@@ -134,8 +135,7 @@ class Interpreter(Adapter, Keeper):
 
     @override
     def load_memory(self, stay: Stay, store: Connection | None, check: Callable[[], None]) -> None:
-        self._call()
-        self._session.load(stay, store, check)
+        self._session.load(self._call(), stay, store, check)
 
     @override
     def save_memory(self, store: Connection) -> None:

@@ -11,7 +11,7 @@ import msgspec
 from snakepit import errors
 from snakepit._api.file import File
 from snakepit._api.tool import NAME, RESERVED
-from snakepit._interpreter import messages
+from snakepit._interpreter import messages, notes
 from snakepit._interpreter.exchange import KernelGoneError
 from snakepit._interpreter.plain import NotPlainError, cut, plain
 from snakepit._interpreter.results import CellError, FileEntry, Result, State
@@ -38,6 +38,8 @@ class CellRun:
 
     def __init__(self, call: Call, outputs: tuple[Output, Output], timeout: float | None) -> None:
         """Takes the call of run, and its argument timeout."""
+        self.number = 0
+        self.lacks_standby = False
         self.is_rolled_back = False
         self.has_timed_out = False
         self.error: CellError | None = None
@@ -109,6 +111,7 @@ class CellRun:
             images=self._images,
             files=self.files,
             error=error,
+            cell=self.number,
             state=self._state(news),
             not_kept=news.not_kept,
             lost_calls=news.lost_calls,
@@ -194,26 +197,14 @@ class CellRun:
         return "restored" if news.is_restored else "kept"
 
     def _notes(self, news: messages.News) -> list[str]:
-        notes = []
-        if news.previous_rolled_back:
-            notes.append("The previous cell was stopped, and its changes to variables are undone.")
-        if news.is_lost:
-            count = f"{news.lost_calls} or more" if news.lost_calls else "some"
-            notes.append(f"What {count} of the last calls did is missing; run them again.")
-        if news.is_restored:
-            notes.append("The variables are restored copies; settings inside modules are reset.")
-        if news.not_kept:
-            notes.append("What not_kept names couldn't be restored; make it again.")
-        notes += news.explanations
-        if news.new_folder:
-            notes.append(
-                f"The session's folder is now {news.new_folder}. Variables that are paths have "
-                "followed it, but not paths in longer texts, arrays, frames, files or code. "
-                "Files in the temporary folder and in HOME aren't kept."
-            )
+        found = notes.of_news(news)
         if self.is_rolled_back:
-            notes.append("This cell's changes to variables are undone; those to files aren't.")
-        return notes
+            found.append(notes.ROLLED_BACK)
+        if self.lacks_standby:
+            found.append(notes.NO_STANDBY)
+        if self.number == 1 and self.error is not None and self.error.type == "NameError":
+            found.append(notes.NEW_SESSION if self._call.request.session else notes.NO_SESSION)
+        return found
 
 
 def _data(text: bytes | None, limit: int) -> Any:

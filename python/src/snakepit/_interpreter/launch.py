@@ -8,8 +8,10 @@ import importlib
 import importlib.util
 import logging
 import os
+import resource
 import socket
 import sys
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from snakepit._interpreter.confined import entry, libraries, processes
@@ -20,7 +22,6 @@ from snakepit._sessions.folder import own_folder
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
-    from pathlib import Path
 
 PRELOAD: Final = "numpy,pandas,matplotlib.pyplot"
 """The modules that a forkserver imports if they are installed, unless adapter_args name others."""
@@ -60,10 +61,22 @@ def fork_supervisor() -> None:
     try:
         folder = own_folder()
         if folder is not None:
+            _import_nothing_from(folder)
             _forked.append(start(folder, _policy()))
             os.chdir("/")  # no relative path of the worker may lead to what cells have written
     except (OSError, policies.SandboxError) as e:
         _forked.append(e)
+
+
+def _import_nothing_from(folder: Path) -> None:
+    """Takes off sys.path what cells can write, as after an entry "." in PYTHONPATH.
+
+    That's the session's folder, and the others in the worker's private folder.
+    """
+    private = folder.resolve().parent
+    for found in [path for path in sys.path if Path(path).resolve().is_relative_to(private)]:
+        sys.path.remove(found)
+        sys.path_importer_cache.pop(found, None)
 
 
 def _policy() -> policies.Policy | None:
@@ -95,6 +108,9 @@ def start(folder: Path, policy: policies.Policy | None) -> Kernels:
         with contextlib.suppress(Exception):
             stream.flush()
     if policy is not None:
+        # The worker and the supervisor send descriptors; see _sandbox.limits.limit_open_files.
+        _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
         processes.adopt_orphans()  # in a pid namespace the supervisor is a child of the child
     pid = processes.fork()
     if pid == 0:

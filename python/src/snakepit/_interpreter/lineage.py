@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import socket
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final, Literal, TypeVar
 
 from snakepit import errors
 from snakepit._interpreter import messages
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from snakepit._interpreter.results import FileEntry
 
 T = TypeVar("T")
+Occasion = Literal["cell", "timeout", "idle"]
 
 PATIENCE: Final = 20.0
 """How many seconds a kernel may take for a request that runs none of the session's code."""
@@ -45,10 +46,9 @@ class Lineage:
         """The files that had changed at the last rollback."""
         self._has_lost_threads = False
 
-    def take_news(self) -> News:
-        """Gives what no result has told yet."""
-        news, self.news = self.news, News()
-        return news
+    def forget_news(self) -> None:
+        """Notes that a result has told the news."""
+        self.news = News(told_calls=self.news.told_calls + self.news.lost_calls)
 
     def renew(self) -> None:
         """Goes on in a kernel without variables.
@@ -61,17 +61,26 @@ class Lineage:
             self.is_lost = True
             raise errors.make("worker_busy", "no process can be forked for the session's cells")
 
-    def roll_back(self, *, after_timeout: bool) -> None:
-        """Goes on with the standby's variables, or sets is_lost."""
+    def roll_back(self, occasion: Occasion, fault: str) -> None:
+        """Goes on with the standby's variables, or sets is_lost.
+
+        Args:
+            occasion: when the kernel has died or was given up.
+            fault: why the worker has given it up, if it has.
+        """
         status = self._promote()
+        if occasion == "idle":
+            self.news.idle_death = fault or self.cause
         if status is None:
             self.is_lost = True
             return
+        self.news.is_lost |= occasion == "idle" and status.was_active
+        self.news.has_ended_background |= status.had_background
         if status.cells < self.cells:  # the kernel had no standby yet for its last cell
             self.news.add(News(is_lost=True, lost_calls=self.cells - status.cells))
         self.cells, self.files = status.cells, status.files
         # The cell may have waited for a thread that an earlier rollback has taken for needless.
-        is_suspect = after_timeout and self._has_lost_threads
+        is_suspect = occasion == "timeout" and self._has_lost_threads
         self._has_lost_threads |= status.had_threads
         if status.misses_threads or is_suspect:
             self._move()

@@ -48,6 +48,12 @@ class News(msgspec.Struct):
     """Sentences about the variables that aren't as they were."""
     new_folder: Name = ""
     """The path of the session's folder, if it has changed."""
+    has_ended_background: bool = False
+    """A restore or a rollback has ended threads or programs of earlier cells."""
+    idle_death: Name = ""
+    """How a kernel has ended between two cells, if one has."""
+    told_calls: Count = 0
+    """The sum of lost_calls in the session's earlier results."""
 
     def add(self, other: "News") -> None:
         """Adds later news."""
@@ -59,6 +65,15 @@ class News(msgspec.Struct):
         explanations = dict.fromkeys(self.explanations + other.explanations)
         self.explanations = list(explanations)[:MAX_EXPLANATIONS]
         self.new_folder = other.new_folder or self.new_folder
+        self.has_ended_background |= other.has_ended_background
+        self.idle_death = other.idle_death or self.idle_death
+        self.told_calls = max(self.told_calls, other.told_calls)
+
+    def discount(self, told_calls: int) -> None:
+        """Takes out of lost_calls what results have told since the checkpoint with this news."""
+        if told_calls > self.told_calls:
+            self.lost_calls = max(self.lost_calls - (told_calls - self.told_calls), 0)
+            self.told_calls = told_calls
 
 
 class _Message(msgspec.Struct, tag=True):
@@ -149,6 +164,9 @@ class HostAnswer(_Message):
 class Ready(_Message):
     """A cell can begin, or a child has a copy of the variables."""
 
+    lacks_standby: bool = False
+    """No standby with the present variables could be forked."""
+
 
 class Picture(_Message):
     """A PNG, a JPEG or a GIF."""
@@ -204,6 +222,10 @@ class Status(_Message):
     """A library may wait for threads that the fork hasn't copied."""
     had_threads: bool
     """The fork hasn't copied some threads, whether or not they seem to be needed."""
+    was_active: bool = False
+    """Threads or signal handlers may have changed the kernel's variables after the fork."""
+    had_background: bool = False
+    """Earlier cells had left threads or programs."""
 
 
 class Unpacked(_Message):

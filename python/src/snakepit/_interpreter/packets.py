@@ -39,6 +39,12 @@ def receive_plain(link: socket.socket) -> bytes:
     return _content(link, link.recv(1))
 
 
+def peek(link: socket.socket) -> bytes:
+    """Waits for a packet, and leaves it and its descriptors in the socket."""
+    data = link.recv(1 + MAX_SIZE, socket.MSG_PEEK)
+    return data[1 : 1 + data[0]] if data else b""
+
+
 def _content(link: socket.socket, size: bytes) -> bytes:
     try:
         return link.recv(size[0]) if any(size) else b""

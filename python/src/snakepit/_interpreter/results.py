@@ -62,6 +62,8 @@ class Result(msgspec.Struct):
         images: its figures and pictures.
         files: the files that are new or changed.
         error: null if the cell has run to its end.
+        cell: its number in the session; 1 says that it began without variables. The number of a
+            cell that is undone is used again.
         state: kept: the variables are as this cell has left them. rolled_back: they are as before
             this cell. restored: as kept, but they were loaded from a checkpoint first. lost: what
             earlier calls did to them is missing.
@@ -79,6 +81,7 @@ class Result(msgspec.Struct):
     images: list[File]
     files: list[FileEntry]
     error: CellError | None
+    cell: int
     state: State
     not_kept: list[str]
     lost_calls: int

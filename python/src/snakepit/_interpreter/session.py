@@ -8,8 +8,10 @@ import threading
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeVar
 
+import msgspec
+
 from snakepit import errors
-from snakepit._interpreter import messages
+from snakepit._interpreter import delivery, messages
 from snakepit._interpreter.cellrun import CellRun
 from snakepit._interpreter.exchange import TICK, KernelGoneError
 from snakepit._interpreter.lineage import PATIENCE, Lineage
@@ -19,9 +21,9 @@ from snakepit._interpreter.results import CellError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from snakepit._calls.call import Call
+    from snakepit._calls.call import Call, Encoded
     from snakepit._interpreter.kernels import Kernels
-    from snakepit._interpreter.results import Result
+    from snakepit._interpreter.lineage import Occasion
     from snakepit._sessions.memory.stay import Stay
     from snakepit._sessions.memory.store import Connection
 
@@ -52,22 +54,17 @@ class Session:
         self._is_used = False
         self._holds_calls = False
 
-    def run(self, call: Call, code: str, timeout: float | None) -> Result:
-        """Runs a cell."""
+    def run(self, call: Call, code: str, timeout: float | None) -> Encoded:
+        """Runs a cell, and gives its result. A cell that gives none is undone."""
         cell = CellRun(call, self._kernels.outputs, timeout)
-        self._serve(call, partial(self._run_cell, call, cell, code))
-        if not cell.is_rolled_back:
-            return cell.result(self._lineage.take_news())
-        news = News()
+        result = self._serve(call, partial(self._run_cell, call, cell, code))
+        if result is not None:
+            return result
         try:
-            news = self._serve(call, partial(self._conclude, cell), partial(_check, call, cell))
-        except _LateError:
-            pass
+            return self._await_rollback(call, cell)
         except BaseException:  # the caller gets no result
             self._lineage.news.previous_rolled_back = True
             raise
-        cell.error = cell.error or _crash(cell.fault or "it has died")
-        return cell.result(news)
 
     def ask(self, call: Call, request: messages.Request, kind: type[T]) -> T:
         """Sends a request that can be repeated, and gives its answer."""
@@ -82,15 +79,24 @@ class Session:
 
     def reset(self, call: Call) -> None:
         """Goes on without variables."""
-        self._serve(call, self._lineage.renew)
-        self._lineage.take_news()
+
+        def renew() -> None:
+            self._lineage.renew()
+            news = self._lineage.news
+            if news.lost_calls:
+                delivery.record_told_calls(call, news.told_calls + news.lost_calls)
+            self._lineage.forget_news()
+
+        self._serve(call, renew)
 
     def close(self) -> None:
         """Ends all confined processes, once no rollback is replacing them."""
         with self._turn(lambda: None):
             self._kernels.close()
 
-    def load(self, stay: Stay, store: Connection | None, check: Callable[[], None]) -> None:
+    def load(
+        self, call: Call, stay: Stay, store: Connection | None, check: Callable[[], None]
+    ) -> None:
         """Goes on with a checkpoint's variables, or with none."""
         with self._turn(check):
             try:
@@ -99,9 +105,11 @@ class Session:
                 text = "the interpreter has died while it loaded the session's checkpoint"
                 hint = "the checkpoint is kept; raise limit_memory, or close the session"
                 raise errors.InternalError(text, hint=hint) from None
-            loss = stay.take_loss()
+            news, loss = self._lineage.news, stay.take_loss()
             if loss is not None and (loss.calls or not loss.is_exact):
-                self._lineage.news.add(News(is_lost=True, lost_calls=loss.calls))
+                news.add(News(is_lost=True, lost_calls=loss.calls))
+            if news.is_lost:
+                news.discount(delivery.read_told_calls(call))
             self._stay, self._lineage.is_lost = stay, False
 
     def save(self, store: Connection) -> None:
@@ -116,8 +124,8 @@ class Session:
                 try:
                     exchange = stack.enter_context(self._kernels.open(request, store.fileno()))
                     exchange.expect(messages.Ready, store.check, PATIENCE)
-                except KernelGoneError:
-                    self._begin_rollback()
+                except KernelGoneError as e:
+                    self._begin_rollback("idle", str(e))
                     raise errors.make("worker_busy", "the interpreter is being replaced") from None
             exchange.detach()
             try:
@@ -142,8 +150,8 @@ class Session:
                     continue
                 try:
                     return work()
-                except KernelGoneError:
-                    self._begin_rollback()
+                except KernelGoneError as e:
+                    self._begin_rollback("idle", str(e))
         text = "the session's interpreter dies again and again before it answers"
         raise errors.InternalError(text, hint="call reset, or close the session")
 
@@ -159,41 +167,65 @@ class Session:
         finally:
             self._lock.release()
 
-    def _run_cell(self, call: Call, cell: CellRun, code: str) -> None:
+    def _run_cell(self, call: Call, cell: CellRun, code: str) -> Encoded | None:
+        """Gives None if the cell is being rolled back."""
         with self._kernels.open(cell.request(code)) as exchange:
-            exchange.expect(messages.Ready, call.raise_if_stopped, PATIENCE)
+            ready = exchange.expect(messages.Ready, call.raise_if_stopped, PATIENCE)
+            cell.number, cell.lacks_standby = self._lineage.cells + 1, ready.lacks_standby
             try:
                 cell.follow(exchange)
                 for chunk in cell.end_output():
                     call.deliver(chunk, None)
+                result = None if cell.is_rolled_back else self._tell(call, cell)
             except BaseException:  # the caller gets no result
                 self._lineage.news.previous_rolled_back = True
-                self._begin_rollback()
+                self._begin_rollback("cell")
                 raise
-            if cell.is_rolled_back:
-                self._begin_rollback(after_timeout=cell.has_timed_out)
-                return
+            if result is None:
+                self._begin_rollback("timeout" if cell.has_timed_out else "cell")
+                return None
             self._lineage.cells += 1
             with contextlib.suppress(KernelGoneError):  # the next rollback counts the cell as lost
                 exchange.send(messages.Proceed())
+            return result
 
-    def _conclude(self, cell: CellRun) -> News:
-        cell.files = self._lineage.files
-        cell.error = cell.error or _crash(cell.fault or self._lineage.cause)
-        return self._lineage.take_news()
+    def _await_rollback(self, call: Call, cell: CellRun) -> Encoded:
+        def conclude() -> Encoded:
+            cell.files = self._lineage.files
+            cell.error = cell.error or _crash(cell.fault or self._lineage.cause)
+            return self._tell(call, cell)
 
-    def _begin_rollback(self, *, after_timeout: bool = False) -> None:
-        work = partial(self._roll_back, after_timeout=after_timeout)
+        try:
+            return self._serve(call, conclude, partial(_check, call, cell))
+        except _LateError:  # the next result has the news
+            cell.error = cell.error or _crash(cell.fault or "it has died")
+            return delivery.encode(call, cell.result(News()))
+
+    def _tell(self, call: Call, cell: CellRun) -> Encoded:
+        """Makes a result with the news, and forgets those only when nothing can fail any more."""
+        news = self._lineage.news
+        result = delivery.encode(call, cell.result(news))
+        if news.lost_calls:
+            delivery.record_told_calls(call, news.told_calls + news.lost_calls)
+        delivery.check_caller(call)
+        self._lineage.forget_news()
+        return result
+
+    def _begin_rollback(self, occasion: Occasion, fault: str = "") -> None:
+        work = partial(self._roll_back, occasion, fault)
         self._rollback = threading.Thread(target=work, name="interpreter-rollback", daemon=True)
         self._rollback.start()
 
-    def _roll_back(self, *, after_timeout: bool) -> None:
+    def _roll_back(self, occasion: Occasion, fault: str) -> None:
         try:
-            self._lineage.roll_back(after_timeout=after_timeout)
+            self._lineage.roll_back(occasion, fault)
         except Exception:  # as when the worker has no descriptor left
             logging.getLogger("snakepit").exception("the rollback of a cell has failed")
             self._lineage.is_lost = True
-        for output in self._kernels.outputs:  # what the stopped cell has still written
+        self._drop_output()  # what the stopped cell has still written
+
+    def _drop_output(self) -> None:
+        for output in self._kernels.outputs:
             output.drain()
             output.clear()
 
@@ -213,16 +245,15 @@ class Session:
         was_used, self._is_used = self._is_used, True
         if was_used:
             self._lineage.renew()
-        if not keeps_files:
-            self._lineage.take_news()
+        news = self._lineage.news if keeps_files else News()
+        # The checkpoint and the host's count have the lost calls, also those that were told.
+        self._lineage.news = msgspec.structs.replace(news, lost_calls=0, told_calls=0)
         if store is not None:
             self._lineage.restore(messages.Read(with_files=not keeps_files), store.fileno(), check)
         elif was_used and not keeps_files:
             with self._kernels.open(messages.RemoveFiles()) as exchange:
                 exchange.expect(messages.Done, check, PATIENCE)
-        for output in self._kernels.outputs:  # what the imports of the variables have written
-            output.drain()
-            output.clear()
+        self._drop_output()  # what the imports of the variables have written
 
 
 def _check(call: Call, cell: CellRun) -> None:

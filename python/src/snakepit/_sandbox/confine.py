@@ -67,7 +67,7 @@ def enter(policy: Policy, keep_fds: Collection[int], *, is_adopted: bool = False
 
 
 def narrow(policy: Policy, level: Level) -> None:
-    """Puts the supervisor and its other children out of this process's reach.
+    """Puts the supervisor and its other children out of this process's reach, and limits its files.
 
     Call it in a child of the supervisor, before untrusted code runs. The supervisor can still
     signal the child. What the child forks is inside already, and mustn't call it again: Landlock
@@ -76,6 +76,7 @@ def narrow(policy: Policy, level: Level) -> None:
     Before Linux 6.12 and without namespaces, the child can send no signal at all afterwards.
     """
     landlock.nest(layers.abi_of(policy))
+    limits.limit_open_files(policy)
     if not layers.scopes_signals(policy) and level is Level.LANDLOCK:
         bpf.install(seccomp.no_signals(but_to=None))
 

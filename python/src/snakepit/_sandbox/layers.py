@@ -125,6 +125,8 @@ def _apply(policy: Policy, needs: Needs) -> Level:
             sys.path_importer_cache[folder] = readable.UnlistedFolder(folder)
     _move_in(policy)
     limits.apply(policy, level)
+    if not needs.may_fork:  # a supervisor leaves it to confine.narrow
+        limits.limit_open_files(policy)
     limits.announce(policy)
     if ("/proc", landlock.READ) not in rules:
         rules += _hold_own_entries()

@@ -23,11 +23,21 @@ def apply(policy: Policy, level: Level) -> None:
     _lower(resource.RLIMIT_DATA, policy.memory)
     _lower(resource.RLIMIT_STACK, policy.memory)  # RLIMIT_DATA doesn't count the stack
     _lower(resource.RLIMIT_FSIZE, policy.file_size)
-    _lower(resource.RLIMIT_NOFILE, policy.open_files)
     if level is Level.NAMESPACES:
         _lower(resource.RLIMIT_NPROC, policy.processes)
     elif policy.processes:
         _lower(resource.RLIMIT_NPROC, _most_tasks() // 2)
+
+
+def limit_open_files(policy: Policy) -> None:
+    """Lowers RLIMIT_NOFILE for untrusted code, to at most half of the hard limit.
+
+    Linux counts the descriptors in flight on Unix sockets for each user, and refuses a sender whose
+    own limit is below that count. Trusted processes have the hard limit, so untrusted ones can't
+    keep them from sending.
+    """
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    _lower(resource.RLIMIT_NOFILE, min(policy.open_files or hard, hard // 2))
 
 
 def announce(policy: Policy) -> None:

@@ -8,7 +8,7 @@ import signal
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit._interpreter import messages, packets
-from snakepit._interpreter.confined import checkpoints, libraries, processes
+from snakepit._interpreter.confined import background, checkpoints, libraries, processes, reserve
 from snakepit._interpreter.confined.cell import Cells
 from snakepit._interpreter.confined.channel import Channel
 from snakepit._interpreter.confined.folder import Folder
@@ -33,6 +33,7 @@ def run(
 ) -> NoReturn:
     """Serves requests in a new child of the supervisor, until the worker has gone."""
     narrow()
+    reserve.set_aside()
     processes.end_with_parent()
     signal.signal(signal.SIGINT, signal.default_int_handler)
     libraries.prepare_kernel()
@@ -62,14 +63,14 @@ class _Kernel:
 
     def _next_request(self) -> list[int]:
         self._limit_cpu(self._cpu_seconds)  # for the threads that cells have left
-        while self._writers:
-            poll = select.poll()
-            poll.register(self._standby.control, select.POLLIN)
-            has_request = bool(poll.poll(_REAP_INTERVAL))
+        poll = select.poll()
+        poll.register(self._standby.control, select.POLLIN)
+        has_request = False
+        while not has_request:
+            has_request = bool(poll.poll(_REAP_INTERVAL if self._writers else None))
             self._writers = list(filter(processes.is_running_child, self._writers))
-            if has_request:
-                break
-        _, fds = packets.receive(self._standby.control)
+        with reserve.in_use():
+            _, fds = packets.receive(self._standby.control)
         if not fds:
             os._exit(0)
         self._limit_cpu(0)
@@ -91,17 +92,21 @@ class _Kernel:
         if isinstance(request, messages.Run):
             return self._run(request, channel)
         try:
-            if isinstance(request, messages.Save):
-                self._save(request, channel, fds[0])
-            elif request is not None:
-                channel.send(self._answer(request, fds))
+            with reserve.in_use():
+                if isinstance(request, messages.Save):
+                    self._save(request, channel, fds[0])
+                elif request is not None:
+                    channel.send(self._answer(request, fds))
         except Exception as e:  # noqa: BLE001  a cell may have changed any module
             channel.refuse(e)
         return isinstance(request, messages.PutFile | messages.RemoveFiles)
 
     def _run(self, request: messages.Run, channel: Channel) -> bool:
-        self._standby.ensure()
-        channel.send(messages.Ready())
+        pid = os.getpid()
+        has_standby = self._standby.ensure()
+        if os.getpid() != pid:  # this is the standby, and the request was its dead kernel's
+            return False
+        channel.send(messages.Ready(lacks_standby=not has_standby))
         if channel.receive() is None:
             return False
         self._limit_cpu(self._cpu_seconds)
@@ -123,9 +128,7 @@ class _Kernel:
             case messages.ListVariables():
                 return messages.Variables(self._workspace.listing())
             case messages.Report():
-                files = self._folder.changes()[: messages.MAX_NAMES]
-                threads = self._standby.misses_threads, self._standby.had_threads
-                return messages.Status(self._workspace.cells, files, *threads)
+                return self._status()
             case messages.Read():
                 self._arrival = checkpoints.read(request, fds[0], self._folder.path)
                 self._folder.changes()
@@ -134,11 +137,26 @@ class _Kernel:
                 return self._unpack(gives_up=gives_up)
         return messages.Done()
 
+    def _status(self) -> messages.Status:
+        origin = self._standby.origin
+        return messages.Status(
+            self._workspace.cells,
+            self._folder.changes()[: messages.MAX_NAMES],
+            misses_threads=origin.threads == background.NEEDED_THREADS,
+            had_threads=origin.threads != background.NO_THREADS,
+            was_active=origin.is_active(),
+            had_background=origin.has_python_threads or origin.has_programs,
+        )
+
     def _save(self, request: messages.Save, channel: Channel, fd: int) -> None:
+        self._standby.buffers.flush()
+        if background.has_python_threads() or self._standby.has_programs():
+            request.news.has_ended_background = True  # for the kernel that loads this checkpoint
         pid = processes.fork_group()
         if pid == 0:
             checkpoints.write(request, channel, fd, self._workspace, self._standby)
         self._writers.append(pid)
+        self._standby.note_writer(pid)
 
     def _unpack(self, *, gives_up: bool) -> messages.Unpacked:
         assert self._arrival is not None  # noqa: S101  the worker sends Read first

@@ -1,134 +1,154 @@
-"""The standby: a fork of the kernel that waits with the variables from before the next cell."""
+"""The standby: a fork of the kernel that waits with the variables from before the next cell.
+
+A kernel sends no descriptor. Linux counts those in flight for each user, and refuses a sender whose
+RLIMIT_NOFILE is below that count, so the cells of any session could make such a send fail.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import os
 import random
+import select
 import socket
-import stat
-import sys
-import threading
-from pathlib import Path
+from dataclasses import dataclass
 from typing import Final
 
 from snakepit._interpreter import packets
-from snakepit._interpreter.confined import processes, supervisor
+from snakepit._interpreter.confined import background, openfiles, processes, reserve, supervisor
 
-_NO_THREADS, _NEEDLESS_THREADS, _NEEDED_THREADS = b"0", b"1", b"2"
-# After a fork the first two work without their threads, and the others wait for theirs for ever.
-_FORK_WELL: Final = ("pyarrow", "duckdb")
-_FORK_BADLY: Final = ("polars", "torch", "tensorflow", "jax", "onnxruntime", "numba", "tokenizers")
-# The search for open descriptors ends after so many closed ones in a row.
-_GAP: Final = 32
+_DISMISS: Final = b"x"
+
+
+@dataclass(slots=True)
+class Moment:
+    """What ran beside a kernel when it forked a standby."""
+
+    has_python_threads: bool = False
+    has_signal_handlers: bool = False
+    has_programs: bool = False
+    threads: bytes = background.NO_THREADS
+    """The judgement of all threads, also those of libraries."""
+
+    def is_active(self) -> bool:
+        """Tells whether Python code could change variables after the fork, without a cell."""
+        return self.has_python_threads or self.has_signal_handlers
 
 
 class Standby:
-    """A kernel's handle of its standby. In a standby that takes over, renew returns."""
+    """A kernel's handle of its standby. In a standby that takes over, renew and ensure return."""
 
     def __init__(self, control: socket.socket, line: socket.socket) -> None:
         """Takes the kernel's sockets to the worker and to the supervisor."""
         self.control = control
         """Has the worker's requests. A standby gets a new one when it takes over."""
+        self.origin = Moment()
+        """When this process was forked from the kernel before it."""
+        self.buffers = openfiles.WriteBuffers()
         self._line = line
-        self.had_threads = False
-        """The kernel before this one had threads, which are gone here."""
-        self.misses_threads = False
-        """A library may wait for those."""
         self._pid = 0
+        self._link: socket.socket | None = None
+        self._writers: list[int] = []
         self._is_current = False
+        self._moment = Moment()
+        self._time_of_threads = 0
 
     def renew(self) -> None:
         """Replaces the standby by a fork of this moment. If no fork succeeds, the old one stays."""
         self._is_current = False
-        with contextlib.suppress(OSError):
+        self.buffers.flush()
+        with contextlib.suppress(OSError), reserve.in_use():
             while processes.IS_LINUX and not self._is_current:
                 self._fork()
 
-    def ensure(self) -> None:
-        """Renews a standby that has died, or that the last attempt couldn't replace."""
-        if not (self._is_current and processes.is_running_child(self._pid)):
+    def ensure(self) -> bool:
+        """Renews a standby that has died or may be out of date; False if that has failed."""
+        if not processes.IS_LINUX:
+            return True
+        have_threads_run = background.time_of_other_threads()[0] > self._time_of_threads
+        is_stale = not self._is_current or self._moment.is_active() or have_threads_run
+        if is_stale or not processes.is_running_child(self._pid):
             self.renew()
+        return self._is_current
+
+    def has_programs(self) -> bool:
+        """Tells whether the session has a process other than the kernel, standby and writers."""
+        return processes.IS_LINUX and background.has_programs([self._pid, *self._writers])
+
+    def note_writer(self, pid: int) -> None:
+        """Remembers a child that isn't a program of the cells. It may outlive this kernel."""
+        self._writers = [*self._writers, pid][-supervisor.MAX_WRITERS :]
 
     def become_writer(self) -> None:
         """Leaves the kernel's sockets and pipes in a child that is to outlive a rollback."""
         packets.send(self._line, supervisor.WRITER + os.getpid().to_bytes(3))
         self._line.close()
-        self.control.close()
-        _drop_pipes_to_children()
+        self._leave_kernel()
         null = os.open(os.devnull, os.O_WRONLY)
         for number in (1, 2):
             os.dup2(null, number)
 
     def _fork(self) -> None:
+        moment = Moment(
+            background.has_python_threads(), background.has_signal_handlers(), self.has_programs()
+        )
         ours, theirs = socket.socketpair()
         with ours, theirs:
             state = random.getstate()
-            has_python_threads = threading.active_count() > 1
             pid = processes.fork_group()
             if pid == 0:
                 ours.close()
-                self._wait(theirs)
+                self._wait(theirs, moment)
                 random.setstate(state)  # Python seeds it anew in each fork
                 return
-            packets.send(ours, _NEEDED_THREADS if has_python_threads else _native_threads())
-            packets.send(self._line, supervisor.STANDBY + pid.to_bytes(3), ours.fileno())
-        old, self._pid, self._is_current = self._pid, pid, True
-        if old:  # it exits once the supervisor has the new one; a cell's os.wait mustn't see that
-            with contextlib.suppress(ChildProcessError):
-                os.waitpid(old, 0)
+            self._time_of_threads = background.time_of_other_threads()[1]
+            needed = moment.has_python_threads
+            packets.send(ours, background.NEEDED_THREADS if needed else background.native_threads())
+            packets.send(self._line, supervisor.STANDBY + pid.to_bytes(3))
+            link = socket.socket(fileno=ours.detach())
+        self._dismiss()
+        self._pid, self._link, self._moment, self._is_current = pid, link, moment, True
 
-    def _wait(self, link: socket.socket) -> None:
+    def _dismiss(self) -> None:
+        """Ends the old standby without a signal, which some sandboxes forbid."""
+        if self._link is None:
+            return
+        with contextlib.suppress(OSError), self._link:
+            with contextlib.suppress(ConnectionError):  # it has died
+                packets.send(self._link, _DISMISS)
+            os.waitpid(self._pid, 0)  # a cell's os.wait mustn't see it
+
+    def _leave_kernel(self) -> None:
+        self.control.close()
+        if self._link is not None:
+            self._link.close()
+        self._pid, self._link = 0, None
+        openfiles.drop_pipes_to_children()
+
+    def _wait(self, link: socket.socket, moment: Moment) -> None:
         """Returns when the supervisor makes this process the kernel, and exits otherwise."""
         try:
             link.settimeout(None)  # a cell may have set a default
-            self.control.close()
-            _drop_pipes_to_children()
-            threads, _ = packets.receive(link)
-            _, (control,) = packets.receive(link)
-        except BaseException:  # noqa: BLE001  the socket has ended
+            self._leave_kernel()
+            moment.threads = packets.receive_plain(link)
+            if not moment.threads or not self._await_promotion(link):
+                os._exit(0)
+            _, (control,) = packets.receive(self._line)
+        except BaseException:  # noqa: BLE001  a socket has ended
             os._exit(0)
         processes.end_with_parent()
         self.control = socket.socket(fileno=control)
         self.control.settimeout(None)
-        self.had_threads = threads != _NO_THREADS
-        self.misses_threads = threads == _NEEDED_THREADS
-        self._pid = 0
+        self.origin = moment
+        if moment.has_programs:
+            background.mark_programs_killed()
 
-
-def _native_threads() -> bytes:
-    """Judges the threads that have outlasted a fork, at which OpenBLAS ends its own."""
-    try:
-        has_threads = Path("/proc/self/task").stat().st_nlink > 3  # two, and one for each thread
-    except OSError:
-        has_threads = True
-    if not has_threads:
-        return _NO_THREADS
-    loaded = sys.modules.keys()
-    has_openmp = "sklearn" in loaded and os.environ.get("OMP_NUM_THREADS") != "1"
-    if has_openmp or not loaded.isdisjoint(_FORK_BADLY) or loaded.isdisjoint(_FORK_WELL):
-        return _NEEDED_THREADS
-    return _NEEDLESS_THREADS
-
-
-def _drop_pipes_to_children() -> None:
-    """Lets a program that an earlier cell has started see the end of its input in a later cell.
-
-    A rollback ends such programs, so the standby never needs these pipes.
-    """
-    ends: dict[int, list[int]] = {}
-    fd = last_open = 2
-    while fd < last_open + _GAP:
-        fd += 1
-        with contextlib.suppress(OSError):
-            found = os.fstat(fd)
-            last_open = fd
-            if stat.S_ISFIFO(found.st_mode):
-                ends.setdefault(found.st_ino, []).append(fd)
-    for number in (1, 2):  # copies of them stay too
-        with contextlib.suppress(OSError):
-            ends.pop(os.fstat(number).st_ino, None)
-    for fd in (fds[0] for fds in ends.values() if len(fds) == 1):
-        null = os.open(os.devnull, os.O_RDWR)
-        os.dup2(null, fd, inheritable=False)
-        os.close(null)
+    def _await_promotion(self, link: socket.socket) -> bool:
+        """Waits until the kernel dismisses this process, or the supervisor names its successor."""
+        poll = select.poll()
+        poll.register(link, select.POLLIN)
+        poll.register(self._line, select.POLLIN)
+        if link.fileno() in dict(poll.poll()) and packets.receive_plain(link) == _DISMISS:
+            return False
+        # All standbys of a kernel share this socket, so only the named one takes the packet.
+        return packets.peek(self._line) == os.getpid().to_bytes(3)

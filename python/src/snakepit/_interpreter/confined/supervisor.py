@@ -10,7 +10,6 @@ import os
 import select
 import signal
 import socket
-import stat
 from collections import deque
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
@@ -22,11 +21,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
 STANDBY: Final = b"s"
-"""A kernel sends this with the pid of its new standby, and a socket to it."""
+"""A kernel sends this with the pid of its new standby, which waits on the same socket."""
 WRITER: Final = b"w"
 """A kernel sends this with the pid of a child that writes a checkpoint, and may outlive it."""
 
-_MAX_WRITERS: Final = 4
+MAX_WRITERS: Final = 4
 # Processes that have left their kernel's group are killed one generation at a time.
 _GENERATIONS: Final = 64
 # What a kernel can have sent before its death, unless it floods the socket.
@@ -46,8 +45,8 @@ class Supervisor:
         self._kernel = 0
         self._exit_code = 0
         self._line: socket.socket | None = None
-        self._standby: tuple[int, int] | None = None  # its pid, and the socket on which it waits
-        self._writers: deque[int] = deque(maxlen=_MAX_WRITERS)
+        self._standby = 0
+        self._writers: deque[int] = deque(maxlen=MAX_WRITERS)
         self._wakeup = os.pipe()
 
     def run(self) -> None:
@@ -96,20 +95,16 @@ class Supervisor:
         if self._line is None:
             return False
         try:
-            packet, fds = packets.receive(self._line)
+            packet = packets.receive_plain(self._line)
         except OSError:
             return False
         kind, pid = packet[:1], int.from_bytes(packet[1:4])
-        if kind == STANDBY and fds:
-            self._dismiss_standby()
-            self._standby = pid, fds.pop()
+        if kind == STANDBY:
+            self._standby = pid
         elif kind == WRITER:
             self._writers.append(pid)
         elif not packet:
-            self._line.close()
-            self._line = None
-        for fd in fds:
-            os.close(fd)
+            self._dismiss_standby()
         return True
 
     def _reap(self) -> None:
@@ -131,31 +126,25 @@ class Supervisor:
         for _ in range(_MAX_UNREAD):
             if not self._read_line():
                 break
-        _end_children(spared=[*self._writers, self._standby[0] if self._standby else 0])
+        _end_children(spared=[*self._writers, self._standby])
 
     def _dismiss_standby(self) -> None:
-        if self._standby is not None:
-            os.close(self._standby[1])
-            self._standby = None
+        """Closes the socket on which standbys wait."""
+        if self._line is not None:
+            self._line.close()
+        self._line, self._standby = None, 0
 
     def _promote(self, control: socket.socket) -> None:
-        if self._standby is None:
+        pid, self._standby = self._standby, 0
+        if self._line is None or not processes.is_running_child(pid):
             return
-        (pid, fd), self._standby = self._standby, None
-        if not stat.S_ISSOCK(os.fstat(fd).st_mode):
-            os.close(fd)
-            return
-        with contextlib.suppress(OSError), socket.socket(fileno=fd) as standby:
-            standby.setblocking(False)
-            if processes.is_running_child(pid):
-                packets.send(standby, messages.PROMOTE, control.fileno())
-                self._kernel = pid
+        with contextlib.suppress(OSError):  # the worker learns that there is no kernel
+            packets.send(self._line, pid.to_bytes(3), control.fileno())
+            self._kernel = pid
 
     def _fork_kernel(self, control: socket.socket) -> None:
         self._dismiss_standby()
         _end_children(spared=self._writers)
-        if self._line is not None:
-            self._line.close()
         self._line, theirs = socket.socketpair()
         self._line.setblocking(False)
         with theirs:

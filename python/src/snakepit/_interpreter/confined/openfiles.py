@@ -1,0 +1,90 @@
+"""What a kernel and its forks must do about the descriptors that they share."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import gc
+import io
+import os
+import stat
+import weakref
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+# The search for open descriptors ends after so many closed ones in a row.
+_GAP: Final = 32
+_BUFFERED: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)
+
+
+class WriteBuffers:
+    """Flushes the files that cells have left open. A fork would write their buffers again."""
+
+    def __init__(self) -> None:
+        """Begins without a file."""
+        self._inodes: dict[int, int] = {}  # by descriptor
+        self._files: list[weakref.ref[io.IOBase]] = []
+
+    def flush(self) -> None:
+        """Searches the heap for file objects only if a file was opened or closed."""
+        inodes = dict(_written_files())
+        if inodes != self._inodes or any(_descriptor(file()) is None for file in self._files):
+            objects = gc.get_objects() if inodes else []
+            files = [found for found in objects if issubclass(type(found), _BUFFERED)]
+            self._files = [weakref.ref(file) for file in files if _descriptor(file) in inodes]
+            self._inodes = inodes
+        for reference in self._files:
+            file = reference()
+            if file is not None:
+                with contextlib.suppress(Exception):  # the cell that closes it gets the error
+                    file.flush()
+
+
+def drop_pipes_to_children() -> None:
+    """Lets a program that an earlier cell has started see the end of its input in a later cell.
+
+    A rollback ends such programs, so a fork of the kernel never needs these pipes.
+    """
+    ends: dict[int, list[int]] = {}
+    for fd, status in _descriptors():
+        if stat.S_ISFIFO(status.st_mode):
+            ends.setdefault(status.st_ino, []).append(fd)
+    for number in (1, 2):  # copies of them stay too
+        with contextlib.suppress(OSError):
+            ends.pop(os.fstat(number).st_ino, None)
+    for fd in (fds[0] for fds in ends.values() if len(fds) == 1):
+        null = os.open(os.devnull, os.O_RDWR)
+        os.dup2(null, fd, inheritable=False)
+        os.close(null)
+
+
+def _written_files() -> Iterator[tuple[int, int]]:
+    """Gives the descriptor and the inode of each regular file that is open for writing."""
+    for fd, status in _descriptors():
+        if not stat.S_ISREG(status.st_mode):
+            continue
+        with contextlib.suppress(OSError):  # a thread has closed it
+            if fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY:
+                yield fd, status.st_ino
+
+
+def _descriptors() -> Iterator[tuple[int, os.stat_result]]:
+    """Needs no /proc/self, which Landlock hides from a kernel."""
+    fd = last_open = 2
+    while fd < last_open + _GAP:
+        fd += 1
+        try:
+            status = os.fstat(fd)
+        except OSError:
+            continue
+        last_open = fd
+        yield fd, status
+
+
+def _descriptor(file: io.IOBase | None) -> int | None:
+    try:
+        return None if file is None else file.fileno()
+    except Exception:  # noqa: BLE001  it's closed, or wraps an object of a cell
+        return None

@@ -1,0 +1,52 @@
+"""The sentences of a result that tell a model or a person what has become of the session."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from snakepit._interpreter.plain import cut
+
+if TYPE_CHECKING:
+    from snakepit._interpreter.messages import News
+
+ROLLED_BACK: Final = "This cell's changes to variables are undone; those to files aren't."
+NO_STANDBY: Final = (
+    "No standby could be forked before this cell, so a crash would also undo earlier cells. "
+    "End the programs and threads that cells have started, and close their files."
+)
+NEW_SESSION: Final = (
+    "This is the first cell: the session is new, was reset or has expired, so it had no variables."
+)
+NO_SESSION: Final = (
+    "This call names no session, so it had no variables of earlier calls. Give the calls the same "
+    'session, as with snakepit.Session("NAME") in Go or --session NAME on the command line.'
+)
+
+
+def of_news(news: News) -> list[str]:
+    """Tells what has happened before a cell."""
+    notes = []
+    if news.previous_rolled_back:
+        notes.append("The previous cell was stopped, and its changes to variables are undone.")
+    if news.idle_death:
+        notes.append(
+            f"The interpreter's process has ended between two cells: {cut(news.idle_death, 256)}. "
+            "What threads and signal handlers did after the last cell is undone."
+        )
+    if news.is_lost:
+        count = f"{news.lost_calls} or more" if news.lost_calls else "some"
+        notes.append(f"What {count} of the last calls did is missing; run them again.")
+    if news.is_restored:
+        notes.append("The variables are restored copies; settings inside modules are reset.")
+    if news.has_ended_background:
+        notes.append("The threads and programs that earlier cells had started have been ended.")
+    if news.not_kept:
+        notes.append("What not_kept names couldn't be restored; make it again.")
+    notes += news.explanations
+    if news.new_folder:
+        notes.append(
+            f"The session's folder is now {news.new_folder}. Variables that are paths have "
+            "followed it, but not paths in longer texts, arrays, frames, files or code. "
+            "Files in the temporary folder and in HOME aren't kept."
+        )
+    return notes
