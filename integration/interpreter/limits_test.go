@@ -9,8 +9,8 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
 )
 
-// wantRollback checks that a crash undoes its own cell, and not the one before.
-func (h *host) wantRollback(id string) {
+// wantOnlyCrashUndone checks that a crash undoes its own cell, and not the one before.
+func (h *host) wantOnlyCrashUndone(id string) {
 	h.tb.Helper()
 	h.run(id, "import os; g = (n for n in [1]); x = 7")
 	if got := h.crash(id, "x = 8; os._exit(1)"); got.State != interpreter.RolledBack || len(got.NotKept) > 0 {
@@ -27,8 +27,8 @@ func TestDescriptorsThatACellParksInASocketCostNoSessionItsRollback(t *testing.T
 	if !strings.Contains(parked.Error.Message, "Too many references") {
 		t.Fatalf("the cell that parks descriptors: %v", parked.Error)
 	}
-	h.wantRollback("bob")
-	h.wantRollback("ann")
+	h.wantOnlyCrashUndone("bob")
+	h.wantOnlyCrashUndone("ann")
 }
 
 func TestCellThatTakesAllProcessesLeavesRoomForStandbyAndCheckpoint(t *testing.T) {
@@ -41,5 +41,5 @@ func TestCellThatTakesAllProcessesLeavesRoomForStandbyAndCheckpoint(t *testing.T
 	if full.Error.Type != "BlockingIOError" || full.State != interpreter.Kept || full.Cell != 2 {
 		t.Fatalf("the cell that takes all processes: %+v", full)
 	}
-	h.wantRollback("ann")
+	h.wantOnlyCrashUndone("ann")
 }
