@@ -35,6 +35,9 @@ func (t *poolTools) ServeTool(ctx context.Context, from driver.WorkerID, inv dri
 		}
 		defer t.leave(from)
 		inv = t.verified(from, inv)
+		if toolhints.IsRelay(inv.Tool) && !toolhints.IsForOwnClient(inv.Payload) {
+			return nil, errdefs.New(errdefs.PermissionDenied, "a worker with a sandbox may send only notes and questions to an MCP client")
+		}
 	}
 	switch {
 	case conf.HostTools == nil:

@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 func (r *rig) offerAll(f func(context.Context, []byte) ([]byte, error), names ...string) {
@@ -62,6 +63,30 @@ func TestConfinedWorkerCannotNameAnotherSession(t *testing.T) {
 		honest.Session = "ann"
 		if got, forged := r.must(honest), r.must(host.Request{Tool: "lie", Session: "ann"}); string(got) != "ann" || len(forged) > 0 {
 			r.Errorf("the host tool sees the sessions %q and %q", got, forged)
+		}
+	})
+}
+
+func TestConfinedWorkerCannotSpeakToARelayAsANode(t *testing.T) {
+	const relay = "snakepit-mcp.http.a"
+	sends := hosttest.Tool{Tool: host.Tool{Name: "send"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		args, err := values.Encode(map[string][]byte{"json": c.Payload})
+		if err != nil {
+			return nil, err
+		}
+		return c.Host(ctx, relay, args)
+	}}
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		c.Pools[0].Settings.Sandbox = "{}"
+		l.Tools = append(l.Tools, sends)
+	}
+	inBubble(t, change, func(r *rig) {
+		r.offerAll(says("ok"), relay)
+		for _, message := range []string{`{"secret": "s", "note": {}}`, `{"secret": "s", "question": {}}`} {
+			r.must(host.Request{Tool: "send", Payload: []byte(message)})
+		}
+		for _, message := range []string{`{"call": "c"}`, `{"secret": "s", "note": {}, "Session": "s"}`, `{"visit": {}}`, `[`} {
+			r.fails(host.Request{Tool: "send", Payload: []byte(message)}, errdefs.PermissionDenied)
 		}
 	})
 }

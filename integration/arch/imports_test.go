@@ -120,7 +120,7 @@ func mayImport() map[string][]string {
 		"host/internal/activity":      {"host", "host/access", "host/rpc", "host/stacks", "host/stats", "host/web", "proto/errdefs", "proto/snakepit/v1"},
 		"internal/sessionpage":        {},
 		"internal/pixels":             {"proto/values"},
-		"internal/toolhints":          {"host/driver"},
+		"internal/toolhints":          {"host/driver", "proto/values"},
 		"internal/tooltypes":          {},
 		"internal/importlist":         {},
 		"internal/callread":           {"host/driver"},
