@@ -154,9 +154,9 @@ func (h *host) wantTrue(id, code string) {
 	}
 }
 
-func (h *host) workerOf(id string) string {
+func (h *host) workerOfAnn() string {
 	h.tb.Helper()
-	details, err := h.SessionDetails(h.tb.Context(), id)
+	details, err := h.SessionDetails(h.tb.Context(), "ann")
 	h.must(err)
 	return details.GetStatus().GetWorker()
 }

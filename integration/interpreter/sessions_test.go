@@ -53,12 +53,12 @@ func TestInterpreterTellsOfCellsThatAreLostWithTheirWorker(t *testing.T) {
 	h.run("ann", "x = 1")
 	h.must(h.CopySession(t.Context(), "ann", "copy")) // It takes a checkpoint.
 	h.run("ann", "x = 2")
-	h.must(h.KillWorker(t.Context(), h.workerOf("ann")))
+	h.must(h.KillWorker(t.Context(), h.workerOfAnn()))
 	if lost := h.run("ann", "x"); lost.Value != "1" || lost.State != interpreter.Lost || lost.LostCalls != 1 {
 		t.Errorf("after the kill: %+v", lost)
 	}
 	h.run("ann", "x = 2")
-	h.must(h.KillWorker(t.Context(), h.workerOf("ann")))
+	h.must(h.KillWorker(t.Context(), h.workerOfAnn()))
 	if lost := h.run("ann", "x"); lost.LostCalls != 2 {
 		t.Errorf("after the second kill, which has cost the read and a cell: %+v", lost)
 	}
@@ -76,12 +76,12 @@ func TestCancelledCellKeepsItsWorker(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, "cancel_grace="+patience.String())
 	h.run("ann", "g = iter(lambda: 1, 0); x = 1")
-	worker := h.workerOf("ann")
+	worker := h.workerOfAnn()
 	_, err := h.session("ann").Stream(t.Context(), "x = 2; print('in'); sum(range(10**15))", leaving{}, leaving{})
 	if !errors.Is(err, io.ErrClosedPipe) {
 		t.Fatalf("the stream has ended with %v", err)
 	}
-	if next := h.run("ann", "x"); next.Value != "1" || !next.PreviousRolledBack || h.workerOf("ann") != worker {
+	if next := h.run("ann", "x"); next.Value != "1" || !next.PreviousRolledBack || h.workerOfAnn() != worker {
 		t.Errorf("the next cell: %+v", next)
 	}
 }

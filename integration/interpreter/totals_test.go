@@ -15,9 +15,10 @@ func inChildren(count int, work string) string {
 	return fmt.Sprintf("for _ in range(%d):\n if os.fork() == 0:\n  %s\n  time.sleep(600)\n  os._exit(0)", count, work)
 }
 
-// wantRollback runs a cell that changes x and then waits until it's killed.
-func (h *host) wantRollback(id, code string) {
+// wantRollback runs a cell of the session ann that changes x and then waits until it's killed.
+func (h *host) wantRollback(code string) {
 	h.tb.Helper()
+	const id = "ann"
 	if got := h.crash(id, "x = 2\n"+code+"\ntime.sleep(600)"); got.State != interpreter.RolledBack {
 		h.tb.Errorf("%q: %s, %v", code, got.State, got.Error)
 	}
@@ -32,16 +33,16 @@ func TestCellThatExceedsATotalIsRolledBack(t *testing.T) {
 			h := newHost(t, "sandbox_namespaces="+namespaces, "adapter_args=preload=", "cgroups=off", "shared_memory=0",
 				"sandbox_cpu_time=1s", "sandbox_folder_size=8MiB", "limit_memory=200MiB", "limit_processes=16")
 			h.run("ann", "import os, signal, socket, time; x = 1; steps = (n for n in range(99))") // no checkpoint keeps a generator
-			h.wantRollback("ann", "os.makedirs('a/' * 102)")
-			h.wantRollback("ann", inChildren(7, "held = b'x' * (100 << 20)"))
-			h.wantRollback("ann", "signal.setitimer(signal.ITIMER_PROF, 0)\nwhile True: pass")
+			h.wantRollback("os.makedirs('a/' * 102)")
+			h.wantRollback(inChildren(7, "held = b'x' * (100 << 20)"))
+			h.wantRollback("signal.setitimer(signal.ITIMER_PROF, 0)\nwhile True: pass")
 			if namespaces == "off" { // with namespaces the fork fails
-				h.wantRollback("ann", inChildren(90, "os.setpgid(0, 0)"))
+				h.wantRollback(inChildren(90, "os.setpgid(0, 0)"))
 			}
 
 			const fill = "open('%d', 'wb').write(bytes(10 << 20))"
-			h.wantRollback("ann", fmt.Sprintf(fill, 0))
-			h.wantRollback("ann", fmt.Sprintf(fill, 1))
+			h.wantRollback(fmt.Sprintf(fill, 0))
+			h.wantRollback(fmt.Sprintf(fill, 1))
 			h.wantTrue("ann", "os.remove('0'); os.remove('1'); x == 1")
 		})
 	}
@@ -67,7 +68,7 @@ func TestWorkerEndsIfItsFolderKeepsGrowingOverItsLimit(t *testing.T) {
 	h.run("ann", "import time; x = 1; steps = (n for n in range(99))")
 	const grow = "open('large', 'ab').truncate(%d << 22)"
 	for n := range 3 {
-		h.wantRollback("ann", fmt.Sprintf(grow, n+1))
+		h.wantRollback(fmt.Sprintf(grow, n+1))
 	}
 	_, err := h.session("ann").Run(t.Context(), fmt.Sprintf(grow, 4)+"; time.sleep(600)")
 	if errdefs.ReasonOf(err) != errdefs.WorkerCrashed {

@@ -21,7 +21,13 @@ func (h *host) usage() (u usage) {
 		u.processes++
 		u.descriptors += len(open)
 	}
-	_ = filepath.WalkDir(h.dir, func(_ string, _ fs.DirEntry, _ error) error { // What goes meanwhile doesn't count.
+	_ = filepath.WalkDir(h.dir, func(path string, _ fs.DirEntry, _ error) error { // What goes meanwhile doesn't count.
+		switch filepath.Base(path) { // A host that has run for long has these, however many sessions it has had.
+		case "snapshots":
+			return fs.SkipDir
+		case "last-loss":
+			return nil
+		}
 		u.files++
 		return nil
 	})
