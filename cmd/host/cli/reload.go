@@ -19,8 +19,8 @@ func (p *program) reloadCommand() *cobra.Command {
 at a time. Each new worker starts first, and then the old one finishes its calls and stops, so no
 call fails. The command returns when the last old worker is gone. If a new worker can't start, the
 command fails, and the remaining old workers keep serving. They do so after Ctrl-C too. Sessions
-continue on the new workers. Of their memory, they keep only what the adapter's session hooks pass
-on.
+continue on the new workers, with their state, their session.memory, and what the adapter's session
+hooks pass on.
 
 With --config, the host reads its configuration file again and applies what has changed. SIGHUP does
 the same. Most knobs of pools apply at once. For a new adapter, interpreter, variables or limits,

@@ -6,7 +6,6 @@ cell's function must see what later cells bind.
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import importlib.util
 import marshal
@@ -17,11 +16,8 @@ from typing import Any, Final
 from typing_extensions import override
 
 from snakepit._interpreter.confined import classes, moduleobjects, paths, polarsframes
+from snakepit._sessions.memory import copies
 
-_ATTRIBUTES: Final = (
-    "__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__",
-    "__annotations__", "__dict__",
-)  # fmt: skip
 _CACHED: Final = type(functools.cache(len))
 
 
@@ -64,7 +60,10 @@ def pickler_class() -> Any:
                 return reduced
         if issubclass(kind, type):
             return classes.without_hooks(value, inherited(self, value))
-        return paths.reduce(value) or classes.reduce_helper(value) or inherited(self, value)
+        reduced = paths.reduce(value) or classes.reduce_helper(value)
+        if reduced is None and kind is types.FunctionType:
+            return copies.correct_function(self, value, inherited(self, value))
+        return reduced or inherited(self, value)
 
     methods = {"reducer_override": reducer_override, "persistent_id": staticmethod(_stand_in)}
     return type("VariablePickler", (base,), methods)
@@ -88,14 +87,8 @@ def _stand_in(value: object) -> _Call | None:
 
 def _reduce_function(function: types.FunctionType) -> tuple[Any, ...]:
     """Makes the function before its attributes and its cells' values, which may refer to it."""
-    cells = function.__closure__ or ()
-    values = {}
-    for index, cell in enumerate(cells):
-        with contextlib.suppress(ValueError):  # it's empty
-            values[index] = cell.cell_contents
-    state = {name: getattr(function, name) for name in _ATTRIBUTES}, values
-    arguments = function.__code__, tuple(map(_EmptyCell.of, cells))
-    return make_function, arguments, state, None, None, fill_function
+    arguments = function.__code__, tuple(map(_EmptyCell.of, function.__closure__ or ()))
+    return make_function, arguments, copies.state_of(function), None, None, copies.fill_function
 
 
 class _EmptyCell:
@@ -135,15 +128,6 @@ def make_cell() -> types.CellType:
 def make_function(code: types.CodeType, cells: tuple[types.CellType, ...]) -> types.FunctionType:
     """Makes a function whose globals are the live namespace."""
     return types.FunctionType(code, namespace(), closure=cells)
-
-
-def fill_function(function: Any, state: tuple[dict[str, Any], dict[int, Any]]) -> None:
-    """Sets a function's attributes, and the values of its cells."""
-    attributes, values = state
-    for name, value in attributes.items():
-        setattr(function, name, value)
-    for index, value in values.items():
-        function.__closure__[index].cell_contents = value
 
 
 def cache_again(function: Any, parameters: dict[str, Any]) -> Any:

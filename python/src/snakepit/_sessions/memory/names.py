@@ -118,7 +118,7 @@ def other_name_of_function(function: FunctionType) -> tuple[str, str] | None:
     Only the name of a ``def`` counts, since new code may have another function under an alias.
     """
     for defined in _wrapped_by(function):
-        module, path = defined.__module__, defined.__qualname__
+        module, path = defined.__module__, _path_of(defined)
         first, *rest = path.split(".")
         recorded = _recorded().get(module)
         top = _follow(sys.modules.get(module), [first]) if recorded is None else recorded.get(first)
@@ -130,6 +130,14 @@ def other_name_of_function(function: FunctionType) -> tuple[str, str] | None:
         if type(found) is MethodType and found.__func__ is function:
             return module, f"{path}.__func__"
     return None
+
+
+def _path_of(function: FunctionType) -> str:
+    """Gives the qualified name, with a private method's name as its class has it."""
+    *owners, name = function.__qualname__.split(".")
+    if owners and name.startswith("__") and not name.endswith("__"):
+        name = f"_{owners[-1].lstrip('_')}{name}"
+    return ".".join([*owners, name])
 
 
 def is_decorated_def(value: Any) -> bool:

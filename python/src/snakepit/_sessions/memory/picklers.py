@@ -15,7 +15,7 @@ from importlib import import_module
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from snakepit._sessions.memory import exceptions, names
+from snakepit._sessions.memory import copies, exceptions, names
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -77,7 +77,9 @@ def pickler_class() -> Any:
             reduced = value.__qualname__
         if reduced is None:
             reduced = NotImplemented if inherited is None else inherited(self, value)
-        return share_cells(self, value, reduced) if type(value) is FunctionType else reduced
+        if type(value) is FunctionType:
+            return copies.correct_function(self, value, reduced)
+        return copies.correct_class(value, reduced) if issubclass(type(value), type) else reduced
 
     return type("MemoryPickler", (base,), {"reducer_override": reducer_override})
 
@@ -122,19 +124,6 @@ def _reduce_by_value(pickler: Any, value: Any) -> Any:
     return pickler._dynamic_function_reduce(value)  # noqa: SLF001
 
 
-def share_cells(pickler: object, function: FunctionType, reduced: Any) -> Any:
-    """Lets closures that share a variable go on doing so. cloudpickle gives each its own cells."""
-    if not function.__closure__ or type(reduced) is not tuple:
-        return reduced
-    make, (*arguments, cells), *rest = reduced
-    if type(cells) is not tuple or len(cells) != len(function.__closure__):
-        return reduced
-    known = vars(pickler).setdefault("cells", {})  # it keeps each cell alive, and so its id
-    pairs = zip(function.__closure__, cells, strict=True)
-    shared = tuple(known.setdefault(id(pair[0]), pair)[1] for pair in pairs)
-    return make, (*arguments, shared), *rest
-
-
 def _reduce_member(member: enum.Enum) -> Any:
     """Pickles a member of an enum by its name, if a copy of its value may not equal the value."""
     kind = type(member)
@@ -148,7 +137,9 @@ def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink]
     reducers = _Reducers(copyreg.dispatch_table)
     if _cloudpickler() is not None:
         reducers.update(_cloudpickler().dispatch_table)
+        reducers.update(copies.reducers())
     reducers.pop(io.TextIOWrapper, None)  # cloudpickle would turn an open file into a StringIO
+    reducers.pop(memoryview, None)  # and a view into bytes
 
     def reduce_memory(found: dict[Any, Any]) -> Any:
         return (type(memory), ()) if found is memory else found.__reduce_ex__(5)

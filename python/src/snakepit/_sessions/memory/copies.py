@@ -1,0 +1,160 @@
+"""Corrects how cloudpickle copies the functions and classes that no name leads to.
+
+cloudpickle is made to send code to a process of the same program. Here a copy must behave as its
+original did, and must leave the worker's other sessions alone. Stored checkpoints name
+make_function and fill_function.
+"""
+
+from __future__ import annotations
+
+import builtins
+import contextlib
+import dataclasses
+import enum
+import functools
+import gc
+import pickle
+import sys
+from collections import OrderedDict
+from types import CellType, CodeType, FunctionType, MappingProxyType
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._sessions import ownmodules
+from snakepit._sessions.memory import names
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+_ATTRIBUTES: Final = (
+    "__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__",
+    "__annotations__", "__dict__",
+)  # fmt: skip
+_HOOKS_OF_METACLASS: Final = ("__prepare__", "__new__", "__init__")
+_OF_EVERY_MEMBER: Final = {"_value_", "_name_", "__objclass__", "_sort_order_", "_inverted_"}
+
+
+@functools.cache
+def reducers() -> dict[type, Callable[[Any], Any]]:
+    """Gives the entries that replace those of cloudpickle's dispatch table."""
+    found: dict[type, Callable[[Any], Any]] = {
+        MappingProxyType: _view_reducer(MappingProxyType),
+        type(dataclasses.MISSING): lambda _: "MISSING",
+    }
+    for kind in dict, OrderedDict:
+        for method in kind.keys, kind.values, kind.items:
+            found[type(method(kind()))] = _view_reducer(method)
+    return found
+
+
+def _view_reducer(make: Callable[[Any], object]) -> Callable[[Any], Any]:
+    """Pickles a view with its mapping, so that it goes on showing that mapping's changes."""
+    return lambda view: (make, (gc.get_referents(view)[0],))
+
+
+def correct_class(kind: type, reduced: Any) -> Any:
+    """Takes cloudpickle's way to pickle a class.
+
+    Raises:
+        PicklingError: a copy would differ from the class.
+    """
+    match reduced:
+        case (make, (*arguments, str(), None), *rest):
+            fault = _hook_of(kind) or _detail_of_members(kind)
+            if fault:
+                msg = f"{kind.__qualname__} {fault}; define the class at the top level of a module"
+                raise pickle.PicklingError(msg)
+            # The text is an id, by which a load would find a class of the worker and overwrite it.
+            return make, (*arguments, None, None), *rest
+        case _:
+            return reduced
+
+
+def _hook_of(kind: type) -> str:
+    """Names a hook of the adapter that would run again for a copy, and without its keywords."""
+    hooks = [(base, "__init_subclass__") for base in kind.__mro__[1:]]
+    metaclasses = type.mro(type(kind))
+    hooks += [(metaclass, name) for metaclass in metaclasses for name in _HOOKS_OF_METACLASS]
+    for owner, name in hooks:
+        if name in vars(owner) and not _is_of_library(owner):
+            return f"can't be made again, since that would run {owner.__qualname__}.{name} again"
+    return ""
+
+
+def _is_of_library(kind: type) -> bool:
+    module = kind.__module__
+    return names.is_bound_now(kind) and not ownmodules.is_own(module, sys.modules[module])
+
+
+def _detail_of_members(kind: type) -> str:
+    """Names what a copy of an enum would lack. It gets only the names and values of the members."""
+    if not issubclass(kind, enum.Enum):
+        return ""
+    if len(kind.__members__) != len(kind):
+        return "would lose its aliases"
+    if any(vars(member).keys() - _OF_EVERY_MEMBER for member in kind):
+        return "would lose the attributes of its members"
+    return ""
+
+
+def correct_function(pickler: object, function: FunctionType, reduced: Any) -> Any:
+    """Takes cloudpickle's way to pickle a function, which gives each its own cells and globals."""
+    if type(reduced) is not tuple or not isinstance(reduced[1][0], CodeType):
+        return reduced  # it has a name
+    make, (*arguments, cells), *rest = reduced
+    if function.__closure__:
+        known = vars(pickler).setdefault("cells", {})  # it keeps each cell alive, and so its id
+        pairs = zip(function.__closure__, cells, strict=True)
+        cells = tuple(known.setdefault(id(pair[0]), pair)[1] for pair in pairs)
+    if _is_of_namespace(function):
+        return _reduce_with_namespace(function, cells)
+    return make, (*arguments, cells), *rest
+
+
+def _is_of_namespace(function: FunctionType) -> bool:
+    """Tells a function that ``exec`` or ``eval`` has defined in a dict, which the memory may hold.
+
+    Libraries that generate code, such as attrs and sympy, keep the function out of its globals.
+    """
+    space = function.__globals__
+    module = sys.modules.get(space.get("__name__", ""))
+    if "__file__" in space or getattr(module, "__dict__", None) is space:
+        return False
+    outermost = function.__code__.co_qualname.partition(".")[0]
+    return outermost.startswith("<") or outermost in space
+
+
+def _reduce_with_namespace(function: Any, cells: tuple[CellType, ...] | None) -> tuple[Any, ...]:
+    """Makes the function before its attributes and its cells' values, which may refer to it."""
+    own_builtins = None if function.__builtins__ is vars(builtins) else function.__builtins__
+    arguments = function.__code__, function.__globals__, own_builtins, cells
+    return make_function, arguments, state_of(function), None, None, fill_function
+
+
+def state_of(function: FunctionType) -> tuple[dict[str, Any], dict[int, Any]]:
+    """Gives what fill_function takes."""
+    values = {}
+    for index, cell in enumerate(function.__closure__ or ()):
+        with contextlib.suppress(ValueError):  # it's empty
+            values[index] = cell.cell_contents
+    return {name: getattr(function, name) for name in _ATTRIBUTES}, values
+
+
+def make_function(
+    code: CodeType,
+    space: dict[str, Any],
+    own_builtins: dict[str, Any] | None,
+    cells: tuple[CellType, ...] | None,
+) -> FunctionType:
+    """Makes a function in a namespace that may not be filled yet."""
+    if own_builtins is not None:
+        space.setdefault("__builtins__", own_builtins)
+    return FunctionType(code, space, closure=cells)
+
+
+def fill_function(function: Any, state: tuple[dict[str, Any], dict[int, Any]]) -> None:
+    """Sets a function's attributes, and the values of its cells."""
+    attributes, values = state
+    for name, value in attributes.items():
+        setattr(function, name, value)
+    for index, value in values.items():
+        function.__closure__[index].cell_contents = value

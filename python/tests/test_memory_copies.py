@@ -1,0 +1,132 @@
+"""Functions and classes that a checkpoint holds by value behave as their originals did."""
+
+import pytest
+
+from test_memory_restores import worker_after
+
+SOURCE = """
+import collections, dataclasses, enum, functools, types
+from snakepit import Context, tool
+
+RATE, PLUGS = 1, {}
+
+def chat():
+    said = []
+    class Chat:
+        def say(self, word):
+            said.append(word)
+            return said
+    return Chat()
+
+@functools.cache
+def priced():
+    class Priced:
+        def price(self):
+            return RATE
+    return Priced
+
+def row():
+    @dataclasses.dataclass
+    class Row:
+        a: int
+    return Row(1), collections.namedtuple("Pair", "a b")(1, 2), enum.Flag("Mode", "R W")(3)
+
+class Cart:
+    def __init__(self):
+        self.callback = self.__price
+    def __price(self):
+        return RATE
+
+class Plug:
+    def __init_subclass__(cls, key="default"):
+        PLUGS[key] = cls
+
+class Meta(type):
+    def __init__(cls, *arguments):
+        PLUGS["last"] = cls
+
+def plug():
+    class Local(Plug, key="x"):
+        pass
+    return Local()
+
+def plan():
+    class Plan(enum.Enum):
+        PRO = "pro", 20
+        def __init__(self, _name, price):
+            self.price = price
+    return Plan.PRO
+
+@tool
+def run(ctx: Context, code: str):
+    return eval(code, globals(), {"m": ctx.session.memory})
+"""
+
+NOTEBOOK = """
+rate, count = 1, 0
+def price(x):
+    global count
+    count += 1
+    return later(x * rate)
+class Line:
+    def total(self):
+        return rate
+steps = [lambda: rate]
+"""
+
+
+def test_restore_leaves_the_classes_of_its_worker_alone(tmp_path):
+    with worker_after(None, tmp_path, SOURCE) as host:
+        host.run("m.update(chat=chat(), priced=priced()())")
+        host.run("m['chat'].say('a1') and globals().update(live=m['chat'])")
+        assert host.save().left_out == {}
+        host.drop()
+        host.stay = 0
+        host.run("globals().update(RATE=2) or live.say('a2')")
+        host.drop()
+        host.stay = 0
+        assert host.run("m['chat'].say('b')") == ["a1", "b"]
+        assert host.run("live.say('a3')") == ["a1", "a2", "a3"]
+        assert host.run("priced()().price()") == 2
+
+
+@pytest.mark.parametrize("first_key", ["space", "price"])
+def test_functions_stay_in_their_namespace(tmp_path, first_key):
+    with worker_after(None, tmp_path, SOURCE) as first:
+        first.run(f"m.update({first_key}=None) or exec({NOTEBOOK!r}, m.setdefault('made', {{}}))")
+        first.run("m.update(space=(made := m.pop('made')), price=made['price'])")
+        first.run("m.update(bare=eval('lambda: len', {'__builtins__': {'len': 7}}))")
+        assert first.save().left_out == {}
+    with worker_after(first, tmp_path, SOURCE) as second:
+        second.run("exec('rate = 5; later = abs', m['space'])")
+        assert second.run("m['price'](-10)") == 50
+        assert second.run("eval('[count, Line().total(), steps[0]()]', m['space'])") == [1, 5, 5]
+        assert second.run("m['bare']()") == 7
+
+
+def test_views_private_methods_and_local_records_come_back(tmp_path):
+    views = "[types.MappingProxyType(d := m['d']), d.keys(), d.values(), m['o'].items()]"
+    with worker_after(None, tmp_path, SOURCE) as first:
+        first.run("m.update(d={}, o=collections.OrderedDict(), cart=Cart(), row=row())")
+        first.run(f"m.update(views={views})")
+        assert first.save().left_out == {}
+    with worker_after(first, tmp_path, SOURCE.replace("= 1, {}", "= 22, {}")) as second:
+        second.run("m['d'].update(a=1) or m['o'].update(b=2)")
+        assert second.run("[list(view) for view in m['views']]") == [["a"], ["a"], [1], [("b", 2)]]
+        assert second.run("m['cart'].callback()") == 22
+        assert second.run("dataclasses.fields(m['row'][0])[0].default is dataclasses.MISSING")
+        assert second.run("[m['row'][1]._replace(a=5).a, m['row'][2].value]") == [5, 3]
+
+
+def test_what_a_copy_would_change_is_refused(tmp_path):
+    causes = {
+        "plug()": "Plug.__init_subclass__",
+        "Meta('Made', (), {})": "Meta.__init__",
+        "plan()": "the attributes of its members",
+        "enum.Enum('Size', {'S': 1, 'SMALL': 1}).S": "its aliases",
+        "[memoryview(b'a')]": "memoryview",
+    }
+    with worker_after(None, tmp_path, SOURCE) as host:
+        for value, cause in causes.items():
+            host.run(f"m.update(box=[]) or m['box'].append({value})")
+            assert cause in host.save().left_out["box"]
