@@ -190,7 +190,7 @@ class CellRun:
             return messages.HostAnswer(reason=e.reason, message=e.message)
 
     def _state(self, news: messages.News) -> State:
-        if news.is_lost:
+        if news.is_lost or news.has_lost_background:
             return "lost"
         if self.is_rolled_back:
             return "rolled_back"

@@ -74,7 +74,8 @@ class Lineage:
         if status is None:
             self.is_lost = True
             return
-        self.news.is_lost |= occasion == "idle" and status.was_active
+        self.news.has_lost_background |= occasion == "idle" and status.was_active
+        self.news.add(News(explanations=status.file_notes))
         self.news.has_ended_background |= status.had_background
         if status.cells < self.cells:  # the kernel had no standby yet for its last cell
             self.news.add(News(is_lost=True, lost_calls=self.cells - status.cells))
@@ -82,7 +83,7 @@ class Lineage:
         # The cell may have waited for a thread that an earlier rollback has taken for needless.
         is_suspect = occasion == "timeout" and self._has_lost_threads
         self._has_lost_threads |= status.had_threads
-        if status.misses_threads or is_suspect:
+        if status.misses_threads or status.has_stale_connections or is_suspect:
             self._move()
 
     def restore(self, read: messages.Read, fd: int, check: Callable[[], None]) -> None:

@@ -54,6 +54,8 @@ class News(msgspec.Struct):
     """How a kernel has ended between two cells, if one has."""
     told_calls: Count = 0
     """The sum of lost_calls in the session's earlier results."""
+    has_lost_background: bool = False
+    """A death between two cells has undone what threads and signal handlers did meanwhile."""
 
     def add(self, other: "News") -> None:
         """Adds later news."""
@@ -66,6 +68,7 @@ class News(msgspec.Struct):
         self.explanations = list(explanations)[:MAX_EXPLANATIONS]
         self.new_folder = other.new_folder or self.new_folder
         self.has_ended_background |= other.has_ended_background
+        self.has_lost_background |= other.has_lost_background
         self.idle_death = other.idle_death or self.idle_death
         self.told_calls = max(self.told_calls, other.told_calls)
 
@@ -226,6 +229,10 @@ class Status(_Message):
     """Threads or signal handlers may have changed the kernel's variables after the fork."""
     had_background: bool = False
     """Earlier cells had left threads or programs."""
+    file_notes: Annotated[list[Name], msgspec.Meta(max_length=MAX_EXPLANATIONS)] = []
+    """Sentences about the open files that aren't as the variables expect."""
+    has_stale_connections: bool = False
+    """A connection to a database file can't be used any more, and can't be closed."""
 
 
 class Unpacked(_Message):

@@ -36,6 +36,8 @@ def of_news(news: News) -> list[str]:
     if news.is_lost:
         count = f"{news.lost_calls} or more" if news.lost_calls else "some"
         notes.append(f"What {count} of the last calls did is missing; run them again.")
+    elif news.has_lost_background:
+        notes.append("No cell is missing, so none needs to be repeated.")
     if news.is_restored:
         notes.append("The variables are restored copies; settings inside modules are reset.")
     if news.has_ended_background:

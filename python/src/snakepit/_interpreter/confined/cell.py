@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
     from snakepit._interpreter.confined.channel import Channel
     from snakepit._interpreter.confined.folder import Folder
+    from snakepit._interpreter.confined.openfiles import WriteBuffers
     from snakepit._interpreter.confined.workspace import Workspace
 
 _SDK: Final = f"{Path(__file__).parents[2]}/"
@@ -40,10 +41,11 @@ _RESERVE: Final = 16 << 20
 class Cells:
     """Makes this process a place for cells, and runs them."""
 
-    def __init__(self, workspace: Workspace, folder: Folder) -> None:
+    def __init__(self, workspace: Workspace, folder: Folder, buffers: WriteBuffers) -> None:
         """Adds host and display to the builtins, and replaces input and the standard streams."""
         self._workspace = workspace
         self._folder = folder
+        self._buffers = buffers
         self._link = HostLink()
         self._pictures = Pictures(self._link)
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -131,6 +133,7 @@ class Cells:
             ended.error = ended.error or _describe(e, limit)
 
     def _list_files(self, ended: messages.Ended) -> None:
+        self._buffers.flush()
         changed = self._folder.changes()
         ended.files = changed[: messages.MAX_NAMES]
         if len(changed) > messages.MAX_NAMES or not self._folder.is_fully_scanned:

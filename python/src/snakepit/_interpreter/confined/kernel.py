@@ -37,16 +37,17 @@ def run(
     processes.end_with_parent()
     signal.signal(signal.SIGINT, signal.default_int_handler)
     libraries.prepare_kernel()
-    _Kernel(Standby(control, line), folder, cpu_seconds).serve()
+    files = Folder(folder)
+    _Kernel(Standby(control, line, files), files, cpu_seconds).serve()
 
 
 class _Kernel:
-    def __init__(self, standby: Standby, folder: Path, cpu_seconds: float) -> None:
+    def __init__(self, standby: Standby, folder: Folder, cpu_seconds: float) -> None:
         self._standby = standby
         self._cpu_seconds = cpu_seconds
-        self._folder = Folder(folder)
-        self._workspace = Workspace(folder)
-        self._cells = Cells(self._workspace, self._folder)
+        self._folder = folder
+        self._workspace = Workspace(folder.path)
+        self._cells = Cells(self._workspace, folder, standby.buffers)
         self._writers: list[int] = []
         self._arrival: checkpoints.Arrival | None = None
 
@@ -138,7 +139,7 @@ class _Kernel:
         return messages.Done()
 
     def _status(self) -> messages.Status:
-        origin = self._standby.origin
+        origin, takeover = self._standby.origin, self._standby.takeover
         return messages.Status(
             self._workspace.cells,
             self._folder.changes()[: messages.MAX_NAMES],
@@ -146,6 +147,8 @@ class _Kernel:
             had_threads=origin.threads != background.NO_THREADS,
             was_active=origin.is_active(),
             had_background=origin.has_python_threads or origin.has_programs,
+            file_notes=takeover.notes[: messages.MAX_EXPLANATIONS],
+            has_stale_connections=takeover.needs_new_kernel,
         )
 
     def _save(self, request: messages.Save, channel: Channel, fd: int) -> None:

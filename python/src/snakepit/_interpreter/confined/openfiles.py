@@ -18,6 +18,9 @@ if TYPE_CHECKING:
 _GAP: Final = 32
 _BUFFERED: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)
 
+Identity = tuple[int, int]
+"""The device and the inode of a file."""
+
 
 class WriteBuffers:
     """Flushes the files that cells have left open. A fork would write their buffers again."""
@@ -27,9 +30,14 @@ class WriteBuffers:
         self._inodes: dict[int, int] = {}  # by descriptor
         self._files: list[weakref.ref[io.IOBase]] = []
 
-    def flush(self) -> None:
-        """Searches the heap for file objects only if a file was opened or closed."""
-        inodes = dict(_written_files())
+    def flush(self) -> dict[int, Identity]:
+        """Searches the heap for file objects only if a file was opened or closed.
+
+        Returns:
+            What regular_files gives.
+        """
+        regular = regular_files()
+        inodes = {fd: inode for fd, (_, inode) in regular.items() if _is_written(fd)}
         if inodes != self._inodes or any(_descriptor(file()) is None for file in self._files):
             objects = gc.get_objects() if inodes else []
             files = [found for found in objects if issubclass(type(found), _BUFFERED)]
@@ -40,6 +48,12 @@ class WriteBuffers:
             if file is not None:
                 with contextlib.suppress(Exception):  # the cell that closes it gets the error
                     file.flush()
+        return regular
+
+
+def regular_files() -> dict[int, Identity]:
+    """Gives the open regular files by their descriptors."""
+    return {fd: (s.st_dev, s.st_ino) for fd, s in _descriptors() if stat.S_ISREG(s.st_mode)}
 
 
 def drop_pipes_to_children() -> None:
@@ -60,14 +74,11 @@ def drop_pipes_to_children() -> None:
         os.close(null)
 
 
-def _written_files() -> Iterator[tuple[int, int]]:
-    """Gives the descriptor and the inode of each regular file that is open for writing."""
-    for fd, status in _descriptors():
-        if not stat.S_ISREG(status.st_mode):
-            continue
-        with contextlib.suppress(OSError):  # a thread has closed it
-            if fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY:
-                yield fd, status.st_ino
+def _is_written(fd: int) -> bool:
+    try:
+        return fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY
+    except OSError:  # a thread has closed it
+        return False
 
 
 def _descriptors() -> Iterator[tuple[int, os.stat_result]]:

@@ -12,10 +12,20 @@ import random
 import select
 import socket
 from dataclasses import dataclass
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from snakepit._interpreter import packets
-from snakepit._interpreter.confined import background, openfiles, processes, reserve, supervisor
+from snakepit._interpreter.confined import (
+    background,
+    openfiles,
+    processes,
+    reserve,
+    supervisor,
+    takeover,
+)
+
+if TYPE_CHECKING:
+    from snakepit._interpreter.confined.folder import Folder
 
 _DISMISS: Final = b"x"
 
@@ -38,13 +48,17 @@ class Moment:
 class Standby:
     """A kernel's handle of its standby. In a standby that takes over, renew and ensure return."""
 
-    def __init__(self, control: socket.socket, line: socket.socket) -> None:
+    def __init__(self, control: socket.socket, line: socket.socket, folder: Folder) -> None:
         """Takes the kernel's sockets to the worker and to the supervisor."""
         self.control = control
         """Has the worker's requests. A standby gets a new one when it takes over."""
         self.origin = Moment()
         """When this process was forked from the kernel before it."""
         self.buffers = openfiles.WriteBuffers()
+        self.takeover = takeover.Outcome()
+        """What has become of the open files when this process took over."""
+        self._folder = folder
+        self._inherited = openfiles.regular_files()  # other processes share their positions
         self._line = line
         self._pid = 0
         self._link: socket.socket | None = None
@@ -56,10 +70,11 @@ class Standby:
     def renew(self) -> None:
         """Replaces the standby by a fork of this moment. If no fork succeeds, the old one stays."""
         self._is_current = False
-        self.buffers.flush()
+        regular = self.buffers.flush()
+        fds = [fd for fd, identity in regular.items() if self._inherited.get(fd) != identity]
         with contextlib.suppress(OSError), reserve.in_use():
             while processes.IS_LINUX and not self._is_current:
-                self._fork()
+                self._fork(takeover.record(fds))
 
     def ensure(self) -> bool:
         """Renews a standby that has died or may be out of date; False if that has failed."""
@@ -88,7 +103,7 @@ class Standby:
         for number in (1, 2):
             os.dup2(null, number)
 
-    def _fork(self) -> None:
+    def _fork(self, files: list[takeover.OpenFile]) -> None:
         moment = Moment(
             background.has_python_threads(), background.has_signal_handlers(), self.has_programs()
         )
@@ -99,6 +114,9 @@ class Standby:
             if pid == 0:
                 ours.close()
                 self._wait(theirs, moment)
+                self.takeover = takeover.mend(
+                    files, self._folder.name_of, had_threads=moment.has_python_threads
+                )
                 random.setstate(state)  # Python seeds it anew in each fork
                 return
             self._time_of_threads = background.time_of_other_threads()[1]
