@@ -55,7 +55,7 @@ def test_result_has_all_its_fields_and_variables_stay(nb):
         ("'a;'", "'a;'", "a;"),
         ("{'a': (1, 2.5, None)}", "{'a': (1, 2.5, None)}", {"a": [1, 2.5, None]}),
         ("{1: 2}", "{1: 2}", None),
-        ("[float('nan')]", "[nan]", None),
+        ("[float('nan')]", "[nan]", [None]),
         ("2**64", str(2**64), None),
         ("'\\ud800'", "'\\ud800'", None),
         ("x = []; x.append(x); x", "[[...]]", None),

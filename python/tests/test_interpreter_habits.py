@@ -21,8 +21,10 @@ def nb():
 @pytest.mark.parametrize(
     ("code", "output", "data"),
     [
-        ("x = 2\n!echo {x + 1} $x '$x' {{x}} {nope} ${x}.", "3 2 $x {x} {nope} .\n", None),
-        ("def f(y):\n    !echo $y | awk '{print $1}'\nf(5)", "5\n", None),
+        ("x = 2\n!echo {x + 1} $x '$x' {{x}} ${x}.", "3 2 $x {x} .\n", None),
+        ("def f(y):\n    !echo $y | awk '{{print $1}}'\nf(5)", "5\n", None),
+        ("i = 7\n!echo a b | awk '{print $2}'; for i in 1 2; do echo $i; done", "b\n1\n2\n", None),
+        ("# why\n\n  # and how\n%%time\n3", "Wall time", 3),
         ("!exit 3", "status 3", None),
         ("x=!echo a; echo b\nx", "", ["a", "b"]),
         ("%time x = 7\nx", "Wall time", 7),
@@ -112,3 +114,39 @@ assert matplotlib.get_cachedir().startswith(os.getcwd())
         [sys.executable, "-c", code], env=env, cwd=tmp_path, capture_output=True, check=False
     )
     assert (done.returncode, done.stderr) == (0, b"")
+
+
+def test_put_file_needs_a_content_even_if_empty(nb):
+    nb.call("put_file", name="e", text="kept")
+    assert nb.refusal("put_file", name="e").reason == "invalid_arguments"
+    assert nb.value("open('e').read()") == "kept"
+    for empty in ({"text": ""}, {"base64": ""}, {"content": b""}):
+        assert nb.call("put_file", name="e", **empty)["size"] == 0
+
+
+def test_misplaced_or_empty_cell_magic_is_an_error(nb):
+    assert "body is empty" in nb.run("%%writefile never.py\n\n").error["message"]
+    assert not (nb.files / "never.py").exists()
+    assert "before all code" in nb.run("x = 1\n%%time\nx").error["message"]
+
+
+def test_data_has_missing_values_and_dates_or_a_note(nb):
+    nb.value("import pandas as pd; days = pd.to_datetime(['2020-01-02', None]).as_unit('s')")
+    records = nb.value("pd.DataFrame({'n': [1, None], 'd': days}).to_dict('records')")
+    assert records == [{"n": 1, "d": "2020-01-02T00:00:00"}, {"n": None, "d": None}]
+    assert nb.value("days.values, days.values[1]") == [["2020-01-02T00:00:00", None], None]
+    for code, why in (("{1: 2}", "keys"), ("[1e999]", "infinite"), ("[{1}]", "builtins.set")):
+        result = nb.run(code)
+        assert (result.data, result.truncated) == (None, False)
+        assert why in result.notes[0]
+
+
+@pytest.mark.parametrize("console", [False, True])
+def test_figure_outlives_its_cell_only_in_a_console(nb, console):
+    lines = "import matplotlib.pyplot as plt", "plt.figure()", "plt.plot([1])", "plt.savefig('o')"
+    results = [nb.run(line, console=console) for line in lines]
+    assert not any(result.error or result.notes for result in results[1:])
+    assert ["empty figure" in r.stderr for r in results] == [False, False, False, not console]
+    assert any(result.images for result in results) != console
+    assert len(nb.run("plt.show()", console=console).images) == console
+    assert nb.value("plt.get_fignums()") == []

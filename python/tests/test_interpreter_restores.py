@@ -103,6 +103,25 @@ group = ExceptionGroup('all', [refused])""",
             " and group.exceptions[0] is refused"
         ),
     ),
+    "named NaNs": (
+        "import math; nans, by_nan = [np.nan] * 3 + [math.nan], {np.nan: 1}",
+        "nans[0] is nans[2] is np.nan and nans[3] is math.nan and by_nan.get(np.nan) == 1",
+    ),
+    "views": (
+        """from numpy.lib.stride_tricks import sliding_window_view
+bases = [np.zeros((4, 3), kind, order) for kind in ('i8', 'O', 'M8[s]') for order in 'CF']
+bases.append(np.zeros((100_000, 3)))
+def views_of(b):
+    return [b[1:], b[::-1, ::2], b.T, b.ravel('K'), sliding_window_view(b, 2, 0),
+            np.broadcast_to(b, (2, *b.shape))]
+views = [views_of(b) for b in bases]""",
+        """for b in bases: b[1, 2] = 9
+all(
+    v.flags.writeable == new.flags.writeable
+    and np.shares_memory(v, b) and np.array_equal(v, new)
+    for b, old in zip(bases, views) for v, new in zip(old, views_of(b), strict=True)
+)""",
+    ),
     "futures": ("from __future__ import annotations", "True\nunknown: Nope = 1\nTrue"),
 }
 DAMAGED = """
@@ -135,6 +154,23 @@ def test_notes_tell_what_has_changed_and_why(woken):
     assert "as a new import makes them: environ, path, stdout, table." in notes
     assert ("numbers (TypeError: cannot pickle 'generator'" in notes) == woken.is_damaged
     assert ("bad (ValueError: invalid literal" in notes) == woken.is_damaged
+
+
+def test_frames_share_nothing_after_restores():
+    with notebook() as nb:
+        nb.value("""import numpy as np, pandas as pd
+b = np.arange(3.0); v = b[1:]; s = pd.Series(['a', None, None, None]); size = len(set(s))
+m = np.memmap('m', 'f8', 'w+', shape=3); m[:] = b
+kinds = 'f8', 'O', 'Int64', 'category', 'M8[s]', 'Sparse[int]'
+columns = [pd.Series(np.arange(3)).astype(kind) for kind in kinds]
+columns += [pd.Series(pd.interval_range(0, 3)), pd.Series(b), pd.Series(m, copy=False)]
+frames = [c.to_frame() for c in columns]; tails = [f[1:] for f in frames]
+before = repr([columns, tails])""")
+        nb.sleep()
+        nb.sleep()
+        nb.value("v[0] = 9\nfor f in frames[:5] + frames[6:]: f.iloc[1, 0] = f.iloc[0, 0]")
+        assert nb.value("repr([columns, tails]) == before, b[1]") == [True, 9]
+        assert nb.value("len(set(s)) == size")
 
 
 def test_each_checkpoint_has_the_writes_to_a_mapped_file():

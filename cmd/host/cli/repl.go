@@ -69,7 +69,8 @@ func (p *program) replOn(ctx context.Context, h backend.Host, f callFlags, tool 
 	}
 	r := repl.REPL{In: p.stdin, Out: p.stdout, Err: p.stderr, Save: f.save, JSON: p.json()}
 	r.Cell = func(ctx context.Context, code string) iter.Seq2[[]byte, error] {
-		return h.Stream(ctx, backend.Invocation{Tool: tool, Pool: f.pool, Session: session, Args: map[string]any{"code": code}, Timeout: f.timeout})
+		args := map[string]any{"code": code, "console": true}
+		return h.Stream(ctx, backend.Invocation{Tool: tool, Pool: f.pool, Session: session, Args: args, Timeout: f.timeout})
 	}
 	err := r.Run(ctx)
 	if errdefs.ReasonOf(err) == errdefs.ToolNotFound {

@@ -41,6 +41,19 @@ func TestScriptIsCutBetweenItsStatements(t *testing.T) {
 	}
 }
 
+func TestCellMagicTakesTheLinesUpToAnEmptyOne(t *testing.T) {
+	t.Parallel()
+	want := []string{"%%writefile m.py\nx=1\nif (it's:\ny=2", "x"}
+	text := strings.Join(want, "\n\n") + "\n"
+	k := newKeyboard(io.Discard)
+	k.listen(strings.NewReader(strings.ReplaceAll(text, "\n", "\r")))
+	for _, next := range []func() (string, error){k.cell, (&script{in: bufio.NewReader(strings.NewReader(text))}).cell} {
+		if got := allCells(t, next); !slices.Equal(got, want) {
+			t.Errorf("got %q", got)
+		}
+	}
+}
+
 func TestKeyboardGivesWhatWasTypedOrPasted(t *testing.T) {
 	t.Parallel()
 	k := newKeyboard(io.Discard)

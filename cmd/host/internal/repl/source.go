@@ -14,6 +14,7 @@ type source struct {
 	isContinued bool   // the last line ends with a backslash
 	hasBlock    bool   // the statement has indented lines, or will have
 	isDecorated bool   // the last statement that isn't indented is a decorator
+	isMagic     bool   // the lines are the body of a cell magic, which an empty line ends
 }
 
 func (s *source) text() string { return strings.Join(s.lines, "\n") }
@@ -22,15 +23,20 @@ func (s *source) text() string { return strings.Join(s.lines, "\n") }
 func (s *source) isOpen() bool { return s.depth > 0 || s.quote != "" || s.isContinued }
 
 // isComplete reports whether no further line can belong to the cell.
-func (s *source) isComplete() bool { return !s.isOpen() && !s.hasBlock }
+func (s *source) isComplete() bool { return !s.isOpen() && !s.hasBlock && !s.isMagic }
 
 // takes reports whether a line goes on with the cell, and doesn't begin the next.
 func (s *source) takes(line string) bool {
 	goesOn := slices.Contains([]string{"else", "elif", "except", "finally"}, firstWord(line))
-	return s.isOpen() || s.isDecorated || goesOn || !beginsStatement(line)
+	return s.isMagic || s.isOpen() || s.isDecorated || goesOn || !beginsStatement(line)
 }
 
 func (s *source) add(line string) {
+	if s.isMagic || (s.isComplete() && strings.HasPrefix(line, "%%")) {
+		s.isMagic = strings.TrimSpace(line) != ""
+		s.lines = append(s.lines, line)
+		return
+	}
 	if !s.isOpen() && beginsStatement(line) {
 		s.isDecorated = line[0] == '@'
 		isCompound := slices.Contains([]string{"if", "for", "while", "try"}, firstWord(line))

@@ -60,7 +60,12 @@ class Interpreter(Adapter, Keeper):
         self._session.close()
 
     @tool(cancel="cooperative", title="Run Python")
-    def run(self, code: str, timeout: Annotated[float, msgspec.Meta(gt=0)] | None = None) -> Result:
+    def run(
+        self,
+        code: str,
+        timeout: Annotated[float, msgspec.Meta(gt=0)] | None = None,
+        console: bool = False,
+    ) -> Result:
         """Run Python code as a cell of a notebook, and get its output, last value and pictures.
 
         Variables, imports and files stay for the session's later cells. The last expression is the
@@ -75,13 +80,18 @@ class Interpreter(Adapter, Keeper):
             code: the cell's source.
             timeout: after so many seconds the cell is stopped and undone. It's stopped before the
                 call's deadline in any case.
+            console: for a prompt that sends single lines. Figures stay open until plt.show().
         """
         # The SDK sends an encoded result as it is, and takes the schema from the annotation.
-        return cast("Result", self._session.run(self._call(), code, timeout))
+        return cast("Result", self._session.run(self._call(), code, timeout, console=console))
 
     @tool(cancel="cooperative", idempotent=True, title="Write a file")
     def put_file(
-        self, name: str, text: str = "", base64: str = "", content: str | bytes = ""
+        self,
+        name: str,
+        text: str | None = None,
+        base64: str | None = None,
+        content: str | bytes | None = None,
     ) -> FileEntry:
         """Write a file into the session's folder, in which cells run. It replaces one of that name.
 
@@ -93,7 +103,10 @@ class Interpreter(Adapter, Keeper):
         """
         if sum(map(bool, (text, base64, content))) > 1:
             raise errors.InvalidArgumentsError("give only one of text, base64 and content")
-        given = _decoded(base64) or text or content
+        if text is None and base64 is None and content is None:
+            hint = 'for an empty file, give text=""'
+            raise errors.InvalidArgumentsError("give one of text, base64 and content", hint=hint)
+        given = _decoded(base64 or "") or text or content or b""
         data = given.encode() if isinstance(given, str) else given
         self._session.ask(self._call(), messages.PutFile(name, data), messages.Done)
         return FileEntry(name, len(data))

@@ -55,9 +55,9 @@ class CellRun:
         self._left_out: dict[str, None] = {}
         self._texts = ["", ""]
 
-    def request(self, code: str) -> messages.Run:
+    def request(self, code: str, *, console: bool) -> messages.Run:
         """Makes the request for the kernel."""
-        return messages.Run(code, self._outputs[0].limit, self._call.link.tables)
+        return messages.Run(code, self._outputs[0].limit, self._call.link.tables, console)
 
     def follow(self, exchange: Exchange) -> None:
         """Lets a cell begin, and serves it until it ends or must be rolled back.
@@ -117,7 +117,7 @@ class CellRun:
             lost_calls=news.lost_calls,
             previous_rolled_back=news.previous_rolled_back,
             truncated=bool(left_out),
-            notes=[*self._notes(news), *left_out],
+            notes=[*self._notes(news), *self._ended.notes, *left_out],
         )
 
     def _start_clock(self) -> None:

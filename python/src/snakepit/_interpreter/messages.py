@@ -93,6 +93,8 @@ class Run(_Message):
     max_value: int
     tables: bool
     """Host tools read data frames as tables."""
+    console: bool = False
+    """Figures stay open until they are shown."""
 
 
 class PutFile(_Message):
@@ -194,6 +196,7 @@ class Ended(_Message):
     error: CellError | None = None
     left_out: Annotated[list[Name], msgspec.Meta(max_length=8)] = []
     """Sentences about what is too large for the result."""
+    notes: Annotated[list[Name], msgspec.Meta(max_length=8)] = []
     must_roll_back: bool = False
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime as dt
 import math
 import sys
 from typing import Any, Final
@@ -11,7 +12,7 @@ _INTEGERS: Final = range(-(1 << 63), 1 << 63)
 
 
 class NotPlainError(Exception):
-    """JSON can't hold the value."""
+    """JSON can't hold the value. An argument names the part that is to blame."""
 
 
 class TooLargeError(NotPlainError):
@@ -20,6 +21,8 @@ class TooLargeError(NotPlainError):
 
 def plain(value: object, max_parts: int) -> Any:
     """Gives a value as numbers, texts, lists and dicts. Tuples and numpy's arrays become lists.
+
+    Missing values (NaN, NaT, NA) become None, and dates and times their ISO 8601 text.
 
     Raises:
         NotPlainError: it has something else, or more than max_parts parts.
@@ -32,6 +35,8 @@ class _Walk:
         self._left = max_parts
         numpy = sys.modules.get("numpy")
         self._of_numpy = (getattr(numpy, "ndarray", ()), getattr(numpy, "generic", ()))
+        pandas = sys.modules.get("pandas")
+        self._missing = {type(getattr(pandas, name, None)) for name in ("NA", "NaT")}
 
     def convert(self, value: Any, depth: int) -> Any:
         self._left -= 1
@@ -45,15 +50,32 @@ class _Walk:
             return [self.convert(item, depth - 1) for item in value]
         if isinstance(value, dict) and all(type(key) is str for key in value):
             return {key: self.convert(item, depth - 1) for key, item in value.items()}
-        if not _is_scalar(value):
-            raise NotPlainError
-        return value
+        return self._scalar(value)
+
+    def _scalar(self, value: Any) -> Any:
+        kind = type(value)
+        if kind in self._missing or (kind is float and math.isnan(value)):
+            return None
+        if isinstance(value, dt.date | dt.time):
+            return value.isoformat()
+        if _is_scalar(value):
+            return value
+        if isinstance(value, dict):
+            raise NotPlainError("a dict with keys that aren't texts")
+        if kind in (int, float):
+            raise NotPlainError("a number that is infinite or has more than 64 bits")
+        msg = f"an object of the type {kind.__module__}.{kind.__name__}"
+        raise NotPlainError(msg)
 
     def _from_numpy(self, value: Any) -> Any:
-        if value.dtype.kind not in "biufUO":  # tolist makes bare integers of some times
-            raise NotPlainError
+        if value.dtype.kind not in "biufUOM":
+            msg = f"numpy's {value.dtype}"
+            raise NotPlainError(msg)
         if value.size > self._left:
             raise TooLargeError
+        if value.dtype.kind == "M":  # tolist makes bare integers of some times
+            numpy = sys.modules["numpy"]
+            return numpy.where(numpy.isnat(value), None, numpy.datetime_as_string(value)).tolist()
         return value.tolist()
 
 

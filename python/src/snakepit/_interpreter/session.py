@@ -54,10 +54,11 @@ class Session:
         self._is_used = False
         self._holds_calls = False
 
-    def run(self, call: Call, code: str, timeout: float | None) -> Encoded:
+    def run(self, call: Call, code: str, timeout: float | None, *, console: bool) -> Encoded:
         """Runs a cell, and gives its result. A cell that gives none is undone."""
         cell = CellRun(call, self._kernels.outputs, timeout)
-        result = self._serve(call, partial(self._run_cell, call, cell, code))
+        request = cell.request(code, console=console)
+        result = self._serve(call, partial(self._run_cell, call, cell, request))
         if result is not None:
             return result
         try:
@@ -167,9 +168,9 @@ class Session:
         finally:
             self._lock.release()
 
-    def _run_cell(self, call: Call, cell: CellRun, code: str) -> Encoded | None:
+    def _run_cell(self, call: Call, cell: CellRun, request: messages.Run) -> Encoded | None:
         """Gives None if the cell is being rolled back."""
-        with self._kernels.open(cell.request(code)) as exchange:
+        with self._kernels.open(request) as exchange:
             ready = exchange.expect(messages.Ready, call.raise_if_stopped, PATIENCE)
             cell.number, cell.lacks_standby = self._lineage.cells + 1, ready.lacks_standby
             try:

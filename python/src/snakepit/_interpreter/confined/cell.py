@@ -66,6 +66,7 @@ class Cells:
         name = f"<cell {self._workspace.cells}>"
         ended = messages.Ended()
         pid = os.getpid()
+        self._pictures.keeps_figures = request.console
         self._link.open(channel, tables=request.tables)
         with _memory_in_reserve():
             failure = self._attempt(request, name, ended)
@@ -97,7 +98,7 @@ class Cells:
                 self._evaluate(cell.body)
                 value = None if cell.last is None else self._evaluate(cell.last)
             if value is not None:
-                self._show(value, ended, request.max_value)
+                self._show(value, ended, request)
         except BaseException as e:  # noqa: BLE001  sys.exit ends only the cell
             return e
         if not cell.has_definitions:
@@ -114,7 +115,8 @@ class Cells:
         asyncio.set_event_loop(self._loop)
         return self._loop.run_until_complete(value)
 
-    def _show(self, value: object, ended: messages.Ended, limit: int) -> None:
+    def _show(self, value: object, ended: messages.Ended, request: messages.Run) -> None:
+        limit = request.max_value
         vars(builtins)["_"] = value
         self._pictures.show(value)
         text = repr(value)
@@ -125,6 +127,9 @@ class Cells:
             ended.data = _as_json(value, limit)
         except TooLargeError:
             ended.left_out.append("The value is too large for data; write it to a file instead.")
+        except NotPlainError as e:
+            if not request.console and _is_meant_as_data(value, e):
+                ended.notes.append(f"data is null, since the value has {cut(str(e), 128)}.")
 
     def _show_figures(self, ended: messages.Ended, limit: int) -> None:
         try:
@@ -149,16 +154,20 @@ def _memory_in_reserve() -> Iterator[None]:
         yield
 
 
-def _as_json(value: object, limit: int) -> bytes | None:
+def _as_json(value: object, limit: int) -> bytes:
     try:
         data = msgspec.json.encode(plain(value, limit))
-    except TooLargeError:
-        raise
-    except (NotPlainError, UnicodeEncodeError):
-        return None
+    except UnicodeEncodeError:
+        raise NotPlainError("a text with a lone surrogate") from None
     if len(data) > limit:
         raise TooLargeError
     return data
+
+
+def _is_meant_as_data(value: object, failure: NotPlainError) -> bool:
+    """Nobody misses the data of a frame, or of the lists that plotting functions return."""
+    is_explained = bool(failure.args) and "matplotlib" not in str(failure)
+    return is_explained and isinstance(value, list | tuple | dict)
 
 
 def _is_clean_exit(failure: BaseException) -> bool:

@@ -112,19 +112,23 @@ def _names_of_caller() -> dict[str, Any]:
 
 
 def _expanded(command: str, names: dict[str, Any]) -> str:
-    """Fills in ``{expression}`` and ``$variable``. What isn't Python's is left to the shell."""
+    """Fills in ``{expression}`` and ``$variable``. If one fails, all are left to the shell."""
 
     def fill(field: re.Match[str]) -> str:
         if field["code"]:
-            with contextlib.suppress(Exception):
-                return str(eval(field["code"], names))  # noqa: S307  the cell's own code
+            return str(eval(field["code"], names))  # noqa: S307  the cell's own code
+        if field[0].startswith("${") and field[0][2:-1] not in names:
+            raise NameError(field[0])
         is_quoted = command.count("'", 0, field.start()) % 2 == 1
-        if field["name"] in names and not is_quoted:
+        if field["name"] and not is_quoted:
             return str(names[field["name"]])
         is_escape = field[0] == "$$" or (field[0] in ("{{", "}}") and "{{" in command)
         return field[0][0] if is_escape else field[0]
 
-    return _FIELD.sub(fill, command)
+    try:
+        return _FIELD.sub(fill, command)
+    except Exception:  # noqa: BLE001  an expression may raise anything
+        return command
 
 
 def _run(command: str, output: int | None) -> str:

@@ -62,10 +62,10 @@ def map_file(name: str | Path, size: int, layout: tuple[Any, ...]) -> Any:
 
 
 def view_of(whole: Any, kind: type, layout: tuple[Any, ...], is_writable: bool) -> Any:
-    """Makes a view of a mapped array."""
+    """Makes a view of an array."""
     shape, dtype, offset, strides = layout
     view = sys.modules["numpy"].ndarray.__new__(kind, shape, dtype, whole, offset, strides)
-    if kind is type(whole):
+    if kind is sys.modules["numpy"].memmap and kind is type(whole):
         vars(view).update(vars(whole))  # for flush
     view.flags.writeable = is_writable
     return view

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import functools
 import importlib
 import io
 import sys
@@ -18,6 +19,10 @@ if TYPE_CHECKING:
     from snakepit._interpreter.confined.hostlink import HostLink
 
 _MODES_OF_PNG: Final = ("1", "L", "LA", "P", "RGB", "RGBA", "I;16")
+_EMPTY_FIGURE: Final = (
+    "savefig has saved an empty figure. Figures are closed by plt.show() and at the end of a "
+    "notebook's cell, so draw and save in one cell, before plt.show().\n"
+)
 
 
 class Pictures:
@@ -27,6 +32,8 @@ class Pictures:
         """Takes the way to the worker."""
         self._link = link
         self._left_out: list[str] = []
+        self.keeps_figures = False
+        """Figures stay open until they are shown, as at Python's own prompt."""
 
     def prepare(self, imports: Iterable[str]) -> None:
         """Makes the methods ``show`` send pictures, in the libraries that a cell may use."""
@@ -35,7 +42,8 @@ class Pictures:
             with contextlib.suppress(ImportError):  # the cell's own import tells
                 # plt.show and Figure.show end here, also after matplotlib.use("Agg").
                 manager = importlib.import_module("matplotlib.backend_bases").FigureManagerBase
-                manager.show = lambda shown: self.show(shown.canvas.figure)
+                manager.show = lambda shown: self._show_and_close(shown.canvas.figure)
+                _watch_savefig(importlib.import_module("matplotlib.figure").Figure)
         if "PIL" in named or "PIL.Image" in sys.modules:
             with contextlib.suppress(ImportError):
                 image = importlib.import_module("PIL.Image").Image
@@ -53,7 +61,14 @@ class Pictures:
 
     def show(self, value: Any) -> bool:
         """Sends a value that is a picture, and tells whether it is one."""
-        content = _encode(value)
+        is_figure = _is_of(value, "matplotlib.figure", "Figure")
+        if is_figure and self.keeps_figures and _is_empty(value):
+            return False
+        try:
+            content = _encode(value)
+        finally:
+            if is_figure and not self.keeps_figures:
+                _close(value)
         if content is not None and len(content) > MAX_PICTURE:
             self._left_out = [f"A picture of more than {MAX_PICTURE} bytes is left out."]
         elif content is not None:
@@ -63,11 +78,11 @@ class Pictures:
     def show_open_figures(self) -> None:
         """Sends and closes the figures of pyplot, as a notebook does at the end of a cell."""
         pyplot = sys.modules.get("matplotlib.pyplot")
-        if pyplot is None or not pyplot.get_fignums():
+        if pyplot is None or self.keeps_figures or not pyplot.get_fignums():
             return
         try:
             for figure in map(pyplot.figure, pyplot.get_fignums()):
-                if len(figure.get_children()) > 1:  # an empty figure has only its background
+                if not _is_empty(figure):
                     self.show(figure)
         finally:
             pyplot.close("all")
@@ -77,15 +92,45 @@ class Pictures:
         left_out, self._left_out = self._left_out, []
         return left_out
 
+    def _show_and_close(self, figure: Any) -> None:
+        self.show(figure)
+        _close(figure)
+
+
+class _Picture(io.BytesIO):
+    """Takes a picture for the result, unlike a file of the cell's."""
+
+
+def _watch_savefig(kind: Any) -> None:
+    """Makes savefig tell of an empty figure."""
+    original = kind.savefig
+    if hasattr(original, "is_watched"):
+        return
+
+    @functools.wraps(original)
+    def savefig(figure: Any, fname: Any, *arguments: Any, **options: Any) -> Any:
+        saved = original(figure, fname, *arguments, **options)
+        if _is_empty(figure) and not isinstance(fname, _Picture):
+            sys.stderr.write(_EMPTY_FIGURE)
+        return saved
+
+    vars(savefig)["is_watched"] = True
+    kind.savefig = savefig
+
+
+def _is_empty(figure: Any) -> bool:
+    return len(figure.get_children()) <= 1  # its background
+
+
+def _close(figure: Any) -> None:
+    if "matplotlib.pyplot" in sys.modules:
+        sys.modules["matplotlib.pyplot"].close(figure)
+
 
 def _encode(value: Any) -> bytes | None:
-    file = io.BytesIO()
+    file = _Picture()
     if _is_of(value, "matplotlib.figure", "Figure"):
-        try:
-            value.savefig(file, format="png", bbox_inches="tight")
-        finally:
-            if "matplotlib.pyplot" in sys.modules:
-                sys.modules["matplotlib.pyplot"].close(value)
+        value.savefig(file, format="png", bbox_inches="tight")
         return file.getvalue()
     if _is_of(value, "PIL.Image", "Image"):
         (value if value.mode in _MODES_OF_PNG else value.convert("RGB")).save(file, "PNG")

@@ -9,13 +9,14 @@ from __future__ import annotations
 import functools
 import importlib.util
 import marshal
+import math
 import sys
 import types
 from typing import Any, Final
 
 from typing_extensions import override
 
-from snakepit._interpreter.confined import classes, moduleobjects, paths, polarsframes
+from snakepit._interpreter.confined import classes, moduleobjects, paths, polarsframes, views
 from snakepit._sessions.memory import copies
 
 _CACHED: Final = type(functools.cache(len))
@@ -40,6 +41,11 @@ class _Call:
         return self._reduced
 
 
+# A pickle has each of them once, however often it's used.
+_MATH_NAN: Final = _Call(moduleobjects.find, "math", "nan")
+_NUMPY_NAN: Final = _Call(moduleobjects.find, "numpy", "nan")
+
+
 @functools.cache
 def pickler_class() -> Any:
     """Gives the class that pickles variables. Its unpickler needs persistent_load."""
@@ -60,7 +66,7 @@ def pickler_class() -> Any:
                 return reduced
         if issubclass(kind, type):
             return classes.without_hooks(value, inherited(self, value))
-        reduced = paths.reduce(value) or classes.reduce_helper(value)
+        reduced = views.reduce(value) or classes.reduce_helper(value)
         if reduced is None and kind is types.FunctionType:
             return copies.correct_function(self, value, inherited(self, value))
         return reduced or inherited(self, value)
@@ -79,10 +85,19 @@ def _stand_in(value: object) -> _Call | None:
     if type(value) is str:
         rest = paths.below_folder(value) if paths.folder in value else None
         return None if rest is None else _Call(paths.in_folder, rest)
+    if type(value) is float:
+        return _named_nan(value) if math.isnan(value) else None
     if id(value) not in moduleobjects.places:
         return None
     place = moduleobjects.place_of(value)
     return None if place is None else _Call(moduleobjects.find, *place)
+
+
+def _named_nan(value: float) -> _Call | None:
+    """Sets and dicts tell NaNs apart by identity, which pickle doesn't keep for floats."""
+    if value is math.nan:  # noqa: PLW0177  that very object
+        return _MATH_NAN
+    return _NUMPY_NAN if value is getattr(sys.modules.get("numpy"), "nan", None) else None
 
 
 def _reduce_function(function: types.FunctionType) -> tuple[Any, ...]:

@@ -18,7 +18,8 @@ _MAX_SPECIAL_LINES: Final = 100
 _FUTURES: Final = __future__.annotations.compiler_flag  # all others are always on
 _SPECIAL: Final = re.compile(r"(?P<target>[\w.,\[\]'\" *]+=\s*)?(?P<line>[%!].*)")
 _QUESTION: Final = re.compile(r"(\?{0,2})([^\W\d][\w.\[\]'\"]*)(\?{0,2})")
-_CELL_MAGIC: Final = re.compile(r"(\s*)%%(\w+)(.*)\n?")
+_CELL_MAGIC: Final = re.compile(r"((?:[ \t]*(?:#.*)?\n)*)[ \t]*%%(\w+)(.*)\n?")
+_CELL_MAGICS: Final = ("time", "timeit", "bash", "sh", "writefile")
 _INSTALLS: Final = re.compile(
     r"[%!]?\s*(\S*python\S* -m |\{sys.executable\} -m |uv )?"
     r"(pip3?|conda|mamba|apt|apt-get) .*install"
@@ -94,6 +95,9 @@ def _without_cell_magic(code: str) -> tuple[str, bool]:
     if magic is None:
         return code, False
     before, name, line, body = magic[1], magic[2], magic[3].strip(), code[magic.end() :]
+    if name in _CELL_MAGICS and not body.strip():
+        msg = f"%%{name} is a cell magic, but the cell's body is empty"
+        raise UsageError(msg)
     match name:
         case "time":
             return f"{before}\n{_dedented(body)}", True
@@ -146,6 +150,8 @@ def _statement_for(line: str) -> str | None:
 
 
 def _unknown(magic: str) -> UsageError:
+    if magic.removeprefix("%%") in _CELL_MAGICS:
+        return UsageError(f"{magic} must come before all code of its cell")
     return UsageError(f"{magic} is a magic of IPython that this interpreter lacks; leave it out")
 
 

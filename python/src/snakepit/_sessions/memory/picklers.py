@@ -57,7 +57,7 @@ class _Reducers(dict[type, Any]):
         elif issubclass(kind, BaseException):
             self[kind] = exceptions.reducer_of(kind)
         elif issubclass(kind, getattr(sys.modules.get("pandas.core.generic"), "NDFrame", ())):
-            self[kind] = _reduce_frame
+            self[kind] = reduce_frame
         else:
             self[kind] = _REDUCE
         return self[kind]
@@ -154,7 +154,7 @@ def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink]
     return dump
 
 
-def _reduce_frame(frame: Any) -> Any:
+def reduce_frame(frame: Any) -> Any:
     """Pickles a frame or a series so that it shares no array with another.
 
     pandas lets frames share an array until one of them is written to. A pickle would keep the array

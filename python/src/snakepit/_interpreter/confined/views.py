@@ -1,0 +1,94 @@
+"""Keeps numpy's views on their base, and the arrays of pandas apart.
+
+pandas lets frames share an array until one is written to, and a pickle has no record of that.
+"""
+
+from __future__ import annotations
+
+import gc
+import sys
+from typing import Any, Final
+
+from snakepit._interpreter.confined import paths
+from snakepit._sessions.memory import picklers
+
+_of_pandas: Final[dict[int, object]] = {}  # it keeps each array alive, and so its id
+
+
+def reduce(value: Any) -> Any:
+    """Reduces a view, a frame, or what `paths` reduces. Gives None for all else."""
+    kind = type(value)
+    if issubclass(kind, _class("pandas.core.generic", "NDFrame")):
+        return _reduce_frame(value)
+    if issubclass(kind, _class("pandas", "Index")):
+        _set_apart(vars(value).get("_data"))
+    if id(value) in _of_pandas:
+        return None if value.flags.writeable else paths.reduce(value)
+    reduced = paths.reduce(value)
+    if reduced is None and kind is _class("numpy", "ndarray"):
+        return _reduce_view(value)
+    return reduced
+
+
+def _reduce_frame(frame: Any) -> Any:
+    reduced = picklers.reduce_frame(frame)
+    match reduced:
+        case (_, _, {"_mgr": manager}, *_):
+            blocks = manager.blocks
+        case _:  # a subclass pickles itself in its own way
+            blocks = frame._mgr.blocks  # noqa: SLF001
+    for block in blocks:
+        _set_apart(block.values)
+    return reduced
+
+
+def _set_apart(values: object) -> None:
+    """Notes an array, or those that an extension array consists of."""
+    extension = _class("pandas.api.extensions", "ExtensionArray")
+    waiting, seen = [values], set()
+    while waiting:
+        found = waiting.pop()
+        if issubclass(type(found), _class("numpy", "ndarray")):
+            _of_pandas[id(found)] = found
+        elif issubclass(type(found), (dict, extension)) and id(found) not in seen:
+            seen.add(id(found))
+            waiting += gc.get_referents(found)
+
+
+def _reduce_view(view: Any) -> tuple[Any, ...] | None:
+    whole = _base_of(view)
+    if whole is view or view.size == 0 or not _can_share(view, whole):
+        return None
+    offset = view.ctypes.data - whole.ctypes.data
+    spans = [(size - 1) * stride for size, stride in zip(view.shape, view.strides, strict=True)]
+    first = offset + sum(span for span in spans if span < 0)
+    end = offset + sum(span for span in spans if span > 0) + view.itemsize
+    if first < 0 or end > whole.nbytes:
+        return None
+    layout = view.shape, view.dtype, offset, view.strides
+    return paths.view_of, (whole, type(view), layout, view.flags.writeable)
+
+
+def _base_of(view: Any) -> Any:
+    """Gives the last array among the bases. as_strided puts an object of its own between them."""
+    whole, link = view, view.base
+    while isinstance(link, type(view)) or type(link).__name__ == "DummyArray":
+        if isinstance(link, type(view)):
+            whole = link
+        link = getattr(link, "base", None)
+    return whole
+
+
+def _can_share(view: Any, whole: Any) -> bool:
+    """Tells whether the base comes back with the same layout, and can carry the view."""
+    if type(whole) is not type(view) or not whole.flags.forc:
+        return False
+    if view.flags.writeable and not whole.flags.writeable:
+        return False
+    if whole.dtype.hasobject or view.dtype.hasobject:
+        return bool(whole.dtype.kind == view.dtype.kind == "O")
+    return bool(whole.dtype.isnative or whole.dtype.kind not in "mM")
+
+
+def _class(module: str, name: str) -> Any:
+    return getattr(sys.modules.get(module), name, ())
