@@ -5,7 +5,7 @@ import pytest
 from test_memory_restores import worker_after
 
 SOURCE = """
-import collections, dataclasses, enum, functools, types
+import collections, dataclasses, enum, functools, importlib.util, pathlib, sys, types
 from snakepit import Context, tool
 
 RATE, PLUGS = 1, {}
@@ -57,6 +57,23 @@ def plan():
             self.price = price
     return Plan.PRO
 
+def interned():
+    table = {}
+    class Symbol:
+        def __hash__(self):
+            return len(table) * 0
+    table[Symbol()] = 1
+    return Symbol
+
+def plugin(user):
+    file = pathlib.Path(__file__).with_name(user) / "plugin.py"
+    file.parent.mkdir()
+    file.write_text(f"class Player:\\n    def who(self): return {user!r}")
+    spec = importlib.util.spec_from_file_location("plugin", file)
+    module = sys.modules["plugin"] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module
+
 @tool
 def run(ctx: Context, code: str):
     return eval(code, globals(), {"m": ctx.session.memory})
@@ -72,6 +89,15 @@ class Line:
     def total(self):
         return rate
 steps = [lambda: rate]
+
+import dataclasses, xml.dom.minidom
+@dataclasses.dataclass(frozen=True)
+class Point:
+    x: int
+    def moved(self):
+        return Point(self.x + rate)
+Point.names = {Point(1): "one"}
+seen = {Point(2)}
 """
 
 
@@ -90,11 +116,12 @@ def test_restore_leaves_the_classes_of_its_worker_alone(tmp_path):
         assert host.run("priced()().price()") == 2
 
 
-@pytest.mark.parametrize("first_key", ["space", "price"])
+@pytest.mark.parametrize("first_key", ["space", "price", "point"])
 def test_functions_stay_in_their_namespace(tmp_path, first_key):
     with worker_after(None, tmp_path, SOURCE) as first:
         first.run(f"m.update({first_key}=None) or exec({NOTEBOOK!r}, m.setdefault('made', {{}}))")
         first.run("m.update(space=(made := m.pop('made')), price=made['price'])")
+        first.run("m.update(point=m['space']['Point'](3))")
         first.run("m.update(bare=eval('lambda: len', {'__builtins__': {'len': 7}}))")
         assert first.save().left_out == {}
     with worker_after(first, tmp_path, SOURCE) as second:
@@ -102,6 +129,19 @@ def test_functions_stay_in_their_namespace(tmp_path, first_key):
         assert second.run("m['price'](-10)") == 50
         assert second.run("eval('[count, Line().total(), steps[0]()]', m['space'])") == [1, 5, 5]
         assert second.run("m['bare']()") == 7
+        found = "[Point.names.get(Point(1)), Point(2) in seen, xml.dom.minidom.Node.TEXT_NODE]"
+        assert second.run(f"eval({found!r}, m['space'])") == ["one", True, 3]
+        assert second.run("m['point'].moved() == m['space']['Point'](8)")
+
+
+def test_object_of_a_module_that_a_call_has_loaded_keeps_its_class(tmp_path):
+    with worker_after(None, tmp_path, SOURCE) as host:
+        host.run("m.update(player=plugin('ann').Player())")
+        assert host.save().left_out == {}
+        host.run("bool(plugin('bob'))")
+        host.drop()
+        host.stay = 0
+        assert host.run("m['player'].who()") == "ann"
 
 
 def test_views_private_methods_and_local_records_come_back(tmp_path):
@@ -124,6 +164,9 @@ def test_what_a_copy_would_change_is_refused(tmp_path):
         "Meta('Made', (), {})": "Meta.__init__",
         "plan()": "the attributes of its members",
         "enum.Enum('Size', {'S': 1, 'SMALL': 1}).S": "its aliases",
+        "interned()": "a special method of",
+        "plugin('ann')": "can't import the module plugin",
+        "types.ModuleType('user')": "can't import the module user",
         "[memoryview(b'a')]": "memoryview",
     }
     with worker_after(None, tmp_path, SOURCE) as host:

@@ -18,6 +18,8 @@ bound_at_start: Final[dict[str, dict[str, weakref.ref[object] | None]]] = {}
 A name has its class or function, or else None. Checkpoints of sessions' memory refer to these. The
 references are weak, so that an adapter without memory can free what they hold.
 """
+path_at_start: Final[list[str]] = []
+"""sys.path before the first call. It's empty in the harness."""
 
 
 def note_import(target: ModuleType) -> None:
@@ -43,8 +45,14 @@ def is_own(name: str, module: object) -> bool:
     return top in _packages or not (is_installed or file.startswith(_STANDARD_LIBRARY))
 
 
+def is_of_start(package: str) -> bool:
+    """Tells whether a top-level module is the adapter's, or one of its own that it has imported."""
+    return package in _packages or sys.modules.get(package) is _own_modules.get(package)
+
+
 def record_names() -> None:
-    """Fills bound_at_start."""
+    """Fills bound_at_start and path_at_start."""
+    path_at_start[:] = sys.path
     for module_name, module in _own_modules.items():
         if type(module) is ModuleType:  # a lazy module hasn't run yet
             bound_at_start[module_name] = {

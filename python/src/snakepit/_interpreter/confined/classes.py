@@ -12,6 +12,8 @@ import inspect
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._sessions.memory import methods
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
@@ -25,7 +27,7 @@ _MADE_ANEW: Final = ("lock", "_method_cache", "register", "dispatch", "registry"
 
 def without_hooks(kind: type, reduced: Any) -> Any:
     """Takes cloudpickle's way to pickle a class."""
-    match reduced:
+    match methods.put_first(kind, reduced, set()):
         case (make, arguments, state, None, None, fill):
             ancestors = (*kind.__mro__[1:], *inspect.getmro(type(kind)))
             of_cells = [found for found in ancestors if found.__module__ == "__main__"]

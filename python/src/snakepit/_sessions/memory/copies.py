@@ -2,7 +2,7 @@
 
 cloudpickle is made to send code to a process of the same program. Here a copy must behave as its
 original did, and must leave the worker's other sessions alone. Stored checkpoints name
-make_function and fill_function.
+make_class, make_function and fill_function.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from types import CellType, CodeType, FunctionType, MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._sessions import ownmodules
-from snakepit._sessions.memory import names
+from snakepit._sessions.memory import methods, names
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -51,7 +51,7 @@ def _view_reducer(make: Callable[[Any], object]) -> Callable[[Any], Any]:
     return lambda view: (make, (gc.get_referents(view)[0],))
 
 
-def correct_class(kind: type, reduced: Any) -> Any:
+def correct_class(kind: type, reduced: Any, unfinished: set[type]) -> Any:
     """Takes cloudpickle's way to pickle a class.
 
     Raises:
@@ -64,9 +64,22 @@ def correct_class(kind: type, reduced: Any) -> Any:
                 msg = f"{kind.__qualname__} {fault}; define the class at the top level of a module"
                 raise pickle.PicklingError(msg)
             # The text is an id, by which a load would find a class of the worker and overwrite it.
-            return make, (*arguments, None, None), *rest
+            without_id = (*arguments, None, None)
+            made = make_class, (_namespaces_of(kind), make, without_id), *rest
+            return methods.put_first(kind, made, unfinished)
         case _:
             return reduced
+
+
+def _namespaces_of(kind: type) -> list[dict[str, Any]]:
+    """Lists what must be pickled before a class, or its methods would lead to its objects."""
+    functions = [found for found in vars(kind).values() if type(found) is FunctionType]
+    return [function.__globals__ for function in functions if _is_of_namespace(function)]
+
+
+def make_class(_namespaces: object, make: Callable[..., type], arguments: Any) -> type:
+    """Makes an empty class."""
+    return make(*arguments)
 
 
 def _hook_of(kind: type) -> str:

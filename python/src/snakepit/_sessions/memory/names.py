@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, Any, Final
 from typing_extensions import override
 
 from snakepit._sessions import ownmodules
+from snakepit._sessions.memory import modules
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -91,9 +92,14 @@ def is_bound_at_start(value: Any) -> bool:
         return _follow(recorded.get(first), rest) is value
     if not is_bound_now(value):
         return False
-    return (
-        not ownmodules.is_own(value.__module__, module) or first not in _source_of(module).rebound
-    )
+    if not ownmodules.is_own(value.__module__, module):
+        return True
+    return first not in _source_of(module).rebound and not _is_private(value.__module__)
+
+
+def _is_private(module_name: str) -> bool:
+    """Tells a module that a call has loaded from a file of its choice. Only a worker can know."""
+    return bool(ownmodules.path_at_start) and not modules.is_importable(module_name)
 
 
 def other_name_of(kind: type) -> tuple[str, str] | None:
@@ -184,7 +190,7 @@ def _name_in(module_name: str, kind: type) -> str | None:
         reused = _source_of(sys.modules.get(module_name)).reused if bound else frozenset()
         return next((name for name in bound if name not in reused), None)
     module = sys.modules.get(module_name)
-    if type(module) is not ModuleType or module_name == "__main__":
+    if type(module) is not ModuleType or module_name == "__main__" or _is_private(module_name):
         return None
     for name, value in vars(module).copy().items():
         if value is kind and name in _source_of(module).assigned - _source_of(module).rebound:

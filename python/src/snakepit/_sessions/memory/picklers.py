@@ -12,10 +12,10 @@ import pickle
 import reprlib
 import sys
 from importlib import import_module
-from types import FunctionType
+from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from snakepit._sessions.memory import copies, exceptions, names
+from snakepit._sessions.memory import copies, exceptions, methods, modules, names
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -69,8 +69,12 @@ def pickler_class() -> Any:
     base = _cloudpickler() or pickle.Pickler
     inherited = getattr(base, "reducer_override", None)
 
-    def reducer_override(self: object, value: Any) -> Any:
+    def reducer_override(self: Any, value: Any) -> Any:
         reduced = None
+        if self.unfinished:
+            methods.check_finished(value, self.unfinished)
+        if type(value) is ModuleType and inherited is not None:
+            return modules.reduce(value)
         if issubclass(type(value), _NAMED):
             reduced = _reduce_named(self, value)
         elif callable(value) and names.is_decorated_def(value):
@@ -79,9 +83,11 @@ def pickler_class() -> Any:
             reduced = NotImplemented if inherited is None else inherited(self, value)
         if type(value) is FunctionType:
             return copies.correct_function(self, value, reduced)
-        return copies.correct_class(value, reduced) if issubclass(type(value), type) else reduced
+        if issubclass(type(value), type):
+            return copies.correct_class(value, reduced, vars(self).setdefault("unfinished", set()))
+        return reduced
 
-    return type("MemoryPickler", (base,), {"reducer_override": reducer_override})
+    return type("MemoryPickler", (base,), {"reducer_override": reducer_override, "unfinished": ()})
 
 
 @functools.cache

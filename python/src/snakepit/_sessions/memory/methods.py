@@ -1,0 +1,77 @@
+"""Gives the copy of a class its methods before its other attributes, which may hold its objects.
+
+cloudpickle sets all attributes at once. An object among them would be built and hashed without its
+class's ``__setstate__`` and ``__hash__``. Stored checkpoints name set_methods and fill_class.
+"""
+
+from __future__ import annotations
+
+import inspect
+import pickle
+from types import FunctionType
+from typing import TYPE_CHECKING, Any, Final
+
+from typing_extensions import override
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+# An unpickler calls these on the objects that it builds.
+_BUILDERS: Final = frozenset(
+    {"__new__", "__hash__", "__eq__", "__setstate__", "__setattr__", "__setitem__", "append"}
+)
+
+
+class _Step:
+    """Is unpickled as a call of set_methods. It tells when the pickler has got as far."""
+
+    def __init__(self, kind: type, methods: dict[str, Any], reached: Callable[[], object]) -> None:
+        self._arguments = kind, methods
+        self._reached = reached
+
+    @override
+    def __reduce__(self) -> tuple[Any, ...]:
+        self._reached()
+        return set_methods, self._arguments
+
+
+def put_first(kind: type, reduced: Any, unfinished: set[type]) -> Any:
+    """Takes cloudpickle's way to pickle a class.
+
+    The class is in unfinished while the pickler is at the methods that its objects need.
+    """
+    match reduced:
+        case (make, arguments, (dict(attributes), _) as state, None, None, fill):
+            methods = {name: found for name, found in attributes.items() if _is_method(found)}
+            builders = {name: methods.pop(name) for name in sorted(_BUILDERS & methods.keys())}
+            steps = [_Step(kind, builders, lambda: unfinished.add(kind))] if builders else []
+            steps.append(_Step(kind, methods, lambda: unfinished.discard(kind)))
+            return make, arguments, (steps, fill, state), None, None, fill_class
+        case _:
+            return reduced
+
+
+def _is_method(attribute: object) -> bool:
+    return type(attribute) in (FunctionType, staticmethod, classmethod)
+
+
+def check_finished(value: object, unfinished: set[type]) -> None:
+    """Refuses an object that would be built before the methods that build it."""
+    if not unfinished.isdisjoint(inspect.getmro(type(value))):
+        msg = (
+            f"a special method of {type(value).__qualname__} refers to an object of that class; "
+            "define the class at the top level of a module"
+        )
+        raise pickle.PicklingError(msg)
+
+
+def set_methods(kind: type, methods: dict[str, Any]) -> None:
+    """Sets methods, without asking the metaclass."""
+    for name, method in methods.items():
+        type.__setattr__(kind, name, method)
+
+
+def fill_class(kind: type, filling: tuple[object, Callable[[type, Any], object], Any]) -> None:
+    """Sets all attributes of a class."""
+    _, fill, state = filling
+    fill(kind, state)
