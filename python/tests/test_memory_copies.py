@@ -5,7 +5,7 @@ import pytest
 from test_memory_restores import worker_after
 
 SOURCE = """
-import collections, dataclasses, enum, functools, importlib.util, pathlib, sys, types
+import collections, dataclasses, enum, functools, importlib.util, pathlib, sys, types, typing
 from snakepit import Context, tool
 
 RATE, PLUGS = 1, {}
@@ -26,10 +26,13 @@ def priced():
     return Priced
 
 def row():
-    @dataclasses.dataclass
+    @dataclasses.dataclass(slots=True)
     class Row:
         a: int
-    return Row(1), collections.namedtuple("Pair", "a b")(1, 2), enum.Flag("Mode", "R W")(3)
+    class Pair(typing.NamedTuple):
+        a: int
+        b: int
+    return Row(1), Pair(1, 2), enum.Flag("Mode", "R W")(3)
 
 class Cart:
     def __init__(self):
@@ -155,6 +158,8 @@ def test_views_private_methods_and_local_records_come_back(tmp_path):
         assert second.run("[list(view) for view in m['views']]") == [["a"], ["a"], [1], [("b", 2)]]
         assert second.run("m['cart'].callback()") == 22
         assert second.run("dataclasses.fields(m['row'][0])[0].default is dataclasses.MISSING")
+        assert second.run("repr(m['row'][0])") == "row.<locals>.Row(a=1)"
+        assert not second.run("hasattr(m['row'][0], '__dict__')")
         assert second.run("[m['row'][1]._replace(a=5).a, m['row'][2].value]") == [5, 3]
 
 

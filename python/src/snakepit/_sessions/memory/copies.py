@@ -64,11 +64,20 @@ def correct_class(kind: type, reduced: Any, unfinished: set[type]) -> Any:
                 msg = f"{kind.__qualname__} {fault}; define the class at the top level of a module"
                 raise pickle.PicklingError(msg)
             # The text is an id, by which a load would find a class of the worker and overwrite it.
-            without_id = (*arguments, None, None)
+            without_id = (*_with_layout(kind, arguments), None, None)
             made = make_class, (_namespaces_of(kind), make, without_id), *rest
             return methods.put_first(kind, made, unfinished)
         case _:
             return reduced
+
+
+def _with_layout(kind: type, arguments: list[Any]) -> list[Any]:
+    """Adds to the body of an empty class what can't be set on it later."""
+    if issubclass(kind, enum.Enum | tuple):  # NamedTuple chooses the layout itself
+        return arguments
+    *first, body = arguments
+    slots = {"__slots__": vars(kind)["__slots__"]} if "__slots__" in vars(kind) else {}
+    return [*first, {**body, **slots, "__qualname__": kind.__qualname__}]
 
 
 def _namespaces_of(kind: type) -> list[dict[str, Any]]:
