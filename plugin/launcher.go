@@ -85,8 +85,8 @@ type Config struct {
 	// in a sandbox.
 	StoreSocket string
 	// Closed are the host's own files and folders beside Dir and LogDir. A worker in a sandbox
-	// doesn't start if it could read one of them.
-	Closed []string
+	// doesn't start if it could read one of them. It's a pointer so that a Config stays comparable.
+	Closed *[]string
 }
 
 func (c Config) withDefaults() Config {

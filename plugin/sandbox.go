@@ -45,7 +45,10 @@ func (l *Launcher) policyOf(spec driver.Spec) (*sandbox.Policy, error) {
 	if l.cfg.Debugger != "" && !filepath.IsAbs(l.cfg.Debugger) { // a terminal's socket is offered without being asked for
 		return nil, errors.New("a debugger can't reach code in a sandbox; set sandbox=off while you debug")
 	}
-	closed := slices.Concat(l.cfg.Closed, []string{l.cfg.Dir, l.cfg.LogDir})
+	closed := []string{l.cfg.Dir, l.cfg.LogDir}
+	if l.cfg.Closed != nil {
+		closed = slices.Concat(*l.cfg.Closed, closed)
+	}
 	policy.Closed = slices.DeleteFunc(closed, func(path string) bool { return path == "" })
 	for _, path := range policy.Read {
 		if err := checkReadable(path, policy); err != nil {

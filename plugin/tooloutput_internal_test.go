@@ -52,7 +52,7 @@ func TestTwoWorkersShareNoLine(t *testing.T) {
 	t.Parallel()
 	to := &printed{}
 	shared := &sharedOutput{to: to}
-	a, b := &toolOutput{shared: shared}, &toolOutput{shared: shared}
+	a, b := &toolOutput{shared: shared, log: &workerLog{}}, &toolOutput{shared: shared, log: &workerLog{}}
 	for _, o := range []*toolOutput{a, a, b, a} {
 		_, _ = o.Write([]byte("x"))
 	}

@@ -153,7 +153,7 @@ func (h *Host) launcherConfig() plugin.Config {
 		Isolated: k.Isolation == "pidns", NoCgroups: k.Cgroups == "off", Secret: k.JoinToken, Logger: h.logger, Output: h.cfg.Output,
 		Observer: h.telemetry, Debugger: h.cfg.Debugger, CrashDir: h.dirs.InData(crashes.Folder),
 		ResumeCalls: h.resumeWait() > 0, ResultTTL: k.ResultTTL, LossFile: h.dirs.InData("last-loss"), Notices: h.cfg.notices(),
-		StoreSocket: filepath.Join(h.dirs.Run(), memorySocket), Closed: append(h.dirs.RunBases(), ownPaths(h.set.loaded, h.dirs.Data())...),
+		StoreSocket: filepath.Join(h.dirs.Run(), memorySocket), Closed: new(append(h.dirs.RunBases(), ownPaths(h.set.loaded, h.dirs.Data())...)),
 	}
 }
 

@@ -59,7 +59,7 @@ func (p PoolPreflight) Try(ctx context.Context, env environment.Environment) (dr
 		return driver.Description{}, err
 	}
 	defer func() { _ = d.Close() }() // the next host sweeps what is left
-	launcher := plugin.NewLauncher(plugin.Config{Dir: d.Run(), Instance: d.Instance(), Closed: append(d.RunBases(), p.closed...)})
+	launcher := plugin.NewLauncher(plugin.Config{Dir: d.Run(), Instance: d.Instance(), Closed: new(append(d.RunBases(), p.closed...))})
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)

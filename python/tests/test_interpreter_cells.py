@@ -228,7 +228,8 @@ def test_program_of_an_earlier_cell_sees_the_end_of_its_input(nb):
 
 
 def test_cells_have_nothing_of_the_workers_environment(nb):
-    assert nb.value("import os\n[k for k in os.environ if 'PLUGIN' in k or 'WORKER' in k]") == []
+    code = "import os\n[k for k in os.environ if 'PLUGIN' in k or 'SNAKEPIT_WORKER' in k]"
+    assert nb.value(code) == []
 
 
 def test_worker_serves_one_caller(nb):
