@@ -49,6 +49,35 @@ func (r *rig) wantLive(n int) {
 	}
 }
 
+func TestWorkersOfManySessionsAreStoppedInTurns(t *testing.T) {
+	const sessions = 100
+	var mu sync.Mutex
+	var stopping, most, stopped int
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		perSession(c, l)
+		l.OnStop = func(*hosttest.Worker) error {
+			mu.Lock()
+			stopping++
+			most = max(most, stopping)
+			mu.Unlock()
+			time.Sleep(time.Second)
+			mu.Lock()
+			defer mu.Unlock()
+			stopping--
+			stopped++
+			return nil
+		}
+	}
+	inBubble(t, change, func(r *rig) {
+		for i := range sessions {
+			r.ranOn(host.Request{Session: host.SessionID(fmt.Sprint("s", i))})
+		}
+	})
+	if most != 32 || stopped < sessions {
+		t.Errorf("%d workers were stopped, %d at once", stopped, most)
+	}
+}
+
 func TestSessionHasAWorkerOfItsOwnUntilItEnds(t *testing.T) {
 	inBubble(t, perSession, func(r *rig) {
 		r.ready()

@@ -183,6 +183,10 @@ func (p *Pool) awaitStop(hostCtx context.Context, m *Member, worker driver.Worke
 // and KillWait.
 func (p *Pool) stop(ctx context.Context, m *Member, worker driver.Worker) error {
 	p.withdraw(m, WorkerStopping)
+	if p.Config().Settings.PerSession {
+		p.stops <- struct{}{}
+		defer func() { <-p.stops }()
+	}
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.Config().Settings.StopTimeout+KillWait)
 	defer cancel()
 	if err := worker.Stop(bounded); err != nil {

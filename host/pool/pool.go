@@ -37,6 +37,7 @@ type Pool struct {
 	calls     *stats.Calls
 	toolCalls stats.Tools
 	checks    singleflight.Group // of Check
+	stops     chan struct{}      // has an element for each session's worker that is being stopped
 	recycled  stats.Counters[RecycleCause]
 	event     events
 	sizing
@@ -118,6 +119,7 @@ func New(cfg Config, host Env) *Pool {
 		event:    events{pool: cfg.Name, tell: host.Tell},
 		log:      host.Log.With("pool", cfg.Name),
 		sizing:   newSizing(),
+		stops:    make(chan struct{}, sessionStopsAtOnce),
 		created:  time.Now(),
 		serving:  map[driver.WorkerID]*Member{},
 		changed:  make(chan struct{}),

@@ -216,4 +216,6 @@ const (
 	maxSlots          = 1024
 	// KillWait is how long a SIGKILL may take to show, beyond a worker's polite stop.
 	KillWait = 5 * time.Second
+	// sessionStopsAtOnce keeps hundreds of sessions' workers from using up each other's StopTimeout.
+	sessionStopsAtOnce = 32
 )
