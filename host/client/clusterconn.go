@@ -211,22 +211,26 @@ func (c *clusterConn) round(ctx context.Context, session string, again bool, ran
 func weight(err error) int {
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest say something about one node
 	case errdefs.HostUnreachable:
-		return 0
+		if isLocal(errdefs.Of(err)) {
+			return 0
+		}
+		return 1
 	case errdefs.NoQuorum:
-		return 2
+		return 3
 	}
-	return 1
+	return 2
 }
 
 // givesUp reports whether a call isn't tried again after a round that has ended with err. That is
 // so when there has been no majority for quorumWait since began. A client that was given one node
-// also gives up when it reaches no node, just as the client of a host without a cluster does.
+// also gives up when it reaches no node, just as the client of a host without a cluster does. If a
+// node answers that it doesn't reach another, an election may be under way, and the call goes on.
 func (c *clusterConn) givesUp(err error, began time.Time) bool {
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest may pass
 	case errdefs.NoQuorum:
 		return time.Since(began) >= quorumWait
 	case errdefs.HostUnreachable:
-		return c.preferred != nil
+		return c.preferred != nil && (isLocal(errdefs.Of(err)) || time.Since(began) >= quorumWait)
 	}
 	return false
 }

@@ -116,3 +116,41 @@ func TestCallWithoutAMajorityIsGivenUpSoon(t *testing.T) {
 		}
 	})
 }
+
+// TestCallWaitsForAnElectionAfterItsOwnersLoss: the client was given node a, which has no lease
+// during the election, and says that the session's owner b doesn't answer.
+func TestCallWaitsForAnElectionAfterItsOwnersLoss(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		for election, want := range map[time.Duration]bool{quorumWait / 2: true, time.Hour: false} {
+			c, began := twoNodes(), time.Now()
+			c.preferred = c.nodes[0]
+			err := c.try(t.Context(), "s", false, func(n *nodeConn) error {
+				if n.address == "a" && time.Since(began) >= election {
+					return nil
+				}
+				e := errdefs.New(errdefs.HostUnreachable, "b doesn't answer")
+				if n.address == "a" {
+					e.Where.Node = "b"
+				}
+				return e
+			})
+			if took := time.Since(began); (err == nil) != want || took > 2*quorumWait {
+				t.Errorf("an election of %s: %v after %s", election, err, took)
+			}
+		}
+	})
+}
+
+func TestClientOfOneNodeGivesUpAtOnceWhenItReachesNone(t *testing.T) {
+	t.Parallel()
+	c, attempts := twoNodes(), 0
+	c.preferred = c.nodes[0]
+	err := c.try(t.Context(), "s", false, func(*nodeConn) error {
+		attempts++
+		return errdefs.New(errdefs.HostUnreachable, "it's off")
+	})
+	if errdefs.ReasonOf(err) != errdefs.HostUnreachable || attempts != len(c.nodes) {
+		t.Errorf("%v after %d attempts", err, attempts)
+	}
+}
