@@ -4,12 +4,18 @@ import sys
 
 import pytest
 
+from enum_cases import ENUMS, TRUE_OF_ENUMS
 from interpreter_host import notebook
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
 
 # A cell before the checkpoint, and an expression that is true after it.
 CASES = {
+    "enums": (ENUMS, " and ".join(TRUE_OF_ENUMS)),
+    "slots": (
+        "class Slim:\n    __slots__ = ('a',)\nslim = Slim(); slim.a = 1",
+        "slim.a == 1 and not hasattr(slim, '__dict__')",
+    ),
     "methods of a module's generator": (
         (
             "import random, numpy as np\nfrom random import randint, random as uniform\n"

@@ -2,6 +2,7 @@
 
 import pytest
 
+from enum_cases import ENUMS, TRUE_OF_ENUMS
 from test_memory_restores import worker_after
 
 SOURCE = """
@@ -52,13 +53,6 @@ def plug():
     class Local(Plug, key="x"):
         pass
     return Local()
-
-def plan():
-    class Plan(enum.Enum):
-        PRO = "pro", 20
-        def __init__(self, _name, price):
-            self.price = price
-    return Plan.PRO
 
 def interned():
     table = {}
@@ -163,12 +157,20 @@ def test_views_private_methods_and_local_records_come_back(tmp_path):
         assert second.run("[m['row'][1]._replace(a=5).a, m['row'][2].value]") == [5, 3]
 
 
+def test_local_enums_come_back_whole(tmp_path):
+    with worker_after(None, tmp_path, SOURCE) as first:
+        first.run(f"exec({ENUMS!r}, m.setdefault('space', {{'__name__': 'made'}}))")
+        assert first.save().left_out == {}
+    with worker_after(first, tmp_path, SOURCE) as second:
+        for claim in TRUE_OF_ENUMS:
+            assert second.run(f"eval({claim!r}, m['space'])") is True, claim
+
+
 def test_what_a_copy_would_change_is_refused(tmp_path):
     causes = {
         "plug()": "Plug.__init_subclass__",
         "Meta('Made', (), {})": "Meta.__init__",
-        "plan()": "the attributes of its members",
-        "enum.Enum('Size', {'S': 1, 'SMALL': 1}).S": "its aliases",
+        "enum.Enum('Rows', {'A': [1]}, type=list).A": "its members are of type list",
         "interned()": "a special method of",
         "plugin('ann')": "can't import the module plugin",
         "types.ModuleType('user')": "can't import the module user",

@@ -12,8 +12,6 @@ import inspect
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._sessions.memory import methods
-
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
@@ -26,14 +24,11 @@ _MADE_ANEW: Final = ("lock", "_method_cache", "register", "dispatch", "registry"
 
 
 def without_hooks(kind: type, reduced: Any) -> Any:
-    """Takes cloudpickle's way to pickle a class."""
-    match methods.put_first(kind, reduced, set()):
-        case (make, arguments, state, None, None, fill):
-            ancestors = (*kind.__mro__[1:], *inspect.getmro(type(kind)))
-            of_cells = [found for found in ancestors if found.__module__ == "__main__"]
-            return make_class, (of_cells, make, arguments), (fill, state), None, None, fill_class
-        case _:
-            return reduced
+    """Takes a memory's way to copy a class."""
+    make, arguments, state, _, _, fill = reduced
+    ancestors = (*kind.__mro__[1:], *inspect.getmro(type(kind)))
+    of_cells = [found for found in ancestors if found.__module__ == "__main__"]
+    return make_class, (of_cells, make, arguments), (fill, state), None, None, fill_class
 
 
 def make_class(ancestors: list[type], make: Callable[..., type], arguments: Any) -> type:

@@ -17,7 +17,7 @@ from typing import Any, Final
 from typing_extensions import override
 
 from snakepit._interpreter.confined import classes, moduleobjects, paths, polarsframes, views
-from snakepit._sessions.memory import copies
+from snakepit._sessions.memory import copies, methods
 
 _CACHED: Final = type(functools.cache(len))
 
@@ -52,10 +52,12 @@ def pickler_class() -> Any:
     base = importlib.import_module("cloudpickle").Pickler
     inherited = base.reducer_override
 
-    def reducer_override(self: object, value: Any) -> Any:
+    def reducer_override(self: Any, value: Any) -> Any:
         kind = type(value)
+        if self.unfinished:
+            methods.check_finished(value, self.unfinished)
         if kind is types.FunctionType and value.__globals__ is namespace():
-            return _reduce_function(value)
+            return _reduce_function(self, value)
         if kind is types.CodeType:
             return load_code, (marshal.dumps(value), importlib.util.MAGIC_NUMBER)
         if kind is _CACHED and value.__module__ == "__main__":
@@ -65,14 +67,14 @@ def pickler_class() -> Any:
             if reduced is not None:
                 return reduced
         if issubclass(kind, type):
-            return classes.without_hooks(value, inherited(self, value))
+            return _reduce_class(self, value, inherited(self, value))
         reduced = views.reduce(value) or classes.reduce_helper(value)
         if reduced is None and kind is types.FunctionType:
             return copies.correct_function(self, value, inherited(self, value))
         return reduced or inherited(self, value)
 
-    methods = {"reducer_override": reducer_override, "persistent_id": staticmethod(_stand_in)}
-    return type("VariablePickler", (base,), methods)
+    body = {"reducer_override": reducer_override, "persistent_id": staticmethod(_stand_in)}
+    return type("VariablePickler", (base,), {**body, "unfinished": ()})
 
 
 def persistent_load(loaded: object) -> object:
@@ -100,27 +102,16 @@ def _named_nan(value: float) -> _Call | None:
     return _NUMPY_NAN if value is getattr(sys.modules.get("numpy"), "nan", None) else None
 
 
-def _reduce_function(function: types.FunctionType) -> tuple[Any, ...]:
+def _reduce_class(pickler: object, kind: type, reduced: Any) -> Any:
+    if not copies.is_copy(reduced):
+        return reduced
+    return classes.without_hooks(kind, copies.correct_class(pickler, kind, reduced))
+
+
+def _reduce_function(pickler: object, function: types.FunctionType) -> tuple[Any, ...]:
     """Makes the function before its attributes and its cells' values, which may refer to it."""
-    arguments = function.__code__, tuple(map(_EmptyCell.of, function.__closure__ or ()))
+    arguments = function.__code__, copies.empty_cells(pickler, function)
     return make_function, arguments, copies.state_of(function), None, None, copies.fill_function
-
-
-class _EmptyCell:
-    """Is unpickled as an empty cell. Functions that share a cell get the same one."""
-
-    _known: Final[dict[int, _EmptyCell]] = {}
-
-    def __init__(self, cell: types.CellType) -> None:
-        self._cell = cell  # no other cell may get its id
-
-    @classmethod
-    def of(cls, cell: types.CellType) -> _EmptyCell:
-        return cls._known.setdefault(id(cell), cls(cell))
-
-    @override
-    def __reduce__(self) -> tuple[Any, ...]:
-        return make_cell, ()
 
 
 def namespace() -> dict[str, Any]:
@@ -135,12 +126,9 @@ def load_code(data: bytes, magic: bytes) -> Any:
     return marshal.loads(data)  # noqa: S302  the session's own, in its sandbox
 
 
-def make_cell() -> types.CellType:
-    """Makes an empty cell."""
-    return types.CellType()
-
-
-def make_function(code: types.CodeType, cells: tuple[types.CellType, ...]) -> types.FunctionType:
+def make_function(
+    code: types.CodeType, cells: tuple[types.CellType, ...] | None
+) -> types.FunctionType:
     """Makes a function whose globals are the live namespace."""
     return types.FunctionType(code, namespace(), closure=cells)
 

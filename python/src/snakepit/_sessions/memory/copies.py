@@ -20,7 +20,7 @@ from types import CellType, CodeType, FunctionType, MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._sessions import ownmodules
-from snakepit._sessions.memory import methods, names
+from snakepit._sessions.memory import enums, methods, names
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -30,7 +30,6 @@ _ATTRIBUTES: Final = (
     "__annotations__", "__dict__",
 )  # fmt: skip
 _HOOKS_OF_METACLASS: Final = ("__prepare__", "__new__", "__init__")
-_OF_EVERY_MEMBER: Final = {"_value_", "_name_", "__objclass__", "_sort_order_", "_inverted_"}
 
 
 @functools.cache
@@ -51,29 +50,34 @@ def _view_reducer(make: Callable[[Any], object]) -> Callable[[Any], Any]:
     return lambda view: (make, (gc.get_referents(view)[0],))
 
 
-def correct_class(kind: type, reduced: Any, unfinished: set[type]) -> Any:
-    """Takes cloudpickle's way to pickle a class.
+def is_copy(reduced: Any) -> bool:
+    """Tells whether cloudpickle's way to pickle a class makes a new class."""
+    match reduced:
+        case (_, (*_, str(), None), *_):
+            return True
+        case _:
+            return False
+
+
+def correct_class(pickler: object, kind: type, reduced: Any) -> Any:
+    """Takes cloudpickle's way to copy a class.
 
     Raises:
         PicklingError: a copy would differ from the class.
     """
-    match reduced:
-        case (make, (*arguments, str(), None), *rest):
-            fault = _hook_of(kind) or _detail_of_members(kind)
-            if fault:
-                msg = f"{kind.__qualname__} {fault}; define the class at the top level of a module"
-                raise pickle.PicklingError(msg)
-            # The text is an id, by which a load would find a class of the worker and overwrite it.
-            without_id = (*_with_layout(kind, arguments), None, None)
-            made = make_class, (_namespaces_of(kind), make, without_id), *rest
-            return methods.put_first(kind, made, unfinished)
-        case _:
-            return reduced
+    if issubclass(kind, enum.Enum):
+        make, arguments, *rest = enums.reduce(kind, reduced)
+    else:
+        # The one before the last is an id, by which a load would find a class of the worker.
+        make, (*first, _, _), *rest = reduced
+        arguments = *_with_layout(kind, first), None, None
+    made = make_class, (_namespaces_of(kind), make, arguments), *rest
+    return methods.put_first(kind, made, vars(pickler).setdefault("unfinished", set()))
 
 
 def _with_layout(kind: type, arguments: list[Any]) -> list[Any]:
     """Adds to the body of an empty class what can't be set on it later."""
-    if issubclass(kind, enum.Enum | tuple):  # NamedTuple chooses the layout itself
+    if issubclass(kind, tuple):  # NamedTuple chooses the layout itself
         return arguments
     *first, body = arguments
     slots = {"__slots__": vars(kind)["__slots__"]} if "__slots__" in vars(kind) else {}
@@ -91,15 +95,18 @@ def make_class(_namespaces: object, make: Callable[..., type], arguments: Any) -
     return make(*arguments)
 
 
-def _hook_of(kind: type) -> str:
-    """Names a hook of the adapter that would run again for a copy, and without its keywords."""
+def refuse_hooks(kind: type) -> None:
+    """Refuses a class whose copy would run a hook of the adapter again, without its keywords."""
     hooks = [(base, "__init_subclass__") for base in kind.__mro__[1:]]
     metaclasses = type.mro(type(kind))
     hooks += [(metaclass, name) for metaclass in metaclasses for name in _HOOKS_OF_METACLASS]
     for owner, name in hooks:
         if name in vars(owner) and not _is_of_library(owner):
-            return f"can't be made again, since that would run {owner.__qualname__}.{name} again"
-    return ""
+            msg = (
+                f"{kind.__qualname__} can't be made again, since that would run "
+                f"{owner.__qualname__}.{name} again; define the class at the top level of a module"
+            )
+            raise pickle.PicklingError(msg)
 
 
 def _is_of_library(kind: type) -> bool:
@@ -107,29 +114,23 @@ def _is_of_library(kind: type) -> bool:
     return names.is_bound_now(kind) and not ownmodules.is_own(module, sys.modules[module])
 
 
-def _detail_of_members(kind: type) -> str:
-    """Names what a copy of an enum would lack. It gets only the names and values of the members."""
-    if not issubclass(kind, enum.Enum):
-        return ""
-    if len(kind.__members__) != len(kind):
-        return "would lose its aliases"
-    if any(vars(member).keys() - _OF_EVERY_MEMBER for member in kind):
-        return "would lose the attributes of its members"
-    return ""
-
-
 def correct_function(pickler: object, function: FunctionType, reduced: Any) -> Any:
     """Takes cloudpickle's way to pickle a function, which gives each its own cells and globals."""
     if type(reduced) is not tuple or not isinstance(reduced[1][0], CodeType):
         return reduced  # it has a name
-    make, (*arguments, cells), *rest = reduced
-    if function.__closure__:
-        known = vars(pickler).setdefault("cells", {})  # it keeps each cell alive, and so its id
-        pairs = zip(function.__closure__, cells, strict=True)
-        cells = tuple(known.setdefault(id(pair[0]), pair)[1] for pair in pairs)
+    make, (*arguments, _), *rest = reduced
+    cells = empty_cells(pickler, function)
     if _is_of_namespace(function):
         return _reduce_with_namespace(function, cells)
     return make, (*arguments, cells), *rest
+
+
+def empty_cells(pickler: object, function: FunctionType) -> tuple[CellType, ...] | None:
+    """Gives the cells of a function's copy. Functions that share a cell get the same one."""
+    if not function.__closure__:
+        return None
+    known = vars(pickler).setdefault("cells", {})  # it keeps each cell alive, and so its id
+    return tuple(known.setdefault(id(cell), (cell, CellType()))[1] for cell in function.__closure__)
 
 
 def _is_of_namespace(function: FunctionType) -> bool:

@@ -83,8 +83,9 @@ def pickler_class() -> Any:
             reduced = NotImplemented if inherited is None else inherited(self, value)
         if type(value) is FunctionType:
             return copies.correct_function(self, value, reduced)
-        if issubclass(type(value), type):
-            return copies.correct_class(value, reduced, vars(self).setdefault("unfinished", set()))
+        if issubclass(type(value), type) and copies.is_copy(reduced):
+            copies.refuse_hooks(value)
+            return copies.correct_class(self, value, reduced)
         return reduced
 
     return type("MemoryPickler", (base,), {"reducer_override": reducer_override, "unfinished": ()})

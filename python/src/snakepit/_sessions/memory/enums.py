@@ -1,0 +1,107 @@
+"""Copies an enum that no name leads to, with its aliases and the attributes of its members.
+
+cloudpickle gives a copy only the names and values, and runs the constructors of its bases with
+these. Here no constructor runs: each member is made empty, and gets what the original has.
+Stored checkpoints name make_enum and fill_enum.
+"""
+
+from __future__ import annotations
+
+import enum
+import pickle
+from types import BuiltinFunctionType
+from typing import Any, Final
+
+_OF_EVERY_MEMBER: Final = {"_value_", "_name_", "__objclass__", "_sort_order_", "_inverted_"}
+# What making the members leaves in the class.
+_SCAFFOLD: Final = ("__init__", "__new_member__", "_new_member_", "_use_args_")
+_NUMBERING: Final = "_generate_next_value_"
+
+# A member's name, its value, and the arguments of its built-in base.
+_Member = tuple[str, Any, tuple[Any, ...]]
+
+
+def reduce(kind: Any, reduced: Any) -> tuple[Any, ...]:
+    """Takes cloudpickle's way to pickle an enum.
+
+    Raises:
+        PicklingError: its members have data that can't be read.
+    """
+    _, _, (attributes, slots), _, _, fill = reduced
+    named = kind.__members__
+    members = [(name, member._value_, _arguments_of(member)) for name, member in named.items()]
+    body = {"__module__": kind.__module__, "__qualname__": kind.__qualname__}
+    keywords = {"boundary": kind._boundary_} if issubclass(kind, enum.Flag) else {}
+    arguments = type(kind), kind.__name__, kind.__bases__, body, keywords, members
+
+    attributes = {name: found for name, found in attributes.items() if name not in named}
+    if _NUMBERING in vars(kind):  # a later subclass may use it
+        attributes[_NUMBERING] = vars(kind)[_NUMBERING]
+    details = {member._name_: _attributes_of(member) for member in named.values()}
+    return make_enum, arguments, (attributes, (fill, slots, details)), None, None, fill_enum
+
+
+def make_enum(  # noqa: PLR0917  as a class statement
+    metaclass: Any,
+    name: str,
+    bases: tuple[type, ...],
+    body: dict[str, Any],
+    keywords: dict[str, Any],
+    members: list[_Member],
+) -> type:
+    """Makes an enum whose members have their values, and nothing else."""
+    waiting = iter(members)
+
+    def make_member(kind: type, _placeholder: object) -> object:
+        _, value, arguments = next(waiting)
+        member = _built_in_base(kind).__new__(kind, *arguments)
+        vars(member)["_value_"] = value
+        return member
+
+    space: Any = enum.EnumType.__prepare__(name, bases)
+    space.update({**body, "__new__": make_member, "__init__": lambda *_: None})
+    space.update({member[0]: "placeholder" for member in members})
+    made: type = enum.EnumType.__new__(metaclass, name, bases, space, **keywords)
+    for attribute in vars(made).keys() & _SCAFFOLD:
+        type.__delattr__(made, attribute)
+    return made
+
+
+def fill_enum(kind: Any, state: tuple[dict[str, Any], Any]) -> None:
+    """Sets the attributes of an enum and of its members."""
+    attributes, (fill, slots, details) = state
+    fill(kind, (attributes, slots))
+    for name, (in_dict, in_slots) in details.items():
+        member = kind.__members__[name]
+        vars(member).update(in_dict)
+        for slot, value in in_slots.items():
+            object.__setattr__(member, slot, value)
+
+
+def _attributes_of(member: enum.Enum) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Gives what a member has in its dict, and in the slots of a base."""
+    state: Any = object.__getstate__(member)
+    in_dict, in_slots = state if isinstance(state, tuple) else (state, {})
+    own = {name: found for name, found in in_dict.items() if name not in _OF_EVERY_MEMBER}
+    return own, in_slots
+
+
+def _arguments_of(member: enum.Enum) -> Any:
+    """Gives the arguments from which the built-in base makes a member's own data."""
+    base = _built_in_base(type(member))
+    if base is object:
+        return ()
+    if hasattr(base, "__getnewargs__"):
+        return base.__getnewargs__(member)
+    if base is frozenset or base.__module__ in ("datetime", "decimal"):
+        return base.__reduce__(member)[1]
+    msg = (
+        f"the enum {type(member).__qualname__} can't be copied, since its members are of type "
+        f"{base.__name__}; define it at the top level of a module"
+    )
+    raise pickle.PicklingError(msg)
+
+
+def _built_in_base(kind: type) -> Any:
+    """Finds the nearest base whose ``__new__`` isn't written in Python."""
+    return next(b for b in kind.__mro__ if type(vars(b).get("__new__")) is BuiltinFunctionType)
