@@ -176,18 +176,39 @@ def test_a_cut_stream_raises(log):
         assert log.words().count("began") == 1
 
 
+def three_nodes(stack, address, program=PROGRAM):
+    def node(name, *flags):
+        host = Host("--cluster-listen", *flags, program=program, node=name, timing="slow")
+        return stack.enter_context(host)
+
+    first = node("a", address)
+    token = first.output("cluster", "token", "--uses", "2")
+    others = [node(name, free_address(), "--join", address, "--join-token", token) for name in "bc"]
+    until(lambda: first.output("cluster", "status", "-o", "json").count('"voter": true') == 3)
+    return first, *others
+
+
+@pytest.mark.parametrize("version", PROGRAMS)
+def test_a_forwarded_call_runs_once_when_its_owner_dies(version, log):
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor() as pool:
+        entry, owner, _ = three_nodes(stack, free_address(), PROGRAMS[version])
+        with Client(owner.socket) as direct:
+            direct.using(session="s").call("visits")
+        client = stack.enter_context(Client(entry.socket, timeout=90)).using(session="s")
+        held = pool.submit(client.call, "held", log=log)
+        log.wait("began")
+        owner.kill()
+        log.open_gate()
+        failure = held.exception()
+        assert failure is None or failure.may_have_run
+        assert log.words().count("began") == 1
+        owner.start()
+
+
 def test_a_client_of_one_node_goes_on_with_the_others(log):
     address = free_address()
     with contextlib.ExitStack() as stack:
-
-        def node(name, *flags):
-            return stack.enter_context(Host("--cluster-listen", *flags, node=name, timing="slow"))
-
-        first = node("a", address)
-        token = first.output("cluster", "token", "--uses", "2")
-        for name in "bc":
-            node(name, free_address(), "--join", address, "--join-token", token)
-        until(lambda: first.output("cluster", "status", "-o", "json").count('"voter": true') == 3)
+        first, _, _ = three_nodes(stack, address)
         client = stack.enter_context(Client(address, reconnect_wait=60))
         sessions = [client.using(session=f"s{n}") for n in range(6)]
         assert [s.call("visits") for s in sessions] == [1] * 6

@@ -95,3 +95,13 @@ func TestForeignErrorsHaveAReason(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorThatAStatusHasCausedKeepsWhatItKnows(t *testing.T) {
+	lost := errdefs.Wrap(errdefs.HostUnreachable, status.Error(codes.Unavailable, "EOF"), "node b")
+	lost.MayHaveRun, lost.Where.Node = true, "b"
+	sent := errdefs.ToStatus(errdefs.FromStatus(fmt.Errorf("forward: %w", lost)))
+	got := errdefs.Of(errdefs.FromStatus(sent))
+	if !got.MayHaveRun || got.Where != lost.Where || status.Code(sent) != codes.Aborted {
+		t.Errorf("%+v as %s", got, status.Code(sent))
+	}
+}

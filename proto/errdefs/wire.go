@@ -147,10 +147,12 @@ func codeOf(e *Error) codes.Code {
 }
 
 // FromStatus is the inverse of [ToStatus]. A status without our detail becomes an
-// error of the code's class; an error that is no status stays as it is.
+// error of the code's class; an error that is no status stays as it is. So does an
+// [Error] whose cause is a status: only it knows whether the call may have run.
 func FromStatus(err error) error {
-	if err == nil {
-		return nil
+	var own *Error
+	if err == nil || errors.As(err, &own) {
+		return err
 	}
 	st, ok := status.FromError(err)
 	if !ok {
