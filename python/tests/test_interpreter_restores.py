@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from enum_cases import ENUMS, TRUE_OF_ENUMS
+from copied_code import BUILT, ENUMS, TRUE_OF_BUILT, TRUE_OF_ENUMS
 from interpreter_host import notebook
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
@@ -12,6 +12,7 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has 
 # A cell before the checkpoint, and an expression that is true after it.
 CASES = {
     "enums": (ENUMS, " and ".join(TRUE_OF_ENUMS)),
+    "objects that need globals": (BUILT, " and ".join(TRUE_OF_BUILT)),
     "slots": (
         "class Slim:\n    __slots__ = ('a',)\nslim = Slim(); slim.a = 1",
         "slim.a == 1 and not hasattr(slim, '__dict__')",

@@ -2,14 +2,16 @@
 
 import pytest
 
-from enum_cases import ENUMS, TRUE_OF_ENUMS
+from copied_code import BUILT, ENUMS, TRUE_OF_BUILT, TRUE_OF_ENUMS
 from test_memory_restores import worker_after
 
 SOURCE = """
 import collections, dataclasses, enum, functools, importlib.util, pathlib, sys, types, typing
+import msgspec
 from snakepit import Context, tool
 
 RATE, PLUGS = 1, {}
+PLAYER = "class Player:\\n    def who(self): return {!r}"
 
 def chat():
     said = []
@@ -62,14 +64,26 @@ def interned():
     table[Symbol()] = 1
     return Symbol
 
-def plugin(user):
+def plugin(user, name="plugin"):
     file = pathlib.Path(__file__).with_name(user) / "plugin.py"
-    file.parent.mkdir()
-    file.write_text(f"class Player:\\n    def who(self): return {user!r}")
-    spec = importlib.util.spec_from_file_location("plugin", file)
-    module = sys.modules["plugin"] = importlib.util.module_from_spec(spec)
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(PLAYER.format(user))
+    spec = importlib.util.spec_from_file_location(name, file)
+    module = sys.modules[name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
+
+def fileless(user, has_spec):
+    spec = importlib.util.spec_from_loader("plugin", None)
+    module = importlib.util.module_from_spec(spec) if has_spec else types.ModuleType("plugin")
+    sys.modules["plugin"] = module
+    exec(PLAYER.format(user), vars(module))
+    return module
+
+def struct():
+    class Struct(msgspec.Struct):
+        a: int
+    return Struct(1)
 
 @tool
 def run(ctx: Context, code: str):
@@ -131,11 +145,21 @@ def test_functions_stay_in_their_namespace(tmp_path, first_key):
         assert second.run("m['point'].moved() == m['space']['Point'](8)")
 
 
-def test_object_of_a_module_that_a_call_has_loaded_keeps_its_class(tmp_path):
+@pytest.mark.parametrize(
+    "load",
+    [
+        "plugin({!r})",
+        "plugin({!r}, 'json.plugin')",
+        "plugin({!r}, __name__ + '.plugin')",
+        "fileless({!r}, False)",
+        "fileless({!r}, True)",
+    ],
+)
+def test_object_of_a_module_that_a_call_has_loaded_keeps_its_class(tmp_path, load):
     with worker_after(None, tmp_path, SOURCE) as host:
-        host.run("m.update(player=plugin('ann').Player())")
+        host.run(f"m.update(player={load.format('ann')}.Player())")
         assert host.save().left_out == {}
-        host.run("bool(plugin('bob'))")
+        host.run(f"bool({load.format('bob')})")
         host.drop()
         host.stay = 0
         assert host.run("m['player'].who()") == "ann"
@@ -157,12 +181,15 @@ def test_views_private_methods_and_local_records_come_back(tmp_path):
         assert second.run("[m['row'][1]._replace(a=5).a, m['row'][2].value]") == [5, 3]
 
 
-def test_local_enums_come_back_whole(tmp_path):
+@pytest.mark.parametrize(
+    ("code", "claims"), [(ENUMS, TRUE_OF_ENUMS), (BUILT, TRUE_OF_BUILT)], ids=["enums", "built"]
+)
+def test_namespace_comes_back_whole(tmp_path, code, claims):
     with worker_after(None, tmp_path, SOURCE) as first:
-        first.run(f"exec({ENUMS!r}, m.setdefault('space', {{'__name__': 'made'}}))")
+        first.run(f"exec({code!r}, m.setdefault('space', {{'__name__': 'made'}}))")
         assert first.save().left_out == {}
     with worker_after(first, tmp_path, SOURCE) as second:
-        for claim in TRUE_OF_ENUMS:
+        for claim in claims:
             assert second.run(f"eval({claim!r}, m['space'])") is True, claim
 
 
@@ -171,6 +198,7 @@ def test_what_a_copy_would_change_is_refused(tmp_path):
         "plug()": "Plug.__init_subclass__",
         "Meta('Made', (), {})": "Meta.__init__",
         "enum.Enum('Rows', {'A': [1]}, type=list).A": "its members are of type list",
+        "struct()": "StructMeta.__new__",
         "interned()": "a special method of",
         "plugin('ann')": "can't import the module plugin",
         "types.ModuleType('user')": "can't import the module user",

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from snakepit._api.adapter import Adapter
 from snakepit._api.tool import DefinitionError
+from snakepit._sessions import ownmodules
 from snakepit._tools import adapterargs, collection, hooks, marked, variables
 from snakepit._tools.resources import Resources
 
@@ -82,6 +83,8 @@ def preload(found: object, arguments: Mapping[str, object]) -> None:
 
 def setup(toolbox: Toolbox, loop: ToolLoop) -> None:
     """Opens the resources, and runs the adapter's setup."""
+    if toolbox.adapter is not None:
+        ownmodules.adapters[type(toolbox.adapter)] = toolbox.adapter
     try:
         toolbox.resources.open(loop.run)
         before = dict(getattr(toolbox.adapter, "__dict__", {}))

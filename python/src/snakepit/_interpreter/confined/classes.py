@@ -1,4 +1,4 @@
-"""Pickles the classes of cells without running their hooks again, and the helpers of functools.
+"""Pickles the classes of cells without running their hooks again.
 
 What ``__init_subclass__`` or a metaclass has done is in the checkpoint already. Checkpoints name
 this module's functions.
@@ -7,9 +7,7 @@ this module's functions.
 from __future__ import annotations
 
 import contextlib
-import functools
 import inspect
-from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
@@ -17,10 +15,6 @@ if TYPE_CHECKING:
 
 _HOOKS: Final = ("__init_subclass__",)
 _HOOKS_OF_METACLASS: Final = (*_HOOKS, "__prepare__", "__new__", "__init__", "__setattr__")
-_DISPATCHER: Final[Any] = functools.singledispatch(len)
-_DESCRIPTORS: Final = (functools.cached_property, functools.singledispatchmethod)
-# A new descriptor or dispatcher has its own.
-_MADE_ANEW: Final = ("lock", "_method_cache", "register", "dispatch", "registry", "_clear_cache")
 
 
 def without_hooks(kind: type, reduced: Any) -> Any:
@@ -42,44 +36,6 @@ def fill_class(kind: type, filling: tuple[Callable[[type, Any], object], Any]) -
     fill, state = filling
     with _hooks_removed(m for m in inspect.getmro(type(kind)) if m.__module__ == "__main__"):
         fill(kind, state)
-
-
-def reduce_helper(value: Any) -> tuple[Any, ...] | None:
-    """Reduces the objects of functools that hold a lock or a weak cache. Gives None for others."""
-    kind = type(value)
-    if kind is FunctionType and value.__code__ is _DISPATCHER.__code__:
-        names = ("__name__", "__qualname__", "__module__", "__doc__", "__annotations__")
-        attributes = {name: getattr(value, name) for name in names} | _attributes(value)
-        return make_dispatcher, (), (attributes, dict(value.registry)), None, None, fill_dispatcher
-    if issubclass(kind, _DESCRIPTORS):
-        base = next(base for base in _DESCRIPTORS if issubclass(kind, base))
-        return make_descriptor, (kind, base), _attributes(value)
-    return None
-
-
-def make_dispatcher() -> Any:
-    """Makes a singledispatch function before its implementations, which may refer to it."""
-    return functools.singledispatch(functools.partial(len))
-
-
-def fill_dispatcher(function: Any, state: tuple[dict[str, Any], dict[type, Any]]) -> None:
-    """Sets the attributes and the implementations of a singledispatch function."""
-    attributes, registry = state
-    for name, value in attributes.items():
-        setattr(function, name, value)
-    for kind, implementation in registry.items():
-        function.register(kind, implementation)
-
-
-def make_descriptor(kind: Any, base: Any) -> Any:
-    """Makes a descriptor of functools, whose function the pickle then replaces."""
-    made = base.__new__(kind)
-    base.__init__(made, len)
-    return made
-
-
-def _attributes(value: object) -> dict[str, Any]:
-    return {name: found for name, found in vars(value).items() if name not in _MADE_ANEW}
 
 
 @contextlib.contextmanager

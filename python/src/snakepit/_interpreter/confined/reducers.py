@@ -17,9 +17,7 @@ from typing import Any, Final
 from typing_extensions import override
 
 from snakepit._interpreter.confined import classes, moduleobjects, paths, polarsframes, views
-from snakepit._sessions.memory import copies, methods
-
-_CACHED: Final = type(functools.cache(len))
+from snakepit._sessions.memory import copies, methods, names, wrappers
 
 
 class Namespace:
@@ -60,15 +58,15 @@ def pickler_class() -> Any:
             return _reduce_function(self, value)
         if kind is types.CodeType:
             return load_code, (marshal.dumps(value), importlib.util.MAGIC_NUMBER)
-        if kind is _CACHED and value.__module__ == "__main__":
-            return cache_again, (value.__wrapped__, value.cache_parameters())
+        if wrappers.is_function(value) and not _is_of_module(value):
+            return wrappers.reduce_function(value)
         if "polars" in sys.modules:
             reduced = polarsframes.reduce(value)
             if reduced is not None:
                 return reduced
         if issubclass(kind, type):
             return _reduce_class(self, value, inherited(self, value))
-        reduced = views.reduce(value) or classes.reduce_helper(value)
+        reduced = views.reduce(value)
         if reduced is None and kind is types.FunctionType:
             return copies.correct_function(self, value, inherited(self, value))
         return reduced or inherited(self, value)
@@ -105,7 +103,13 @@ def _named_nan(value: float) -> _Call | None:
 def _reduce_class(pickler: object, kind: type, reduced: Any) -> Any:
     if not copies.is_copy(reduced):
         return reduced
-    return classes.without_hooks(kind, copies.correct_class(pickler, kind, reduced))
+    copy = copies.correct_class(pickler, kind, reduced, [(namespace(), Namespace())])
+    return classes.without_hooks(kind, copy)
+
+
+def _is_of_module(function: Any) -> bool:
+    has_name = hasattr(function, "__qualname__") and function.__module__ != "__main__"
+    return has_name and names.is_bound_now(function)
 
 
 def _reduce_function(pickler: object, function: types.FunctionType) -> tuple[Any, ...]:
@@ -131,8 +135,3 @@ def make_function(
 ) -> types.FunctionType:
     """Makes a function whose globals are the live namespace."""
     return types.FunctionType(code, namespace(), closure=cells)
-
-
-def cache_again(function: Any, parameters: dict[str, Any]) -> Any:
-    """Puts an empty cache around a function."""
-    return functools.lru_cache(**parameters)(function)

@@ -10,7 +10,7 @@ import sys
 from typing import Any, Final
 
 from snakepit._interpreter.confined import paths
-from snakepit._sessions.memory import picklers
+from snakepit._sessions.memory import tables
 
 _of_pandas: Final[dict[int, object]] = {}  # it keeps each array alive, and so its id
 
@@ -31,7 +31,7 @@ def reduce(value: Any) -> Any:
 
 
 def _reduce_frame(frame: Any) -> Any:
-    reduced = picklers.reduce_frame(frame)
+    reduced = tables.reduce_frame(frame)
     match reduced:
         case (_, _, {"_mgr": manager}, *_):
             blocks = manager.blocks

@@ -23,13 +23,22 @@ from snakepit._sessions import ownmodules
 from snakepit._sessions.memory import enums, methods, names
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
 _ATTRIBUTES: Final = (
     "__name__", "__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__",
     "__annotations__", "__dict__",
 )  # fmt: skip
 _HOOKS_OF_METACLASS: Final = ("__prepare__", "__new__", "__init__")
+# The metaclasses of these packages can make an empty class that is filled afterwards.
+_WITH_FIT_METACLASSES: Final = (
+    "builtins",
+    "abc",
+    "enum",
+    "typing",
+    "typing_extensions",
+    "pydantic",
+)
 
 
 @functools.cache
@@ -59,8 +68,8 @@ def is_copy(reduced: Any) -> bool:
             return False
 
 
-def correct_class(pickler: object, kind: type, reduced: Any) -> Any:
-    """Takes cloudpickle's way to copy a class.
+def correct_class(pickler: object, kind: type, reduced: Any, spaces: list[methods.Space]) -> Any:
+    """Takes cloudpickle's way to copy a class, and the namespaces of its methods.
 
     Raises:
         PicklingError: a copy would differ from the class.
@@ -71,23 +80,28 @@ def correct_class(pickler: object, kind: type, reduced: Any) -> Any:
         # The one before the last is an id, by which a load would find a class of the worker.
         make, (*first, _, _), *rest = reduced
         arguments = *_with_layout(kind, first), None, None
-    made = make_class, (_namespaces_of(kind), make, arguments), *rest
-    return methods.put_first(kind, made, vars(pickler).setdefault("unfinished", set()))
+    # The namespaces go first, or the methods would lead to the class's objects.
+    made = make_class, ([stand_in for _, stand_in in spaces], make, arguments), *rest
+    return methods.put_first(kind, made, vars(pickler).setdefault("unfinished", set()), spaces)
 
 
 def _with_layout(kind: type, arguments: list[Any]) -> list[Any]:
     """Adds to the body of an empty class what can't be set on it later."""
-    if issubclass(kind, tuple):  # NamedTuple chooses the layout itself
+    if vars(kind).keys() >= {"_fields", "__orig_bases__"}:  # NamedTuple chooses the layout itself
         return arguments
     *first, body = arguments
     slots = {"__slots__": vars(kind)["__slots__"]} if "__slots__" in vars(kind) else {}
     return [*first, {**body, **slots, "__qualname__": kind.__qualname__}]
 
 
-def _namespaces_of(kind: type) -> list[dict[str, Any]]:
-    """Lists what must be pickled before a class, or its methods would lead to its objects."""
-    functions = [found for found in vars(kind).values() if type(found) is FunctionType]
-    return [function.__globals__ for function in functions if _is_of_namespace(function)]
+def namespaces_of(kind: type) -> list[methods.Space]:
+    """Lists the dicts in which ``exec`` has defined the methods of a class."""
+    copied = [owner for owner in kind.__mro__ if not names.is_bound_at_start(owner)]
+    attributes = [found for owner in copied for found in vars(owner).values()]
+    attributes += [found.__func__ for found in attributes if type(found) is staticmethod]
+    functions = [found for found in attributes if type(found) is FunctionType]
+    spaces = {id(f.__globals__): f.__globals__ for f in functions if _is_of_namespace(f)}
+    return [(space, space) for space in spaces.values()]
 
 
 def make_class(_namespaces: object, make: Callable[..., type], arguments: Any) -> type:
@@ -96,17 +110,24 @@ def make_class(_namespaces: object, make: Callable[..., type], arguments: Any) -
 
 
 def refuse_hooks(kind: type) -> None:
-    """Refuses a class whose copy would run a hook of the adapter again, without its keywords."""
-    hooks = [(base, "__init_subclass__") for base in kind.__mro__[1:]]
-    metaclasses = type.mro(type(kind))
-    hooks += [(metaclass, name) for metaclass in metaclasses for name in _HOOKS_OF_METACLASS]
-    for owner, name in hooks:
-        if name in vars(owner) and not _is_of_library(owner):
-            msg = (
-                f"{kind.__qualname__} can't be made again, since that would run "
-                f"{owner.__qualname__}.{name} again; define the class at the top level of a module"
-            )
-            raise pickle.PicklingError(msg)
+    """Refuses a class whose copy would run a hook again, without its keywords or its body."""
+    hook = next(_hooks_of(kind), None)
+    if hook is not None:
+        msg = (
+            f"{kind.__qualname__} can't be made again, since that would run {hook} again; "
+            "define the class at the top level of a module"
+        )
+        raise pickle.PicklingError(msg)
+
+
+def _hooks_of(kind: type) -> Iterator[str]:
+    for base in kind.__mro__[1:]:
+        if "__init_subclass__" in vars(base) and not _is_of_library(base):
+            yield f"{base.__qualname__}.__init_subclass__"
+    for metaclass in type.mro(type(kind)):
+        if metaclass.__module__.partition(".")[0] not in _WITH_FIT_METACLASSES:
+            hooks = [name for name in _HOOKS_OF_METACLASS if name in vars(metaclass)]
+            yield from (f"{metaclass.__qualname__}.{name}" for name in hooks)
 
 
 def _is_of_library(kind: type) -> bool:

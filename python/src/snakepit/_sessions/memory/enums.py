@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import enum
 import pickle
-from types import BuiltinFunctionType
 from typing import Any, Final
+
+from snakepit._sessions.memory import native
 
 _OF_EVERY_MEMBER: Final = {"_value_", "_name_", "__objclass__", "_sort_order_", "_inverted_"}
 # What making the members leaves in the class.
@@ -38,7 +39,10 @@ def reduce(kind: Any, reduced: Any) -> tuple[Any, ...]:
     if _NUMBERING in vars(kind):  # a later subclass may use it
         attributes[_NUMBERING] = vars(kind)[_NUMBERING]
     details = {member._name_: _attributes_of(member) for member in named.values()}
-    return make_enum, arguments, (attributes, (fill, slots, details)), None, None, fill_enum
+    by_value = kind._value2member_map_.items()  # a __new__ may have added further values
+    further = [(v, m._name_) for v, m in by_value if v is not m._value_ and m._name_ in named]
+    state = attributes, (fill, slots, details, further)
+    return make_enum, arguments, state, None, None, fill_enum
 
 
 def make_enum(  # noqa: PLR0917  as a class statement
@@ -54,7 +58,7 @@ def make_enum(  # noqa: PLR0917  as a class statement
 
     def make_member(kind: type, _placeholder: object) -> object:
         _, value, arguments = next(waiting)
-        member = _built_in_base(kind).__new__(kind, *arguments)
+        member = native.base_of(kind).__new__(kind, *arguments)
         vars(member)["_value_"] = value
         return member
 
@@ -69,8 +73,9 @@ def make_enum(  # noqa: PLR0917  as a class statement
 
 def fill_enum(kind: Any, state: tuple[dict[str, Any], Any]) -> None:
     """Sets the attributes of an enum and of its members."""
-    attributes, (fill, slots, details) = state
+    attributes, (fill, slots, details, further) = state
     fill(kind, (attributes, slots))
+    kind._value2member_map_.update((value, kind.__members__[name]) for value, name in further)
     for name, (in_dict, in_slots) in details.items():
         member = kind.__members__[name]
         vars(member).update(in_dict)
@@ -88,7 +93,7 @@ def _attributes_of(member: enum.Enum) -> tuple[dict[str, Any], dict[str, Any]]:
 
 def _arguments_of(member: enum.Enum) -> Any:
     """Gives the arguments from which the built-in base makes a member's own data."""
-    base = _built_in_base(type(member))
+    base = native.base_of(type(member))
     if base is object:
         return ()
     if hasattr(base, "__getnewargs__"):
@@ -100,8 +105,3 @@ def _arguments_of(member: enum.Enum) -> Any:
         f"{base.__name__}; define it at the top level of a module"
     )
     raise pickle.PicklingError(msg)
-
-
-def _built_in_base(kind: type) -> Any:
-    """Finds the nearest base whose ``__new__`` isn't written in Python."""
-    return next(b for b in kind.__mro__ if type(vars(b).get("__new__")) is BuiltinFunctionType)

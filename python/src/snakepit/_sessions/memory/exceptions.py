@@ -11,13 +11,14 @@ names and parameters.
 from __future__ import annotations
 
 import contextlib
-from types import BuiltinFunctionType, MemberDescriptorType, WrapperDescriptorType
+from types import MemberDescriptorType, WrapperDescriptorType
 from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._sessions.memory import native
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-_IS_HEAP_TYPE: Final = 1 << 9
 _ARGS: Final = vars(BaseException)["args"]
 _WRITTEN: Final = vars(OSError)["characters_written"]
 _MESSAGE: Final = vars(BaseExceptionGroup)["message"]
@@ -42,12 +43,12 @@ def reducer_of(kind: type[BaseException]) -> Callable[[Any], Any]:
 
 def make(kind: Any) -> Any:
     """Makes an empty exception."""
-    return _native_base(kind).__new__(kind)
+    return native.base_of(kind).__new__(kind)
 
 
 def make_group(kind: Any, message: str, exceptions: tuple[BaseException, ...]) -> Any:
     """Makes an exception group with the two fields that can't be set later."""
-    return _native_base(kind).__new__(kind, message, exceptions)
+    return native.base_of(kind).__new__(kind, message, exceptions)
 
 
 def fill(exception: Any, state: _State) -> None:
@@ -156,7 +157,7 @@ def _members(kind: type) -> dict[str, Any]:
 
 
 def _is_slot(member: Any) -> bool:
-    return bool(member.__objclass__.__flags__ & _IS_HEAP_TYPE)
+    return not native.is_static(member.__objclass__)
 
 
 def _is_own(kind: type, method: str) -> bool:
@@ -173,14 +174,7 @@ def _module_with(kind: type, method: str) -> str:
 
 def _is_opaque(kind: Any) -> bool:
     """Tells a class of an extension module whose constructor may set fields that Python can't."""
-    if _native_base(kind).__module__ != "builtins":
+    if native.base_of(kind).__module__ != "builtins":
         return True
     is_native = isinstance(kind.__init__, WrapperDescriptorType)
     return is_native and _module_with(kind, "__init__") != "builtins"
-
-
-def _native_base(kind: Any) -> Any:
-    """Finds the nearest base whose ``__new__`` isn't written in Python."""
-    while not isinstance(vars(kind).get("__new__"), BuiltinFunctionType):
-        kind = kind.__base__
-    return kind

@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
+from snakepit._sessions.memory import needs
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -21,38 +23,48 @@ _BUILDERS: Final = frozenset(
     {"__new__", "__hash__", "__eq__", "__setstate__", "__setattr__", "__setitem__", "append"}
 )
 
+# A namespace, and what is pickled in its place.
+Space = tuple[dict[str, Any], object]
+
 
 class _Step:
-    """Is unpickled as a call of set_methods. It tells when the pickler has got as far."""
+    """Is unpickled as a call of a function. It tells when the pickler has got as far."""
 
-    def __init__(self, kind: type, methods: dict[str, Any], reached: Callable[[], object]) -> None:
-        self._arguments = kind, methods
+    def __init__(self, *call: Any, reached: Callable[[], object] = lambda: None) -> None:
+        self._function, *self._arguments = call
         self._reached = reached
 
     @override
     def __reduce__(self) -> tuple[Any, ...]:
         self._reached()
-        return set_methods, self._arguments
+        return self._function, tuple(self._arguments)
 
 
-def put_first(kind: type, reduced: Any, unfinished: set[type]) -> Any:
+def put_first(kind: type, reduced: Any, unfinished: set[type], spaces: list[Space]) -> Any:
     """Takes cloudpickle's way to pickle a class.
 
-    The class is in unfinished while the pickler is at the methods that its objects need.
+    The class is in unfinished while the pickler is at the methods that its objects need. spaces
+    are the namespaces of its methods.
     """
     match reduced:
         case (make, arguments, (dict(attributes), _) as state, None, None, fill):
             methods = {name: found for name, found in attributes.items() if _is_method(found)}
             builders = {name: methods.pop(name) for name in sorted(_BUILDERS & methods.keys())}
-            steps = [_Step(kind, builders, lambda: unfinished.add(kind))] if builders else []
-            steps.append(_Step(kind, methods, lambda: unfinished.discard(kind)))
+            steps = [
+                _Step(set_methods, kind, builders, reached=lambda: unfinished.add(kind)),
+                _Step(set_methods, kind, methods, reached=lambda: unfinished.discard(kind)),
+            ]
+            for space, stand_in in spaces:
+                steps.append(_Step(needs.bind, stand_in, needs.of_class(kind, _BUILDERS, space)))
             return make, arguments, (steps, fill, state), None, None, fill_class
         case _:
             return reduced
 
 
 def _is_method(attribute: object) -> bool:
-    return type(attribute) in (FunctionType, staticmethod, classmethod)
+    """Tells what is set early: methods, and the properties and constants that they may use."""
+    kind = type(attribute)
+    return kind in (FunctionType, staticmethod, classmethod, property) or kind in needs.ATOMS
 
 
 def check_finished(value: object, unfinished: set[type]) -> None:

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from snakepit._sessions import ownmodules
 
 if TYPE_CHECKING:
+    from importlib.machinery import ModuleSpec
     from types import ModuleType
 
 
@@ -51,24 +52,40 @@ def is_importable(name: str) -> bool:
 
     It doesn't if a call has made the module, or has loaded it from a place of its own choice.
     """
-    top = name.partition(".")[0]
-    module = sys.modules.get(top)
-    if module is None or top == "__main__" or ownmodules.is_of_start(top):
+    module = sys.modules.get(name)
+    if module is None or name == "__main__" or ownmodules.is_of_start(name):
         return module is not None
-    if ownmodules.is_own(top, module):
-        return _file_of(top) == module.__file__
-    return getattr(module, "__spec__", None) is not None
+    if _is_installed(name):
+        return True
+    parent = name.rpartition(".")[0]
+    if not parent:
+        places = ownmodules.path_at_start or sys.path
+    elif is_importable(parent):
+        places = getattr(sys.modules[parent], "__path__", [])
+    else:
+        return False
+    spec = _find(name, tuple(places))
+    if spec is None:
+        return False
+    file = ownmodules.file_of(module)
+    return spec.origin == file if file or spec.has_location else module.__spec__ is not None
 
 
-def _file_of(top: str) -> str | None:
-    """Gives the file that an import would have found before the first call."""
-    return _find(top, tuple(ownmodules.path_at_start or sys.path))
+def _is_installed(name: str) -> bool:
+    """Tells a module of an installed package. One without a file goes by its parent."""
+    module = sys.modules.get(name)
+    if ownmodules.file_of(module) is not None:
+        return not ownmodules.is_own(name, module)
+    parent = name.rpartition(".")[0]
+    return bool(parent) and _is_installed(parent)
 
 
 @functools.lru_cache(maxsize=256)
-def _find(top: str, path: tuple[str, ...]) -> str | None:
+def _find(name: str, places: tuple[str, ...]) -> ModuleSpec | None:
+    """Gives what an import would find, with sys.path as it was before the first call."""
     for finder in sys.meta_path:
-        spec = finder.find_spec(top, list(path) if finder is PathFinder else None)
+        has_places = finder is PathFinder or "." in name
+        spec = finder.find_spec(name, list(places) if has_places else None)
         if spec is not None:
-            return spec.origin
+            return spec
     return None

@@ -25,12 +25,11 @@ from typing import TYPE_CHECKING, Any, Final
 from typing_extensions import override
 
 from snakepit._sessions import ownmodules
-from snakepit._sessions.memory import modules
+from snakepit._sessions.memory import modules, native
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-_IS_HEAP_TYPE: Final = 1 << 9
 _FREED: Final = object()
 _MAX_LAYERS: Final = 16
 
@@ -92,13 +91,19 @@ def is_bound_at_start(value: Any) -> bool:
         return _follow(recorded.get(first), rest) is value
     if not is_bound_now(value):
         return False
-    if not ownmodules.is_own(value.__module__, module):
+    if isinstance(value, type) and native.is_static(value):
         return True
-    return first not in _source_of(module).rebound and not _is_private(value.__module__)
+    if _is_private(value.__module__):
+        return False
+    is_own = ownmodules.is_own(value.__module__, module)
+    return not is_own or first not in _source_of(module).rebound
 
 
 def _is_private(module_name: str) -> bool:
-    """Tells a module that a call has loaded from a file of its choice. Only a worker can know."""
+    """Tells a module that a call has made, or has loaded from a file of its choice.
+
+    Only a worker can know.
+    """
     return bool(ownmodules.path_at_start) and not modules.is_importable(module_name)
 
 
@@ -108,10 +113,16 @@ def other_name_of(kind: type) -> tuple[str, str] | None:
     ``Role = Enum("UserRole", …)`` makes a class that needs this. cloudpickle would store a copy of
     the class, whose objects differ from those of the module's class.
     """
-    if not kind.__flags__ & _IS_HEAP_TYPE:
+    if native.is_static(kind):
         return None
-    for module_name in (kind.__module__, *_own_modules(len(sys.modules))):
-        name = _name_in(module_name, kind)
+    name = _name_in(kind.__module__, kind)
+    return place_in_own_modules(kind) if name is None else (kind.__module__, name)
+
+
+def place_in_own_modules(value: object) -> tuple[str, str] | None:
+    """Finds a module of the adapter and a name under which a new worker has a class or a marker."""
+    for module_name in _own_modules(len(sys.modules)):
+        name = _name_in(module_name, value)
         if name is not None:
             return module_name, name
     return None
@@ -183,17 +194,17 @@ def _value_of(reference: Callable[[], object] | None) -> object:
     return _FREED if value is None else value
 
 
-def _name_in(module_name: str, kind: type) -> str | None:
+def _name_in(module_name: str, wanted: object) -> str | None:
     recorded = _recorded().get(module_name)
     if recorded is not None:
-        bound = [name for name, value in recorded.items() if value is kind]
+        bound = [name for name, value in recorded.items() if value is wanted]
         reused = _source_of(sys.modules.get(module_name)).reused if bound else frozenset()
         return next((name for name in bound if name not in reused), None)
     module = sys.modules.get(module_name)
     if type(module) is not ModuleType or module_name == "__main__" or _is_private(module_name):
         return None
     for name, value in vars(module).copy().items():
-        if value is kind and name in _source_of(module).assigned - _source_of(module).rebound:
+        if value is wanted and name in _source_of(module).assigned - _source_of(module).rebound:
             return name
     return None
 

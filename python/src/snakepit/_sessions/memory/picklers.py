@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import copyreg
-import enum
 import errno
 import functools
 import io
@@ -11,11 +10,23 @@ import operator
 import pickle
 import reprlib
 import sys
+import weakref
 from importlib import import_module
 from types import FunctionType, ModuleType
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol
 
-from snakepit._sessions.memory import copies, exceptions, methods, modules, names
+from snakepit._sessions import ownmodules
+from snakepit._sessions.memory import (
+    copies,
+    exceptions,
+    methods,
+    modules,
+    names,
+    ofworker,
+    records,
+    tables,
+    wrappers,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -52,15 +63,26 @@ class _Reducers(dict[type, Any]):
     def __missing__(self, kind: type) -> Any:
         if issubclass(kind, type):  # the pickler names classes itself
             raise KeyError(kind)
-        if issubclass(kind, enum.Enum) and kind.__reduce_ex__ is enum.Enum.__reduce_ex__:
-            self[kind] = _reduce_member
-        elif issubclass(kind, BaseException):
-            self[kind] = exceptions.reducer_of(kind)
-        elif issubclass(kind, getattr(sys.modules.get("pandas.core.generic"), "NDFrame", ())):
-            self[kind] = reduce_frame
-        else:
-            self[kind] = _REDUCE
+        self[kind] = _reducer_of(kind)
         return self[kind]
+
+
+def _reducer_of(kind: type) -> Callable[[Any], Any]:
+    if kind is object:
+        return ofworker.reduce_marker
+    if kind in ownmodules.adapters:
+        return ofworker.reduce_adapter
+    if kind in weakref.ProxyTypes:
+        return _refuse_proxy
+    if issubclass(kind, wrappers.DESCRIPTORS):
+        return wrappers.reduce_descriptor
+    if issubclass(kind, BaseException):
+        return exceptions.reducer_of(kind)
+    return tables.reducer_of(kind) or records.reducer_of(kind) or _REDUCE
+
+
+def _refuse_proxy(_proxy: object) -> NoReturn:
+    raise pickle.PicklingError("a weakref.proxy would come back as a copy of its object")
 
 
 @functools.cache
@@ -75,6 +97,8 @@ def pickler_class() -> Any:
             methods.check_finished(value, self.unfinished)
         if type(value) is ModuleType and inherited is not None:
             return modules.reduce(value)
+        if inherited is not None and _is_wrapper_to_copy(value):
+            return wrappers.reduce_function(value)
         if issubclass(type(value), _NAMED):
             reduced = _reduce_named(self, value)
         elif callable(value) and names.is_decorated_def(value):
@@ -85,7 +109,7 @@ def pickler_class() -> Any:
             return copies.correct_function(self, value, reduced)
         if issubclass(type(value), type) and copies.is_copy(reduced):
             copies.refuse_hooks(value)
-            return copies.correct_class(self, value, reduced)
+            return copies.correct_class(self, value, reduced, copies.namespaces_of(value))
         return reduced
 
     return type("MemoryPickler", (base,), {"reducer_override": reducer_override, "unfinished": ()})
@@ -101,11 +125,19 @@ def _cloudpickler() -> Any:
     return found if issubclass(found, pickle.Pickler) else None  # since version 1.3
 
 
+def _is_wrapper_to_copy(value: Any) -> bool:
+    if not wrappers.is_function(value) or names.is_decorated_def(value):
+        return False
+    return not hasattr(value, "__qualname__") or not names.is_bound_at_start(value)
+
+
 def _reduce_named(pickler: Any, value: Any) -> Any:
     """Reduces a class or a function. Gives None where the pickler's own way is right."""
     generic = vars(value).get("__pydantic_generic_metadata__")
     if generic and generic["origin"] is not None:  # pydantic makes Page[str] once, at its first use
         return operator.getitem, (generic["origin"], generic["args"])
+    if type(value) in copyreg.dispatch_table:  # a metaclass knows how, as that of sympy's functions
+        return copyreg.dispatch_table[type(value)](value)
     is_bound_now = names.is_bound_now(value)
     if names.is_bound_at_start(value):
         place = value.__module__, value.__qualname__
@@ -131,14 +163,6 @@ def _reduce_by_value(pickler: Any, value: Any) -> Any:
     return pickler._dynamic_function_reduce(value)  # noqa: SLF001
 
 
-def _reduce_member(member: enum.Enum) -> Any:
-    """Pickles a member of an enum by its name, if a copy of its value may not equal the value."""
-    kind = type(member)
-    if type(member._value_) in (int, str) or kind.__members__.get(member._name_) is not member:
-        return member.__reduce_ex__(5)
-    return operator.getitem, (kind, member._name_)
-
-
 def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink], None]:
     """Makes a function that pickles some items of a memory with a class of picklers."""
     reducers = _Reducers(copyreg.dispatch_table)
@@ -159,22 +183,6 @@ def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink]
         pickler.dump((memory, items))
 
     return dump
-
-
-def reduce_frame(frame: Any) -> Any:
-    """Pickles a frame or a series so that it shares no array with another.
-
-    pandas lets frames share an array until one of them is written to. A pickle would keep the array
-    shared, but not the record of that, so a write to one frame would change the other. A slice has
-    new objects for the same bytes.
-    """
-    reduced = frame.__reduce_ex__(5)
-    match reduced:
-        case (make, arguments, {"_mgr": arrays} as state, *rest):
-            whole = arrays.get_slice(slice(0, None), axis=arrays.ndim - 1)
-            return make, arguments, {**state, "_mgr": whole}, *rest
-        case _:  # a subclass pickles itself in its own way
-            return reduced
 
 
 def is_passing(failure: Exception) -> bool:

@@ -1,0 +1,103 @@
+"""Keeps by name what pickle keeps by position or number.
+
+New code may reorder the fields of a record, or number the members of an enum anew. pickle would
+then give each field another's value. Stored checkpoints name the functions that make, fill and
+find.
+"""
+
+from __future__ import annotations
+
+import copyreg
+import dataclasses
+import enum
+import functools
+import operator
+import pickle
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+_NEW: Final = vars(copyreg)["__newobj__"]
+_STATE_BY_POSITION: Final = vars(dataclasses)["_dataclass_getstate"]
+
+
+def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
+    """Chooses how the objects of a class are pickled. Gives None if they are no such records."""
+    if issubclass(kind, enum.Enum):
+        return _reduce_member if kind.__reduce_ex__ is enum.Enum.__reduce_ex__ else None
+    if issubclass(kind, tuple) and hasattr(kind, "_fields"):
+        return _reduce_tuple
+    if kind.__reduce_ex__ is not object.__reduce_ex__:
+        return None
+    if issubclass(kind, msgspec.Struct) and kind.__reduce__ is msgspec.Struct.__reduce__:
+        return _reduce_struct
+    if kind.__getstate__ is _STATE_BY_POSITION and kind.__reduce__ is object.__reduce__:
+        return _reduce_dataclass
+    return None
+
+
+def _reduce_member(member: Any) -> Any:
+    kind = type(member)
+    if kind.__members__.get(member._name_) is member:
+        text = member._value_ if type(member._value_) is str else None
+        return find_member, (kind, member._name_, text)
+    if not issubclass(kind, enum.Flag):  # its _missing_ has made it
+        return member.__reduce_ex__(5)
+    parts = [part for part in kind if part in member]
+    unnamed = member._value_ & ~sum(part._value_ for part in parts)
+    return make_flags, (kind, parts, unnamed)
+
+
+def find_member(kind: Any, name: str, text: str | None) -> Any:
+    """Gives the member of a name. One that has been renamed is found if its value is a text."""
+    if name in kind.__members__:
+        return kind.__members__[name]
+    for member in kind:
+        if text is not None and member.value == text:
+            return member
+    msg = f"{kind.__qualname__} has no member {name} any more; an alias can keep that name"
+    raise pickle.UnpicklingError(msg)
+
+
+def make_flags(kind: Any, parts: list[enum.Flag], unnamed: int) -> Any:
+    """Combines flags, and bits that have no name."""
+    return kind(functools.reduce(operator.or_, (part._value_ for part in parts), unnamed))
+
+
+def _reduce_tuple(record: Any) -> Any:
+    reduced = record.__reduce_ex__(5)
+    is_by_field = reduced[0] is _NEW and len(reduced[1]) == 1 + len(record._fields)
+    if not is_by_field:
+        return reduced
+    return make_tuple, (record._fields, *reduced[1]), *reduced[2:]
+
+
+def make_tuple(fields: tuple[str, ...], kind: Any, *values: object) -> Any:
+    """Makes a named tuple. Its class's ``__new__`` doesn't change the values once more."""
+    if getattr(kind, "_fields", None) == fields:
+        return tuple.__new__(kind, values)
+    return kind(**dict(zip(fields, values, strict=True)))
+
+
+def _reduce_struct(record: msgspec.Struct) -> Any:
+    values = msgspec.structs.astuple(record)
+    return make_struct, (record.__struct_fields__, type(record), *values)
+
+
+def make_struct(fields: tuple[str, ...], kind: Any, *values: object) -> Any:
+    """Makes a struct of msgspec."""
+    return kind(**dict(zip(fields, values, strict=True)))
+
+
+def _reduce_dataclass(record: Any) -> Any:
+    state = {field.name: getattr(record, field.name) for field in dataclasses.fields(record)}
+    return _NEW, (type(record),), state, None, None, fill_dataclass
+
+
+def fill_dataclass(record: object, state: dict[str, Any]) -> None:
+    """Sets the fields of a frozen dataclass with slots."""
+    for name, value in state.items():
+        object.__setattr__(record, name, value)

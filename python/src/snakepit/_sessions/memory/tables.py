@@ -1,0 +1,52 @@
+"""Corrects how pandas and numpy pickle their objects. Stored checkpoints name fill_array."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
+    """Chooses how the objects of a class are pickled. Gives None where their own way is right."""
+    if issubclass(kind, getattr(sys.modules.get("pandas.core.generic"), "NDFrame", ())):
+        return reduce_frame
+    numpy = sys.modules.get("numpy")
+    if not issubclass(kind, getattr(numpy, "ndarray", ())) or kind.__module__ == "numpy":
+        return None
+    methods = "__reduce__", "__reduce_ex__", "__setstate__"
+    array = vars(numpy)["ndarray"]
+    is_inherited = all(getattr(kind, name) is getattr(array, name) for name in methods)
+    return _reduce_array if is_inherited else None
+
+
+def reduce_frame(frame: Any) -> Any:
+    """Pickles a frame or a series so that it shares no array with another.
+
+    pandas lets frames share an array until one of them is written to. A pickle would keep the array
+    shared, but not the record of that, so a write to one frame would change the other. A slice has
+    new objects for the same bytes.
+    """
+    reduced = frame.__reduce_ex__(5)
+    match reduced:
+        case (make, arguments, {"_mgr": arrays} as state, *rest):
+            whole = arrays.get_slice(slice(0, None), axis=arrays.ndim - 1)
+            return make, arguments, {**state, "_mgr": whole}, *rest
+        case _:  # a subclass pickles itself in its own way
+            return reduced
+
+
+def _reduce_array(array: Any) -> Any:
+    """Adds the attributes of an array of a subclass, which numpy leaves out."""
+    make, arguments, state = array.__reduce__()
+    return make, arguments, (state, getattr(array, "__dict__", {})), None, None, fill_array
+
+
+def fill_array(array: Any, states: tuple[Any, dict[str, Any]]) -> None:
+    """Sets the data and the attributes of an array."""
+    state, attributes = states
+    array.__setstate__(state)
+    if attributes:
+        vars(array).update(attributes)
