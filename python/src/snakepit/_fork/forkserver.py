@@ -113,7 +113,7 @@ def serve(target: str) -> NoReturn:
     gc.disable()
     gc.freeze()
     if target == _target.INTERPRETER:
-        import_module("snakepit._interpreter.heap").fill_gaps()
+        import_module("snakepit._interpreter.heap").prepare()
     _stdout.announce(_FAILED if isinstance(found, _Failure) else _READY)
     Forkserver(requests, target, found, imported, collects=collects).run()
 
