@@ -63,6 +63,14 @@ class Spelled(enum.Enum):
         return member
     A = "a", "alpha"
 
+class Ranked(enum.Enum):
+    LOW = 1, 10
+    def __init__(self, _number, rank):
+        self.rank = rank
+    def __hash__(self):
+        return self.rank
+Ranked.NEXT = {Ranked.LOW: 2}
+
 by_member = {Plan.PRO: Axis.X, Word.HI: Mode.R | Mode.X}
 """
 
@@ -78,11 +86,13 @@ TRUE_OF_ENUMS = [
     "(Day.NEW.year, str(Rate.LOW * 100), Share.HALF.half * 4, Pair.ONE[1]) == (2020, '7.00', 2, 2)",
     "(f'{Word.HI}', Word.HI.name, Word['name'].value) == ('hi', 'HI', 'n')",
     "Spelled('alpha') is Spelled('a') is Spelled.A",
+    "Ranked.NEXT[Ranked.LOW] == 2",
     "by_member == {Plan.PRO: Axis.X, 'hi': Mode(5)}",
 ]
 
 BUILT = """
 import collections, functools, re, threading
+from numpy import sqrt
 
 SUFFIXES = {"ltd": ["limited"]}
 def tidy(text):
@@ -110,6 +120,28 @@ class Branch(Firm):
     pass
 Firm.KNOWN = {Firm("A Limited")}
 firms = {Branch("B  Ltd")}
+
+def logged(function):
+    def wrapper(text):
+        return function(text)
+    return wrapper
+@logged
+def unspaced(text):
+    return GAP.sub("", text)
+@functools.cache
+def lower(text):
+    return text.lower() + TAIL
+def last(text):
+    return text[-WIDTH:]
+GAP, TAIL, WIDTH, STEPS = re.compile(" "), "!", 3, {"cut": [last]}
+class Tag:
+    def __init__(self, text):
+        self.text = text
+    def __hash__(self):
+        return hash(STEPS["cut"][0](lower(unspaced(self.text)))) + int(sqrt(4))
+    def __eq__(self, other):
+        return hash(self) == hash(other)
+tags = {Tag("A B")}
 
 class Guarded:
     def __getstate__(self):
@@ -142,6 +174,7 @@ spot, late, nameless = Spot(1, 2), Late(), functools.cache(functools.partial(max
 
 TRUE_OF_BUILT = [
     "Firm('a ltd') in Firm.KNOWN and Branch('b limited') in firms",
+    "Tag('ab') in tags",
     "guarded.lock.acquire() and matcher.pattern.fullmatch('aa') is not None",
     "spot.y == 2 and not hasattr(spot, '__dict__') and late.rows is late.rows",
     "(fib(40), fib.cache_info().maxsize, fib.unit) == (102334155, 50, 'pairs')",

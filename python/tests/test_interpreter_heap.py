@@ -42,7 +42,7 @@ assert last() is None
 
 
 def test_fork_that_reads_old_objects_copies_them_only_before_python_3_12():
-    done = subprocess.run(
+    done = subprocess.run(  # noqa: S603
         [sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=False, timeout=60
     )
     assert done.returncode == 0, done.stderr

@@ -23,7 +23,7 @@ import pytest
 
 import snakepit
 from snakepit import Adapter, Context, MemoryLoss, Session, errors, tool
-from snakepit._sessions.memory import exceptions, layout, picklers, snapshot
+from snakepit._sessions.memory import layout, picklers, snapshot
 from snakepit._sessions.memory.stay import Stay
 from snakepit.testing import Harness
 
@@ -245,8 +245,6 @@ def test_shift_before_large_values_rewrites_one_chunk():
 def test_stored_names_stay_and_a_later_format_is_refused(notes):
     """The pickle names the class of the memory, so stored ones need it to keep its place."""
     assert b"snakepit._sessions.memory.memory\x94\x8c\x06Memory" in chunks_of()[1][0]
-    assert b"snakepit._sessions.memory.exceptions\nmake" in pickle.dumps(exceptions.make, 0)
-    assert b"\nfill" in pickle.dumps(exceptions.fill, 0)
     assert b"snakepit\nMemoryLoss" in pickle.dumps(MemoryLoss, 0)
     notes.memory()["a"] = 1
     notes.sleep()

@@ -90,6 +90,14 @@ def run(ctx: Context, code: str):
     return eval(code, globals(), {"m": ctx.session.memory})
 """
 
+PLAIN_METACLASS = """
+class Noting(type):
+    def __init__(cls, *arguments):
+        pass
+class Noted(metaclass=Noting):
+    pass
+"""
+
 NOTEBOOK = """
 rate, count = 1, 0
 def price(x):
@@ -165,6 +173,18 @@ def test_object_of_a_module_that_a_call_has_loaded_keeps_its_class(tmp_path, loa
         assert host.run("m['player'].who()") == "ann"
 
 
+def test_class_of_a_module_that_setup_has_loaded_comes_back_as_itself(tmp_path):
+    source = SOURCE.replace(
+        "@tool\ndef run", "@resource\ndef loaded():\n    return plugin('ann')\n@tool\ndef run"
+    )
+    source = source.replace("Context, tool", "Context, resource, tool")
+    with worker_after(None, tmp_path, source) as first:
+        first.run("m.update(player=sys.modules['plugin'].Player())")
+        assert first.save().left_out == {}
+    with worker_after(first, tmp_path, source) as second:
+        assert second.run("isinstance(m['player'], sys.modules['plugin'].Player)") is True
+
+
 def test_views_private_methods_and_local_records_come_back(tmp_path):
     views = "[types.MappingProxyType(d := m['d']), d.keys(), d.values(), m['o'].items()]"
     with worker_after(None, tmp_path, SOURCE) as first:
@@ -197,6 +217,7 @@ def test_what_a_copy_would_change_is_refused(tmp_path):
     causes = {
         "plug()": "Plug.__init_subclass__",
         "Meta('Made', (), {})": "Meta.__init__",
+        f"exec({PLAIN_METACLASS!r}, space := {{}}) or space": "Noting.__init__",
         "enum.Enum('Rows', {'A': [1]}, type=list).A": "its members are of type list",
         "struct()": "StructMeta.__new__",
         "interned()": "a special method of",

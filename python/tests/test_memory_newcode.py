@@ -2,10 +2,12 @@
 
 import pytest
 
+from snakepit import Adapter, Context, tool
+from snakepit.testing import Harness
 from test_memory_restores import worker_after
 
 SOURCE = """
-import dataclasses, enum, typing, weakref
+import collections, dataclasses, enum, functools, typing, weakref
 import msgspec, numpy
 from snakepit import Adapter, Context, tool
 
@@ -26,6 +28,37 @@ class Size(enum.Enum):
     SMALL = "s"
 class Metres(numpy.ndarray):
     pass
+class Mapped(numpy.memmap):
+    pass
+
+@dataclasses.dataclass(slots=True, frozen=True)
+class Hooked:
+    is_restored: bool = False
+    def __setstate__(self, _state):
+        object.__setattr__(self, "is_restored", True)
+@dataclasses.dataclass(slots=True, frozen=True)
+class Symbol:
+    text: str
+    def __new__(cls, text):
+        return object.__new__(cls)
+    def __getnewargs__(self):
+        return (self.text,)
+class Money(collections.namedtuple("Money", "cents")):
+    def __new__(cls, amount):
+        return super().__new__(cls, round(amount * 100))
+    def __getnewargs__(self):
+        return (self.cents / 100,)
+class One(tuple):
+    _fields = ("x",)
+
+@functools.cache
+class Unit:
+    pass
+class Users:
+    @classmethod
+    @functools.cache
+    def find(cls):
+        return 1
 
 class Books(Adapter):
     def setup(self):
@@ -57,6 +90,55 @@ def test_fields_and_members_keep_their_meaning(tmp_path):
     members = "Colour.RED, Mode.RED | Mode.BLUE | 128, Mode(0)"
     with after(tmp_path, f"{records}, {members}, Size.SMALL", REORDERED) as host:
         assert host.run(f"m['v'] == [{records}, {members}, Size.LITTLE]") is True
+
+
+def test_records_with_hooks_of_their_own_come_back_through_them(tmp_path):
+    with after(tmp_path, "Hooked(), Symbol('a'), Money(12.5), One((1,))", SOURCE) as host:
+        assert host.run("m['v'] == [Hooked(True), Symbol('a'), (1250,), (1,)]") is True
+
+
+@pytest.mark.parametrize(
+    ("added", "claim"),
+    [
+        ("fee: int = 3", "m['v'] == [Slim(1, 2, 3)]"),
+        ("__setstate__ = lambda self, old: self.__init__(sum(old), 0)", "m['v'] == [Slim(3, 0)]"),
+    ],
+)
+def test_frozen_dataclass_takes_a_new_default_or_a_new_hook(tmp_path, added, claim):
+    source = SOURCE.replace("class Pair(", f"    {added}\nclass Pair(")
+    with after(tmp_path, "Slim(1, 2)", source) as host:
+        assert host.run(claim) is True
+
+
+def test_caches_of_the_module_come_back_as_themselves(tmp_path):
+    with after(tmp_path, "Unit, Users.find", SOURCE) as host:
+        assert host.run("m['v'] == [Unit, Users.find]") is True
+
+
+def test_marker_that_is_gone_is_an_error(tmp_path):
+    with after(tmp_path, "MISSING", SOURCE.replace("MISSING =", "ABSENT =")) as host:
+        assert "MISSING; an alias can keep that name" in host.run("m")
+
+
+def test_mapped_array_of_a_subclass_comes_back_as_a_copy(tmp_path):
+    with after(tmp_path, f"Mapped({str(tmp_path / 'f')!r}, mode='w+', shape=2)", SOURCE) as host:
+        assert host.run("[m['v'][0].filename, m['v'][0].tolist()]") == [None, [0, 0]]
+
+
+def test_each_harness_restores_a_reference_to_its_own_adapter():
+    class Named(Adapter):
+        def __init__(self, name):
+            self.name = name
+
+        @tool
+        def who(self, ctx: Context) -> str:
+            return ctx.session.memory.setdefault("adapter", self).name
+
+    with Harness(Named("one"), session="s") as one, Harness(Named("two"), session="s") as two:
+        for _ in range(2):
+            assert (one.call("who"), two.call("who")) == ("one", "two")
+            one.sleep()
+            two.sleep()
 
 
 def test_member_that_is_gone_is_an_error(tmp_path):

@@ -84,7 +84,7 @@ def preload(found: object, arguments: Mapping[str, object]) -> None:
 def setup(toolbox: Toolbox, loop: ToolLoop) -> None:
     """Opens the resources, and runs the adapter's setup."""
     if toolbox.adapter is not None:
-        ownmodules.adapters[type(toolbox.adapter)] = toolbox.adapter
+        ownmodules.adapters.append(toolbox.adapter)
     try:
         toolbox.resources.open(loop.run)
         before = dict(getattr(toolbox.adapter, "__dict__", {}))

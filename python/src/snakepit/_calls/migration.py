@@ -34,6 +34,7 @@ class Migration:
         function = getattr(hook, "__func__", hook)
         is_own = callable(hook) and function is not Adapter.on_memory_migrate
         self._hook = hook if is_own and definition_of(function) is None else None
+        self._adapter = adapter
         self._loop = loop
 
     def unpickle(self, image: Image, call: Call) -> Memory:
@@ -42,6 +43,7 @@ class Migration:
         Raises:
             ToolFailedError: neither pickle nor the hook can make it.
         """
+        image.adapter = self._adapter
         try:
             return image.unpickle()
         except Exception as e:

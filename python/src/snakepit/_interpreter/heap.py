@@ -2,8 +2,8 @@
 
 Imports leave small free blocks between the objects that all forks share. A fork that gets such a
 block for a new object copies the whole page around it. Once the blocks are taken, its new objects
-lie close together on fresh pages. A fork also copies a page when it counts a reference to one of its
-objects. Since Python 3.12 an object can be immortal, and then nothing is counted.
+lie close together on fresh pages. A fork also copies a page when it counts a reference to one of
+its objects. Since Python 3.12 an object can be immortal, and then nothing is counted.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _IMMORTAL: Final = 0xFFFF_FFFF
 
 
 def prepare() -> None:
-    """Takes all steps. No fork can free what exists now."""
+    """Readies the heap for its forks. None of them can free what exists now."""
     gc.collect()
     if _has_immortals():
         _make_immortal()

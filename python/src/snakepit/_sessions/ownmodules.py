@@ -25,15 +25,22 @@ hold.
 """
 path_at_start: Final[list[str]] = []
 """sys.path before the first call. It's empty in the harness."""
-adapters: Final[dict[type, object]] = {}
-"""The instance that was set up last, by the adapter's class. A worker has at most one."""
+adapters: Final[list[object]] = []
+"""The adapters' instances. A worker has at most one, and each open harness has its own."""
 
 
 def note_import(target: ModuleType) -> None:
     """Lists the own modules after the adapter's import, which a forkserver does for all workers."""
     _packages.add(target.__name__.partition(".")[0])
     _own_modules.update(own_modules())
-    _all_modules.update(sys.modules)
+
+
+def forget_adapter(adapter: object) -> None:
+    """Takes the instance of a closed harness out of adapters, once."""
+    for index, known in enumerate(adapters):
+        if known is adapter:
+            del adapters[index]
+            return
 
 
 def own_modules() -> dict[str, ModuleType]:
@@ -60,13 +67,14 @@ def file_of(module: object) -> str | None:
 
 
 def is_of_start(name: str) -> bool:
-    """Tells whether sys.modules has the module under a name that it had after the import."""
+    """Tells whether sys.modules has the module under a name that it had at the first call."""
     return name in _all_modules and sys.modules.get(name) is _all_modules[name]
 
 
 def record_names() -> None:
     """Fills bound_at_start and path_at_start."""
     path_at_start[:] = sys.path
+    _all_modules.update(sys.modules)
     for module_name, module in _own_modules.items():
         if type(module) is ModuleType:  # a lazy module hasn't run yet
             items = vars(module).copy().items()

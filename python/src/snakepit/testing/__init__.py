@@ -49,7 +49,7 @@ from snakepit._calls.dispatch import Dispatcher
 from snakepit._calls.hiddenerror import hidden, is_hidden
 from snakepit._calls.request import Request
 from snakepit._calls.runners import ThreadRunner
-from snakepit._sessions import memorytools
+from snakepit._sessions import memorytools, ownmodules
 from snakepit._sessions.state import GET, SET
 from snakepit._tools import hooks
 from snakepit._tools.results.result import knobs_of
@@ -149,6 +149,7 @@ class Harness:
         try:
             _adapter.setup(self._toolbox, self._loop)
         except BaseException:
+            ownmodules.forget_adapter(self._toolbox.adapter)
             self._loop.close()
             raise
         pool = ThreadRunner(self._toolbox.slots)
@@ -478,6 +479,7 @@ def _close_worker(dispatcher: Dispatcher, toolbox: Toolbox, loop: ToolLoop) -> N
     try:
         _adapter.close(toolbox, loop)
     finally:
+        ownmodules.forget_adapter(toolbox.adapter)
         dispatcher.drain(loop.close)  # cancelled tools may still clean up on it
 
 

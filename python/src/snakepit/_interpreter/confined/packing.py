@@ -192,7 +192,8 @@ def _of_modules(items: dict[str, Any]) -> News:
         place = moduleobjects.place_of(value)
         if place is None or place[0] in ("__future__", "typing"):
             continue
-        if not inspect.isroutine(value) and not inspect.isclass(value):
+        is_function = inspect.isroutine(value) or type(value).__name__ == "ufunc"
+        if not is_function and not inspect.isclass(value):
             names.append(name)
     text = f"These belong to modules, and are as a new import makes them: {_listed(names)}."
     return News(explanations=[text] if names else [])

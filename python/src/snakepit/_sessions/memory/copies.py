@@ -74,15 +74,18 @@ def correct_class(pickler: object, kind: type, reduced: Any, spaces: list[method
     Raises:
         PicklingError: a copy would differ from the class.
     """
+    early = []
     if issubclass(kind, enum.Enum):
         make, arguments, *rest = enums.reduce(kind, reduced)
+        early.append(methods.Step(enums.fill_members, kind, enums.details_of(kind)))
     else:
         # The one before the last is an id, by which a load would find a class of the worker.
         make, (*first, _, _), *rest = reduced
         arguments = *_with_layout(kind, first), None, None
     # The namespaces go first, or the methods would lead to the class's objects.
     made = make_class, ([stand_in for _, stand_in in spaces], make, arguments), *rest
-    return methods.put_first(kind, made, vars(pickler).setdefault("unfinished", set()), spaces)
+    unfinished = vars(pickler).setdefault("unfinished", set())
+    return methods.put_first(kind, made, unfinished, [*methods.bindings(kind, spaces), *early])
 
 
 def _with_layout(kind: type, arguments: list[Any]) -> list[Any]:
@@ -125,7 +128,8 @@ def _hooks_of(kind: type) -> Iterator[str]:
         if "__init_subclass__" in vars(base) and not _is_of_library(base):
             yield f"{base.__qualname__}.__init_subclass__"
     for metaclass in type.mro(type(kind)):
-        if metaclass.__module__.partition(".")[0] not in _WITH_FIT_METACLASSES:
+        package = metaclass.__module__.partition(".")[0]  # "builtins" after exec in a plain dict
+        if package not in _WITH_FIT_METACLASSES or not names.is_bound_now(metaclass):
             hooks = [name for name in _HOOKS_OF_METACLASS if name in vars(metaclass)]
             yield from (f"{metaclass.__qualname__}.{name}" for name in hooks)
 

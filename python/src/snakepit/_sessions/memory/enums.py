@@ -2,7 +2,7 @@
 
 cloudpickle gives a copy only the names and values, and runs the constructors of its bases with
 these. Here no constructor runs: each member is made empty, and gets what the original has.
-Stored checkpoints name make_enum and fill_enum.
+Stored checkpoints name make_enum, fill_members and fill_enum.
 """
 
 from __future__ import annotations
@@ -20,6 +20,8 @@ _NUMBERING: Final = "_generate_next_value_"
 
 # A member's name, its value, and the arguments of its built-in base.
 _Member = tuple[str, Any, tuple[Any, ...]]
+# What a member has in its dict, and in the slots of a base.
+_Details = tuple[dict[str, Any], dict[str, Any]]
 
 
 def reduce(kind: Any, reduced: Any) -> tuple[Any, ...]:
@@ -38,11 +40,15 @@ def reduce(kind: Any, reduced: Any) -> tuple[Any, ...]:
     attributes = {name: found for name, found in attributes.items() if name not in named}
     if _NUMBERING in vars(kind):  # a later subclass may use it
         attributes[_NUMBERING] = vars(kind)[_NUMBERING]
-    details = {member._name_: _attributes_of(member) for member in named.values()}
     by_value = kind._value2member_map_.items()  # a __new__ may have added further values
     further = [(v, m._name_) for v, m in by_value if v is not m._value_ and m._name_ in named]
-    state = attributes, (fill, slots, details, further)
+    state = attributes, (fill, slots, further)
     return make_enum, arguments, state, None, None, fill_enum
+
+
+def details_of(kind: Any) -> dict[str, _Details]:
+    """Gives what fill_members takes."""
+    return {member._name_: _attributes_of(member) for member in kind.__members__.values()}
 
 
 def make_enum(  # noqa: PLR0917  as a class statement
@@ -72,10 +78,14 @@ def make_enum(  # noqa: PLR0917  as a class statement
 
 
 def fill_enum(kind: Any, state: tuple[dict[str, Any], Any]) -> None:
-    """Sets the attributes of an enum and of its members."""
-    attributes, (fill, slots, details, further) = state
+    """Sets the attributes of an enum, and the further values that lead to its members."""
+    attributes, (fill, slots, further) = state
     fill(kind, (attributes, slots))
     kind._value2member_map_.update((value, kind.__members__[name]) for value, name in further)
+
+
+def fill_members(kind: Any, details: dict[str, _Details]) -> None:
+    """Sets the attributes of the members, which their ``__hash__`` may use."""
     for name, (in_dict, in_slots) in details.items():
         member = kind.__members__[name]
         vars(member).update(in_dict)
@@ -83,8 +93,7 @@ def fill_enum(kind: Any, state: tuple[dict[str, Any], Any]) -> None:
             object.__setattr__(member, slot, value)
 
 
-def _attributes_of(member: enum.Enum) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Gives what a member has in its dict, and in the slots of a base."""
+def _attributes_of(member: enum.Enum) -> _Details:
     state: Any = object.__getstate__(member)
     in_dict, in_slots = state if isinstance(state, tuple) else (state, {})
     own = {name: found for name, found in in_dict.items() if name not in _OF_EVERY_MEMBER}

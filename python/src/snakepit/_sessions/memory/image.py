@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit._sessions.memory import names
+from snakepit._sessions.memory import ofworker
 from snakepit._sessions.memory.layout import Saved
 
 if TYPE_CHECKING:
@@ -34,6 +34,8 @@ class Image:
             fill: fills a view with the next bytes of its chunks.
         """
         self.layout = layout
+        self.adapter: object | None = None
+        """What the memory's references to the adapter's instance lead to."""
         self._pickle = allocate(layout.whole_pickle())
         self._buffers = [allocate(size) for size in layout.buffers]
         saved = allocate(layout.saved)
@@ -44,7 +46,7 @@ class Image:
     def unpickle(self) -> Memory:
         """Makes the memory. Its arrays use the image's buffers."""
         buffers = map(pickle.PickleBuffer, self._buffers)
-        return _filled(*names.Unpickler(_View(self._pickle), buffers=buffers).load())
+        return self._load(ofworker.Unpickler(_View(self._pickle), buffers=buffers))
 
     def unpickle_copy(self, renamed: Mapping[str, object]) -> Memory:
         """Makes a memory that shares nothing with the image."""
@@ -53,7 +55,14 @@ class Image:
             copy[:] = buffer
         unpickler = _Renaming(_View(self._pickle), buffers=map(pickle.PickleBuffer, copies))
         unpickler.renamed = renamed
-        return _filled(*unpickler.load())
+        return self._load(unpickler)
+
+    def _load(self, unpickler: ofworker.Unpickler) -> Memory:
+        unpickler.adapter = self.adapter
+        memory: Memory
+        memory, items = unpickler.load()
+        dict.update(memory, items)  # without trials
+        return memory
 
     def _places_in_pickle(self) -> Iterator[memoryview]:
         """Gives the stretches between the payloads, and then those of the payloads."""
@@ -68,7 +77,7 @@ class Image:
         yield from payloads
 
 
-class _Renaming(names.Unpickler):
+class _Renaming(ofworker.Unpickler):
     renamed: Mapping[str, object]
 
     @override
@@ -102,11 +111,6 @@ class _View(io.RawIOBase):
         taken = self.read(len(buffer))
         buffer[: len(taken)] = taken
         return len(taken)
-
-
-def _filled(memory: Memory, items: dict[Any, Any]) -> Memory:
-    dict.update(memory, items)  # without trials
-    return memory
 
 
 def allocate(size: int) -> memoryview:

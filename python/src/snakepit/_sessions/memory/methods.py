@@ -27,7 +27,7 @@ _BUILDERS: Final = frozenset(
 Space = tuple[dict[str, Any], object]
 
 
-class _Step:
+class Step:
     """Is unpickled as a call of a function. It tells when the pickler has got as far."""
 
     def __init__(self, *call: Any, reached: Callable[[], object] = lambda: None) -> None:
@@ -40,22 +40,29 @@ class _Step:
         return self._function, tuple(self._arguments)
 
 
-def put_first(kind: type, reduced: Any, unfinished: set[type], spaces: list[Space]) -> Any:
+def bindings(kind: type, spaces: list[Space]) -> list[Step]:
+    """Gives the steps that bind what the objects of a class need in its methods' namespaces."""
+    return [
+        Step(needs.bind, stand_in, needs.of_class(kind, _BUILDERS, space))
+        for space, stand_in in spaces
+    ]
+
+
+def put_first(kind: type, reduced: Any, unfinished: set[type], then: list[Step]) -> Any:
     """Takes cloudpickle's way to pickle a class.
 
-    The class is in unfinished while the pickler is at the methods that its objects need. spaces
-    are the namespaces of its methods.
+    The class is in unfinished while the pickler is at the methods that its objects need. The
+    steps in then come after the methods, and before the other attributes.
     """
     match reduced:
         case (make, arguments, (dict(attributes), _) as state, None, None, fill):
             methods = {name: found for name, found in attributes.items() if _is_method(found)}
             builders = {name: methods.pop(name) for name in sorted(_BUILDERS & methods.keys())}
             steps = [
-                _Step(set_methods, kind, builders, reached=lambda: unfinished.add(kind)),
-                _Step(set_methods, kind, methods, reached=lambda: unfinished.discard(kind)),
+                Step(set_methods, kind, builders, reached=lambda: unfinished.add(kind)),
+                Step(set_methods, kind, methods, reached=lambda: unfinished.discard(kind)),
+                *then,
             ]
-            for space, stand_in in spaces:
-                steps.append(_Step(needs.bind, stand_in, needs.of_class(kind, _BUILDERS, space)))
             return make, arguments, (steps, fill, state), None, None, fill_class
         case _:
             return reduced

@@ -116,11 +116,25 @@ def other_name_of(kind: type) -> tuple[str, str] | None:
     if native.is_static(kind):
         return None
     name = _name_in(kind.__module__, kind)
-    return place_in_own_modules(kind) if name is None else (kind.__module__, name)
+    return _place_in_own_modules(kind) if name is None else (kind.__module__, name)
 
 
-def place_in_own_modules(value: object) -> tuple[str, str] | None:
-    """Finds a module of the adapter and a name under which a new worker has a class or a marker."""
+def places_of_markers() -> dict[object, tuple[str, str]]:
+    """Gives a module and a name for each plain ``object()`` that a new worker has there."""
+    places: dict[object, tuple[str, str]] = {}
+    for module_name in _own_modules(len(sys.modules)):
+        module = sys.modules.get(module_name)
+        items = _recorded().get(module_name, vars(module) if type(module) is ModuleType else {})
+        for value in list(items.values()):
+            is_marker = type(value) is object and value is not _FREED
+            name = _name_in(module_name, value) if is_marker else None
+            if name is not None:
+                places.setdefault(value, (module_name, name))
+    return places
+
+
+def _place_in_own_modules(value: object) -> tuple[str, str] | None:
+    """Finds a module of the adapter and a name under which a new worker has a class."""
     for module_name in _own_modules(len(sys.modules)):
         name = _name_in(module_name, value)
         if name is not None:
@@ -158,9 +172,9 @@ def _path_of(function: FunctionType) -> str:
 
 
 def is_decorated_def(value: Any) -> bool:
-    """Tells an object that a decorator has made of a module's ``def``, with the same name."""
+    """Tells an object that a decorator has made of a ``def`` or a class, with the same name."""
     own = getattr(value, "__dict__", None)
-    if type(own) is not dict or type(own.get("__wrapped__")) is not FunctionType:
+    if type(own) is not dict or not callable(own.get("__wrapped__")):
         return False
     name = own.get("__qualname__")
     return name in _recorded().get(own.get("__module__", ""), ()) and is_bound_now(value)
@@ -170,7 +184,7 @@ def _wrapped_by(function: FunctionType) -> list[FunctionType]:
     """Lists a function and those that it closes over, at any depth."""
     found = [function]
     for outer in found:
-        for cell in outer.__closure__ or ():
+        for cell in getattr(outer, "__closure__", None) or ():
             with contextlib.suppress(ValueError):  # the cell is empty
                 inner = cell.cell_contents
                 if type(inner) is FunctionType and inner not in found and len(found) < _MAX_LAYERS:

@@ -7,9 +7,14 @@ these are bound ahead. Stored checkpoints name the function bind.
 
 from __future__ import annotations
 
+import contextlib
+import dis
 import re
+import sys
 from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._sessions.memory import wrappers
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -18,6 +23,7 @@ ATOMS: Final = frozenset({type(None), bool, int, float, complex, str, bytes})
 _CODE: Final = (ModuleType, type, FunctionType, BuiltinFunctionType, re.Pattern)
 _CONTAINERS: Final = (tuple, list, set, frozenset)
 _CONSTRUCTORS: Final = ("__new__", "__init__", "__post_init__")
+_LOADS: Final = ("LOAD_GLOBAL", "LOAD_NAME")
 # Larger tables aren't searched for objects, and so aren't bound ahead.
 _MAX_ITEMS: Final = 100_000
 
@@ -39,16 +45,19 @@ def of_class(kind: type, builders: Iterable[str], space: dict[str, Any]) -> dict
         if function in seen:
             continue
         seen.add(function)
-        for name in _names_in(function.__code__):
-            waiting += [found for owner in classes for found in _methods(owner, name, space)]
-            if name in needed or name not in space or not _is_safe(space[name]):
+        used = list(_names_in(function.__code__))
+        waiting += [found for owner in classes for n in used for found in _methods(owner, n, space)]
+        for name in _globals_in(function.__code__):
+            code = None if name in needed or name not in space else _code_in(space[name])
+            if code is None:
                 continue
-            value = needed[name] = space[name]
-            if isinstance(value, type):
-                classes.append(value)
-                used = (*_CONSTRUCTORS, *function.__code__.co_names)
-                waiting += [found for other in used for found in _methods(value, other, space)]
-            waiting += _functions_of(value, space)
+            needed[name] = space[name]
+            for value in code:
+                waiting += _functions_of(value, space)
+                if isinstance(value, type):
+                    classes.append(value)
+                    called = (*_CONSTRUCTORS, *used)
+                    waiting += [found for n in called for found in _methods(value, n, space)]
     return needed
 
 
@@ -63,32 +72,69 @@ def _methods(kind: type, name: str, space: dict[str, Any]) -> list[FunctionType]
 
 
 def _functions_of(value: Any, space: dict[str, Any]) -> list[FunctionType]:
-    """Gives the functions of a namespace that run when a value is used."""
-    if type(value) is property:
-        parts = [value.fget, value.fset]
-    elif type(value) in (staticmethod, classmethod):
-        parts = [value.__func__]
-    else:
-        parts = [value]
+    """Gives the functions of a namespace that may run when a value is used."""
+    parts = [value]
+    for part in parts:
+        parts += [found for found in _inside(part) if not any(found is known for known in parts)]
     return [part for part in parts if type(part) is FunctionType and part.__globals__ is space]
 
 
+def _inside(value: Any) -> list[Any]:
+    """Gives the functions that a descriptor or a decorator's result calls."""
+    if type(value) is property:
+        return [value.fget, value.fset]
+    if type(value) in (staticmethod, classmethod):
+        return [value.__func__]
+    if wrappers.is_function(value):
+        return [value.__wrapped__, *getattr(value, "registry", {}).values()]
+    found = []
+    for cell in (value.__closure__ or ()) if type(value) is FunctionType else ():
+        with contextlib.suppress(ValueError):  # the cell is empty
+            found.append(cell.cell_contents)
+    return found
+
+
 def _names_in(code: CodeType) -> Iterator[str]:
-    yield from code.co_names
+    """Gives the names of globals and of attributes."""
+    for part in _parts_of(code):
+        yield from part.co_names
+
+
+def _globals_in(code: CodeType) -> Iterator[str]:
+    for part in _parts_of(code):
+        yield from (step.argval for step in dis.get_instructions(part) if step.opname in _LOADS)
+
+
+def _parts_of(code: CodeType) -> Iterator[CodeType]:
+    yield code
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _names_in(constant)
+            yield from _parts_of(constant)
 
 
-def _is_safe(value: object) -> bool:
-    """Tells code, and plain data."""
+def _code_in(value: object) -> list[Any] | None:
+    """Lists the code in a value. Gives None unless all else in it is plain data."""
+    code = []
     parts: list[Any] = [value]
     for part in parts:
         kind = type(part)
         if kind is dict or kind in _CONTAINERS:
             if len(parts) + len(part) > _MAX_ITEMS:
-                return False
+                return None
             parts += [*part, *part.values()] if kind is dict else part
-        elif kind not in ATOMS and not issubclass(kind, _CODE):
-            return False
-    return True
+        elif kind in ATOMS:
+            continue
+        elif issubclass(kind, _CODE) or wrappers.is_function(part) or _is_imported(part):
+            code.append(part)
+        else:
+            return None
+    return code
+
+
+def _is_imported(value: Any) -> bool:
+    """Tells a callable that a library has under its own name, such as ``numpy.sqrt``."""
+    if not callable(value):
+        return False
+    module = str(getattr(value, "__module__", type(value).__module__))
+    items = getattr(sys.modules.get(module), "__dict__", {})
+    return module != "__main__" and items.get(str(getattr(value, "__name__", ""))) is value

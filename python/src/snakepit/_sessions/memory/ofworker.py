@@ -8,33 +8,56 @@ from __future__ import annotations
 
 import io
 import pickle
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+from typing_extensions import override
 
 from snakepit._sessions import ownmodules
 from snakepit._sessions.memory import names
 
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+class Unpickler(names.Unpickler):
+    """Gives the memory the instance of its worker's adapter."""
+
+    adapter: object | None = None
+
+    @override
+    def find_class(self, module: str, name: str, /) -> Any:
+        if (module, name) == (__name__, "find_adapter") and self.adapter is not None:
+            return lambda: self.adapter
+        return super().find_class(module, name)
+
+
+def is_of_adapter(kind: type) -> bool:
+    """Tells the class of an adapter's instance."""
+    return any(type(adapter) is kind for adapter in ownmodules.adapters)
+
 
 def reduce_adapter(value: object) -> Any:
     """Reduces an object of an adapter's class."""
-    if ownmodules.adapters[type(value)] is value:
-        return find_adapter, (type(value),)
+    if any(adapter is value for adapter in ownmodules.adapters):
+        return find_adapter, ()
     return value.__reduce_ex__(5)
 
 
-def find_adapter(kind: type) -> object:
-    """Gives the worker's instance of an adapter."""
-    if kind not in ownmodules.adapters:
-        msg = f"the memory refers to the adapter {kind.__qualname__}, and this worker has another"
-        raise pickle.UnpicklingError(msg)
-    return ownmodules.adapters[kind]
+def find_adapter() -> object:
+    """Runs where the Unpickler has no adapter."""
+    raise pickle.UnpicklingError("the memory refers to the adapter, which is no class any more")
 
 
-def reduce_marker(value: object) -> Any:
-    """Reduces a plain ``object()``."""
-    place = names.place_in_own_modules(value)
-    return value.__reduce_ex__(5) if place is None else (find_marker, place)
+def marker_reducer() -> Callable[[object], Any]:
+    """Gives the reducer of plain ``object()``s, for one pickle."""
+    places = names.places_of_markers()
+    return lambda value: (find_marker, places[value]) if value in places else (object, ())
 
 
 def find_marker(module: str, name: str) -> object:
     """Gives what a module had under a name before the first call."""
-    return names.Unpickler(io.BytesIO()).find_class(module, name)
+    try:
+        return names.Unpickler(io.BytesIO()).find_class(module, name)
+    except AttributeError:
+        msg = f"the memory refers to the marker {module}.{name}; an alias can keep that name"
+        raise pickle.UnpicklingError(msg) from None

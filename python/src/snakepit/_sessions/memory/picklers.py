@@ -15,7 +15,6 @@ from importlib import import_module
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol
 
-from snakepit._sessions import ownmodules
 from snakepit._sessions.memory import (
     copies,
     exceptions,
@@ -69,8 +68,8 @@ class _Reducers(dict[type, Any]):
 
 def _reducer_of(kind: type) -> Callable[[Any], Any]:
     if kind is object:
-        return ofworker.reduce_marker
-    if kind in ownmodules.adapters:
+        return ofworker.marker_reducer()
+    if ofworker.is_of_adapter(kind):
         return ofworker.reduce_adapter
     if kind in weakref.ProxyTypes:
         return _refuse_proxy
@@ -98,7 +97,7 @@ def pickler_class() -> Any:
         if type(value) is ModuleType and inherited is not None:
             return modules.reduce(value)
         if inherited is not None and _is_wrapper_to_copy(value):
-            return wrappers.reduce_function(value)
+            return _reduce_wrapper(value)
         if issubclass(type(value), _NAMED):
             reduced = _reduce_named(self, value)
         elif callable(value) and names.is_decorated_def(value):
@@ -129,6 +128,13 @@ def _is_wrapper_to_copy(value: Any) -> bool:
     if not wrappers.is_function(value) or names.is_decorated_def(value):
         return False
     return not hasattr(value, "__qualname__") or not names.is_bound_at_start(value)
+
+
+def _reduce_wrapper(value: Any) -> Any:
+    other = names.other_name_of_function(value) if hasattr(value, "__qualname__") else None
+    if other is None:
+        return wrappers.reduce_function(value)
+    return names.find, (*other, value.__name__)
 
 
 def _reduce_named(pickler: Any, value: Any) -> Any:

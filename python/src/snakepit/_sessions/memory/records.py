@@ -21,7 +21,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 _NEW: Final = vars(copyreg)["__newobj__"]
-_STATE_BY_POSITION: Final = vars(dataclasses)["_dataclass_getstate"]
+_GET_BY_POSITION: Final = vars(dataclasses)["_dataclass_getstate"]
+_SET_BY_POSITION: Final = vars(dataclasses)["_dataclass_setstate"]
 
 
 def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
@@ -34,9 +35,8 @@ def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
         return None
     if issubclass(kind, msgspec.Struct) and kind.__reduce__ is msgspec.Struct.__reduce__:
         return _reduce_struct
-    if kind.__getstate__ is _STATE_BY_POSITION and kind.__reduce__ is object.__reduce__:
-        return _reduce_dataclass
-    return None
+    is_by_position = kind.__getstate__ is _GET_BY_POSITION and kind.__setstate__ is _SET_BY_POSITION
+    return _reduce_dataclass if is_by_position and kind.__reduce__ is object.__reduce__ else None
 
 
 def _reduce_member(member: Any) -> Any:
@@ -69,10 +69,14 @@ def make_flags(kind: Any, parts: list[enum.Flag], unnamed: int) -> Any:
 
 def _reduce_tuple(record: Any) -> Any:
     reduced = record.__reduce_ex__(5)
-    is_by_field = reduced[0] is _NEW and len(reduced[1]) == 1 + len(record._fields)
-    if not is_by_field:
+    if reduced[0] is not _NEW:
         return reduced
-    return make_tuple, (record._fields, *reduced[1]), *reduced[2:]
+    kind, *arguments = reduced[1]
+    values = list(tuple.__iter__(record))
+    has_all = len(arguments) == len(values) == len(record._fields)
+    if not has_all or not all(map(operator.is_, arguments, values)):  # it has its __getnewargs__
+        return reduced
+    return make_tuple, (record._fields, kind, *values), *reduced[2:]
 
 
 def make_tuple(fields: tuple[str, ...], kind: Any, *values: object) -> Any:
@@ -93,11 +97,17 @@ def make_struct(fields: tuple[str, ...], kind: Any, *values: object) -> Any:
 
 
 def _reduce_dataclass(record: Any) -> Any:
+    make, arguments, *_ = record.__reduce_ex__(5)
     state = {field.name: getattr(record, field.name) for field in dataclasses.fields(record)}
-    return _NEW, (type(record),), state, None, None, fill_dataclass
+    return make, arguments, state, None, None, fill_dataclass
 
 
-def fill_dataclass(record: object, state: dict[str, Any]) -> None:
-    """Sets the fields of a frozen dataclass with slots."""
-    for name, value in state.items():
+def fill_dataclass(record: Any, state: dict[str, Any]) -> None:
+    """Sets the fields of a frozen dataclass with slots. A new field gets its default."""
+    if getattr(type(record), "__setstate__", _SET_BY_POSITION) is not _SET_BY_POSITION:
+        record.__setstate__(list(state.values()))  # new code has added the hook
+        return
+    fields = dataclasses.fields(record) if dataclasses.is_dataclass(record) else ()
+    defaults = {f.name: f.default for f in fields if f.default is not dataclasses.MISSING}
+    for name, value in (defaults | state).items():
         object.__setattr__(record, name, value)

@@ -41,7 +41,10 @@ def reduce_frame(frame: Any) -> Any:
 def _reduce_array(array: Any) -> Any:
     """Adds the attributes of an array of a subclass, which numpy leaves out."""
     make, arguments, state = array.__reduce__()
-    return make, arguments, (state, getattr(array, "__dict__", {})), None, None, fill_array
+    own = getattr(array, "__dict__", {})
+    if isinstance(array, sys.modules["numpy"].memmap):  # the copy maps no file
+        own = {**own, **dict.fromkeys(("_mmap", "filename", "offset", "mode"))}
+    return make, arguments, (state, own), None, None, fill_array
 
 
 def fill_array(array: Any, states: tuple[Any, dict[str, Any]]) -> None:
