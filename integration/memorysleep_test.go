@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -76,31 +77,56 @@ func TestSessionThatEndsAsleepGetsItsCloseHook(t *testing.T) {
 	diarist{t: t, client: c, session: "expires"}.want()
 }
 
-func TestSessionThatExpiresAsleepInABusyPoolFreesItsID(t *testing.T) {
-	t.Parallel()
-	p := newPlace(t)
+// busyAndFreePools serves hooked.py in two pools of one worker, whose sessions sleep at once and expire soon.
+func (p *place) busyAndFreePools(t *testing.T) *client.Client {
+	t.Helper()
 	adapter, data := p.adapter(t, "hooked.py"), filepath.Join(p.dir, "data")
 	file := filepath.Join(p.dir, "pools.yaml")
 	text := fmt.Sprintf("pool_size: 1\nsleep_after: 1ms\nsession_ttl: 3s\nqueue_timeout: 10m\npools:\n  busy: {adapter: %q}\n  free: {adapter: %[1]q}\n", adapter)
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := dial(t, p.servePools(t, "-c", file, "--data-dir", data))
+	return dial(t, p.servePools(t, "-c", file, "--data-dir", data))
+}
+
+// occupy takes a slot with a call of hooked.py's block, until the file "end" exists or the test ends.
+func (p *place) occupy(t *testing.T, c *client.Client, options ...snakepit.CallOption) {
+	t.Helper()
+	var blocking sync.WaitGroup
+	blocking.Go(func() { _ = c.Call(t.Context(), "block", nil, nil, options...) }) // only its slot matters
+	t.Cleanup(func() {
+		_ = os.WriteFile(filepath.Join(p.dir, "end"), nil, 0o600)
+		blocking.Wait()
+	})
+	p.awaitFile(t, "begun")
+}
+
+func TestSessionThatExpiresAsleepInABusyPoolFreesItsID(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	c := p.busyAndFreePools(t)
 	diarist{t: t, client: c, session: "ann", options: []snakepit.CallOption{snakepit.Pool("busy")}}.add(1)
 	p.awaitFile(t, "moved-ann-1")
 	details, err := c.SessionDetails(t.Context(), "ann")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var blocking sync.WaitGroup
-	defer blocking.Wait()
-	blocking.Go(func() { _ = c.Call(t.Context(), "block", nil, nil, snakepit.Pool("busy")) }) // only its slot matters
-	defer func() { _ = os.WriteFile(filepath.Join(p.dir, "end"), nil, 0o600) }()
-	p.awaitFile(t, "begun")
+	p.occupy(t, c, snakepit.Pool("busy"))
 	again := diarist{t: t, client: c, session: "ann", options: []snakepit.CallOption{snakepit.Pool("free"), snakepit.Timeout(20 * time.Second)}}
 	expiry := details.GetStatus().GetExpiresAt().AsTime() // Any earlier call under the id would count as a use.
 	eventually(t, "the session doesn't expire", func() bool { return time.Now().After(expiry) })
 	again.add(2) // It fails while the old session, which is of another pool, is open.
+}
+
+func TestBusyPoolHoldsUpNoExpiryInAnotherPool(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	c := p.busyAndFreePools(t)
+	diarist{t: t, client: c, session: "ann", options: []snakepit.CallOption{snakepit.Pool("busy")}}.add(1)
+	p.awaitFile(t, "moved-ann-1")
+	p.occupy(t, c, snakepit.Pool("busy"))
+	diarist{t: t, client: c, session: "bob", options: []snakepit.CallOption{snakepit.Pool("free")}}.add(1)
+	p.awaitFile(t, "closed-bob-1")
 }
 
 func TestSessionWhoseCheckpointCannotBeLoadedCanBeClosed(t *testing.T) {

@@ -134,7 +134,8 @@ func mayImport() map[string][]string {
 		"internal/rollout":            {"internal/records", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"host/internal/deploy":        {"cluster", "cluster/fsm", "host/pool", "internal/bundle", "internal/records", "internal/rollout", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"adapters/interpreter":        {"", "proto/errdefs", "proto/values"},
-		"cmd/host/internal/repl":      {"adapters/interpreter", "cmd/host/output", "proto/errdefs", "proto/values"},
+		"cmd/host/internal/repl":      {"adapters/interpreter", "cmd/host/internal/input", "cmd/host/output", "proto/errdefs", "proto/values"},
+		"cmd/host/internal/input":     {"proto/errdefs"},
 		"cmd/host/internal/headroom":  {},
 		"cmd/host/internal/deploying": {"cmd/host/output", "internal/bundle", "internal/bundle/packing", "internal/rollout", "proto/errdefs", "proto/snakepit/v1"},
 		"host/internal/arrival":       {},
@@ -195,7 +196,7 @@ func mayImport() map[string][]string {
 		"cmd/host/top":                 {"cmd/host/backend", "cmd/host/output", "host"},
 		"cmd/host":                     {"cmd/host/cli"},
 		"cmd/snakepit":                 {"cmd/host/cli"},
-		"cmd/host/cli":                 {"", "adapters/interpreter", "cmd/host/internal/repl", "adapters/python/venv", "cluster/link", "cmd/host/arguments", "cmd/host/backend", "cmd/host/doctor", "cmd/host/flamegraph", "cmd/host/internal/deploying", "cmd/host/internal/headroom", "cmd/host/loadgen", "cmd/host/output", "cmd/host/sdk", "cmd/host/top", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/embed", "host/events", "host/mcpserver", "host/members", "host/nearest", "host/stacks", "host/userfile", "host/web", "internal/buildwatch", "internal/checkpoint", "internal/envbuilder", "internal/gengo", "internal/joining", "internal/rollout", "internal/tokens", "plugin/hardware", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"cmd/host/cli":                 {"", "adapters/interpreter", "cmd/host/internal/repl", "adapters/python/venv", "cluster/link", "cmd/host/arguments", "cmd/host/backend", "cmd/host/doctor", "cmd/host/flamegraph", "cmd/host/internal/deploying", "cmd/host/internal/headroom", "cmd/host/internal/input", "cmd/host/loadgen", "cmd/host/output", "cmd/host/sdk", "cmd/host/top", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/embed", "host/events", "host/mcpserver", "host/members", "host/nearest", "host/stacks", "host/userfile", "host/web", "internal/buildwatch", "internal/checkpoint", "internal/envbuilder", "internal/gengo", "internal/joining", "internal/rollout", "internal/tokens", "plugin/hardware", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
 
 		"examples/cluster":      {"", "host/client", "proto/errdefs"},
 		"examples/digits":       {"", "host/embed"},

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/cmd/host/arguments"
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
+	"github.com/snakepit-go/snakepit/cmd/host/internal/input"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -265,7 +266,7 @@ func (p *program) invocation(ctx context.Context, e backend.Host, f callFlags, n
 	if err != nil {
 		return inv, nil, err
 	}
-	args, err := read(ctx, func() (map[string]any, error) {
+	args, err := input.Read(ctx, func() (map[string]any, error) {
 		return arguments.Build(text, given, schema, arguments.NewInputs(p.stdin, p.file))
 	})
 	inv = backend.Invocation{

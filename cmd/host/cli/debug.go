@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
+	"github.com/snakepit-go/snakepit/cmd/host/internal/input"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
 )
@@ -100,7 +101,7 @@ func relayPdb(ctx context.Context, conn net.Conn, typed *bufio.Reader, out io.Wr
 		if readErr != nil || printErr != nil {
 			return
 		}
-		line, err := read(ctx, func() (string, error) { return typed.ReadString('\n') })
+		line, err := input.Read(ctx, func() (string, error) { return typed.ReadString('\n') })
 		if err != nil {
 			line = "quit\n"
 		}

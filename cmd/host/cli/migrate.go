@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/arguments"
+	"github.com/snakepit-go/snakepit/cmd/host/internal/input"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -47,7 +48,7 @@ type problemView struct {
 
 func (p *program) configMigrate(ctx context.Context, file string) error {
 	in := arguments.NewInputs(io.LimitReader(p.stdin, config.MaxScript+1), p.file)
-	script, err := read(ctx, func() ([]byte, error) { return in.ReadText(file) })
+	script, err := input.Read(ctx, func() ([]byte, error) { return in.ReadText(file) })
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package cli
+package input
 
 import (
 	"context"
@@ -7,9 +7,9 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// read runs f, which reads files or stdin, until ctx is done. A read that waits for a pipe's writer
+// Read runs f, which reads files or stdin, until ctx is done. A read that waits for a pipe's writer
 // can't be ended: it's left behind then, and ends with the program.
-func read[T any](ctx context.Context, f func() (T, error)) (T, error) {
+func Read[T any](ctx context.Context, f func() (T, error)) (T, error) {
 	var (
 		result T
 		err    error

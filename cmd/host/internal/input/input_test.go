@@ -1,10 +1,11 @@
-package cli
+package input_test
 
 import (
 	"context"
 	"io"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/cmd/host/internal/input"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -16,7 +17,7 @@ func TestASignalEndsACommandThatWaitsForItsInput(t *testing.T) {
 	started := make(chan struct{})
 	ended := make(chan error)
 	go func() {
-		_, err := read(ctx, func() ([]byte, error) {
+		_, err := input.Read(ctx, func() ([]byte, error) {
 			close(started)
 			return io.ReadAll(silent)
 		})

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
+	"github.com/snakepit-go/snakepit/cmd/host/internal/input"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -67,7 +68,7 @@ const withPaste = true
 
 func (r *REPL) loop(ctx context.Context, next func() (string, error)) error {
 	for {
-		code, err := await(ctx, next)
+		code, err := input.Read(ctx, next)
 		word := strings.TrimSpace(code)
 		if errors.Is(err, io.EOF) || slices.Contains([]string{"exit", "quit", "exit()", "quit()"}, word) {
 			return nil
@@ -78,26 +79,6 @@ func (r *REPL) loop(ctx context.Context, next func() (string, error)) error {
 		if err != nil {
 			return err
 		}
-	}
-}
-
-// await returns what next returns, unless ctx ends first.
-func await(ctx context.Context, next func() (string, error)) (string, error) {
-	var (
-		code string
-		err  error
-		left sync.WaitGroup // nobody waits for it
-	)
-	done := make(chan struct{})
-	left.Go(func() {
-		defer close(done)
-		code, err = next()
-	})
-	select {
-	case <-done:
-		return code, err
-	case <-ctx.Done():
-		return "", errdefs.Ended(ctx, "while the next cell was read")
 	}
 }
 
