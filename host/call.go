@@ -70,9 +70,7 @@ type attempt struct {
 	checkpoint *sessionmemory.Pending // what the answer waits for; set by release; nil: nothing
 	span       *tracing.Span          // of a run on a worker; nil: none
 
-	goesOnUntil    time.Time        // set for a hook that its call's end doesn't cancel
-	readsSession   driver.SessionID // of the call whose result it reads, which its own request may not name
-	readsInherited bool             // that call has ended under an earlier host
+	goesOnUntil time.Time // set for a hook that its call's end doesn't cancel
 
 	whole       context.Context          //nolint:containedctx // the call's, for a watch that starts late
 	unwatchedAt *atomic.Pointer[attempt] // its place in Host.unwatched; nil: add was never called for it
@@ -139,8 +137,8 @@ func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
 				continue
 			}
 		}
-		if s := a.session(); s.UsesMemory() || a.mayBeUnstored() {
-			m, err = a.awaitCheckpoint(ctx, s, m, err)
+		if a.session().UsesMemory() {
+			m, err = a.awaitCheckpoint(ctx, m, err)
 		}
 		c.countOutput(m)
 		c.end(err)

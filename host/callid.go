@@ -28,7 +28,7 @@ func (h *Host) newCallIDs() *callids.Table {
 	engine := callids.Engine{
 		Go: h.work.Go, Stopping: h.stopping, UntilStopping: h.untilStopping,
 		Leaving: h.leaving.Load, Describe: h.describe, Yields: h.yields, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.takeResumed,
-		SendJob: h.sendJob, AwaitStop: h.awaitStop, Explain: h.resumables.Explain,
+		SendJob: h.sendJob, AwaitStop: h.awaitStop, Explain: h.resumables.Explain, Doubt: h.doubt,
 	}
 	return callids.New(cfg, engine, h.sessions)
 }
@@ -89,7 +89,6 @@ func (h *Host) openByID(o opening, c *Call) error {
 		return err
 	}
 	a := &attempt{call: c, run: reading.Running, place: &reading.Place, atHome: reading.Place.Home, resumable: resumable}
-	a.readsSession, a.readsInherited = reading.Session, reading.IsInherited
 	a.isReader = c.req.Tool == driver.Result
 	watched := make(chan struct{})
 	hasJoined := !a.isReader && c.poolOfRun.Load() == nil

@@ -1,13 +1,12 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
@@ -43,8 +42,16 @@ func (h *Host) newMemoryKeeper() *sessionmemory.Keeper {
 
 // resumeWorker takes over what a reattached worker has kept.
 func (h *Host) resumeWorker(kept pool.Kept) {
-	h.memory.Reattached(kept.ID, kept.Worker)
+	h.memory.Reattached(kept.Worker)
 	h.callIDs.Resume(kept)
+}
+
+// doubt is callids.Engine.Doubt.
+func (h *Host) doubt(kept pool.Kept, call driver.KeptCall) callids.Doubt {
+	if d := h.memory.Doubt(kept, call); d != nil {
+		return d
+	}
+	return nil
 }
 
 // loadMemory has the call's worker load the session's memory if that is due, as runOpenHook runs a hook.
@@ -93,61 +100,27 @@ func (c *Call) followMemory(ctx context.Context, turn *session.Turn, g *pool.Gra
 
 // session is the attempt's session on this node, or nil.
 func (a *attempt) session() *session.Entry {
-	id := cmp.Or(a.call.req.Session, a.readsSession)
-	if a.turn != nil || id == "" {
+	if a.turn != nil || a.call.req.Session == "" {
 		return a.turn.Entry()
 	}
-	return a.call.host.sessions.Find(id) // The call is one of an earlier host, or reads such a call.
-}
-
-// mayBeUnstored reports whether the attempt reads the result of an earlier host's call, which its session's memory may lack.
-func (a *attempt) mayBeUnstored() bool {
-	return a.readsInherited && a.call.host.memory.MayLackCalls(a.readsSession)
+	return a.call.host.sessions.Find(a.call.req.Session) // The call is one of an earlier host.
 }
 
 // awaitCheckpoint holds the end of a call back until its session's memory is stored, if the session asks for
 // that. A tool's own error goes before that of the checkpoint.
-func (a *attempt) awaitCheckpoint(ctx context.Context, s *session.Entry, m driver.Message, ended error) (driver.Message, error) {
-	c := a.call
-	var err error
-	switch {
-	case a.grant != nil && pool.IsDone(a.run.Done()):
-		a.release()
-		err = a.checkpoint.Wait(ctx)
-	case a.place != nil && ended == nil:
-		err = a.awaitInherited(ctx, s)
+func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended error) (driver.Message, error) {
+	if a.grant == nil || !pool.IsDone(a.run.Done()) {
+		return m, ended
 	}
+	a.release()
+	err := a.checkpoint.Wait(ctx)
 	if err == nil || ended != nil {
 		return m, ended
 	}
 	if m.Release != nil {
 		m.Release()
 	}
-	return driver.Message{}, c.locate(err)
-}
-
-// awaitInherited waits until the memory of s has the call whose result the attempt reads, if an earlier host has run
-// that call. s is nil if this node hasn't got the session.
-func (a *attempt) awaitInherited(ctx context.Context, s *session.Entry) error {
-	h := a.call.host
-	if a.mayBeUnstored() {
-		s = h.callIDs.AwaitSession(ctx, a.readsSession, func() bool { return h.runsElsewhere(ctx, a.readsSession) })
-	}
-	if s != nil {
-		pending := h.memory.Inherited(s, a.call.ctx.deadline) //nolint:contextcheck // the checkpoint outlives its caller
-		if err := pending.Wait(ctx); err != nil {
-			return err
-		}
-	}
-	switch {
-	case !a.mayBeUnstored():
-		return nil
-	case ctx.Err() != nil:
-		return outcome.HasBegun(errdefs.Ended(ctx, "while the checkpoint of the session's memory was awaited"))
-	case pool.IsDone(h.stopping):
-		return outcome.HasBegun(driver.Draining())
-	}
-	return sessionmemory.ErrLacksCall()
+	return driver.Message{}, a.call.locate(err)
 }
 
 // leaveHomeToSleep is sessionmemory.Engine.LeaveHome.

@@ -306,6 +306,12 @@ func TestSyncResultOfAKilledHostIsAnsweredOnlyWithItsCheckpoint(t *testing.T) {
 			if losesWorker && (errdefs.ReasonOf(err) != errdefs.OutcomeUnknown || !strings.Contains(err.Error(), "memory may lack")) {
 				t.Errorf("the repeated call gives %v, and the session has %v", err, h.session(t, "ann").read().Entries)
 			}
+			if losesWorker {
+				defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", h.dataDir(), "-o", "json"))["pid"])
+				if err := h.session(t, "ann", snakepit.CallID("second")).try("add_slow_to_save", args); errdefs.ReasonOf(err) != errdefs.OutcomeUnknown {
+					t.Errorf("after an upgrade the repeated call gives %v", err)
+				}
+			}
 			if !losesWorker {
 				killWorker(t, pid)
 				h.session(t, "ann").want(1, 2)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // diaryCluster starts three nodes that serve diary.py, each as if on a machine of its own.
@@ -77,6 +78,45 @@ func TestMemorySurvivesAMoveAndThenItsMachine(t *testing.T) {
 	eventually(t, "files of a closed session stay", func() bool {
 		return len(storedFiles(filepath.Join(p.dir, "n1")))+len(storedFiles(filepath.Join(p.dir, "n3"))) == 0
 	})
+}
+
+func TestSyncResultIsNotAnsweredOnceItsSessionHasGoneOnWithoutIt(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, more := p.adapter(t, "diary.py"), knobs("session_durability=sync", "orphan_grace=1m", "stop_after=1m")
+	var seats []seat
+	var nodes []*member
+	for i, name := range []string{"n1", "n2", "n3"} {
+		seats = append(seats, seat{address: freeAddress(t), machine: name, adapter: adapter, more: more})
+		nodes = append(nodes, p.memberOn(t, name, seats[i], nodes[:min(i, 1)]...))
+	}
+	p.awaitThreeVoters(t)
+	diaristOn(t, nodes[2], "ann").add(1)
+	args := map[string]any{"entry": 2, "begun": filepath.Join(p.dir, "begun"), "until": filepath.Join(p.dir, "end")}
+	repeatOn := func(node *member) error {
+		d := diaristOn(t, node, "ann")
+		d.options = []snakepit.CallOption{snakepit.CallID("second")}
+		return d.try("add_slow_to_save", args)
+	}
+	first := make(chan error, 1)
+	go func() { first <- repeatOn(nodes[0]) }()
+	p.awaitFile(t, "begun")
+	if err := syscall.Kill(nodes[2].cmd.Process.Pid, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	d := diaristOn(t, nodes[0], "ann")
+	eventually(t, "the session has no new owner", func() bool { return d.try("read", nil) == nil })
+	nodes[2] = p.memberOn(t, "n3", seats[2])
+
+	if err := <-first; !errdefs.MayHaveRun(err) {
+		t.Errorf("the call gives %v", err)
+	}
+	for _, node := range nodes {
+		if err := repeatOn(node); errdefs.ReasonOf(err) != errdefs.OutcomeUnknown {
+			t.Errorf("the repeated call gives %v", err)
+		}
+	}
+	d.want(1)
 }
 
 func TestAsyncMemoryLosesNothingWhenItsNodeStops(t *testing.T) {

@@ -37,6 +37,7 @@ type KeptCall struct {
 	Until       time.Time // its deadline if it runs, else when its result expires
 	FirstChunk  uint64    // how many of its first chunks are gone
 	Digest, Run uint64    // as in its Invocation; zero: not known
+	Stay        uint64    // of the session's memory that may have changes of the call which no checkpoint has; zero: none
 }
 
 // A LossRecorder is a launcher that knows, across hosts, when a worker last took its calls with it.

@@ -6,20 +6,22 @@ import pytest
 
 from snakepit._calls.keptcalls import MAX_RECORDS, KeptCalls
 from snakepit._lane.compact import CompactCall
+from snakepit._sessions.memory.stay import Stay
 from snakepit.v1 import lane_pb2, worker_pb2
 
 RESUMING = worker_pb2.WorkerSettings(resume_calls=True, result_ttl=timedelta(minutes=10))
 DAY = 24 * 3600
 
 
-def add(kept, name, size=1, keep=lane_pb2.KEEP_RESUMABLE):
+def add(kept, name, size=1, keep=lane_pb2.KEEP_RESUMABLE, session=""):
     asked = CompactCall("t", b"", 0, name, tables=False, revocable=False, keep=keep)
+    asked.session = session
     kept.add_result(asked, b"x" * size)
 
 
 @pytest.mark.parametrize(("size", "most"), [(1, MAX_RECORDS), (1 << 20, 9)])
 def test_results_are_bounded_and_the_horizon_says_when_one_was_dropped(size, most):
-    kept = KeptCalls()
+    kept = KeptCalls({})
     kept.attach(RESUMING)
     add(kept, "of the first host")
     add(kept, "named", keep=lane_pb2.KEEP_NAMED)
@@ -33,7 +35,7 @@ def test_results_are_bounded_and_the_horizon_says_when_one_was_dropped(size, mos
 
 
 def test_nothing_is_known_of_the_time_under_a_host_that_resumes_no_calls():
-    kept = KeptCalls()
+    kept = KeptCalls({})
     kept.attach(RESUMING)
     add(kept, "a")
     assert kept.attach(worker_pb2.WorkerSettings()) is None
@@ -42,8 +44,23 @@ def test_nothing_is_known_of_the_time_under_a_host_that_resumes_no_calls():
 
 
 def test_id_that_has_run_twice_is_listed_once():
-    kept = KeptCalls()
+    kept = KeptCalls({})
     kept.attach(RESUMING)
     add(kept, "a")
     add(kept, "a")
     assert [c.id for c in kept.attach(RESUMING).calls] == ["a"]
+
+
+def test_call_is_listed_with_the_dict_that_may_alone_have_its_changes():
+    stays = {"ann": Stay(1), "bob": Stay(2), "eve": Stay(3)}
+    kept = KeptCalls(stays)
+    kept.attach(RESUMING)
+    for session in *stays, "plain":
+        add(kept, session, keep=lane_pb2.KEEP_NAMED, session=session)
+    add(kept, "unnamed", session="ann")
+    kept.note_lost_memory("ann", 1)
+    stays["ann"] = Stay(4)
+    add(kept, "later", session="ann")
+    del stays["eve"]  # after its checkpoint
+    listed = {call.id: call.stay for call in kept.attach(RESUMING).calls}
+    assert listed == {"ann": 1, "unnamed": 1, "later": 4, "bob": 2, "eve": 0, "plain": 0}

@@ -34,6 +34,8 @@ type Engine struct {
 	AwaitStop func(Run)
 	// Explain is [Resumables.Explain].
 	Explain func(error) error
+	// Doubt returns what the success of a worker's kept call waits for, or nil. It doesn't block.
+	Doubt func(pool.Kept, driver.KeptCall) Doubt
 	// Resume takes a running call of an earlier host among the host's calls, or fails with draining.
 	// It doesn't block. The table then calls begin once, which blocks for as long as Reopen does.
 	Resume func(Resumed) (begin func(context.Context) (Run, error), err error)

@@ -22,44 +22,34 @@ const (
 
 // collect takes the end of a named call from the worker that has kept it, so that the result outlives
 // that worker. What doesn't come in time or doesn't fit stays with the worker.
-func (t *Table) collect(ctx context.Context, call results.Call, expiry time.Time, worker driver.Worker) {
-	key := claims.KeyOf(call.ID)
+func (t *Table) collect(ctx context.Context, left leftCall) {
+	key := claims.KeyOf(left.ID)
 	if own := t.kept.Find(key); !keptresults.IsMissing(own) && own.GetError() == nil {
 		return
 	}
-	kept, err := readEnded(ctx, call, worker)
+	kept, err := readEnded(ctx, left.Call, left.worker)
 	if err != nil && !keptresults.IsMissing(t.kept.Find(key)) {
 		return // two workers may have run an idempotent call, and a result counts before an error
 	}
-	t.noteCollected(key, call.Session, expiry)
-	whole := call
+	whole := left.Call
 	if kept != nil {
 		kept.Chunks = slices.Concat(t.inherit(&whole), kept.GetChunks())
 		kept.FirstChunk = whole.FirstChunk
 	}
-	isOwnEnd := ctx.Err() == nil && !outcome.Interrupted(err)
 	add := t.kept.Add
 	if whole.IsJob {
 		add = t.kept.AddForJob
 	}
-	if !isOwnEnd || !add(key, kept, time.Until(expiry)) {
-		t.addEnded(call, expiry, worker) //nolint:contextcheck // a later reader fetches it
+	keep := func() bool { return add(key, kept, time.Until(left.until)) }
+	isOwnEnd := ctx.Err() == nil && !outcome.Interrupted(err)
+	switch {
+	case isOwnEnd && err == nil && left.doubt != nil: // Other nodes, the disk and the next host take a kept result for final.
+		left.Call, left.collected = whole, kept
+		t.addEnded(left)                                           //nolint:contextcheck // a later reader fetches it
+		t.engine.Go(func() { t.keepOnceStored(left.doubt, keep) }) //nolint:contextcheck // it outlasts the reattaching
+	case !isOwnEnd || !keep():
+		t.addEnded(left) //nolint:contextcheck // a later reader fetches it
 	}
-}
-
-// noteCollected remembers the session of a collected call until its expiry, since a kept result has only its hash. A
-// reader may have to wait for that session's checkpoint.
-func (t *Table) noteCollected(key claims.Key, id driver.SessionID, expiry time.Time) {
-	if id != "" {
-		t.collected.Store(key, id)
-		time.AfterFunc(time.Until(expiry), func() { t.collected.Delete(key) })
-	}
-}
-
-func (t *Table) collectedSession(key claims.Key) driver.SessionID {
-	v, _ := t.collected.Load(key)
-	id, _ := v.(driver.SessionID)
-	return id
 }
 
 // readEnded returns what an ended call gave, and its error.
@@ -91,26 +81,36 @@ func withoutWorker(err error) error {
 	return err
 }
 
-// addEnded adds a call whose end its worker keeps until expiry. It's fetched for its first reader.
-func (t *Table) addEnded(call results.Call, expiry time.Time, worker driver.Worker) {
-	call.TTL = time.Until(expiry)
+// addEnded adds a call whose end its worker keeps. It's fetched for its first reader.
+func (t *Table) addEnded(left leftCall) {
+	call := left.Call
+	call.TTL = time.Until(left.until)
 	call.Fetch = func(e *results.Entry) {
-		t.engine.Go(func() { t.fetch(worker, e) })
+		t.engine.Go(func() { t.fetch(left, e) })
 	}
+	t.noteDoubt(left)
 	t.results.Add(call)
 }
 
 // fetch reads an ended call from its worker, which needs no slot.
-func (t *Table) fetch(worker driver.Worker, e *results.Entry) {
+func (t *Table) fetch(left leftCall, e *results.Entry) {
 	ctx, cancel := context.WithTimeout(context.Background(), t.cfg.FetchTimeout)
 	defer cancel()
-	run, err := worker.Start(ctx, driver.Invocation{ID: e.ID, Tool: e.Tool, Stream: e.Stream, Resume: true})
+	run, err := left.open(ctx)
 	if err != nil {
 		e.End(nil, t.explainLostResult(outcome.HasBegun(err)))
 		return
 	}
 	defer run.Cancel(context.Canceled)
-	e.End(t.record(ctx, e, begunRun{run}.Recv))
+	result, err := t.record(ctx, e, begunRun{run}.Recv)
+	e.End(t.unlessDoubted(left, result, err))
+}
+
+func (c leftCall) open(ctx context.Context) (driver.Running, error) {
+	if c.collected != nil {
+		return newReplay(c.collected, c.FirstChunk), nil
+	}
+	return c.worker.Start(ctx, driver.Invocation{ID: c.ID, Tool: c.Tool, Stream: c.Stream, Resume: true})
 }
 
 // explainLostResult turns the refusal of a worker that was stopped into the error of the call whose

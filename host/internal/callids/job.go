@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/results"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -156,6 +157,10 @@ func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 	ended, err := e.Outcome()
 	if HasMoved(err) {
 		state.Phase = jobs.Queued
+	} else if doubt := l.doubtOf(e.ID); doubt != nil && e.Fetch != nil && !ended {
+		if pool.IsDone(doubt.Settled()) {
+			state.Phase = jobs.PhaseAfter(doubt.Await(context.Background()))
+		}
 	} else if ended || e.Fetch != nil { // an entry with Fetch has ended on its worker
 		state.Phase = jobs.PhaseAfter(err)
 	} else if run := l.runOf(e); run != nil {

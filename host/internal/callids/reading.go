@@ -18,11 +18,8 @@ import (
 type Reading struct {
 	driver.Running
 
-	Tool    string // of that call, also if the caller has only asked for a result
-	Place   driver.Place
-	Session driver.SessionID // of that call, if it runs here or has come from an earlier host
-
-	IsInherited bool // that call has ended under an earlier host, and has a session
+	Tool  string // of that call, also if the caller has only asked for a result
+	Place driver.Place
 
 	patientUntil time.Time // set for the caller that has started the call
 }
@@ -57,8 +54,7 @@ func (l *lookup) readHere() (Reading, error) {
 			return l.actOnEntry(e), nil
 		}
 		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.Request.Skip, l.owns()))
-		reading.Place.Run, reading.Session = e.Run, e.Session
-		reading.IsInherited = e.Fetch != nil && e.Session != ""
+		reading.Place.Run = e.Run
 	} else if kept := l.kept.Find(l.key); kept != nil && !l.isReplaced(kept.GetRun()) {
 		if l.Request.Job == jobs.Delivered && kept.GetCopy() { // The room is that of the result's own node.
 			return reading, nil
@@ -70,8 +66,7 @@ func (l *lookup) readHere() (Reading, error) {
 			return l.actOnKept(kept), nil
 		}
 		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.Request.Skip)
-		reading.Place.Run, reading.Session = kept.GetRun(), l.collectedSession(l.key)
-		reading.IsInherited = reading.Session != ""
+		reading.Place.Run = kept.GetRun()
 	}
 	return reading, nil
 }

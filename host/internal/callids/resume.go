@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
+	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/results"
@@ -30,6 +31,17 @@ const (
 	thawRetry = 5 * time.Millisecond
 )
 
+// leftCall is a call that an earlier host has left with a worker.
+type leftCall struct {
+	results.Call
+
+	until  time.Time // its deadline if it runs, else when its result expires
+	worker driver.Worker
+	doubt  Doubt // nil: its result needs no proof
+	// collected is its end, if that has been read from the worker and waits for the doubt.
+	collected *keptresults.Result
+}
+
 // Resume takes over the calls that a reattached worker has kept. It's pool.Env.Resume.
 func (t *Table) Resume(kept pool.Kept) {
 	ctx, cancel := context.WithTimeout(context.Background(), collectWait)
@@ -38,16 +50,20 @@ func (t *Table) Resume(kept pool.Kept) {
 	collecting.SetLimit(maxFetches)
 	for i, k := range kept.Calls {
 		call := results.Call{ID: k.ID, Tool: k.Tool, Session: k.Session, Stream: k.Stream, Named: k.Named, FirstChunk: k.FirstChunk, Digest: k.Digest, Run: k.Run}
+		left := leftCall{Call: call, until: k.Until, worker: kept.Worker}
+		if k.Stay != 0 {
+			left.doubt = t.engine.Doubt(kept, k)
+		}
 		switch g := kept.Grants[i]; {
 		case g != nil:
-			t.resumeRunning(call, k.Until, g)
+			t.resumeRunning(left, g)
 		case k.Named:
 			collecting.Go(func() error {
-				t.collect(ctx, call, k.Until, kept.Worker)
+				t.collect(ctx, left)
 				return nil
 			})
 		default:
-			t.addEnded(call, k.Until, kept.Worker)
+			t.addEnded(left)
 		}
 	}
 	_ = collecting.Wait() // none fails
@@ -56,9 +72,10 @@ func (t *Table) Resume(kept pool.Kept) {
 }
 
 // resumeRunning goes on with a call that still runs, in the slot g.
-func (t *Table) resumeRunning(call results.Call, deadline time.Time, g *pool.Grant) {
+func (t *Table) resumeRunning(left leftCall, g *pool.Grant) {
+	call := left.Call
 	r := driver.Request{CallID: call.ID, Tool: call.Tool, Session: call.Session, Stream: call.Stream, Named: call.Named, Resumable: true}
-	ctx, detached := detach(context.Background(), r, deadline.Add(t.cfg.DeadlineMargin))
+	ctx, detached := detach(context.Background(), r, left.until.Add(t.cfg.DeadlineMargin))
 	resumed := &resumedCall{table: t, request: r, grant: g, uncount: t.running.add(call.Session)}
 	begin, err := t.engine.Resume(Resumed{Detached: detached, Grant: g, Reopen: resumed.reopen, Released: resumed.released})
 	if err != nil { // the host is ending
@@ -87,7 +104,8 @@ func (t *Table) resumeRunning(call results.Call, deadline time.Time, g *pool.Gra
 		})
 		defer unclaimed.Stop()
 		defer run.Close()
-		end(t.recordRun(ctx, e, run))
+		result, err := t.recordRun(ctx, e, run)
+		end(t.unlessDoubted(left, result, err))
 	})
 }
 

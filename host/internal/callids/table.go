@@ -44,6 +44,7 @@ type Table struct {
 	kept     *keptresults.Store // the named calls that have ended
 	runs     sync.Map           // the *namedRun of each id that runs
 	backlogs sync.Map           // the *Backlog of each job that ran under the last host, until its worker lists it
+	doubts   sync.Map           // the Doubt of each named call whose end is with its worker, by its id
 	runCount atomic.Int64
 	places   atomic.Uint64 // numbers the runs in their order of arrival
 	locks    sync.Map      // by claims.Key: a channel that is closed when the id's lock is free
@@ -57,8 +58,7 @@ type Table struct {
 	// unannounced has a channel for each session that moves without an announcement of jobs. It's closed after the move.
 	unannounced sync.Map
 
-	hasCarriers bool     // the last host has handed over, and still has its HTTP connections
-	collected   sync.Map // claims.Key to driver.SessionID; see noteCollected
+	hasCarriers bool // the last host has handed over, and still has its HTTP connections
 
 	allClaimSince atomic.Pointer[time.Time] // from then on all nodes claim their ids; nil: not known
 

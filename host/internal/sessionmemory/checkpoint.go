@@ -95,7 +95,7 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 		m.recordFailure(ctx, d, err)
 		return err
 	}
-	m.keeper.unstored.CompareAndDelete(d.id, d.stay)
+	m.keeper.noteStored(d)
 	d.endCheckpoint(has, isSync, leftOut)
 	m.keeper.count.checkpoints.Add(1)
 	m.report(d, "keys of a session's memory can't be pickled, and would be lost with its worker", describeLeftOut(leftOut))

@@ -115,6 +115,12 @@ func (d *dict) isClean() bool {
 	return p.changes == 0
 }
 
+func (d *dict) isFailing() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.hasFailed
+}
+
 // isDue reports whether a checkpoint must begin now, so that no change waits longer than interval.
 func (d *dict) isDue(now time.Time, interval time.Duration) bool {
 	d.mu.Lock()

@@ -56,7 +56,7 @@ type Keeper struct {
 	woken    chan struct{}    // capacity 1; see wake
 	workers  sync.Map         // *pool.Member to *workerJobs
 	offers   sync.Map         // the set of open offers
-	unstored sync.Map         // SessionID to the stay of a dict; see MayLackCalls
+	doubts   sync.Map         // doubtKey to each *Doubt that isn't settled
 	count    counters
 
 	isHurried atomic.Bool // the cluster's majority is ending, so each idle session goes to sleep at once

@@ -47,7 +47,7 @@ func (k *Keeper) dropOffer(ctx context.Context, o offer) {
 	case k.mayClaim(o):
 		k.noteOffer(o)
 	default:
-		drop(ctx, w, o.id, o.stay)
+		drop(ctx, w, dictRequest{Session: o.id, Stay: o.stay})
 	}
 }
 
@@ -56,17 +56,11 @@ func (k *Keeper) noteOffer(o offer) {
 	k.wake()
 }
 
-// Reattached has the worker of an earlier host drop the dicts that no session here names. It's called before
-// the results of that worker's calls can be read, and doesn't block.
-func (k *Keeper) Reattached(id driver.WorkerID, w driver.Worker) {
-	if k.Registry == nil {
+// Reattached has the worker of an earlier host drop the dicts that no session here names. It doesn't block.
+func (k *Keeper) Reattached(w driver.Worker) {
+	if k.Registry == nil || len(k.Registry.Rows()) == 0 {
 		return
 	}
-	rows := k.Registry.Rows()
-	if len(rows) == 0 {
-		return
-	}
-	k.noteUnstored(id, rows)
 	k.Go(func() {
 		stays, err := list(k.life, w)
 		// A dict that is being loaded isn't recorded yet, and a session may still come to this node.
@@ -76,7 +70,7 @@ func (k *Keeper) Reattached(id driver.WorkerID, w driver.Worker) {
 		for id, stay := range stays {
 			row, _ := k.Registry.Row(id)
 			if d := k.dictOf(id); (d == nil || d.stay != stay) && (row.Stay != stay || k.Sessions.Find(id) == nil) {
-				drop(k.life, w, id, stay)
+				drop(k.life, w, dictRequest{Session: id, Stay: stay, IsStored: !row.Exists() || (row.Stay == stay && row.Asleep)})
 			}
 		}
 	})

@@ -43,6 +43,8 @@ type dictRequest struct {
 	Socket  string           `msgpack:"socket,omitempty"`
 	Ticket  []byte           `msgpack:"ticket,omitempty"`
 	Saved   []byte           `msgpack:"saved"`
+	// IsStored says that no call's change is lost with the dict.
+	IsStored bool `msgpack:"is_stored,omitempty"`
 }
 
 // worker waits until the dict's worker takes requests.
@@ -87,14 +89,14 @@ func (d *dict) awaitEnd(ctx context.Context) {
 // drop has the dict's worker forget it.
 func (d *dict) drop(ctx context.Context) {
 	if w := d.member.Worker(); w != nil && !d.isLost() {
-		drop(ctx, w, d.id, d.stay)
+		drop(ctx, w, dictRequest{Session: d.id, Stay: d.stay, IsStored: d.isClean()})
 	}
 }
 
 // drop has a worker forget a dict. A failure only costs that worker memory: no record names the dict, so no
 // call gets it. The request isn't cancelled, so that a worker which is slow still gets it.
-func drop(ctx context.Context, w driver.Worker, id driver.SessionID, stay uint64) {
-	run, err := start(context.WithoutCancel(ctx), w, dropTool, dictRequest{Session: id, Stay: stay})
+func drop(ctx context.Context, w driver.Worker, r dictRequest) {
+	run, err := start(context.WithoutCancel(ctx), w, dropTool, r)
 	if err != nil {
 		return
 	}

@@ -679,7 +679,9 @@ type KeptCall struct {
 	// As in its Call.
 	Digest uint64 `protobuf:"fixed64,9,opt,name=digest,proto3" json:"digest,omitempty"`
 	// As in its Call.
-	Run           uint64 `protobuf:"fixed64,10,opt,name=run,proto3" json:"run,omitempty"`
+	Run uint64 `protobuf:"fixed64,10,opt,name=run,proto3" json:"run,omitempty"`
+	// The stay of the dict that may be the only place with the call's changes to its session's memory; 0 for none.
+	Stay          uint64 `protobuf:"fixed64,11,opt,name=stay,proto3" json:"stay,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -780,6 +782,13 @@ func (x *KeptCall) GetDigest() uint64 {
 func (x *KeptCall) GetRun() uint64 {
 	if x != nil {
 		return x.Run
+	}
+	return 0
+}
+
+func (x *KeptCall) GetStay() uint64 {
+	if x != nil {
+		return x.Stay
 	}
 	return 0
 }
@@ -1268,7 +1277,7 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"\x06stacks\x18\x04 \x01(\bR\x06stacks\"m\n" +
 	"\tKeptCalls\x12+\n" +
 	"\x05calls\x18\x01 \x03(\v2\x15.snakepit.v1.KeptCallR\x05calls\x123\n" +
-	"\ahorizon\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ahorizon\"\x9b\x02\n" +
+	"\ahorizon\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ahorizon\"\xaf\x02\n" +
 	"\bKeptCall\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -1281,7 +1290,8 @@ const file_snakepit_v1_worker_proto_rawDesc = "" +
 	"firstChunk\x12\x16\n" +
 	"\x06digest\x18\t \x01(\x06R\x06digest\x12\x10\n" +
 	"\x03run\x18\n" +
-	" \x01(\x06R\x03run\"\x85\x02\n" +
+	" \x01(\x06R\x03run\x12\x12\n" +
+	"\x04stay\x18\v \x01(\x06R\x04stay\"\x85\x02\n" +
 	"\x11WorkerCallRequest\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12!\n" +

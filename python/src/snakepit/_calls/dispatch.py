@@ -86,10 +86,10 @@ class Dispatcher:
         """Entering it moves the fast path's calls into _running and _waiting."""
         self.new_variables = variables.snapshot()
         """Makes the context variables of a call."""
-        self.kept = KeptCalls()
         self.quick = QuickTools(toolbox.tools)
         self.stays: dict[str, Stay] = {}
         """The memories of sessions, by their ids."""
+        self.kept = KeptCalls(self.stays)
         self._memories: Memories | None = None
         self._inspection = inspection.Inspection()
         self._runner = runner
@@ -120,7 +120,7 @@ class Dispatcher:
             return made
         from snakepit._calls.memories import Memories  # noqa: PLC0415  few adapters need it
 
-        made = Memories(self.stays, self.toolbox.adapter, self._loop)
+        made = Memories(self.stays, self.kept, self.toolbox.adapter, self._loop)
         with self._lock:  # several threads may be the first
             self._memories = self._memories or made
             return self._memories

@@ -19,7 +19,10 @@ from snakepit._calls.keptlink import MAX_REPLAY, KeptLink, Record, not_kept
 from snakepit.v1 import lane_pb2, worker_pb2
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from snakepit._calls.call import Call, Link
+    from snakepit._sessions.memory.stay import Stay
 
 MAX_RECORDS: Final = 1024
 _MAX_SENT: Final = 1 << 20  # bytes of one result that is kept although it was sent
@@ -75,29 +78,29 @@ class _SentRecords:
 
     def __init__(self, count: int, size: int) -> None:
         self.dropped = -_YEAR
-        self._records: deque[Record] = deque()
+        self.records: deque[Record] = deque()
         self._count = count
         self._room = size
 
     def add(self, record: Record) -> None:
-        records = self._records
+        records = self.records
         records.append(record)
         self._room -= record.size
         while len(records) > self._count or self._room < 0:
             self._drop()
 
     def expire(self, before: float) -> None:
-        while self._records and self._records[0].ended < before:
+        while self.records and self.records[0].ended < before:
             self._drop()
 
     def move_to(self, other: _Records) -> None:
-        for record in self._records:
+        for record in self.records:
             other.add(record)
             self._room += record.size
-        self._records.clear()
+        self.records.clear()
 
     def _drop(self) -> None:
-        record = self._records.popleft()
+        record = self.records.popleft()
         self._room += record.size
         if record.ended > self.dropped:  # noqa: PLR1730  max is slower on the fast path
             self.dropped = record.ended
@@ -106,7 +109,9 @@ class _SentRecords:
 class KeptCalls:
     """The running and ended calls that have Request.keep. Any thread may use it."""
 
-    def __init__(self) -> None:
+    def __init__(self, stays: Mapping[str, Stay]) -> None:
+        """Takes the worker's table of sessions' memories."""
+        self._stays = stays
         self._lock = threading.Lock()
         # Guarded by the lock.
         self._running: set[KeptLink] = set()
@@ -186,13 +191,40 @@ class KeptCalls:
         kept = worker_pb2.KeptCalls(horizon=timedelta(seconds=now - dropped))
         for link in running:
             left = link.call.time_left(now)
-            listed = _listed(link.record, _YEAR if left is None else left)
+            listed = self._listed(link.record, _YEAR if left is None else left)
             listed.running, listed.first_chunk = True, link.first_chunk()
             kept.calls.append(listed)
         for record in self._named.by_id.values():
-            kept.calls.append(_listed(record, record.ended + self._named_ttl - now))
-        kept.calls.extend(_listed(record, _TTL) for record in self._left.by_id.values())
+            kept.calls.append(self._listed(record, record.ended + self._named_ttl - now))
+        kept.calls.extend(self._listed(record, _TTL) for record in self._left.by_id.values())
         return kept
+
+    def _listed(self, record: Record, left: float) -> worker_pb2.KeptCall:
+        stay = self._stays.get(record.session)
+        return worker_pb2.KeptCall(
+            id=record.id,
+            tool=record.tool,
+            session=record.session,
+            stream=record.chunks is not None,
+            keep=cast("lane_pb2.Keep", record.keep),
+            left=timedelta(seconds=min(left, _YEAR)),
+            first_chunk=record.first_chunk,
+            digest=record.digest,
+            run=record.run,
+            stay=record.lost_stay or (0 if stay is None else stay.number),
+        )
+
+    def note_lost_memory(self, session: str, stay: int) -> None:
+        """Marks a session's ended calls, whose changes may leave the worker with its dict."""
+        with self._lock:
+            for records in (
+                self._sent.records,
+                self._left.by_id.values(),
+                self._named.by_id.values(),
+            ):
+                for record in records:
+                    if record.session == session and not record.lost_stay:
+                        record.lost_stay = stay
 
     def resume(self, call_id: str, link: Link) -> Call | None:
         """Sends what a call has given, and what it still gives, to another link."""
@@ -218,17 +250,3 @@ def _keepable(result: _values.Parts) -> bytes | None:
     """Gives a sent result whole; None if it's too large to be kept."""
     parts = (result,) if isinstance(result, bytes) else result
     return _values.joined(result) if sum(map(len, parts)) <= _MAX_SENT else None
-
-
-def _listed(record: Record, left: float) -> worker_pb2.KeptCall:
-    return worker_pb2.KeptCall(
-        id=record.id,
-        tool=record.tool,
-        session=record.session,
-        stream=record.chunks is not None,
-        keep=cast("lane_pb2.Keep", record.keep),
-        left=timedelta(seconds=min(left, _YEAR)),
-        first_chunk=record.first_chunk,
-        digest=record.digest,
-        run=record.run,
-    )

@@ -45,6 +45,8 @@ class Record(msgspec.Struct, gc=False):
     first_chunk: int = 0
     digest: int = 0
     run: int = 0
+    lost_stay: int = 0
+    """Of the session's dict that has left this worker without a checkpoint after the call."""
 
     def replay(self, link: Link) -> None:
         """Sends the chunks and the end of a call that has ended."""

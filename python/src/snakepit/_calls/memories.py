@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+    from snakepit._calls.keptcalls import KeptCalls
     from snakepit._sessions.memory.image import Image
     from snakepit._tools.toolloop import ToolLoop
 
@@ -73,7 +74,9 @@ class _Turn:
 class Memories:
     """The dicts of a worker's sessions."""
 
-    def __init__(self, stays: dict[str, Stay], adapter: object | None, loop: ToolLoop) -> None:
+    def __init__(
+        self, stays: dict[str, Stay], kept: KeptCalls, adapter: object | None, loop: ToolLoop
+    ) -> None:
         """Takes the table that the fast path reads, and what on_memory_migrate needs."""
         self.stays = stays
         self.load_tool = hook_tool(hooks.LOAD, self._run_load_hook, is_async=False)
@@ -82,6 +85,7 @@ class Memories:
         self.folder_of: Callable[[str], Path | None] = lambda _session: own_folder()
         """Gives a session's folder. The harness replaces it."""
         self.keeper = adapter if isinstance(adapter, Keeper) else None
+        self._kept = kept
         self._migration = Migration(adapter, loop)
         self._has_restore_hook = hooks.own_method(adapter, hooks.RESTORE, Adapter) is not None
         self._reclaimer = Reclaimer()
@@ -106,12 +110,17 @@ class Memories:
             raise errors.CallCancelledError(text, hint="use it during its calls")
         return call.last_stay or self._open_in_turn(call)
 
-    def drop(self, session: str, number: int) -> None:
-        """Forgets a dict, and leaves its items to a call that is being stopped."""
+    def drop(self, session: str, number: int, *, is_stored: bool = False) -> None:
+        """Forgets a dict, and leaves its items to a call that is being stopped.
+
+        is_stored says that a checkpoint has all that calls have done to it.
+        """
         with self._lock:
             stay = self.stays.get(session)
             if stay is None or stay.number != number:
                 return
+            if not is_stored:
+                self._kept.note_lost_memory(session, number)
             del self.stays[session]
         size = stay.size if stay.memory else 0
         del stay

@@ -35,6 +35,7 @@ class _Arguments(msgspec.Struct):
     socket: str = ""
     ticket: bytes = b""
     saved: bytes | None = None
+    is_stored: bool = False
 
 
 class MemoryRequests:
@@ -76,7 +77,7 @@ class MemoryRequests:
                 self._memories.keeper.save_memory(store)
 
     def _drop(self, _call: Call, arguments: _Arguments) -> None:
-        self._memories.drop(arguments.session, arguments.stay)
+        self._memories.drop(arguments.session, arguments.stay, is_stored=arguments.is_stored)
 
 
 def _check(call: Call) -> None:

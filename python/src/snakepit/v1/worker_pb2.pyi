@@ -121,7 +121,7 @@ class KeptCalls(_message.Message):
     def __init__(self, calls: _Optional[_Iterable[_Union[KeptCall, _Mapping]]] = ..., horizon: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class KeptCall(_message.Message):
-    __slots__ = ("id", "tool", "session", "stream", "keep", "running", "left", "first_chunk", "digest", "run")
+    __slots__ = ("id", "tool", "session", "stream", "keep", "running", "left", "first_chunk", "digest", "run", "stay")
     ID_FIELD_NUMBER: _ClassVar[int]
     TOOL_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
@@ -132,6 +132,7 @@ class KeptCall(_message.Message):
     FIRST_CHUNK_FIELD_NUMBER: _ClassVar[int]
     DIGEST_FIELD_NUMBER: _ClassVar[int]
     RUN_FIELD_NUMBER: _ClassVar[int]
+    STAY_FIELD_NUMBER: _ClassVar[int]
     id: str
     tool: str
     session: str
@@ -142,7 +143,8 @@ class KeptCall(_message.Message):
     first_chunk: int
     digest: int
     run: int
-    def __init__(self, id: _Optional[str] = ..., tool: _Optional[str] = ..., session: _Optional[str] = ..., stream: _Optional[bool] = ..., keep: _Optional[_Union[_lane_pb2.Keep, str]] = ..., running: _Optional[bool] = ..., left: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., first_chunk: _Optional[int] = ..., digest: _Optional[int] = ..., run: _Optional[int] = ...) -> None: ...
+    stay: int
+    def __init__(self, id: _Optional[str] = ..., tool: _Optional[str] = ..., session: _Optional[str] = ..., stream: _Optional[bool] = ..., keep: _Optional[_Union[_lane_pb2.Keep, str]] = ..., running: _Optional[bool] = ..., left: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., first_chunk: _Optional[int] = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., stay: _Optional[int] = ...) -> None: ...
 
 class WorkerCallRequest(_message.Message):
     __slots__ = ("tool", "payload", "content_type", "session", "metadata")
