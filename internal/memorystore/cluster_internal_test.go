@@ -277,6 +277,16 @@ func TestDamagedChunkIsNeverCopied(t *testing.T) {
 	b.wantFiles(0, 0)
 }
 
+func TestDamagedFileOfAnotherSessionDoesNotCountAsACopy(t *testing.T) {
+	_, a, b, c := newNetwork(t)
+	c.setState(Down)
+	a.save("ann", dict("a", "b"))
+	b.damage("a")
+	a.save("bob", dict("a", "c"))
+	a.setState(Down)
+	b.wantMemory("bob", "a", "c")
+}
+
 func TestReadFetchesAndStoresWhatIsMissingOrDamaged(t *testing.T) {
 	_, a, b, c := newNetwork(t)
 	stored := a.save("ann", dict("a", "b", "c"))

@@ -20,7 +20,7 @@ func (s *Store) CheckRoom(ctx context.Context, of checkpoint.Row, node string) e
 
 // Send implements [checkpoint.Store].
 func (s *Store) Send(ctx context.Context, of checkpoint.Row, node string) error {
-	return s.askNextOwner(ctx, of, node, (*reader).put)
+	return s.askNextOwner(ctx, of, node, (*reader).putForNextOwner)
 }
 
 // askNextOwner makes a request about a row's checkpoint to the node that the session is to move to.
@@ -63,10 +63,12 @@ func (r *reader) beginPut(ctx context.Context, c call) error {
 	if err != nil {
 		return err
 	}
-	err = r.sendManifest(stream, c.progress)
+	err = r.sendManifest(stream, r.m.hash, c.progress)
 	if err != nil && !errors.Is(err, io.EOF) { // After io.EOF the node has ended the call, and Recv says why.
 		return err
 	}
 	_, err = stream.Recv()
 	return err
 }
+
+func (r *reader) putForNextOwner(ctx context.Context, c call) error { return r.put(ctx, c, r.m.hash) }

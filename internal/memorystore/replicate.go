@@ -63,7 +63,7 @@ func (s *Store) copyTo(ctx context.Context, h hash, of checkpoint.Row, targets [
 	}
 	defer r.close()
 	_, node, failed := firstAnswer(ctx, s.peers, targets, func(ctx context.Context, c call) (struct{}, error) {
-		return struct{}{}, r.put(ctx, c)
+		return struct{}{}, r.put(ctx, c, of.Manifest)
 	})
 	switch {
 	case node != "":
@@ -89,13 +89,13 @@ func noCopy(failed failures) error {
 	return e
 }
 
-// put sends the checkpoint to a node, and returns when it's on that node's disk.
-func (r *reader) put(ctx context.Context, c call) error {
+// put sends the checkpoint to a node, and returns when it's on that node's disk. base is the session's last checkpoint.
+func (r *reader) put(ctx context.Context, c call, base hash) error {
 	stream, err := c.Put(ctx)
 	if err != nil {
 		return err
 	}
-	err = r.send(ctx, stream, c.progress)
+	err = r.send(ctx, stream, base, c.progress)
 	if err != nil && !errors.Is(err, io.EOF) { // After io.EOF the node has ended the call, and Recv says why.
 		return err
 	}
@@ -109,8 +109,8 @@ func (r *reader) put(ctx context.Context, c call) error {
 	return nil
 }
 
-func (r *reader) send(ctx context.Context, stream snakepitv1.Memory_PutClient, progress func()) error {
-	if err := r.sendManifest(stream, progress); err != nil {
+func (r *reader) send(ctx context.Context, stream snakepitv1.Memory_PutClient, base hash, progress func()) error {
+	if err := r.sendManifest(stream, base, progress); err != nil {
 		return err
 	}
 	response, err := stream.Recv()
@@ -127,8 +127,8 @@ func (r *reader) send(ctx context.Context, stream snakepitv1.Memory_PutClient, p
 	})
 }
 
-func (r *reader) sendManifest(stream snakepitv1.Memory_PutClient, progress func()) error {
-	request := &snakepitv1.MemoryPutRequest{Manifest: r.m.hash[:], ManifestSize: uint32(len(r.m.encoded))} //nolint:gosec // it's at most maxManifest
+func (r *reader) sendManifest(stream snakepitv1.Memory_PutClient, base hash, progress func()) error {
+	request := &snakepitv1.MemoryPutRequest{Manifest: r.m.hash[:], Base: base[:], ManifestSize: uint32(len(r.m.encoded))} //nolint:gosec // it's at most maxManifest
 	for piece := range slices.Chunk(r.m.encoded, pieceSize) {
 		request.Data = piece
 		if err := stream.Send(request); err != nil {

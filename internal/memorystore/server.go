@@ -136,7 +136,11 @@ func (s *Store) takeCopy(ctx context.Context, stream snakepitv1.Memory_PutServer
 	if err != nil {
 		return err
 	}
-	return s.receiveChunks(ctx, stream, m)
+	var base *manifest
+	if name := first.GetBase(); len(name) == len(hash{}) {
+		base, _ = s.disk.readManifest(hash(name)) // without it every chunk is checked
+	}
+	return s.receiveChunks(ctx, stream, m, base)
 }
 
 func receiveManifest(stream snakepitv1.Memory_PutServer, first *snakepitv1.MemoryPutRequest) (*manifest, error) {
@@ -155,12 +159,15 @@ func receiveManifest(stream snakepitv1.Memory_PutServer, first *snakepitv1.Memor
 	return decodeFromNode(hash(first.GetManifest()), encoded)
 }
 
-func (s *Store) receiveChunks(ctx context.Context, stream snakepitv1.Memory_PutServer, m *manifest) error {
+func (s *Store) receiveChunks(ctx context.Context, stream snakepitv1.Memory_PutServer, m, base *manifest) error {
 	lacking, err := s.admit(ctx, m)
 	if err != nil {
 		return err
 	}
 	defer s.unpin(m.hash)
+	if s.findsDamage(toSend(m, base, nil)) {
+		lacking = s.lacking(m)
+	}
 	w := s.newWriter(m)
 	defer w.abort()
 	w.stageManifest()
@@ -177,4 +184,20 @@ func (s *Store) receiveChunks(ctx context.Context, stream snakepitv1.Memory_PutS
 		}
 	}
 	return w.commit()
+}
+
+// findsDamage reads those of some chunks that have a file, and marks the damaged ones. A file that
+// another session has left long ago must not count as the second copy of new data.
+func (s *Store) findsDamage(chunks []ref) (isFound bool) {
+	for _, chunk := range chunks {
+		if !s.disk.hasChunk(chunk) {
+			continue
+		}
+		b, err := s.readChunk(chunk)
+		if err == nil {
+			b.free()
+		}
+		isFound = isFound || err != nil
+	}
+	return isFound
 }

@@ -13,6 +13,10 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has 
 CASES = {
     "enums": (ENUMS, " and ".join(TRUE_OF_ENUMS)),
     "objects that need globals": (BUILT, " and ".join(TRUE_OF_BUILT)),
+    "a class whose module isn't imported": (
+        "import numpy\nrecords = numpy.recarray(1, dtype=[('a', 'i4')])",
+        "type(records) is numpy.recarray",
+    ),
     "slots": (
         "class Slim:\n    __slots__ = ('a',)\nslim = Slim(); slim.a = 1",
         "slim.a == 1 and not hasattr(slim, '__dict__')",

@@ -161,6 +161,18 @@ def test_array_of_a_subclass_keeps_its_attributes(tmp_path):
         assert host.run("[m['v'][0].unit, m['v'][0].tolist()]") == ["m", [0, 1, 2]]
 
 
+def test_class_whose_module_is_not_imported_comes_back_as_itself(tmp_path):
+    with after(tmp_path, "numpy.recarray(1, dtype=[('a', 'i4')])", SOURCE) as host:
+        assert host.run("type(m['v'][0]) is numpy.recarray") is True
+
+
+def test_mask_stays_hard(tmp_path):
+    value = "numpy.ma.array([1, 2], mask=[0, 1], hard_mask=True), numpy.ma.masked"
+    with after(tmp_path, value, SOURCE) as host:
+        assert host.run("[m['v'][0].hardmask, m['v'][0].tolist()]") == [True, [1, None]]
+        assert host.run("m['v'][1] is numpy.ma.masked") is True
+
+
 def test_function_of_sympy_is_made_in_its_own_way(tmp_path):
     pytest.importorskip("sympy")
     value = "__import__('sympy').Function('f')(1)"

@@ -29,7 +29,9 @@ type MemoryPutRequest struct {
 	// The manifest's size in bytes. Only the first request has it.
 	ManifestSize uint32 `protobuf:"varint,2,opt,name=manifest_size,json=manifestSize,proto3" json:"manifest_size,omitempty"`
 	// At most 1 MiB.
-	Data          []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	Data []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	// The hash of the session's last manifest, or empty. The node checks the other chunks that it has. Only the first request has it.
+	Base          []byte `protobuf:"bytes,4,opt,name=base,proto3" json:"base,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -81,6 +83,13 @@ func (x *MemoryPutRequest) GetManifestSize() uint32 {
 func (x *MemoryPutRequest) GetData() []byte {
 	if x != nil {
 		return x.Data
+	}
+	return nil
+}
+
+func (x *MemoryPutRequest) GetBase() []byte {
+	if x != nil {
+		return x.Base
 	}
 	return nil
 }
@@ -521,11 +530,12 @@ var File_snakepit_v1_memory_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_memory_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/memory.proto\x12\vsnakepit.v1\"g\n" +
+	"\x18snakepit/v1/memory.proto\x12\vsnakepit.v1\"{\n" +
 	"\x10MemoryPutRequest\x12\x1a\n" +
 	"\bmanifest\x18\x01 \x01(\fR\bmanifest\x12#\n" +
 	"\rmanifest_size\x18\x02 \x01(\rR\fmanifestSize\x12\x12\n" +
-	"\x04data\x18\x03 \x01(\fR\x04data\"+\n" +
+	"\x04data\x18\x03 \x01(\fR\x04data\x12\x12\n" +
+	"\x04base\x18\x04 \x01(\fR\x04base\"+\n" +
 	"\x11MemoryPutResponse\x12\x16\n" +
 	"\x06wanted\x18\x01 \x01(\fR\x06wanted\"O\n" +
 	"\x19MemoryReadManifestRequest\x12\x1a\n" +

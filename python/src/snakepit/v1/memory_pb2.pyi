@@ -5,14 +5,16 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class MemoryPutRequest(_message.Message):
-    __slots__ = ("manifest", "manifest_size", "data")
+    __slots__ = ("manifest", "manifest_size", "data", "base")
     MANIFEST_FIELD_NUMBER: _ClassVar[int]
     MANIFEST_SIZE_FIELD_NUMBER: _ClassVar[int]
     DATA_FIELD_NUMBER: _ClassVar[int]
+    BASE_FIELD_NUMBER: _ClassVar[int]
     manifest: bytes
     manifest_size: int
     data: bytes
-    def __init__(self, manifest: _Optional[bytes] = ..., manifest_size: _Optional[int] = ..., data: _Optional[bytes] = ...) -> None: ...
+    base: bytes
+    def __init__(self, manifest: _Optional[bytes] = ..., manifest_size: _Optional[int] = ..., data: _Optional[bytes] = ..., base: _Optional[bytes] = ...) -> None: ...
 
 class MemoryPutResponse(_message.Message):
     __slots__ = ("wanted",)

@@ -103,6 +103,8 @@ def _named_nan(value: float) -> _Call | None:
 def _reduce_class(pickler: object, kind: type, reduced: Any) -> Any:
     if not copies.is_copy(reduced):
         return reduced
+    if place := names.place_in_library(kind):
+        return moduleobjects.find, place
     copy = copies.correct_class(pickler, kind, reduced, [(namespace(), Namespace())])
     return classes.without_hooks(kind, copy)
 

@@ -119,6 +119,25 @@ def other_name_of(kind: type) -> tuple[str, str] | None:
     return _place_in_own_modules(kind) if name is None else (kind.__module__, name)
 
 
+def place_in_library(value: Any) -> tuple[str, str] | None:
+    """Finds where an installed package has a class or function that its ``__module__`` lacks.
+
+    ``numpy.recarray`` names the module ``numpy.rec``, which may not be imported yet.
+    """
+    package = str(value.__module__).partition(".")[0]
+    top = sys.modules.get(package)
+    if package == "__main__" or ownmodules.file_of(top) is None or ownmodules.is_own(package, top):
+        return None
+    if value.__name__ != value.__qualname__:  # it's local, or a member of a class
+        return None
+    for name in sorted(name for name in sys.modules.copy() if name.partition(".")[0] == package):
+        module = sys.modules.get(name)
+        has_it = type(module) is ModuleType and vars(module).get(value.__name__) is value
+        if has_it and not _is_private(name):
+            return name, value.__name__
+    return None
+
+
 def places_of_markers() -> dict[object, tuple[str, str]]:
     """Gives a module and a name for each plain ``object()`` that a new worker has there."""
     places: dict[object, tuple[str, str]] = {}

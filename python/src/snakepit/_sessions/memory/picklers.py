@@ -150,6 +150,8 @@ def _reduce_named(pickler: Any, value: Any) -> Any:
         return None if is_bound_now else (names.find, (*place, value.__name__))
     is_class = isinstance(value, type)
     other = names.other_name_of(value) if is_class else names.other_name_of_function(value)
+    if other is None and not is_bound_now:
+        other = names.place_in_library(value)
     if other is not None:
         return names.find, (*other, value.__name__)
     return _reduce_by_value(pickler, value) if is_bound_now else None

@@ -16,6 +16,9 @@ def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
     numpy = sys.modules.get("numpy")
     if not issubclass(kind, getattr(numpy, "ndarray", ())) or kind.__module__ == "numpy":
         return None
+    masked = getattr(sys.modules.get("numpy.ma.core"), "MaskedArray", None)
+    if masked is not None and kind.__reduce__ is masked.__reduce__:
+        return _reduce_masked
     methods = "__reduce__", "__reduce_ex__", "__setstate__"
     array = vars(numpy)["ndarray"]
     is_inherited = all(getattr(kind, name) is getattr(array, name) for name in methods)
@@ -45,6 +48,12 @@ def _reduce_array(array: Any) -> Any:
     if isinstance(array, sys.modules["numpy"].memmap):  # the copy maps no file
         own = {**own, **dict.fromkeys(("_mmap", "filename", "offset", "mode"))}
     return make, arguments, (state, own), None, None, fill_array
+
+
+def _reduce_masked(array: Any) -> Any:
+    """Adds that the mask is hard, which numpy leaves out."""
+    make, arguments, state = array.__reduce__()
+    return make, arguments, (state, {"_hardmask": array.hardmask}), None, None, fill_array
 
 
 def fill_array(array: Any, states: tuple[Any, dict[str, Any]]) -> None:
