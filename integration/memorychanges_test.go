@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -321,6 +322,45 @@ func TestSyncResultOfAKilledHostIsAnsweredOnlyWithItsCheckpoint(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNextHostRepeatsWhatSyncCallsWereAnswered(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	h := p.diaryHost(t, "pool_size=1", "session_durability=sync", "orphan_grace=1m")
+	named := func(session, id string) diarist {
+		return h.session(t, session, snakepit.CallID(id), snakepit.Timeout(20*time.Second))
+	}
+	hideLock := func(when string) {
+		t.Helper()
+		if err := named("bob", "lock").try("hide_lock", nil); errdefs.ReasonOf(err) != errdefs.InvalidResult {
+			t.Errorf("%s the call that can't be stored gives %v", when, err)
+		}
+	}
+	hideLock("at first")
+	named("ann", "closed").add(1)
+	if err := h.client.CloseSession(t.Context(), "ann"); err != nil {
+		t.Fatal(err)
+	}
+	named("ann", "earlier").add(2)
+	var calling sync.WaitGroup
+	long, end := named("ann", "long"), filepath.Join(p.dir, "end")
+	calling.Go(func() { _ = long.try("wait", map[string]any{"begun": filepath.Join(p.dir, "begun"), "until": end}) }) // It ends with its client.
+	p.awaitFile(t, "begun")
+	h.stop(t, syscall.SIGKILL)
+	_ = h.client.Close()
+	calling.Wait()
+	h.start(t)
+
+	named("ann", "closed").add(1)
+	named("ann", "earlier").add(2) // It doesn't wait for the long call.
+	if err := os.WriteFile(end, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	hideLock("after a crash")
+	defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", h.dataDir(), "-o", "json"))["pid"])
+	hideLock("after an upgrade")
+	h.session(t, "ann").want(2)
 }
 
 func TestMemoryThatCannotLeaveItsWorkerTakesItsSessionThere(t *testing.T) {

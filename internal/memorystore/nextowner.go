@@ -71,4 +71,5 @@ func (r *reader) beginPut(ctx context.Context, c call) error {
 	return err
 }
 
+// putForNextOwner names the checkpoint as its own base, since it's the session's last one.
 func (r *reader) putForNextOwner(ctx context.Context, c call) error { return r.put(ctx, c, r.m.hash) }

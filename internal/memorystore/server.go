@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -165,7 +166,7 @@ func (s *Store) receiveChunks(ctx context.Context, stream snakepitv1.Memory_PutS
 		return err
 	}
 	defer s.unpin(m.hash)
-	if s.findsDamage(toSend(m, base, nil)) {
+	if s.findsDamage(ctx, toSend(m, base, nil)) {
 		lacking = s.lacking(m)
 	}
 	w := s.newWriter(m)
@@ -188,8 +189,14 @@ func (s *Store) receiveChunks(ctx context.Context, stream snakepitv1.Memory_PutS
 
 // findsDamage reads those of some chunks that have a file, and marks the damaged ones. A file that
 // another session has left long ago must not count as the second copy of new data.
-func (s *Store) findsDamage(chunks []ref) (isFound bool) {
+func (s *Store) findsDamage(ctx context.Context, chunks []ref) (isFound bool) {
+	const limit = 5 * time.Second // The sender sees no progress meanwhile, and would give up.
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	for _, chunk := range chunks {
+		if ctx.Err() != nil {
+			break
+		}
 		if !s.disk.hasChunk(chunk) {
 			continue
 		}

@@ -1,5 +1,6 @@
 """The bounds of what a worker keeps for its next host. The integration tests resume real calls."""
 
+import time
 from datetime import timedelta
 
 import pytest
@@ -58,9 +59,11 @@ def test_call_is_listed_with_the_dict_that_may_alone_have_its_changes():
     for session in *stays, "plain":
         add(kept, session, keep=lane_pb2.KEEP_NAMED, session=session)
     add(kept, "unnamed", session="ann")
-    kept.note_lost_memory("ann", 1)
+    stays["bob"].stored_until = stays["eve"].stored_until = time.monotonic()
+    add(kept, "unstored", session="bob")
+    for session in "ann", "eve":
+        kept.note_dropped(session, stays.pop(session))
     stays["ann"] = Stay(4)
     add(kept, "later", session="ann")
-    del stays["eve"]  # after its checkpoint
-    listed = {call.id: call.stay for call in kept.attach(RESUMING).calls}
-    assert listed == {"ann": 1, "unnamed": 1, "later": 4, "bob": 2, "eve": 0, "plain": 0}
+    listed = {call.id: call.stay for call in kept.attach(RESUMING).calls if call.stay}
+    assert listed == {"ann": 1, "unnamed": 1, "unstored": 2, "later": 4}

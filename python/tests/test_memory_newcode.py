@@ -101,6 +101,7 @@ def test_records_with_hooks_of_their_own_come_back_through_them(tmp_path):
     ("added", "claim"),
     [
         ("fee: int = 3", "m['v'] == [Slim(1, 2, 3)]"),
+        ("tags: list = dataclasses.field(default_factory=list)", "m['v'] == [Slim(1, 2, [])]"),
         ("__setstate__ = lambda self, old: self.__init__(sum(old), 0)", "m['v'] == [Slim(3, 0)]"),
     ],
 )

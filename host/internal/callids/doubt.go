@@ -20,7 +20,7 @@ func (t *Table) keepOnceStored(doubt Doubt, keep func() bool) {
 		return
 	}
 	if doubt.Await(context.Background()) == nil {
-		keep() // A result that doesn't fit stays with its worker.
+		keep() // A result that doesn't fit stays with its entry.
 	}
 }
 

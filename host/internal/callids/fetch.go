@@ -24,7 +24,7 @@ const (
 // that worker. What doesn't come in time or doesn't fit stays with the worker.
 func (t *Table) collect(ctx context.Context, left leftCall) {
 	key := claims.KeyOf(left.ID)
-	if own := t.kept.Find(key); !keptresults.IsMissing(own) && own.GetError() == nil {
+	if own := t.kept.Find(key); !keptresults.IsMissing(own) && (own.GetError() == nil || isLaterVerdict(own, left)) {
 		return
 	}
 	kept, err := readEnded(ctx, left.Call, left.worker)
@@ -50,6 +50,12 @@ func (t *Table) collect(ctx context.Context, left leftCall) {
 	case !isOwnEnd || !keep():
 		t.addEnded(left) //nolint:contextcheck // a later reader fetches it
 	}
+}
+
+// isLaterVerdict reports whether an earlier host has failed a call after its tool had ended, as for its
+// checkpoint. The worker knows only the tool's result.
+func isLaterVerdict(own *keptresults.Result, left leftCall) bool {
+	return own.GetError().GetRan() && left.Run != 0 && own.GetRun() == left.Run
 }
 
 // readEnded returns what an ended call gave, and its error.

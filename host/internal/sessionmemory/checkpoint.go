@@ -88,6 +88,7 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	}
 	isSync := d.settings().Sync
 	has := d.beginCheckpoint(isSync)
+	d.saves++
 	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})
 	if err != nil {
 		d.failCheckpoint(errdefs.ReasonOf(err) == errdefs.PayloadTooLarge)
@@ -95,8 +96,11 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 		m.recordFailure(ctx, d, err)
 		return err
 	}
-	m.keeper.noteStored(d)
 	d.endCheckpoint(has, isSync, leftOut)
+	m.keeper.settleDoubt(d, refuseLeftOut(d))
+	if isSync && len(leftOut) == 0 {
+		m.keeper.confirm(ctx, d, w)
+	}
 	m.keeper.count.checkpoints.Add(1)
 	m.report(d, "keys of a session's memory can't be pickled, and would be lost with its worker", describeLeftOut(leftOut))
 	return nil

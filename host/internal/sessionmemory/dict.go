@@ -27,6 +27,7 @@ type dict struct {
 	// The session's lock guards these.
 	failedWrite  *failedWrite // nil: the last checkpoint was recorded
 	savedForMove []byte       // what the save hook has given for a move, until calls use the dict again
+	saves        uint64       // counts the checkpoints that this host has asked for
 	reported     string       // the last trouble that was logged
 
 	awaySince time.Time // when lookAt first found the session gone from this node; only lookAt uses it

@@ -22,7 +22,7 @@ type Doubt struct {
 
 	settling sync.Once
 	settled  chan struct{}
-	isStored bool // set before settled is closed
+	err      error // set before settled is closed; nil: a checkpoint has the calls
 }
 
 type doubtKey struct {
@@ -67,10 +67,7 @@ func (d *Doubt) Await(ctx context.Context) error {
 			return outcome.HasBegun(errdefs.Ended(ctx, "while the checkpoint of the session's memory was awaited"))
 		}
 	}
-	if !d.isStored {
-		return errLacksCall()
-	}
-	return nil
+	return d.err
 }
 
 func (d *Doubt) isBeingSaved() bool {
@@ -78,7 +75,7 @@ func (d *Doubt) isBeingSaved() bool {
 	return live != nil && live.stay == d.key.stay && !live.isFailing()
 }
 
-// watch settles the doubt by the session's record, unless noteStored does so first.
+// watch settles the doubt by the session's record, unless settleDoubt does so first.
 func (d *Doubt) watch(ctx context.Context, w driver.Worker) {
 	k := d.keeper
 	for k.Registry.Consistent(ctx) != nil { // A node that has just started may have an older record.
@@ -89,36 +86,34 @@ func (d *Doubt) watch(ctx context.Context, w driver.Worker) {
 	for !pool.IsDone(d.settled) {
 		row, _ := k.Registry.Row(d.key.id)
 		switch {
-		case !row.Exists(), row.Stay == d.key.stay && row.Asleep:
-			d.settle(inCheckpoint)
+		case !row.Exists(), row.Stay == d.key.stay && row.Asleep && row.LeftOut == 0:
+			d.settle(nil)
 		case row.Stay != d.key.stay, pool.IsDone(w.Done()):
-			m, err := k.lock(ctx, d.key.id) // A last checkpoint may be about to call noteStored.
+			m, err := k.lock(ctx, d.key.id) // A last checkpoint may be about to call settleDoubt.
 			if err != nil {
 				return
 			}
 			m.unlock()
-			d.settle(!inCheckpoint)
+			d.settle(errLacksCall())
 		case !pool.Sleep(ctx, lookEvery):
 			return
 		}
 	}
 }
 
-const inCheckpoint = true
-
-func (d *Doubt) settle(isStored bool) {
+func (d *Doubt) settle(err error) {
 	d.settling.Do(func() {
 		d.keeper.doubts.Delete(d.key)
-		d.isStored = isStored
+		d.err = err
 		close(d.settled)
 	})
 }
 
-// noteStored says that a checkpoint has all the calls that earlier hosts have run on a dict.
-func (k *Keeper) noteStored(d *dict) {
+// settleDoubt is called after each checkpoint of a dict. err is what the calls before that checkpoint fail with.
+func (k *Keeper) settleDoubt(d *dict, err error) {
 	found, _ := k.doubts.Load(doubtKey{d.id, d.stay})
 	if doubt, ok := found.(*Doubt); ok {
-		doubt.settle(inCheckpoint)
+		doubt.settle(err)
 	}
 }
 

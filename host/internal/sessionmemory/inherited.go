@@ -19,9 +19,7 @@ func (m *memory) inherit(s *session.Entry, row checkpoint.Row) {
 		return
 	}
 	d := newDict(s, member, row.Record)
-	if row.Asleep {
-		m.keeper.noteStored(d)
-	} else {
+	if !row.Asleep {
 		d.markInherited()
 	}
 	if row.LeftOut > 0 {

@@ -47,7 +47,7 @@ func (k *Keeper) dropOffer(ctx context.Context, o offer) {
 	case k.mayClaim(o):
 		k.noteOffer(o)
 	default:
-		drop(ctx, w, dictRequest{Session: o.id, Stay: o.stay})
+		drop(ctx, w, o.id, o.stay)
 	}
 }
 
@@ -70,7 +70,7 @@ func (k *Keeper) Reattached(w driver.Worker) {
 		for id, stay := range stays {
 			row, _ := k.Registry.Row(id)
 			if d := k.dictOf(id); (d == nil || d.stay != stay) && (row.Stay != stay || k.Sessions.Find(id) == nil) {
-				drop(k.life, w, dictRequest{Session: id, Stay: stay, IsStored: !row.Exists() || (row.Stay == stay && row.Asleep)})
+				drop(k.life, w, id, stay)
 			}
 		}
 	})

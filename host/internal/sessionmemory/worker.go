@@ -20,9 +20,10 @@ const (
 	HoldTool = "snakepit.memory.hold"
 	LoadHook = "snakepit.memory.load"
 
-	saveTool = "snakepit.memory.save"
-	dropTool = "snakepit.memory.drop"
-	listTool = "snakepit.memory.list"
+	saveTool    = "snakepit.memory.save"
+	confirmTool = "snakepit.memory.confirm"
+	dropTool    = "snakepit.memory.drop"
+	listTool    = "snakepit.memory.list"
 )
 
 // dropWait bounds the wait for a worker to drop a dict. A tool that holds the interpreter's lock delays that.
@@ -36,15 +37,14 @@ func hasEnded(m *pool.Member) bool {
 	return !m.Pool().Alive(m) && m.Worker() == nil // It may have become ready, and begun to drain, meanwhile.
 }
 
-// dictRequest is the argument of saveTool and dropTool.
+// dictRequest is the argument of saveTool, confirmTool and dropTool.
 type dictRequest struct {
 	Session driver.SessionID `msgpack:"session"`
 	Stay    uint64           `msgpack:"stay"`
 	Socket  string           `msgpack:"socket,omitempty"`
 	Ticket  []byte           `msgpack:"ticket,omitempty"`
 	Saved   []byte           `msgpack:"saved"`
-	// IsStored says that no call's change is lost with the dict.
-	IsStored bool `msgpack:"is_stored,omitempty"`
+	Number  uint64           `msgpack:"number,omitempty"`
 }
 
 // worker waits until the dict's worker takes requests.
@@ -68,11 +68,20 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	if saved == nil {
 		saved = d.entry.Load().Saved()
 	}
-	_, err := ask(ctx, w, saveTool, dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved})
+	_, err := ask(ctx, w, saveTool, dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves})
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.isMissing.Store(true)
 	}
 	return err
+}
+
+// confirm tells the worker that the dict's last checkpoint is recorded, and doesn't wait for its answer. If
+// that fails, a later host only doubts more results than it must.
+func (k *Keeper) confirm(ctx context.Context, d *dict, w driver.Worker) {
+	run, err := start(ctx, w, confirmTool, dictRequest{Session: d.id, Stay: d.stay, Number: d.saves})
+	if err == nil {
+		k.Go(func() { _, _ = callread.Result(k.life, run, nil) })
+	}
 }
 
 // awaitEnd waits a moment for the end of a worker whose lane has broken.
@@ -89,14 +98,14 @@ func (d *dict) awaitEnd(ctx context.Context) {
 // drop has the dict's worker forget it.
 func (d *dict) drop(ctx context.Context) {
 	if w := d.member.Worker(); w != nil && !d.isLost() {
-		drop(ctx, w, dictRequest{Session: d.id, Stay: d.stay, IsStored: d.isClean()})
+		drop(ctx, w, d.id, d.stay)
 	}
 }
 
 // drop has a worker forget a dict. A failure only costs that worker memory: no record names the dict, so no
 // call gets it. The request isn't cancelled, so that a worker which is slow still gets it.
-func drop(ctx context.Context, w driver.Worker, r dictRequest) {
-	run, err := start(context.WithoutCancel(ctx), w, dropTool, r)
+func drop(ctx context.Context, w driver.Worker, id driver.SessionID, stay uint64) {
+	run, err := start(context.WithoutCancel(ctx), w, dropTool, dictRequest{Session: id, Stay: stay})
 	if err != nil {
 		return
 	}

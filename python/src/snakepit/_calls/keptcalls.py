@@ -201,6 +201,8 @@ class KeptCalls:
 
     def _listed(self, record: Record, left: float) -> worker_pb2.KeptCall:
         stay = self._stays.get(record.session)
+        if stay is not None and 0 < record.ended < stay.stored_until:
+            stay = None
         return worker_pb2.KeptCall(
             id=record.id,
             tool=record.tool,
@@ -214,8 +216,8 @@ class KeptCalls:
             stay=record.lost_stay or (0 if stay is None else stay.number),
         )
 
-    def note_lost_memory(self, session: str, stay: int) -> None:
-        """Marks a session's ended calls, whose changes may leave the worker with its dict."""
+    def note_dropped(self, session: str, stay: Stay) -> None:
+        """Marks the ended calls whose changes may leave the worker with a session's dict."""
         with self._lock:
             for records in (
                 self._sent.records,
@@ -223,8 +225,8 @@ class KeptCalls:
                 self._named.by_id.values(),
             ):
                 for record in records:
-                    if record.session == session and not record.lost_stay:
-                        record.lost_stay = stay
+                    if record.session == session and record.ended >= stay.stored_until:
+                        record.lost_stay = stay.number
 
     def resume(self, call_id: str, link: Link) -> Call | None:
         """Sends what a call has given, and what it still gives, to another link."""

@@ -110,17 +110,13 @@ class Memories:
             raise errors.CallCancelledError(text, hint="use it during its calls")
         return call.last_stay or self._open_in_turn(call)
 
-    def drop(self, session: str, number: int, *, is_stored: bool = False) -> None:
-        """Forgets a dict, and leaves its items to a call that is being stopped.
-
-        is_stored says that a checkpoint has all that calls have done to it.
-        """
+    def drop(self, session: str, number: int) -> None:
+        """Forgets a dict, and leaves its items to a call that is being stopped."""
         with self._lock:
             stay = self.stays.get(session)
             if stay is None or stay.number != number:
                 return
-            if not is_stored:
-                self._kept.note_lost_memory(session, number)
+            self._kept.note_dropped(session, stay)
             del self.stays[session]
         size = stay.size if stay.memory else 0
         del stay

@@ -1,4 +1,4 @@
-"""The host's requests to save and to drop a session's memory. They need no slot."""
+"""The host's requests to save, to confirm and to drop a session's memory. They need no slot."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class _Arguments(msgspec.Struct):
     socket: str = ""
     ticket: bytes = b""
     saved: bytes | None = None
-    is_stored: bool = False
+    number: int = 0
 
 
 class MemoryRequests:
@@ -54,6 +54,10 @@ class MemoryRequests:
         except (errors.Error, msgspec.ValidationError) as e:
             link.end(b"", errors.InvalidArgumentsError(f"{request.tool}: {e}"))
             return None
+        if request.tool == memorytools.CONFIRM:  # at once, so that no drop overtakes it
+            self._confirm(arguments)
+            link.end(b"", None)
+            return None
         call = link.call = Call(request, self._memories.load_tool, link, strict=True)
         is_save = request.tool == memorytools.SAVE
         queue, work = (self._saves, self._save) if is_save else (self._drops, self._drop)
@@ -67,6 +71,7 @@ class MemoryRequests:
         if stay is None or stay.number != arguments.stay:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
+        stay.last_save = arguments.number, time.monotonic()
         saved = arguments.saved
         stay.newly_saved = None if saved is None else Saved(arguments.session, saved)
         with Connection(partial(_check, call)) as store:
@@ -76,8 +81,15 @@ class MemoryRequests:
             else:
                 self._memories.keeper.save_memory(store)
 
+    def _confirm(self, arguments: _Arguments) -> None:
+        stay = self._memories.stays.get(arguments.session)
+        if stay is not None and stay.number == arguments.stay:
+            number, began = stay.last_save
+            if number == arguments.number:
+                stay.stored_until = began
+
     def _drop(self, _call: Call, arguments: _Arguments) -> None:
-        self._memories.drop(arguments.session, arguments.stay, is_stored=arguments.is_stored)
+        self._memories.drop(arguments.session, arguments.stay)
 
 
 def _check(call: Call) -> None:

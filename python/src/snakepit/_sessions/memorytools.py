@@ -9,5 +9,6 @@ HOLD: Final = "snakepit.memory.hold"
 # A host calls these.
 LOAD: Final = "snakepit.memory.load"
 SAVE: Final = "snakepit.memory.save"
+CONFIRM: Final = "snakepit.memory.confirm"
 DROP: Final = "snakepit.memory.drop"
 LIST: Final = "snakepit.memory.list"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -42,6 +43,10 @@ class Stay:
     """What that folder holds, while a checkpoint is taken."""
     calls_await_files: bool = False
     """A call has changed a large file during the last checkpoint, so the next holds calls up."""
+    last_save: tuple[int, float] = (0, 0.0)
+    """The host's number for its last checkpoint, and when that began on the monotonic clock."""
+    stored_until: float = field(default_factory=time.monotonic)
+    """A call that has ended before this time has left no change that only the dict has."""
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def take_loss(self) -> MemoryLoss | None:

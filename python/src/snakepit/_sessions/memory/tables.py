@@ -17,12 +17,14 @@ def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
     if not issubclass(kind, getattr(numpy, "ndarray", ())) or kind.__module__ == "numpy":
         return None
     masked = getattr(sys.modules.get("numpy.ma.core"), "MaskedArray", None)
-    if masked is not None and kind.__reduce__ is masked.__reduce__:
+    if masked is not None and _pickles_like(kind, masked):
         return _reduce_masked
+    return _reduce_array if _pickles_like(kind, vars(numpy)["ndarray"]) else None
+
+
+def _pickles_like(kind: type, base: type) -> bool:
     methods = "__reduce__", "__reduce_ex__", "__setstate__"
-    array = vars(numpy)["ndarray"]
-    is_inherited = all(getattr(kind, name) is getattr(array, name) for name in methods)
-    return _reduce_array if is_inherited else None
+    return all(getattr(kind, name) is getattr(base, name) for name in methods)
 
 
 def reduce_frame(frame: Any) -> Any:
