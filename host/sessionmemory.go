@@ -62,6 +62,9 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 	if !turn.MemoryDue() {
 		return nil, nil
 	}
+	if err := c.host.memory.CheckLoad(turn.Entry()); err != nil {
+		return nil, err
+	}
 	if err := c.host.memory.AwaitMove(ctx, turn.Entry(), g); err != nil {
 		return nil, err
 	}
@@ -74,13 +77,14 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 		return nil, c.notStarted(ctx, g, err)
 	}
 	_, err = callread.Result(ctx, run, nil)
+	g.NoteCrash(err)
+	err = c.host.memory.LoadEnded(turn.Entry(), g, err)
 	if err == nil || errdefs.ReasonOf(err) == errdefs.ToolNotFound { // That worker's SDK has no memory, so its tools use none.
 		return nil, nil
 	}
 	if ctx.Err() != nil {
 		err = errdefs.Ended(ctx, "while its session's memory was loaded, which goes on")
 	}
-	g.NoteCrash(err)
 	err = hookFailed(hook.Name, g.Pool(), g.Member(), err)
 	if pool.IsDone(run.Done()) {
 		return nil, c.followMemory(ctx, turn, g, err)

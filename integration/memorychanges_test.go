@@ -93,6 +93,31 @@ func TestCheckpointThatNewCodeCannotLoadIsKeptForItsMigration(t *testing.T) {
 	d.want(1, 2)
 }
 
+func TestCheckpointThatKillsWorkersIsNamedAndLeavesThePoolAlone(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "hooked.py")
+	c := dial(t, p.serve(t, adapter, "--workers", "1"))
+	ann, bob := diarist{t: t, client: c, session: "ann"}, diarist{t: t, client: c, session: "bob"}
+	ann.add(1)
+	change := func(pairs ...string) {
+		rewrite(t, adapter, pairs...)
+		if err := c.Reload(t.Context(), "", nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	change("class Entry:\n", "class Entry:\n    __setstate__ = lambda *_: os._exit(7)\n")
+	for range 6 {
+		if err := ann.try("read", nil); err == nil || !strings.Contains(err.Error(), "in a row have died while they loaded it") || errdefs.MayHaveRun(err) {
+			t.Fatalf("the call gives %v", err)
+		}
+	}
+	bob.add(2)
+	change("__setstate__ = ", "unused = ")
+	ann.want(1)
+	bob.want(2)
+}
+
 func TestSessionsSleepBeforeTheirWorkerReachesMaxMemory(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)

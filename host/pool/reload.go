@@ -184,3 +184,6 @@ func (r *reload) stop(err error) {
 		r.err = err
 	}
 }
+
+// Reloads counts the reloads that have begun.
+func (p *Pool) Reloads() uint64 { return p.generation.Load() }

@@ -223,6 +223,7 @@ def test_what_a_copy_would_change_is_refused(tmp_path):
         "interned()": "a special method of",
         "plugin('ann')": "can't import the module plugin",
         "types.ModuleType('user')": "can't import the module user",
+        "__import__('tempfile').TemporaryDirectory()": "without its files",
         "[memoryview(b'a')]": "memoryview",
     }
     with worker_after(None, tmp_path, SOURCE) as host:

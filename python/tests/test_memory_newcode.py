@@ -48,6 +48,12 @@ class Money(collections.namedtuple("Money", "cents")):
         return super().__new__(cls, round(amount * 100))
     def __getnewargs__(self):
         return (self.cents / 100,)
+class Widths(collections.defaultdict):
+    def __init__(self, sheet):
+        super().__init__(list)
+        self.sheet = sheet
+class Votes(collections.Counter):
+    pass
 class One(tuple):
     _fields = ("x",)
 
@@ -165,6 +171,13 @@ def test_array_of_a_subclass_keeps_its_attributes(tmp_path):
 def test_class_whose_module_is_not_imported_comes_back_as_itself(tmp_path):
     with after(tmp_path, "numpy.recarray(1, dtype=[('a', 'i4')])", SOURCE) as host:
         assert host.run("type(m['v'][0]) is numpy.recarray") is True
+
+
+def test_dicts_of_subclasses_keep_their_attributes(tmp_path):
+    values = "(w := Widths('s'))['a'].append(1) or w, setattr(v := Votes('aa'), 'poll', 2) or v"
+    with after(tmp_path, values, SOURCE) as host:
+        assert host.run("[m['v'][0].sheet, m['v'][0]['b'], m['v'][1].poll]") == ["s", [], 2]
+        assert host.run("m['v'] == [{'a': [1], 'b': []}, {'a': 2}]") is True
 
 
 def test_mask_stays_hard(tmp_path):

@@ -8,6 +8,7 @@ import pytest
 
 OF_MEMORY = {
     "copies": {"make_class": 3, "make_function": 4, "fill_function": 2},
+    "dicts": {"fill_dict": 2},
     "enums": {"make_enum": 6, "fill_members": 2, "fill_enum": 2},
     "exceptions": {
         "make": 1,
@@ -28,6 +29,7 @@ OF_MEMORY = {
         "make_struct": 2,
         "fill_dataclass": 2,
     },
+    "shapes": {"check": 2},
     "tables": {"fill_array": 2},
     "wrappers": {"make_cache": 2, "make_dispatcher": 0, "fill_dispatcher": 2, "make_descriptor": 2},
 }

@@ -59,6 +59,8 @@ type Keeper struct {
 	doubts   sync.Map         // doubtKey to each *Doubt that isn't settled
 	count    counters
 
+	loadCrashes sync.Map // *session.Entry to *loadCrashes
+
 	isHurried atomic.Bool // the cluster's majority is ending, so each idle session goes to sleep at once
 
 	life context.Context //nolint:containedctx // bounds the checkpoints that calls begin; it ends with Run

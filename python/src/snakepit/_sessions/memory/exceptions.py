@@ -43,6 +43,8 @@ def reducer_of(kind: type[BaseException]) -> Callable[[Any], Any]:
 
 def make(kind: Any) -> Any:
     """Makes an empty exception."""
+    if not issubclass(kind, BaseException):  # a migration has chosen another kind of class
+        return kind.__new__(kind)
     return native.base_of(kind).__new__(kind)
 
 
@@ -56,6 +58,8 @@ def fill(exception: Any, state: _State) -> None:
     arguments, fields, attributes = state
     if isinstance(exception, BaseException):  # a migration may have chosen another kind of class
         _ARGS.__set__(exception, arguments)
+    else:
+        vars(exception)["args"] = arguments
     _set_fields(exception, fields)
     vars(exception).update(attributes)
 

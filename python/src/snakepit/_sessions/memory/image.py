@@ -12,6 +12,7 @@ from typing_extensions import override
 
 from snakepit._sessions.memory import ofworker
 from snakepit._sessions.memory.layout import Saved
+from snakepit._sessions.memory.renaming import Renaming
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -53,7 +54,7 @@ class Image:
         copies = [allocate(len(buffer)) for buffer in self._buffers]
         for copy, buffer in zip(copies, self._buffers, strict=True):
             copy[:] = buffer
-        unpickler = _Renaming(_View(self._pickle), buffers=map(pickle.PickleBuffer, copies))
+        unpickler = Renaming(_View(self._pickle), buffers=map(pickle.PickleBuffer, copies))
         unpickler.renamed = renamed
         return self._load(unpickler)
 
@@ -75,23 +76,6 @@ class Image:
             start, shift = end + size, shift + size
         yield self._pickle[start:]
         yield from payloads
-
-
-class _Renaming(ofworker.Unpickler):
-    renamed: Mapping[str, object]
-
-    @override
-    def find_class(self, module: str, name: str, /) -> Any:
-        if f"{module}.{name}" in self.renamed:
-            return self.renamed[f"{module}.{name}"]
-        moved = self.renamed.get(module, module)
-        return super().find_class(getattr(moved, "__name__", str(moved)), name)
-
-    @override
-    def find(self, module: str, name: str, own_name: str) -> Any:
-        if f"{module}.{name}" in self.renamed:
-            return self.renamed[f"{module}.{name}"]
-        return super().find(module, name, own_name)
 
 
 class _View(io.RawIOBase):

@@ -1,7 +1,8 @@
 """The layout of a checkpoint, which says what its chunks are.
 
 A checkpoint is one pickle of protocol 5 with its out-of-band buffers. The pickle holds a pair: an
-empty Memory, which values may refer to, and a plain dict with the items.
+empty Memory, which values may refer to, and a plain dict with the items. The shapes of the
+objects' classes follow them.
 
 The chunks are cut from these parts, in this order, and each part begins a new chunk:
 

@@ -17,18 +17,20 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol
 
 from snakepit._sessions.memory import (
     copies,
+    dicts,
     exceptions,
     methods,
     modules,
     names,
     ofworker,
     records,
+    shapes,
     tables,
     wrappers,
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
 _SHORTAGES: Final = (errno.ENOMEM, errno.EMFILE, errno.ENFILE, errno.ENOSPC, errno.EAGAIN)
 # How the containers of the standard library say that another thread has changed them.
@@ -59,10 +61,20 @@ class Sink(Protocol):
 class _Reducers(dict[type, Any]):
     """A pickler's dispatch table. It looks at each further class once."""
 
+    def __init__(self, known: Mapping[type, Any]) -> None:
+        super().__init__(known)
+        self.found: list[type] = []
+        """The further classes that the present pickle has objects of."""
+
+    def forget_found(self) -> None:
+        while self.found:
+            del self[self.found.pop()]
+
     def __missing__(self, kind: type) -> Any:
         if issubclass(kind, type):  # the pickler names classes itself
             raise KeyError(kind)
         self[kind] = _reducer_of(kind)
+        self.found.append(kind)
         return self[kind]
 
 
@@ -73,15 +85,21 @@ def _reducer_of(kind: type) -> Callable[[Any], Any]:
         return ofworker.reduce_adapter
     if kind in weakref.ProxyTypes:
         return _refuse_proxy
+    if issubclass(kind, getattr(sys.modules.get("tempfile"), "TemporaryDirectory", ())):
+        return _refuse_folder
     if issubclass(kind, wrappers.DESCRIPTORS):
         return wrappers.reduce_descriptor
     if issubclass(kind, BaseException):
         return exceptions.reducer_of(kind)
-    return tables.reducer_of(kind) or records.reducer_of(kind) or _REDUCE
+    return tables.reducer_of(kind) or records.reducer_of(kind) or dicts.reducer_of(kind) or _REDUCE
 
 
 def _refuse_proxy(_proxy: object) -> NoReturn:
     raise pickle.PicklingError("a weakref.proxy would come back as a copy of its object")
+
+
+def _refuse_folder(_folder: object) -> NoReturn:
+    raise pickle.PicklingError("a TemporaryDirectory would come back without its files")
 
 
 @functools.cache
@@ -171,7 +189,9 @@ def _reduce_by_value(pickler: Any, value: Any) -> Any:
     return pickler._dynamic_function_reduce(value)  # noqa: SLF001
 
 
-def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink], None]:
+def dumper(
+    memory: dict[Any, Any], base: Any, *, with_shapes: bool = False
+) -> Callable[[dict[Any, Any], Sink], None]:
     """Makes a function that pickles some items of a memory with a class of picklers."""
     reducers = _Reducers(copyreg.dispatch_table)
     if _cloudpickler() is not None:
@@ -188,7 +208,9 @@ def dumper(memory: dict[Any, Any], base: Any) -> Callable[[dict[Any, Any], Sink]
     def dump(items: dict[Any, Any], sink: Sink) -> None:
         pickler = base(sink, protocol=5, buffer_callback=sink.take_buffer)
         _set_reducers(pickler, reducers)
-        pickler.dump((memory, items))
+        reducers.forget_found()
+        pair = memory, items
+        pickler.dump(shapes.Checked(pair, reducers.found) if with_shapes else pair)
 
     return dump
 

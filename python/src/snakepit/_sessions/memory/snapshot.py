@@ -86,7 +86,7 @@ def take(stay: Stay, check: Callable[[], None], budget: float | None = None) -> 
         OverBudget: it takes longer.
         Exception: a failure that no key is at fault for.
     """
-    dump = picklers.dumper(stay.memory, picklers.pickler_class())
+    dump = picklers.dumper(stay.memory, picklers.pickler_class(), with_shapes=True)
     end = None if budget is None else time.thread_time() + budget
     items = dict(stay.memory)
     left_out: list[LeftOut] = []
