@@ -180,6 +180,20 @@ def test_dicts_of_subclasses_keep_their_attributes(tmp_path):
         assert host.run("m['v'] == [{'a': [1], 'b': []}, {'a': 2}]") is True
 
 
+def test_path_follows_the_folder_of_its_session(tmp_path):
+    def in_folder(last, name):
+        (tmp_path / name).mkdir()
+        own = {"SNAKEPIT_WORKER_FOLDER": str(tmp_path / name), "SNAKEPIT_WORKER_PER_SESSION": "1"}
+        return worker_after(last, tmp_path, SOURCE, **own)
+
+    with in_folder(None, "one") as first:
+        first.run(f"m.update(top=__import__('pathlib').Path({str(tmp_path)!r}))")
+        first.run("m.update(file=m['top'] / 'one' / 'f')")
+        assert first.save().left_out == {}
+    with in_folder(first, "two") as second:
+        assert second.run("list(map(str, m.values()))") == [str(tmp_path), f"{tmp_path}/two/f"]
+
+
 def test_mask_stays_hard(tmp_path):
     value = "numpy.ma.array([1, 2], mask=[0, 1], hard_mask=True), numpy.ma.masked"
     with after(tmp_path, value, SOURCE) as host:

@@ -5,8 +5,8 @@ import pytest
 from test_memory_restores import worker_after
 
 SOURCE = """
-import dataclasses, types
-import pydantic
+import dataclasses, types, typing
+import attrs, pydantic
 from snakepit import Adapter, Context, tool
 
 {account}
@@ -30,6 +30,11 @@ class Account(Exception):
         super().__init__(owner)
         self.balance = balance
 """
+ATTRS = "@attrs.define\nclass Account:" + FIELDS
+SLIM = PLAIN.replace("dataclass\n", "dataclass(slots=True)\n")
+FIELDS_ERROR = PLAIN.replace("Account:", "Account(Exception):")
+BARE = "class Account:\n    def __init__(self, **given): vars(self).update(given)"
+AS_ITSELF = "renamed={__name__ + '.Account': Account}"
 AS_NAMESPACE = "renamed={__name__ + '.Account': types.SimpleNamespace}"
 
 
@@ -51,12 +56,51 @@ def changed(tmp_path, old, new, load=None):
         (MODEL, PLAIN, "was a pydantic model"),
         (PLAIN, PLAIN.replace("balance", "cents"), "lost the field balance and gained cents"),
         (MODEL, MODEL.replace("balance", "cents"), "lost the field balance and gained cents"),
+        (FIELDS_ERROR, FIELDS_ERROR.replace("balance", "cents"), "lost the field balance"),
+        (BARE, PLAIN.replace("balance", "cents"), "lost the field balance"),
+        (PLAIN, "class Account(typing.TypedDict):\n    owner: str", "a subclass of dict now"),
+        (MODEL, MODEL + "\n    fee: int", "the field fee, which has no default"),
     ],
-    ids=["frozen", "to model", "from model", "renamed", "renamed in a model"],
+    ids=lambda text: text[-24:],
 )
 def test_change_that_would_give_wrong_values_is_an_error(tmp_path, old, new, cause):
     with changed(tmp_path, old, new) as host:
         assert cause in host.run("m")
+
+
+def test_hook_for_another_class_accepts_no_renamed_field(tmp_path):
+    other = "renamed={'gone.Turn': types.SimpleNamespace}"
+    with changed(tmp_path, PLAIN, PLAIN.replace("balance", "cents"), other) as host:
+        assert "lost the field balance" in host.run("m")
+
+
+@pytest.mark.parametrize(
+    ("old", "default"),
+    [
+        (MODEL, "[]"),
+        (PLAIN, "dataclasses.field(default_factory=list)"),
+        (SLIM, "dataclasses.field(default_factory=list)"),
+        (ATTRS, "attrs.Factory(list)"),
+    ],
+    ids=["model", "dataclass", "slots", "attrs"],
+)
+def test_new_field_gets_its_default(tmp_path, old, default):
+    with changed(tmp_path, old, f"{old}\n    tags: list = {default}") as host:
+        assert host.run("m['v'].tags == [] and m['v'] == Account(owner='ann', balance=100)") is True
+
+
+def test_class_of_an_installed_package_is_checked_too(tmp_path):
+    package = tmp_path / "site-packages"
+    package.mkdir()
+    source = SOURCE.format(account="from acme import Account", hook="")
+    source = f"import sys; sys.path.append({str(package)!r})" + source
+    (package / "acme.py").write_text("import dataclasses\n" + PLAIN)
+    with worker_after(None, tmp_path, source) as first:
+        first.run("m.update(v=Account('ann', 100))")
+        assert first.save().left_out == {}
+    (package / "acme.py").write_text("import dataclasses\n" + FROZEN)
+    with worker_after(first, tmp_path, source) as second:
+        assert "is a frozen dataclass with slots now" in second.run("m")
 
 
 @pytest.mark.parametrize(
@@ -65,7 +109,7 @@ def test_change_that_would_give_wrong_values_is_an_error(tmp_path, old, new, cau
         (FROZEN, PLAIN, None),
         (PLAIN, PLAIN + "\n    fee: int = 1", None),
         (PLAIN + "\n    fee: int = 1", PLAIN, None),
-        (PLAIN, PLAIN.replace("balance", "cents"), ""),
+        (PLAIN, PLAIN.replace("balance", "cents"), AS_ITSELF),
         (PLAIN, MODEL, AS_NAMESPACE),
         (MODEL, PLAIN, AS_NAMESPACE),
         (FROZEN, "", AS_NAMESPACE),

@@ -21,7 +21,7 @@ OF_MEMORY = {
     "modules": {"load": 2},
     "names": {"find": 3},
     "needs": {"bind": 2},
-    "ofworker": {"find_adapter": 0, "find_marker": 2},
+    "ofworker": {"find_adapter": 0, "find_marker": 2, "find_path": 2},
     "records": {
         "find_member": 3,
         "make_flags": 3,

@@ -11,6 +11,8 @@ type Doubt interface {
 	Await(context.Context) error
 	// Settled is closed when the answer of Await can't change any more.
 	Settled() <-chan struct{}
+	// Err is that answer, once Settled is closed.
+	Err() error
 }
 
 func (t *Table) keepOnceStored(doubt Doubt, keep func() bool) {
@@ -19,17 +21,17 @@ func (t *Table) keepOnceStored(doubt Doubt, keep func() bool) {
 	case <-t.engine.Stopping:
 		return
 	}
-	if doubt.Await(context.Background()) == nil {
+	if doubt.Err() == nil {
 		keep() // A result that doesn't fit stays with its entry.
 	}
 }
 
 // unlessDoubted takes the end of an earlier host's call, and holds a success back until its doubt is gone.
-func (t *Table) unlessDoubted(left leftCall, result []byte, err error) ([]byte, error) {
+func (t *Table) unlessDoubted(ctx context.Context, left leftCall, result []byte, err error) ([]byte, error) {
 	if err != nil || left.doubt == nil {
 		return result, err
 	}
-	ctx, cancel := t.engine.UntilStopping(context.Background())
+	ctx, cancel := t.engine.UntilStopping(context.WithoutCancel(ctx))
 	defer cancel()
 	if err := left.doubt.Await(ctx); err != nil {
 		return nil, err

@@ -45,8 +45,8 @@ func (t *Table) collect(ctx context.Context, left leftCall) {
 	switch {
 	case isOwnEnd && err == nil && left.doubt != nil: // Other nodes, the disk and the next host take a kept result for final.
 		left.Call, left.collected = whole, kept
-		t.addEnded(left)                                           //nolint:contextcheck // a later reader fetches it
-		t.engine.Go(func() { t.keepOnceStored(left.doubt, keep) }) //nolint:contextcheck // it outlasts the reattaching
+		t.addEnded(left) //nolint:contextcheck // a later reader fetches it
+		t.engine.Go(func() { t.keepOnceStored(left.doubt, keep) })
 	case !isOwnEnd || !keep():
 		t.addEnded(left) //nolint:contextcheck // a later reader fetches it
 	}
@@ -109,7 +109,7 @@ func (t *Table) fetch(left leftCall, e *results.Entry) {
 	}
 	defer run.Cancel(context.Canceled)
 	result, err := t.record(ctx, e, begunRun{run}.Recv)
-	e.End(t.unlessDoubted(left, result, err))
+	e.End(t.unlessDoubted(ctx, left, result, err))
 }
 
 func (c leftCall) open(ctx context.Context) (driver.Running, error) {

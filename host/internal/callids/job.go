@@ -159,7 +159,7 @@ func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 		state.Phase = jobs.Queued
 	} else if doubt := l.doubtOf(e.ID); doubt != nil && e.Fetch != nil && !ended {
 		if pool.IsDone(doubt.Settled()) {
-			state.Phase = jobs.PhaseAfter(doubt.Await(context.Background()))
+			state.Phase = jobs.PhaseAfter(doubt.Err())
 		}
 	} else if ended || e.Fetch != nil { // an entry with Fetch has ended on its worker
 		state.Phase = jobs.PhaseAfter(err)

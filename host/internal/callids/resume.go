@@ -105,7 +105,7 @@ func (t *Table) resumeRunning(left leftCall, g *pool.Grant) {
 		defer unclaimed.Stop()
 		defer run.Close()
 		result, err := t.recordRun(ctx, e, run)
-		end(t.unlessDoubted(left, result, err))
+		end(t.unlessDoubted(ctx, left, result, err))
 	})
 }
 

@@ -54,6 +54,9 @@ func (k *Keeper) isSync(w driver.WorkerID, id driver.SessionID) bool {
 // Settled is closed when the answer of Await can't change any more.
 func (d *Doubt) Settled() <-chan struct{} { return d.settled }
 
+// Err is that answer, once Settled is closed.
+func (d *Doubt) Err() error { return d.err }
+
 // Await returns nil once a checkpoint has the calls. It gives up if this node is taking none.
 func (d *Doubt) Await(ctx context.Context) error {
 	for giveUp := time.Now().Add(doubtWait); !pool.IsDone(d.settled); {

@@ -70,6 +70,9 @@ func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	isIdle := use.Running+use.Waiting == 0
 	isLost := isDead || d.isMissing.Load()
 	idleBeforeSeal := sealAfter
+	if settings.Sync { // The changes are from before the knob was set.
+		settings.Interval = 0
+	}
 	if k.isHurried.Load() {
 		settings.Interval, settings.SleepAfter, idleBeforeSeal = 0, time.Nanosecond, 0
 	}

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit._sessions.memory import ofworker
 from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.renaming import Renaming
+from snakepit._sessions.memory.unpickler import Unpickler
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -47,7 +47,7 @@ class Image:
     def unpickle(self) -> Memory:
         """Makes the memory. Its arrays use the image's buffers."""
         buffers = map(pickle.PickleBuffer, self._buffers)
-        return self._load(ofworker.Unpickler(_View(self._pickle), buffers=buffers))
+        return self._load(Unpickler(_View(self._pickle), buffers=buffers))
 
     def unpickle_copy(self, renamed: Mapping[str, object]) -> Memory:
         """Makes a memory that shares nothing with the image."""
@@ -58,7 +58,7 @@ class Image:
         unpickler.renamed = renamed
         return self._load(unpickler)
 
-    def _load(self, unpickler: ofworker.Unpickler) -> Memory:
+    def _load(self, unpickler: Unpickler) -> Memory:
         unpickler.adapter = self.adapter
         memory: Memory
         memory, items = unpickler.load()

@@ -7,6 +7,7 @@ import errno
 import functools
 import io
 import operator
+import pathlib
 import pickle
 import reprlib
 import sys
@@ -74,7 +75,8 @@ class _Reducers(dict[type, Any]):
         if issubclass(kind, type):  # the pickler names classes itself
             raise KeyError(kind)
         self[kind] = _reducer_of(kind)
-        self.found.append(kind)
+        if not ofworker.is_of_adapter(kind):  # no pickle names that class
+            self.found.append(kind)
         return self[kind]
 
 
@@ -87,6 +89,8 @@ def _reducer_of(kind: type) -> Callable[[Any], Any]:
         return _refuse_proxy
     if issubclass(kind, getattr(sys.modules.get("tempfile"), "TemporaryDirectory", ())):
         return _refuse_folder
+    if kind in (pathlib.PosixPath, pathlib.PurePosixPath):
+        return ofworker.path_reducer() or _REDUCE
     if issubclass(kind, wrappers.DESCRIPTORS):
         return wrappers.reduce_descriptor
     if issubclass(kind, BaseException):

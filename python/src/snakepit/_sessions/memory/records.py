@@ -103,20 +103,9 @@ def _reduce_dataclass(record: Any) -> Any:
 
 
 def fill_dataclass(record: Any, state: dict[str, Any]) -> None:
-    """Sets the fields of a frozen dataclass with slots. A new field gets its default."""
+    """Sets the fields of a frozen dataclass with slots."""
     if getattr(type(record), "__setstate__", _SET_BY_POSITION) is not _SET_BY_POSITION:
         record.__setstate__(list(state.values()))  # new code has added the hook
         return
-    fields = dataclasses.fields(record) if dataclasses.is_dataclass(record) else ()
-    defaults = {f.name: _default_of(record, f) for f in fields if f.name not in state}
-    for name, value in (defaults | state).items():
+    for name, value in state.items():
         object.__setattr__(record, name, value)
-
-
-def _default_of(record: object, field: dataclasses.Field[Any]) -> object:
-    if field.default_factory is not dataclasses.MISSING:
-        return field.default_factory()
-    if field.default is dataclasses.MISSING:
-        msg = f"the new field {type(record).__qualname__}.{field.name} has no default"
-        raise pickle.UnpicklingError(msg)
-    return field.default

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit._sessions.memory import ofworker, shapes
+from snakepit._sessions.memory.unpickler import Unpickler
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
 _made: Final = ContextVar[list[SimpleNamespace]]("snakepit.namespaces")
 
@@ -26,7 +26,7 @@ class _Namespace(SimpleNamespace):
         return made
 
 
-class Renaming(ofworker.Unpickler):
+class Renaming(Unpickler):
     """Takes what Checkpoint.load takes."""
 
     renamed: Mapping[str, object]
@@ -45,8 +45,6 @@ class Renaming(ofworker.Unpickler):
 
     @override
     def find_class(self, module: str, name: str, /) -> Any:
-        if (module, name) == (shapes.__name__, "check"):
-            return shapes.check_styles
         outer, *inner = name.split(".")
         if f"{module}.{name}" in self.renamed:
             return self._stand_in(f"{module}.{name}")
@@ -60,6 +58,10 @@ class Renaming(ofworker.Unpickler):
         if f"{module}.{name}" in self.renamed:
             return self._stand_in(f"{module}.{name}")
         return super().find(module, name, own_name)
+
+    @override
+    def chosen(self) -> Collection[object]:
+        return list(self.renamed.values())
 
     def _stand_in(self, old_name: str) -> object:
         new = self.renamed[old_name]
