@@ -76,20 +76,36 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 	if err != nil {
 		return nil, c.notStarted(ctx, g, err)
 	}
-	_, err = callread.Result(ctx, run, nil)
+	goesOn := &attempt{call: c, run: run, grant: g, turn: turn, began: c.host.clock(), isHook: true, goesOnUntil: inv.Deadline}
+	select { // A read that meets the caller's deadline would cancel the run.
+	case <-run.Done():
+	case <-ctx.Done():
+		c.host.watchLoad(ctx, turn.Entry(), g, run)
+		err = hookFailed(hook.Name, g.Pool(), g.Member(), errdefs.Ended(ctx, "while its session's memory was loaded, which goes on"))
+		return goesOn, err
+	case <-time.After(time.Until(inv.Deadline)):
+	}
+	_, err = callread.Result(context.WithoutCancel(ctx), run, nil)
 	g.NoteCrash(err)
 	err = c.host.memory.LoadEnded(turn.Entry(), g, err)
 	if err == nil || errdefs.ReasonOf(err) == errdefs.ToolNotFound { // That worker's SDK has no memory, so its tools use none.
 		return nil, nil
 	}
-	if ctx.Err() != nil {
-		err = errdefs.Ended(ctx, "while its session's memory was loaded, which goes on")
-	}
 	err = hookFailed(hook.Name, g.Pool(), g.Member(), err)
 	if pool.IsDone(run.Done()) {
 		return nil, c.followMemory(ctx, turn, g, err)
 	}
-	return &attempt{call: c, run: run, grant: g, turn: turn, began: c.host.clock(), isHook: true, goesOnUntil: inv.Deadline}, err
+	return goesOn, err
+}
+
+// watchLoad tells the keeper how a load ends that its call has left.
+func (h *Host) watchLoad(ctx context.Context, s *session.Entry, g *pool.Grant, run driver.Running) {
+	h.work.Go(func() {
+		ctx, cancel := h.untilStopping(context.WithoutCancel(ctx))
+		defer cancel()
+		_, err := callread.Result(ctx, run, nil)
+		_ = h.memory.LoadEnded(s, g, err) // No call waits for the error.
+	})
 }
 
 // followMemory gives a session whose load has failed with err the worker that has its dict as its home, if the

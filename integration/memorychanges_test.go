@@ -113,6 +113,12 @@ func TestCheckpointThatKillsWorkersIsNamedAndLeavesThePoolAlone(t *testing.T) {
 		}
 	}
 	bob.add(2)
+	change("lambda *_: os._exit(7)", "lambda *_: time.sleep(0.6) or os._exit(7)")
+	ann.options = []snakepit.CallOption{snakepit.Timeout(300 * time.Millisecond)}
+	eventually(t, "deaths after the callers' deadlines don't count", func() bool {
+		return strings.Contains(fmt.Sprint(ann.try("read", nil)), "in a row have died")
+	})
+	ann.options = nil
 	change("__setstate__ = ", "unused = ")
 	ann.want(1)
 	bob.want(2)
@@ -298,6 +304,33 @@ func TestWakeOutlastsTheCallThatHasBegunIt(t *testing.T) {
 		t.Errorf("worker %d was replaced", pid)
 	}
 	if loads, err := os.ReadFile(filepath.Join(p.dir, "begun")); err != nil || len(loads) != 1 {
+		t.Errorf("the checkpoint was unpickled %d times: %v", len(loads), err)
+	}
+}
+
+func TestWakeOutlastsTheDeadlineOfItsCall(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	h := p.diaryHost(t, "pool_size=1", "queue_timeout=1m")
+	d, begun, end := h.session(t, "ann"), filepath.Join(p.dir, "begun"), filepath.Join(p.dir, "end")
+	d.add(1)
+	d.do("keep_slow", map[string]any{"begun": begun, "until": end})
+	if err := h.client.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	hurried := h.session(t, "ann", snakepit.Timeout(300*time.Millisecond))
+	for range 2 { // The second call begins after the first one's deadline.
+		eventually(t, "no load begins", func() bool {
+			err := hurried.try("read", nil)
+			marks, _ := os.ReadFile(begun)
+			return errdefs.ReasonOf(err) == errdefs.Deadline && len(marks) > 0
+		})
+	}
+	if err := os.WriteFile(end, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d.want(1)
+	if loads, err := os.ReadFile(begun); err != nil || len(loads) != 1 {
 		t.Errorf("the checkpoint was unpickled %d times: %v", len(loads), err)
 	}
 }

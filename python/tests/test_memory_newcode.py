@@ -52,7 +52,7 @@ class Widths(collections.defaultdict):
     def __init__(self, sheet):
         super().__init__(list)
         self.sheet = sheet
-class Votes(collections.Counter):
+class Votes(collections.Counter, collections.OrderedDict):
     pass
 class One(tuple):
     _fields = ("x",)
@@ -178,6 +178,7 @@ def test_dicts_of_subclasses_keep_their_attributes(tmp_path):
     with after(tmp_path, values, SOURCE) as host:
         assert host.run("[m['v'][0].sheet, m['v'][0]['b'], m['v'][1].poll]") == ["s", [], 2]
         assert host.run("m['v'] == [{'a': [1], 'b': []}, {'a': 2}]") is True
+        assert host.run("m['v'][1].most_common()") == [("a", 2)]
 
 
 def test_path_follows_the_folder_of_its_session(tmp_path):

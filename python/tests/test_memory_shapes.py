@@ -34,6 +34,7 @@ ATTRS = "@attrs.define\nclass Account:" + FIELDS
 SLIM = PLAIN.replace("dataclass\n", "dataclass(slots=True)\n")
 FIELDS_ERROR = PLAIN.replace("Account:", "Account(Exception):")
 BARE = "class Account:\n    def __init__(self, **given): vars(self).update(given)"
+EXTRAS = "class Account(pydantic.BaseModel, extra='allow'):\n    fee: int = 1"
 AS_ITSELF = "renamed={__name__ + '.Account': Account}"
 AS_NAMESPACE = "renamed={__name__ + '.Account': types.SimpleNamespace}"
 
@@ -57,9 +58,11 @@ def changed(tmp_path, old, new, load=None):
         (PLAIN, PLAIN.replace("balance", "cents"), "lost the field balance and gained cents"),
         (MODEL, MODEL.replace("balance", "cents"), "lost the field balance and gained cents"),
         (FIELDS_ERROR, FIELDS_ERROR.replace("balance", "cents"), "lost the field balance"),
-        (BARE, PLAIN.replace("balance", "cents"), "lost the field balance"),
+        (BARE, PLAIN.replace("balance", "cents"), "gained the field cents"),
+        (SLIM, ATTRS, "a class of attrs with slots now"),
+        (PLAIN + "\n    _n: int = 1", PLAIN + "\n    n: int = 1", "lost the field _n"),
         (PLAIN, "class Account(typing.TypedDict):\n    owner: str", "a subclass of dict now"),
-        (MODEL, MODEL + "\n    fee: int", "the field fee, which has no default"),
+        (MODEL, MODEL + "\n    fee: int", "gained the field fee"),
     ],
     ids=lambda text: text[-24:],
 )
@@ -68,8 +71,8 @@ def test_change_that_would_give_wrong_values_is_an_error(tmp_path, old, new, cau
         assert cause in host.run("m")
 
 
-def test_hook_for_another_class_accepts_no_renamed_field(tmp_path):
-    other = "renamed={'gone.Turn': types.SimpleNamespace}"
+def test_hook_for_an_older_checkpoint_accepts_no_renamed_field(tmp_path):
+    other = "renamed={'gone.Turn': Account}"
     with changed(tmp_path, PLAIN, PLAIN.replace("balance", "cents"), other) as host:
         assert "lost the field balance" in host.run("m")
 
@@ -87,6 +90,28 @@ def test_hook_for_another_class_accepts_no_renamed_field(tmp_path):
 def test_new_field_gets_its_default(tmp_path, old, default):
     with changed(tmp_path, old, f"{old}\n    tags: list = {default}") as host:
         assert host.run("m['v'].tags == [] and m['v'] == Account(owner='ann', balance=100)") is True
+
+
+@pytest.mark.parametrize("old", [FROZEN, MODEL.replace("Model", "Model, frozen=True")], ids="dm")
+def test_key_that_has_gained_a_field_is_found(tmp_path, old):
+    with worker_after(None, tmp_path, SOURCE.format(account=old, hook="")) as first:
+        first.run("m.update(v=[{Account(owner='a')}, {(Account(owner='a'),): 1}])")
+        assert first.save().left_out == {}
+    source = SOURCE.format(account=old + "\n    fee: int = 3", hook="")
+    with worker_after(first, tmp_path, source) as second:
+        found = second.run("[(a := Account(owner='a')) in m['v'][0], m['v'][1][a,]]")
+        assert found == [True, 1]
+
+
+def test_new_private_attribute_of_a_model_gets_its_default(tmp_path):
+    with changed(tmp_path, MODEL, MODEL + "\n    _calls: int = 3") as host:
+        assert host.run("m['v']._calls") == 3
+
+
+def test_context_is_refused_by_its_name(tmp_path):
+    source = SOURCE.format(account="", hook="").replace('{"m":', '{"ctx": ctx, "m":')
+    with worker_after(None, tmp_path, source) as host:
+        assert "Context belongs to its call" in host.run("m.update(v=[ctx])")
 
 
 def test_class_of_an_installed_package_is_checked_too(tmp_path):
@@ -107,6 +132,9 @@ def test_class_of_an_installed_package_is_checked_too(tmp_path):
     ("old", "new", "load"),
     [
         (FROZEN, PLAIN, None),
+        (BARE, ATTRS, None),
+        (PLAIN, ATTRS, None),
+        (EXTRAS, EXTRAS + FIELDS, None),
         (PLAIN, PLAIN + "\n    fee: int = 1", None),
         (PLAIN + "\n    fee: int = 1", PLAIN, None),
         (PLAIN, PLAIN.replace("balance", "cents"), AS_ITSELF),
@@ -114,7 +142,7 @@ def test_class_of_an_installed_package_is_checked_too(tmp_path):
         (MODEL, PLAIN, AS_NAMESPACE),
         (FROZEN, "", AS_NAMESPACE),
     ],
-    ids=["thawed", "added", "removed", "renamed", "to model", "from model", "gone"],
+    ids=lambda text: str(text)[-16:],
 )
 def test_old_values_come_back(tmp_path, old, new, load):
     with changed(tmp_path, old, new, load) as host:

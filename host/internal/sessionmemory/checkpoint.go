@@ -98,7 +98,7 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 	}
 	d.endCheckpoint(has, isSync, leftOut)
 	m.keeper.settleDoubt(d, refuseLeftOut(d))
-	if isSync && len(leftOut) == 0 {
+	if len(leftOut) == 0 {
 		m.keeper.confirm(ctx, d, w)
 	}
 	m.keeper.count.checkpoints.Add(1)

@@ -67,7 +67,7 @@ func (k *Keeper) loadCrashesOf(s *session.Entry) *loadCrashes {
 
 func (c *loadCrashes) err() error {
 	e := errdefs.New(errdefs.WorkerCrashed, "the checkpoint of the session's memory can't be loaded: %d workers in a row have died while they loaded it (%s)", c.count, c.last)
-	e.Hint = fmt.Sprintf("the tool hasn't run, and the checkpoint is kept; it's tried again in %s, or after a reload; `snakepit crashes` shows where the workers died",
+	e.Hint = fmt.Sprintf("the tool hasn't run, and the checkpoint is kept; a call tries again in %s, or after a reload; `snakepit crashes` shows where the workers died",
 		time.Until(c.until).Round(time.Second))
 	return e
 }

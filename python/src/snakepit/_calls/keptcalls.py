@@ -217,8 +217,11 @@ class KeptCalls:
         )
 
     def note_dropped(self, session: str, stay: Stay) -> None:
-        """Marks the ended calls whose changes may leave the worker with a session's dict."""
+        """Marks the calls whose changes may leave the worker with a session's dict."""
         with self._lock:
+            for link in self._running:  # a call that loads the next dict has another epoch
+                if link.record.session == session and link.call.request.epoch == stay.epoch:
+                    link.record.lost_stay = stay.number
             for records in (
                 self._sent.records,
                 self._left.by_id.values(),

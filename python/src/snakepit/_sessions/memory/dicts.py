@@ -7,7 +7,7 @@ sheets of openpyxl have such dicts. Stored checkpoints name fill_dict.
 from __future__ import annotations
 
 import copyreg
-from collections import Counter, defaultdict
+from collections import Counter, OrderedDict, defaultdict
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -23,14 +23,16 @@ def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
 
 def _reduce(mapping: Any) -> Any:
     factory = mapping.default_factory if isinstance(mapping, defaultdict) else None
-    state = list(dict.items(mapping)), factory, mapping.__getstate__()
+    state = list(_base_of(mapping).items(mapping)), factory, mapping.__getstate__()
     return vars(copyreg)["__newobj__"], (type(mapping),), state, None, None, fill_dict
 
 
 def fill_dict(mapping: Any, parts: tuple[list[tuple[Any, Any]], Any, Any]) -> None:
     """Sets the items and the attributes. No ``__setitem__`` changes the items once more."""
     items, factory, state = parts
-    dict.update(mapping, items)
+    set_item = _base_of(mapping).__setitem__
+    for key, value in items:
+        set_item(mapping, key, value)
     if isinstance(mapping, defaultdict):
         mapping.default_factory = factory
     if state is not None and hasattr(mapping, "__setstate__"):
@@ -39,3 +41,8 @@ def fill_dict(mapping: Any, parts: tuple[list[tuple[Any, Any]], Any, Any]) -> No
     in_dict, in_slots = state if isinstance(state, tuple) else (state, None)
     for name, value in ((in_dict or {}) | (in_slots or {})).items():
         object.__setattr__(mapping, name, value)
+
+
+def _base_of(mapping: object) -> Any:
+    """Gives the class that holds the items. An OrderedDict has a list of them beside its dict."""
+    return OrderedDict if isinstance(mapping, OrderedDict) else dict

@@ -85,6 +85,8 @@ def _reducer_of(kind: type) -> Callable[[Any], Any]:
         return ofworker.marker_reducer()
     if ofworker.is_of_adapter(kind):
         return ofworker.reduce_adapter
+    if any(_is_of_call(base) for base in kind.__mro__):
+        return _refuse_context
     if kind in weakref.ProxyTypes:
         return _refuse_proxy
     if issubclass(kind, getattr(sys.modules.get("tempfile"), "TemporaryDirectory", ())):
@@ -100,6 +102,17 @@ def _reducer_of(kind: type) -> Callable[[Any], Any]:
 
 def _refuse_proxy(_proxy: object) -> NoReturn:
     raise pickle.PicklingError("a weakref.proxy would come back as a copy of its object")
+
+
+def _is_of_call(kind: type) -> bool:
+    """Goes by the name, since these classes import this package."""
+    is_ours = str(kind.__module__).partition(".")[0] == "snakepit"
+    return is_ours and kind.__name__ in ("Context", "Session")
+
+
+def _refuse_context(value: object) -> NoReturn:
+    msg = f"a {type(value).__name__} belongs to its call and its worker; keep what you need of it"
+    raise pickle.PicklingError(msg)
 
 
 def _refuse_folder(_folder: object) -> NoReturn:

@@ -17,6 +17,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
+from snakepit._sessions.memory import fields
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -79,11 +81,11 @@ def _reduce_tuple(record: Any) -> Any:
     return make_tuple, (record._fields, kind, *values), *reduced[2:]
 
 
-def make_tuple(fields: tuple[str, ...], kind: Any, *values: object) -> Any:
+def make_tuple(names: tuple[str, ...], kind: Any, *values: object) -> Any:
     """Makes a named tuple. Its class's ``__new__`` doesn't change the values once more."""
-    if getattr(kind, "_fields", None) == fields:
+    if getattr(kind, "_fields", None) == names:
         return tuple.__new__(kind, values)
-    return kind(**dict(zip(fields, values, strict=True)))
+    return kind(**dict(zip(names, values, strict=True)))
 
 
 def _reduce_struct(record: msgspec.Struct) -> Any:
@@ -91,9 +93,9 @@ def _reduce_struct(record: msgspec.Struct) -> Any:
     return make_struct, (record.__struct_fields__, type(record), *values)
 
 
-def make_struct(fields: tuple[str, ...], kind: Any, *values: object) -> Any:
+def make_struct(names: tuple[str, ...], kind: Any, *values: object) -> Any:
     """Makes a struct of msgspec."""
-    return kind(**dict(zip(fields, values, strict=True)))
+    return kind(**dict(zip(names, values, strict=True)))
 
 
 def _reduce_dataclass(record: Any) -> Any:
@@ -109,3 +111,5 @@ def fill_dataclass(record: Any, state: dict[str, Any]) -> None:
         return
     for name, value in state.items():
         object.__setattr__(record, name, value)
+    if getattr(record, "__dataclass_fields__", {}).keys() - state.keys():
+        fields.add_new(record, list(state), is_chosen=True)  # it may be hashed before shapes.check

@@ -33,6 +33,7 @@ class Renaming(Unpickler):
 
     @override
     def load(self) -> Any:
+        self._chosen: list[object] = []  # a hook may stay for older checkpoints than this one
         made: list[SimpleNamespace] = []
         before = _made.set(made)
         try:
@@ -61,10 +62,11 @@ class Renaming(Unpickler):
 
     @override
     def chosen(self) -> Collection[object]:
-        return list(self.renamed.values())
+        return self._chosen
 
     def _stand_in(self, old_name: str) -> object:
         new = self.renamed[old_name]
+        self._chosen.append(new)
         return _Namespace if new is SimpleNamespace else new
 
 

@@ -7,7 +7,9 @@ So a checkpoint ends with the shapes of its objects' classes. Stored checkpoints
 
 from __future__ import annotations
 
+import copyreg
 import pickle
+from collections import OrderedDict
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
@@ -23,8 +25,16 @@ _BY_POSITION: Final = "a frozen dataclass with slots"
 _PYDANTIC: Final = "a pydantic model"
 _EXCEPTION: Final = "an exception"
 _OWN: Final = "a class with its own __setstate__"
-# This package sets the attributes of these by name.
-_FILLED_BY_NAME: Final = (_BY_POSITION, _EXCEPTION)
+_SLOTS: Final = "a class with slots"
+_ATTRS: Final = "a class of attrs with slots"
+# The new styles that can take the state of an old one. This package fills the last two by name.
+_FITS: Final = {
+    _PLAIN: (_SLOTS, _ATTRS),
+    _SLOTS: (_PLAIN,),
+    _ATTRS: (_PLAIN, _SLOTS),
+    _BY_POSITION: (_PLAIN, _SLOTS),
+    _EXCEPTION: (_PLAIN,),
+}
 
 # A class, how it takes its state, and the names of its fields.
 Shape = tuple[Any, str, list[str]]
@@ -74,16 +84,41 @@ def check(
         if isinstance(kind, type) and not issubclass(kind, SimpleNamespace):
             style = _style_of(kind)
             _check_style(kind, old_style, style)
-            if style != _OWN and fields.of(kind).keys() - old_fields:
+            has_new = fields.of(kind).keys() - old_fields or fields.private_of(kind)
+            if style != _OWN and has_new:
                 changed[kind] = old_fields
     for found in objects() if changed else ():
         if type(found) in changed:
             fields.add_new(found, changed[type(found)], is_chosen=type(found) in chosen)
+    if any(map(_is_hashed_by_value, changed)):
+        for found in objects():
+            _rehash(found)
     return value
 
 
+def _is_hashed_by_value(kind: Any) -> bool:
+    return kind.__hash__ not in (None, object.__hash__)
+
+
+def _rehash(found: Any) -> None:
+    """Mends a dict or a set whose keys have got new fields, and with them other hashes."""
+    if not issubclass(type(found), dict | set | frozenset) or _finds_keys(found):
+        return
+    if isinstance(found, frozenset):
+        raise pickle.UnpicklingError("a frozenset has objects whose class has gained a field")
+    base: Any = next(base for base in (OrderedDict, dict, set) if isinstance(found, base))
+    parts = list(found) if base is set else list(dict.items(found))
+    base.clear(found)
+    base.update(found, parts)
+
+
+def _finds_keys(found: Any) -> bool:
+    keys = dict.keys(found) if isinstance(found, dict) else found
+    return all(key in keys for key in keys)
+
+
 def _check_style(kind: type, old: str, new: str) -> None:
-    if old == new or _OWN in (old, new) or (old in _FILLED_BY_NAME and new == _PLAIN):
+    if old == new or _OWN in (old, new) or new in _FITS.get(old, ()):
         return
     msg = (
         f"{kind.__qualname__} was {old}, and is {new} now; "
@@ -105,7 +140,10 @@ def _style_of(kind: Any) -> str:
     package = str(getattr(hook, "__module__", "")).partition(".")[0]
     if issubclass(kind, BaseException):
         return _EXCEPTION if package in ("", "builtins", "dataclasses", "attr") else _OWN
-    if hook is not None and package != "attr":
-        return {"dataclasses": _BY_POSITION, "pydantic": _PYDANTIC}.get(package, _OWN)
+    if hook is not None:
+        known = {"dataclasses": _BY_POSITION, "pydantic": _PYDANTIC, "attr": _ATTRS}
+        return known.get(package, _OWN)
     base = native.base_of(kind)
-    return _PLAIN if base is object else f"a subclass of {base.__name__}"
+    if base is not object:
+        return f"a subclass of {base.__name__}"
+    return _SLOTS if vars(copyreg)["_slotnames"](kind) else _PLAIN

@@ -34,7 +34,7 @@ class Unpickler(names.Unpickler):
             self.memo.clear()  # it refers to this unpickler, and would keep all objects alive
 
     def chosen(self) -> Collection[object]:
-        """Gives the classes that a migration has named."""
+        """Gives the classes that a migration has named. More may be added during the load."""
         return ()
 
     def _objects(self) -> Collection[object]:
