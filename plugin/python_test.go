@@ -292,7 +292,8 @@ func TestStopEndsAWorkerPolitely(t *testing.T) {
 // twice. A sleep would do it only until SIGTERM, which cuts it short, and then
 // the call has a result.
 const deadlock = `@tool
-def stuck():
+def stuck(ctx: Context):
+    ctx.progress(0, 1)
     mutex = ctypes.create_string_buffer(128)
     for _ in range(2):
         ctypes.PyDLL(None).pthread_mutex_lock(mutex)
@@ -301,8 +302,8 @@ def stuck():
 func TestStopEndsAWorkerThatIgnoresEverything(t *testing.T) {
 	t.Parallel()
 	for name, source := range map[string]string{
-		"C call with the GIL": "import ctypes\nfrom snakepit import tool\n" + deadlock,
-		"loop":                "from snakepit import tool\n@tool\ndef stuck():\n    while True:\n        try:\n            while True: pass\n        except BaseException: pass\n",
+		"C call with the GIL": "import ctypes\nfrom snakepit import Context, tool\n" + deadlock,
+		"loop":                "from snakepit import Context, tool\n@tool\ndef stuck(ctx: Context):\n    ctx.progress(0, 1)\n    while True:\n        try:\n            while True: pass\n        except BaseException: pass\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -315,6 +316,9 @@ func TestStopEndsAWorkerThatIgnoresEverything(t *testing.T) {
 			run, err := w.Start(t.Context(), driver.Invocation{Tool: "stuck", Payload: []byte(emptyMap)})
 			if err != nil {
 				t.Fatal(err)
+			}
+			if m, err := run.Recv(t.Context()); m.Progress == nil { // A stop before the tool's start would refuse the call.
+				t.Fatalf("the tool hasn't begun: %v", err)
 			}
 			if err := w.Stop(t.Context()); err != nil {
 				t.Fatal(err)
