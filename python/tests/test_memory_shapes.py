@@ -63,6 +63,7 @@ def changed(tmp_path, old, new, load=None):
         (PLAIN + "\n    _n: int = 1", PLAIN + "\n    n: int = 1", "lost the field _n"),
         (PLAIN, "class Account(typing.TypedDict):\n    owner: str", "a subclass of dict now"),
         (MODEL, MODEL + "\n    fee: int", "gained the field fee"),
+        (MODEL + "\n    _n: int = 1", MODEL + "\n    _m: int = 1", "lost the field _n"),
     ],
     ids=lambda text: text[-24:],
 )
@@ -106,6 +107,26 @@ def test_key_that_has_gained_a_field_is_found(tmp_path, old):
 def test_new_private_attribute_of_a_model_gets_its_default(tmp_path):
     with changed(tmp_path, MODEL, MODEL + "\n    _calls: int = 3") as host:
         assert host.run("m['v']._calls") == 3
+
+
+def test_deleted_private_attribute_of_a_model_stays_deleted(tmp_path):
+    source = SOURCE.format(account=MODEL + "\n    _calls: int = 3", hook="")
+    with worker_after(None, tmp_path, source) as first:
+        assert first.run("m.update(v=Account()) or delattr(m['v'], '_calls')") is None
+        assert first.save().left_out == {}
+    with worker_after(first, tmp_path, source) as second:
+        assert second.run("hasattr(m['v'], '_calls')") is False
+
+
+def test_ordered_dict_whose_keys_have_gained_a_field_keeps_its_order(tmp_path):
+    old = "import collections\n" + MODEL.replace("Model", "Model, frozen=True")
+    with worker_after(None, tmp_path, SOURCE.format(account=old, hook="")) as first:
+        first.run("m.update(v=collections.OrderedDict({Account(owner=o): o for o in 'abc'}))")
+        assert first.run("m['v'].move_to_end(Account(owner='a'))") is None
+        assert first.save().left_out == {}
+    source = SOURCE.format(account=old + "\n    fee: int = 3", hook="")
+    with worker_after(first, tmp_path, source) as second:
+        assert second.run("''.join(m['v'].values()) + m['v'][Account(owner='c')]") == "bcac"
 
 
 def test_context_is_refused_by_its_name(tmp_path):

@@ -27,7 +27,7 @@ func (t *Table) collect(ctx context.Context, left leftCall) {
 	if own := t.kept.Find(key); !keptresults.IsMissing(own) && (own.GetError() == nil || isLaterVerdict(own, left)) {
 		return
 	}
-	kept, err := readEnded(ctx, left.Call, left.worker)
+	kept, err := readEnded(ctx, left)
 	if err != nil && !keptresults.IsMissing(t.kept.Find(key)) {
 		return // two workers may have run an idempotent call, and a result counts before an error
 	}
@@ -59,10 +59,10 @@ func isLaterVerdict(own *keptresults.Result, left leftCall) bool {
 }
 
 // readEnded returns what an ended call gave, and its error.
-func readEnded(ctx context.Context, call results.Call, worker driver.Worker) (*keptresults.Result, error) {
-	kept := describe(call)
-	kept.FirstChunk = call.FirstChunk
-	run, err := worker.Start(ctx, driver.Invocation{ID: call.ID, Tool: call.Tool, Stream: call.Stream, Resume: true})
+func readEnded(ctx context.Context, left leftCall) (*keptresults.Result, error) {
+	kept := describe(left.Call)
+	kept.FirstChunk = left.FirstChunk
+	run, err := left.open(ctx)
 	if err != nil {
 		return nil, driver.Draining() // the worker takes no calls
 	}

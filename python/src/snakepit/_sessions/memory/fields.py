@@ -10,11 +10,14 @@ from types import MemberDescriptorType
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Collection
 
 
 def of(kind: Any) -> dict[str, Callable[[Any], object] | None]:
-    """Gives the fields of a class, each with what makes its default for an object, or None."""
+    """Gives the fields of a class, each with what makes its default for an object, or None.
+
+    The private attributes of a pydantic model count as fields.
+    """
     described = getattr(kind, "__pydantic_fields__", {})  # its dataclasses have these too
     if dataclasses.is_dataclass(kind):
         plain = {field.name: _of_dataclass(field) for field in dataclasses.fields(kind)}
@@ -23,45 +26,49 @@ def of(kind: Any) -> dict[str, Callable[[Any], object] | None]:
         return {field.name: _of_attrs(field) for field in kind.__attrs_attrs__}
     if hasattr(kind, "__pydantic_validator__"):
         models = getattr(kind, "model_fields", {})
-        return {name: _of_pydantic(field) for name, field in models.items()}
+        public = {name: _of_pydantic(field) for name, field in models.items()}
+        return public | {name: _of_private(given) for name, given in _private_of(kind).items()}
     return {}
 
 
-def private_of(kind: type) -> dict[str, Any]:
-    """Gives the private attributes of a pydantic model."""
+class Change:
+    """The fields that a class has gained and lost."""
+
+    def __init__(self, kind: type, old: Collection[str], *, is_chosen: bool) -> None:
+        """With is_chosen, a migration sees to the fields, and no object is refused."""
+        new = of(kind)
+        self.gained = {name: default for name, default in new.items() if name not in old}
+        self._lost = [name for name in old if name not in new]
+        self._had_fields = bool(old)
+        self._is_chosen = is_chosen
+
+    def apply(self, value: object) -> None:
+        """Sets the fields that an old object lacks.
+
+        Raises:
+            UnpicklingError: a field may have been renamed, or has no default.
+        """
+        for name, default in self.gained.items():
+            is_set = _take_extra(value, name) or _has_own(value, name)
+            # Of a class without fields, nobody knows which attributes are gone.
+            can_fill = is_set or (default is not None and self._had_fields)
+            if not self._is_chosen and (self._lost or not can_fill):
+                raise _refusal(type(value), name, self._lost)
+            if not is_set and default is not None:
+                _set(value, name, default(value))
+
+
+def _private_of(kind: type) -> dict[str, Any]:
     is_model = hasattr(kind, "__pydantic_private__")
     return getattr(kind, "__private_attributes__", {}) if is_model else {}
 
 
-def add_new(value: Any, old: list[str], *, is_chosen: bool) -> None:
-    """Sets the fields that an object's class has gained.
-
-    Raises:
-        UnpicklingError: a field may have been renamed or has no default, and is_chosen is false.
-    """
-    new = of(type(value))
-    gone = [name for name in old if name not in new]
-    for name in (name for name in new if name not in old):
-        default = new[name]
-        is_set = _take_extra(value, name) or _has_own(value, name)
-        # Of a class without fields, nobody knows which attributes are gone.
-        can_fill = is_set or (default is not None and bool(old))
-        if not is_chosen and (gone or not can_fill):
-            raise _refusal(type(value), name, gone)
-        if not is_set and default is not None:
-            object.__setattr__(value, name, default(value))
-    _add_private(value)
-
-
-def _add_private(model: Any) -> None:
-    for name, attribute in private_of(type(model)).items():
-        known = model.__pydantic_private__ or {}
-        if name in known:
-            continue
-        factory = attribute.default_factory
-        default = copy.deepcopy(attribute.default) if factory is None else factory()
-        if type(default).__name__ != "PydanticUndefinedType":
-            object.__setattr__(model, "__pydantic_private__", {**known, name: default})
+def _set(value: Any, name: str, default: object) -> None:
+    if name in _private_of(type(value)):
+        known = value.__pydantic_private__ or {}
+        object.__setattr__(value, "__pydantic_private__", {**known, name: default})
+    else:
+        object.__setattr__(value, name, default)
 
 
 def _take_extra(value: Any, name: str) -> bool:
@@ -73,7 +80,9 @@ def _take_extra(value: Any, name: str) -> bool:
     return True
 
 
-def _has_own(value: object, name: str) -> bool:
+def _has_own(value: Any, name: str) -> bool:
+    if name in _private_of(type(value)):
+        return name in (value.__pydantic_private__ or {})
     if type(inspect.getattr_static(type(value), name, None)) is MemberDescriptorType:
         return hasattr(value, name)
     return name in getattr(value, "__dict__", {})
@@ -116,3 +125,13 @@ def _of_pydantic(field: Any) -> Callable[[Any], object] | None:
         return field.get_default(call_default_factory=True)
 
     return None if field.is_required() or field.validate_default else default
+
+
+def _of_private(attribute: Any) -> Callable[[Any], object] | None:
+    factory = attribute.default_factory
+    if getattr(attribute, "default_factory_takes_validated_data", False):
+        return lambda model: factory(vars(model) | (model.__pydantic_private__ or {}))
+    if factory is not None:
+        return lambda _: factory()
+    is_required = type(attribute.default).__name__ == "PydanticUndefinedType"
+    return None if is_required else lambda _: copy.deepcopy(attribute.default)

@@ -86,11 +86,13 @@ def _reducer_of(kind: type) -> Callable[[Any], Any]:
     if ofworker.is_of_adapter(kind):
         return ofworker.reduce_adapter
     if any(_is_of_call(base) for base in kind.__mro__):
-        return _refuse_context
+        return _refusal(
+            f"a {kind.__name__} belongs to its call and its worker; keep what you need of it"
+        )
     if kind in weakref.ProxyTypes:
-        return _refuse_proxy
+        return _refusal("a weakref.proxy would come back as a copy of its object")
     if issubclass(kind, getattr(sys.modules.get("tempfile"), "TemporaryDirectory", ())):
-        return _refuse_folder
+        return _refusal("a TemporaryDirectory would come back without its files")
     if kind in (pathlib.PosixPath, pathlib.PurePosixPath):
         return ofworker.path_reducer() or _REDUCE
     if issubclass(kind, wrappers.DESCRIPTORS):
@@ -100,23 +102,17 @@ def _reducer_of(kind: type) -> Callable[[Any], Any]:
     return tables.reducer_of(kind) or records.reducer_of(kind) or dicts.reducer_of(kind) or _REDUCE
 
 
-def _refuse_proxy(_proxy: object) -> NoReturn:
-    raise pickle.PicklingError("a weakref.proxy would come back as a copy of its object")
+def _refusal(reason: str) -> Callable[[Any], NoReturn]:
+    def refuse(_value: object) -> NoReturn:
+        raise pickle.PicklingError(reason)
+
+    return refuse
 
 
 def _is_of_call(kind: type) -> bool:
     """Goes by the name, since these classes import this package."""
     is_ours = str(kind.__module__).partition(".")[0] == "snakepit"
     return is_ours and kind.__name__ in ("Context", "Session")
-
-
-def _refuse_context(value: object) -> NoReturn:
-    msg = f"a {type(value).__name__} belongs to its call and its worker; keep what you need of it"
-    raise pickle.PicklingError(msg)
-
-
-def _refuse_folder(_folder: object) -> NoReturn:
-    raise pickle.PicklingError("a TemporaryDirectory would come back without its files")
 
 
 @functools.cache

@@ -112,4 +112,5 @@ def fill_dataclass(record: Any, state: dict[str, Any]) -> None:
     for name, value in state.items():
         object.__setattr__(record, name, value)
     if getattr(record, "__dataclass_fields__", {}).keys() - state.keys():
-        fields.add_new(record, list(state), is_chosen=True)  # it may be hashed before shapes.check
+        # It may be hashed before shapes.check, which refuses what this lets pass.
+        fields.Change(type(record), state, is_chosen=True).apply(record)

@@ -79,17 +79,17 @@ def check(
     Raises:
         UnpicklingError: objects would have wrong values.
     """
-    changed: dict[type, list[str]] = {}
+    changed: dict[type, fields.Change] = {}
     for kind, old_style, old_fields in shapes:
         if isinstance(kind, type) and not issubclass(kind, SimpleNamespace):
             style = _style_of(kind)
             _check_style(kind, old_style, style)
-            has_new = fields.of(kind).keys() - old_fields or fields.private_of(kind)
-            if style != _OWN and has_new:
-                changed[kind] = old_fields
+            change = fields.Change(kind, old_fields, is_chosen=kind in chosen)
+            if style != _OWN and change.gained:
+                changed[kind] = change
     for found in objects() if changed else ():
         if type(found) in changed:
-            fields.add_new(found, changed[type(found)], is_chosen=type(found) in chosen)
+            changed[type(found)].apply(found)
     if any(map(_is_hashed_by_value, changed)):
         for found in objects():
             _rehash(found)
@@ -107,6 +107,7 @@ def _rehash(found: Any) -> None:
     if isinstance(found, frozenset):
         raise pickle.UnpicklingError("a frozenset has objects whose class has gained a field")
     base: Any = next(base for base in (OrderedDict, dict, set) if isinstance(found, base))
+    # An OrderedDict can't walk keys that it doesn't find. Its dict has the order of the pickle.
     parts = list(found) if base is set else list(dict.items(found))
     base.clear(found)
     base.update(found, parts)
