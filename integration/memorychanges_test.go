@@ -223,18 +223,23 @@ func TestUpgradeSavesTheMemoryInAWorkerThatDrains(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
-	args := []string{"--workers", "1", "--data-dir", data, "--set", "checkpoint_interval=1h", "--set", "upgrade_wait=1s"}
-	c := dial(t, p.serve(t, p.adapter(t, "hooked.py"), args...))
+	// Only a host with an HTTP door leaves its calls while a worker drains.
+	args := []string{"--workers", "1", "--data-dir", data, "--set", "checkpoint_interval=1h", "--set", "upgrade_wait=1s", "--set", "http_listen=0"}
+	c := dial(t, p.serve(t, p.adapter(t, "diary.py"), args...))
 	d := diarist{t: t, client: c, session: "ann"}
 	d.add(1, 2)
-	p.occupy(t, c)
-	var reloading sync.WaitGroup
-	defer reloading.Wait()
-	reloading.Go(func() { _ = c.Reload(t.Context(), "", nil) }) // The upgrade may cut it short.
+	end := filepath.Join(p.dir, "end")
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	beside.Go(func() { // Only its slot matters.
+		_ = c.Call(t.Context(), "wait", map[string]any{"begun": filepath.Join(p.dir, "begun"), "until": end}, nil)
+	})
+	p.awaitFile(t, "begun")
+	beside.Go(func() { _ = c.Reload(t.Context(), "", nil) }) // The upgrade may cut it short.
 	eventually(t, "no worker drains", func() bool { return strings.Contains(p.must(t, "workers", "--data-dir", data), "draining") })
 	pid := decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"]
 	defer p.stopHost(t, pid)
-	if err := os.WriteFile(filepath.Join(p.dir, "end"), nil, 0o600); err != nil {
+	if err := os.WriteFile(end, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	d.want(1, 2)
