@@ -32,5 +32,9 @@ func rootCause(message string) string {
 	if i := strings.LastIndex(message, ": "); i >= 0 {
 		message = message[i+2:]
 	}
-	return strings.TrimRight(message, `"`)
+	message = strings.Trim(message, `"`)
+	if message == "graceful_stop" { // gRPC's word for a server that has closed its connections
+		return "it has stopped, or was upgraded"
+	}
+	return message
 }
