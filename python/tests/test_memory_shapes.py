@@ -35,6 +35,7 @@ SLIM = PLAIN.replace("dataclass\n", "dataclass(slots=True)\n")
 FIELDS_ERROR = PLAIN.replace("Account:", "Account(Exception):")
 BARE = "class Account:\n    def __init__(self, **given): vars(self).update(given)"
 EXTRAS = "class Account(pydantic.BaseModel, extra='allow'):\n    fee: int = 1"
+HOOK = "    def on_memory_migrate(self, session, checkpoint): return checkpoint.load({})"
 AS_ITSELF = "renamed={__name__ + '.Account': Account}"
 AS_NAMESPACE = "renamed={__name__ + '.Account': types.SimpleNamespace}"
 
@@ -43,10 +44,8 @@ def changed(tmp_path, old, new, load=None):
     with worker_after(None, tmp_path, SOURCE.format(account=old, hook="")) as first:
         assert first.run("m.update(v=Account(owner='ann', balance=100))") is None
         assert first.save().left_out == {}
-    hook = f"    def on_memory_migrate(self, session, checkpoint): return checkpoint.load({load})"
-    return worker_after(
-        first, tmp_path, SOURCE.format(account=new, hook="" if load is None else hook)
-    )
+    hook = "" if load is None else HOOK.format(load)
+    return worker_after(first, tmp_path, SOURCE.format(account=new, hook=hook))
 
 
 @pytest.mark.parametrize(
@@ -85,8 +84,9 @@ def test_hook_for_an_older_checkpoint_accepts_no_renamed_field(tmp_path):
         (PLAIN, "dataclasses.field(default_factory=list)"),
         (SLIM, "dataclasses.field(default_factory=list)"),
         (ATTRS, "attrs.Factory(list)"),
+        ("import pydantic.v1\n" + MODEL.replace("pydantic.", "pydantic.v1."), "[]"),
     ],
-    ids=["model", "dataclass", "slots", "attrs"],
+    ids=["model", "dataclass", "slots", "attrs", "old model"],
 )
 def test_new_field_gets_its_default(tmp_path, old, default):
     with changed(tmp_path, old, f"{old}\n    tags: list = {default}") as host:
@@ -97,11 +97,35 @@ def test_new_field_gets_its_default(tmp_path, old, default):
 def test_key_that_has_gained_a_field_is_found(tmp_path, old):
     with worker_after(None, tmp_path, SOURCE.format(account=old, hook="")) as first:
         first.run("m.update(v=[{Account(owner='a')}, {(Account(owner='a'),): 1}])")
+        first.run("m.update(small=[{Account(balance=n): n} for n in range(200)])")
         assert first.save().left_out == {}
     source = SOURCE.format(account=old + "\n    fee: int = 3", hook="")
     with worker_after(first, tmp_path, source) as second:
         found = second.run("[(a := Account(owner='a')) in m['v'][0], m['v'][1][a,]]")
         assert found == [True, 1]
+        assert second.run("all(Account(balance=n) in d for n, d in enumerate(m['small']))") is True
+
+
+def test_two_classes_that_have_become_one_get_its_defaults(tmp_path):
+    old = PLAIN.replace("Account", "Old") + "\n" + PLAIN + "\n    fee: int = 1"
+    with worker_after(None, tmp_path, SOURCE.format(account=old, hook="")) as first:
+        first.run("m.update(v=[Old(), Account(fee=2)])")
+        assert first.save().left_out == {}
+    new = PLAIN + "\n    fee: int = 1\n    tax: int = 3"
+    hook = HOOK.format("renamed={__name__ + '.Old': Account}")
+    with worker_after(first, tmp_path, SOURCE.format(account=new, hook=hook)) as second:
+        assert second.run("[list(vars(a).values())[2:] for a in m['v']]") == [[1, 3], [2, 3]]
+
+
+@pytest.mark.parametrize("load", [AS_ITSELF, AS_NAMESPACE])
+def test_generic_model_is_migrated_by_its_plain_name(tmp_path, load):
+    old = "T = typing.TypeVar('T')\n" + MODEL.replace("Model", "Model, typing.Generic[T]")
+    with worker_after(None, tmp_path, SOURCE.format(account=old, hook="")) as first:
+        first.run("m.update(v=Account[str](owner='ann'))")
+        assert first.save().left_out == {}
+    source = SOURCE.format(account=old + "\n    fee: int", hook=HOOK.format(load))
+    with worker_after(first, tmp_path, source) as second:
+        assert second.run("m['v'].owner") == "ann"
 
 
 def test_new_private_attribute_of_a_model_gets_its_default(tmp_path):

@@ -30,9 +30,7 @@ def _reduce(mapping: Any) -> Any:
 def fill_dict(mapping: Any, parts: tuple[list[tuple[Any, Any]], Any, Any]) -> None:
     """Sets the items and the attributes. No ``__setitem__`` changes the items once more."""
     items, factory, state = parts
-    set_item = _base_of(mapping).__setitem__
-    for key, value in items:
-        set_item(mapping, key, value)
+    _set_items(mapping, items)
     if isinstance(mapping, defaultdict):
         mapping.default_factory = factory
     if state is not None and hasattr(mapping, "__setstate__"):
@@ -41,6 +39,20 @@ def fill_dict(mapping: Any, parts: tuple[list[tuple[Any, Any]], Any, Any]) -> No
     in_dict, in_slots = state if isinstance(state, tuple) else (state, None)
     for name, value in ((in_dict or {}) | (in_slots or {})).items():
         object.__setattr__(mapping, name, value)
+
+
+def rehash(mapping: Any) -> None:
+    """Sets the items of a dict that was just unpickled again, under their keys' present hashes."""
+    # An OrderedDict can't walk keys that it doesn't find. Its dict has the order of the pickle.
+    items = list(dict.items(mapping))
+    _base_of(mapping).clear(mapping)
+    _set_items(mapping, items)
+
+
+def _set_items(mapping: Any, items: list[tuple[Any, Any]]) -> None:
+    set_item = _base_of(mapping).__setitem__
+    for key, value in items:
+        set_item(mapping, key, value)
 
 
 def _base_of(mapping: object) -> Any:

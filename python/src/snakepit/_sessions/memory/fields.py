@@ -28,7 +28,15 @@ def of(kind: Any) -> dict[str, Callable[[Any], object] | None]:
         models = getattr(kind, "model_fields", {})
         public = {name: _of_pydantic(field) for name, field in models.items()}
         return public | {name: _of_private(given) for name, given in _private_of(kind).items()}
+    if hasattr(kind, "__fields_set__") and hasattr(kind, "__config__"):  # version 1 of pydantic
+        return {name: _of_old_pydantic(field) for name, field in kind.__fields__.items()}
     return {}
+
+
+def origin_of(kind: type) -> type:
+    """Gives Page for pydantic's Page[str], and any other class itself."""
+    generic = vars(kind).get("__pydantic_generic_metadata__")
+    return generic["origin"] if generic and generic["origin"] else kind
 
 
 class Change:
@@ -53,7 +61,7 @@ class Change:
             # Of a class without fields, nobody knows which attributes are gone.
             can_fill = is_set or (default is not None and self._had_fields)
             if not self._is_chosen and (self._lost or not can_fill):
-                raise _refusal(type(value), name, self._lost)
+                raise _refusal(origin_of(type(value)), name, self._lost)
             if not is_set and default is not None:
                 _set(value, name, default(value))
 
@@ -125,6 +133,10 @@ def _of_pydantic(field: Any) -> Callable[[Any], object] | None:
         return field.get_default(call_default_factory=True)
 
     return None if field.is_required() or field.validate_default else default
+
+
+def _of_old_pydantic(field: Any) -> Callable[[Any], object] | None:
+    return None if field.required or field.validate_always else lambda _: field.get_default()
 
 
 def _of_private(attribute: Any) -> Callable[[Any], object] | None:

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 _NEW: Final = vars(copyreg)["__newobj__"]
+_FIELD: Final = vars(dataclasses)["_FIELD"]
 _GET_BY_POSITION: Final = vars(dataclasses)["_dataclass_getstate"]
 _SET_BY_POSITION: Final = vars(dataclasses)["_dataclass_setstate"]
 
@@ -111,6 +112,12 @@ def fill_dataclass(record: Any, state: dict[str, Any]) -> None:
         return
     for name, value in state.items():
         object.__setattr__(record, name, value)
-    if getattr(record, "__dataclass_fields__", {}).keys() - state.keys():
+    if _lacks_fields(record, state):
         # It may be hashed before shapes.check, which refuses what this lets pass.
         fields.Change(type(record), state, is_chosen=True).apply(record)
+
+
+def _lacks_fields(record: Any, state: dict[str, Any]) -> bool:
+    known = getattr(record, "__dataclass_fields__", {})  # these include each ClassVar and InitVar
+    others = known.keys() - state.keys()
+    return any(known[name]._field_type is _FIELD for name in others)  # noqa: SLF001

@@ -25,6 +25,10 @@ class _Namespace(SimpleNamespace):
         _made.get([]).append(made)
         return made
 
+    def __class_getitem__(cls, _arguments: object) -> type:
+        """Stands in for a generic model too."""
+        return cls
+
 
 class Renaming(Unpickler):
     """Takes what Checkpoint.load takes."""

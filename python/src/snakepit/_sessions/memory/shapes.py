@@ -9,13 +9,12 @@ from __future__ import annotations
 
 import copyreg
 import pickle
-from collections import OrderedDict
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit._sessions.memory import fields, native
+from snakepit._sessions.memory import dicts, fields, native
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable
@@ -35,6 +34,7 @@ _FITS: Final = {
     _BY_POSITION: (_PLAIN, _SLOTS),
     _EXCEPTION: (_PLAIN,),
 }
+_PLAIN_KEYS: Final = frozenset({type(None), bool, int, float, str, bytes})
 
 # A class, how it takes its state, and the names of its fields.
 Shape = tuple[Any, str, list[str]]
@@ -79,17 +79,17 @@ def check(
     Raises:
         UnpicklingError: objects would have wrong values.
     """
-    changed: dict[type, fields.Change] = {}
+    changed: dict[type, list[fields.Change]] = {}  # a migration may make one class of several
     for kind, old_style, old_fields in shapes:
         if isinstance(kind, type) and not issubclass(kind, SimpleNamespace):
             style = _style_of(kind)
             _check_style(kind, old_style, style)
-            change = fields.Change(kind, old_fields, is_chosen=kind in chosen)
+            change = fields.Change(kind, old_fields, is_chosen=fields.origin_of(kind) in chosen)
             if style != _OWN and change.gained:
-                changed[kind] = change
+                changed.setdefault(kind, []).append(change)
     for found in objects() if changed else ():
-        if type(found) in changed:
-            changed[type(found)].apply(found)
+        for change in changed.get(type(found), ()):
+            change.apply(found)
     if any(map(_is_hashed_by_value, changed)):
         for found in objects():
             _rehash(found)
@@ -102,20 +102,16 @@ def _is_hashed_by_value(kind: Any) -> bool:
 
 def _rehash(found: Any) -> None:
     """Mends a dict or a set whose keys have got new fields, and with them other hashes."""
-    if not issubclass(type(found), dict | set | frozenset) or _finds_keys(found):
-        return
-    if isinstance(found, frozenset):
-        raise pickle.UnpicklingError("a frozenset has objects whose class has gained a field")
-    base: Any = next(base for base in (OrderedDict, dict, set) if isinstance(found, base))
-    # An OrderedDict can't walk keys that it doesn't find. Its dict has the order of the pickle.
-    parts = list(found) if base is set else list(dict.items(found))
-    base.clear(found)
-    base.update(found, parts)
-
-
-def _finds_keys(found: Any) -> bool:
-    keys = dict.keys(found) if isinstance(found, dict) else found
-    return all(key in keys for key in keys)
+    if issubclass(type(found), dict):
+        # A look-up proves nothing here, since a dict may find a key by its identity alone.
+        if any(type(key) not in _PLAIN_KEYS for key in dict.keys(found)):
+            dicts.rehash(found)
+    elif issubclass(type(found), set | frozenset) and not all(key in found for key in found):
+        if isinstance(found, frozenset):
+            raise pickle.UnpicklingError("a frozenset has objects whose class has gained a field")
+        members = list(found)
+        set.clear(found)
+        set.update(found, members)
 
 
 def _check_style(kind: type, old: str, new: str) -> None:
