@@ -187,6 +187,22 @@ func TestFailedSyncCheckpointIsToldAfterTheEndOfItsHost(t *testing.T) {
 	}
 }
 
+func TestHostWarnsOnceOfSyncSessionsThatGoOnWithAsync(t *testing.T) {
+	t.Parallel()
+	h := newPlace(t).diaryHost(t, "session_durability=sync")
+	h.session(t, "ann").add(1)
+	h.session(t, "bob").add(2)
+	h.stop(t, syscall.SIGTERM)
+	h.knobs = nil
+	h.start(t)
+	h.session(t, "ann").want(1)
+	h.session(t, "bob").want(2)
+	h.stop(t, syscall.SIGTERM)
+	if log := h.stderr.String(); strings.Count(log, "goes on with async") != 1 {
+		t.Error(log)
+	}
+}
+
 func TestUpgradesLoseNoCallOfASessionWithMemory(t *testing.T) {
 	t.Parallel()
 	for _, durability := range []string{"async", "sync"} {

@@ -60,6 +60,7 @@ type Keeper struct {
 	count    counters
 
 	loadCrashes sync.Map // *session.Entry to *loadCrashes
+	asyncPools  sync.Map // the set of the pools that warnOfAsync has named
 
 	isHurried atomic.Bool // the cluster's majority is ending, so each idle session goes to sleep at once
 

@@ -262,6 +262,9 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	if row.Exists() {
 		m.keeper.count.wakes.Add(1)
 	}
+	if row.Sync && !next.Sync {
+		m.keeper.warnOfAsync(member.Pool().Name(), m.id)
+	}
 	d := newDict(o.entry, member, next)
 	if lost != nil {
 		d.noteChange(0, time.Now()) // The worker keeps the loss in the next checkpoint, until a call has asked.
@@ -272,4 +275,11 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	}
 	m.setDict(d)
 	return nil
+}
+
+// warnOfAsync logs, once for each pool, that a session's answers have stopped being durable.
+func (k *Keeper) warnOfAsync(pool string, id driver.SessionID) {
+	if _, hasWarned := k.asyncPools.LoadOrStore(pool, struct{}{}); !hasWarned {
+		k.Log.Warn("a session that had session_durability sync goes on with async; give the pool the same value on all nodes", "pool", pool, "session", id)
+	}
 }
