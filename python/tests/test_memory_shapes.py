@@ -6,7 +6,7 @@ from test_memory_restores import worker_after
 
 SOURCE = """
 import dataclasses, types, typing
-import attrs, pydantic
+import attrs, msgspec, pydantic
 from snakepit import Adapter, Context, tool
 
 {account}
@@ -35,6 +35,11 @@ SLIM = PLAIN.replace("dataclass\n", "dataclass(slots=True)\n")
 FIELDS_ERROR = PLAIN.replace("Account:", "Account(Exception):")
 BARE = "class Account:\n    def __init__(self, **given): vars(self).update(given)"
 EXTRAS = "class Account(pydantic.BaseModel, extra='allow'):\n    fee: int = 1"
+TUPLE = "class Account(typing.NamedTuple):" + FIELDS
+STRUCT = "class Account(msgspec.Struct):" + FIELDS
+OWN = "\n    def __setstate__(self, state): vars(self).update(state)"
+OWN_OF_MODEL = "\n    def __setstate__(self, state): super().__setstate__(state)"
+BASE = "class Base: pass\n"
 HOOK = "    def on_memory_migrate(self, session, checkpoint): return checkpoint.load({})"
 AS_ITSELF = "renamed={__name__ + '.Account': Account}"
 AS_NAMESPACE = "renamed={__name__ + '.Account': types.SimpleNamespace}"
@@ -54,6 +59,10 @@ def changed(tmp_path, old, new, load=None):
         (PLAIN, FROZEN, "is a frozen dataclass with slots now"),
         (PLAIN, MODEL, "is a pydantic model now"),
         (MODEL, PLAIN, "was a pydantic model"),
+        (PLAIN + OWN, MODEL, "is a pydantic model now"),
+        (PLAIN + OWN, FROZEN, "is a frozen dataclass with slots now"),
+        (TUPLE, MODEL.replace("balance", "cents"), "is a class of pydantic now"),
+        (STRUCT, MODEL.replace("balance", "cents"), "is a class of pydantic now"),
         (PLAIN, PLAIN.replace("balance", "cents"), "lost the field balance and gained cents"),
         (MODEL, MODEL.replace("balance", "cents"), "lost the field balance and gained cents"),
         (FIELDS_ERROR, FIELDS_ERROR.replace("balance", "cents"), "lost the field balance"),
@@ -153,6 +162,18 @@ def test_ordered_dict_whose_keys_have_gained_a_field_keeps_its_order(tmp_path):
         assert second.run("''.join(m['v'].values()) + m['v'][Account(owner='c')]") == "bcac"
 
 
+def test_model_dumps_a_new_field_in_its_place(tmp_path):
+    new = MODEL.replace("    balance", "    fee: int = 1\n    balance")
+    with changed(tmp_path, MODEL, new) as host:
+        assert host.run("list(m['v'].model_dump().values())") == ["ann", 1, 100]
+
+
+def test_struct_is_not_converted_again_by_its_post_init(tmp_path):
+    struct = STRUCT + "\n    def __post_init__(self): self.balance *= 100"
+    with changed(tmp_path, struct, struct) as host:
+        assert host.run("m['v'].balance") == 10_000
+
+
 def test_context_is_refused_by_its_name(tmp_path):
     source = SOURCE.format(account="", hook="").replace('{"m":', '{"ctx": ctx, "m":')
     with worker_after(None, tmp_path, source) as host:
@@ -177,6 +198,10 @@ def test_class_of_an_installed_package_is_checked_too(tmp_path):
     ("old", "new", "load"),
     [
         (FROZEN, PLAIN, None),
+        (PLAIN + OWN, PLAIN, None),
+        (MODEL + OWN_OF_MODEL, MODEL, None),
+        (PLAIN, BASE + SLIM.replace("Account:", "Account(Base):"), None),
+        (BARE, BASE + SLIM.replace("Account:", "Account(Base):"), None),
         (BARE, ATTRS, None),
         (PLAIN, ATTRS, None),
         (EXTRAS, EXTRAS + FIELDS, None),

@@ -28,9 +28,21 @@ def of(kind: Any) -> dict[str, Callable[[Any], object] | None]:
         models = getattr(kind, "model_fields", {})
         public = {name: _of_pydantic(field) for name, field in models.items()}
         return public | {name: _of_private(given) for name, given in _private_of(kind).items()}
-    if hasattr(kind, "__fields_set__") and hasattr(kind, "__config__"):  # version 1 of pydantic
+    if _is_old_model(kind):
         return {name: _of_old_pydantic(field) for name, field in kind.__fields__.items()}
     return {}
+
+
+def is_validated(kind: object) -> bool:
+    """Tells a model or a dataclass of pydantic, whose constructor ignores unknown names."""
+    return hasattr(kind, "__pydantic_validator__") or _is_old_model(kind)
+
+
+def slots_of(kind: type) -> dict[str, Any]:
+    """Gives the descriptors of a class's slots by their names."""
+    owners = [owner for owner in reversed(kind.__mro__) if vars(owner).get("__slots__")]
+    found = {name: value for owner in owners for name, value in vars(owner).items()}
+    return {name: value for name, value in found.items() if type(value) is MemberDescriptorType}
 
 
 def origin_of(kind: type) -> type:
@@ -42,10 +54,15 @@ def origin_of(kind: type) -> type:
 class Change:
     """The fields that a class has gained and lost."""
 
-    def __init__(self, kind: type, old: Collection[str], *, is_chosen: bool) -> None:
+    def __init__(
+        self, kind: type, old: Collection[str], old_slots: Collection[str], *, is_chosen: bool
+    ) -> None:
         """With is_chosen, a migration sees to the fields, and no object is refused."""
         new = of(kind)
         self.gained = {name: default for name, default in new.items() if name not in old}
+        slots = slots_of(kind)
+        self.new_slots = {name: slot for name, slot in slots.items() if name not in old_slots}
+        self._order = list(new)
         self._lost = [name for name in old if name not in new]
         self._had_fields = bool(old)
         self._is_chosen = is_chosen
@@ -56,6 +73,9 @@ class Change:
         Raises:
             UnpicklingError: a field may have been renamed, or has no default.
         """
+        attributes = getattr(value, "__dict__", {})
+        for name in self.new_slots.keys() & attributes.keys():  # the slot hides what pickle has set
+            self.new_slots[name].__set__(value, attributes.pop(name))
         for name, default in self.gained.items():
             is_set = _take_extra(value, name) or _has_own(value, name)
             # Of a class without fields, nobody knows which attributes are gone.
@@ -64,6 +84,14 @@ class Change:
                 raise _refusal(origin_of(type(value)), name, self._lost)
             if not is_set and default is not None:
                 _set(value, name, default(value))
+        for name in self._order:  # pydantic dumps the fields in the order of this dict
+            if name in attributes:
+                attributes[name] = attributes.pop(name)
+
+
+def _is_old_model(kind: object) -> bool:
+    """Tells a model of pydantic's version 1."""
+    return hasattr(kind, "__fields_set__") and hasattr(kind, "__config__")
 
 
 def _private_of(kind: type) -> dict[str, Any]:
@@ -103,7 +131,7 @@ def _refusal(kind: type, added: str, gone: list[str]) -> pickle.UnpicklingError:
     renamed = f'{{"{kind.__module__}.{kind.__qualname__}": {kind.__qualname__}}}'
     return pickle.UnpicklingError(
         f"{kind.__qualname__} has {change}; checkpoint.load(renamed={renamed}) accepts that, "
-        "and keeps the old attributes"
+        "and keeps the old attributes unless the class has slots"
     )
 
 

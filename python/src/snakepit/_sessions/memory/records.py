@@ -86,7 +86,7 @@ def make_tuple(names: tuple[str, ...], kind: Any, *values: object) -> Any:
     """Makes a named tuple. Its class's ``__new__`` doesn't change the values once more."""
     if getattr(kind, "_fields", None) == names:
         return tuple.__new__(kind, values)
-    return kind(**dict(zip(names, values, strict=True)))
+    return _construct(kind, dict(zip(names, values, strict=True)))
 
 
 def _reduce_struct(record: msgspec.Struct) -> Any:
@@ -95,8 +95,23 @@ def _reduce_struct(record: msgspec.Struct) -> Any:
 
 
 def make_struct(names: tuple[str, ...], kind: Any, *values: object) -> Any:
-    """Makes a struct of msgspec."""
-    return kind(**dict(zip(names, values, strict=True)))
+    """Makes a struct of msgspec. It keeps its values, although its ``__post_init__`` runs."""
+    given = dict(zip(names, values, strict=True))
+    record = _construct(kind, given)
+    if isinstance(record, msgspec.Struct) and hasattr(record, "__post_init__"):
+        for name, value in given.items():
+            msgspec.structs.force_setattr(record, name, value)
+    return record
+
+
+def _construct(kind: Any, given: dict[str, object]) -> Any:
+    if fields.is_validated(kind):
+        msg = (
+            f"{kind.__qualname__} was a named tuple or a struct, and is a class of pydantic now; "
+            "load its objects as types.SimpleNamespace, and make new ones of these"
+        )
+        raise pickle.UnpicklingError(msg)
+    return kind(**given)
 
 
 def _reduce_dataclass(record: Any) -> Any:
@@ -114,7 +129,7 @@ def fill_dataclass(record: Any, state: dict[str, Any]) -> None:
         object.__setattr__(record, name, value)
     if _lacks_fields(record, state):
         # It may be hashed before shapes.check, which refuses what this lets pass.
-        fields.Change(type(record), state, is_chosen=True).apply(record)
+        fields.Change(type(record), state, state, is_chosen=True).apply(record)
 
 
 def _lacks_fields(record: Any, state: dict[str, Any]) -> bool:

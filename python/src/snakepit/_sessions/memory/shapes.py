@@ -7,7 +7,6 @@ So a checkpoint ends with the shapes of its objects' classes. Stored checkpoints
 
 from __future__ import annotations
 
-import copyreg
 import pickle
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
@@ -23,7 +22,6 @@ _PLAIN: Final = "a class with attributes"
 _BY_POSITION: Final = "a frozen dataclass with slots"
 _PYDANTIC: Final = "a pydantic model"
 _EXCEPTION: Final = "an exception"
-_OWN: Final = "a class with its own __setstate__"
 _SLOTS: Final = "a class with slots"
 _ATTRS: Final = "a class of attrs with slots"
 # The new styles that can take the state of an old one. This package fills the last two by name.
@@ -36,8 +34,11 @@ _FITS: Final = {
 }
 _PLAIN_KEYS: Final = frozenset({type(None), bool, int, float, str, bytes})
 
-# A class, how it takes its state, and the names of its fields.
-Shape = tuple[Any, str, list[str]]
+# The packages whose __setstate__ gives a class its style. Any other hook is the class's own.
+_HOOKS: Final = {"dataclasses": _BY_POSITION, "pydantic": _PYDANTIC, "attr": _ATTRS}
+
+# A class, how it takes its state, the names of its fields, and those of its slots.
+Shape = tuple[Any, str, list[str], *tuple[str, ...]]
 
 
 class Checked:
@@ -59,7 +60,11 @@ class _Shapes:
     @override
     def __reduce__(self) -> tuple[Any, ...]:
         kinds = [kind for kind in self._kinds if _is_made_from_state(kind)]
-        return list, ([(kind, _style_of(kind), list(fields.of(kind))) for kind in kinds],)
+        return list, ([_shape_of(kind) for kind in kinds],)
+
+
+def _shape_of(kind: type) -> Shape:
+    return kind, _style_of(kind), list(fields.of(kind)), *fields.slots_of(kind)
 
 
 def check(
@@ -80,13 +85,14 @@ def check(
         UnpicklingError: objects would have wrong values.
     """
     changed: dict[type, list[fields.Change]] = {}  # a migration may make one class of several
-    for kind, old_style, old_fields in shapes:
-        if isinstance(kind, type) and not issubclass(kind, SimpleNamespace):
-            style = _style_of(kind)
-            _check_style(kind, old_style, style)
-            change = fields.Change(kind, old_fields, is_chosen=fields.origin_of(kind) in chosen)
-            if style != _OWN and change.gained:
-                changed.setdefault(kind, []).append(change)
+    for kind, old_style, old_fields, *old_slots in shapes:
+        if not isinstance(kind, type) or issubclass(kind, SimpleNamespace) or _has_own_hook(kind):
+            continue
+        _check_style(kind, old_style, _style_of(kind))
+        is_chosen = fields.origin_of(kind) in chosen
+        change = fields.Change(kind, old_fields, old_slots, is_chosen=is_chosen)
+        if change.gained or change.new_slots:
+            changed.setdefault(kind, []).append(change)
     for found in objects() if changed else ():
         for change in changed.get(type(found), ()):
             change.apply(found)
@@ -115,7 +121,7 @@ def _rehash(found: Any) -> None:
 
 
 def _check_style(kind: type, old: str, new: str) -> None:
-    if old == new or _OWN in (old, new) or new in _FITS.get(old, ()):
+    if old == new or new in _FITS.get(old, ()):
         return
     msg = (
         f"{kind.__qualname__} was {old}, and is {new} now; "
@@ -132,15 +138,25 @@ def _is_made_from_state(kind: Any) -> bool:
     return kind.__reduce__ is base.__reduce__ and kind.__reduce_ex__ is object.__reduce_ex__
 
 
-def _style_of(kind: Any) -> str:
+def _has_own_hook(kind: type) -> bool:
     hook = getattr(kind, "__setstate__", None)
-    package = str(getattr(hook, "__module__", "")).partition(".")[0]
+    is_built_in = issubclass(kind, BaseException) and _package_of(hook) in ("", "builtins")
+    return hook is not None and not is_built_in and _package_of(hook) not in _HOOKS
+
+
+def _style_of(kind: type) -> str:
+    """Leaves the class's own hooks aside, since new code may drop them."""
     if issubclass(kind, BaseException):
-        return _EXCEPTION if package in ("", "builtins", "dataclasses", "attr") else _OWN
-    if hook is not None:
-        known = {"dataclasses": _BY_POSITION, "pydantic": _PYDANTIC, "attr": _ATTRS}
-        return known.get(package, _OWN)
+        return _EXCEPTION
+    for owner in kind.__mro__:
+        package = _package_of(vars(owner).get("__setstate__"))
+        if package in _HOOKS:
+            return _HOOKS[package]
     base = native.base_of(kind)
     if base is not object:
         return f"a subclass of {base.__name__}"
-    return _SLOTS if vars(copyreg)["_slotnames"](kind) else _PLAIN
+    return _SLOTS if fields.slots_of(kind) else _PLAIN
+
+
+def _package_of(hook: object) -> str:
+    return str(getattr(hook, "__module__", "")).partition(".")[0]
