@@ -3,12 +3,16 @@
 package integration_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit"
 )
 
 func TestHostThatLosesItsLogKeepsItsCheckpointsAside(t *testing.T) {
@@ -89,5 +93,18 @@ func TestWorkerFreesTheGlobalsThatACallGivesUp(t *testing.T) {
 		if freed := decode[[]bool](t, out.stdout); !slices.Equal(freed, []bool{true, true}) {
 			t.Errorf("with %s, the object and the closure are freed: %v", start, freed)
 		}
+	}
+}
+
+func TestFirstCallThatEndsWhileItAsksForTheMemoryIsNoLoss(t *testing.T) {
+	t.Parallel()
+	h := newPlace(t).diaryHost(t, "pool_size=1")
+	h.session(t, "warm").add(1)
+	for i := range 100 {
+		id, timeout := fmt.Sprint("s", i), time.Millisecond+time.Duration(i)*200*time.Microsecond
+		_ = h.session(t, id, snakepit.Timeout(timeout)).try("read", nil) // Some of these end during each step.
+	}
+	for i := range 100 {
+		h.session(t, fmt.Sprint("s", i)).want()
 	}
 }

@@ -70,14 +70,16 @@ func (t *Turn) MoveHome(ctx context.Context, m *pool.Member) error {
 	if done == nil { // Another call changes the home.
 		return nil
 	}
-	defer done()
 	at := t.entry.State()
+	b := &binding{entry: t.entry, home: m, from: at.Record.Epoch, unlock: done}
+	defer b.release()
 	if at.home == m {
 		return nil
 	}
-	record, err := t.table.registry.BindSession(ctx, t.entry.id, m.ID(), at.Record.Epoch)
+	record, err := b.write(ctx)
 	if err != nil {
 		return err
 	}
-	return t.takeOver(record, m, recordedNow)
+	home := t.homeOf(record, m)
+	return t.takeOver(record, home, home != nil)
 }

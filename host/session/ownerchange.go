@@ -176,7 +176,7 @@ func (s *Entry) Await(ctx context.Context) (State, error) {
 		case <-s.gone:
 			return s.State(), nil
 		case <-ctx.Done():
-			return at, errdefs.Ended(ctx, "while its session's worker was taken over from another host")
+			return at, errdefs.Ended(ctx, "while its session's home was recorded, or taken over from another host")
 		}
 	}
 }

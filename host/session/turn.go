@@ -234,15 +234,13 @@ func (t *Turn) rebind(ctx context.Context, m *pool.Member) (again bool, err erro
 			return false, errdefs.Ended(ctx, "while another call of its session looked for a new home")
 		}
 	}
-	defer done()
 	s := t.entry.State()
+	b := &binding{entry: t.entry, home: m, from: s.Record.Epoch, unlock: done}
+	defer b.release()
 	if m.Pool().Alive(s.home) {
 		return true, nil // the call that held the lock before has found a home
 	}
-	record, err := t.table.registry.BindSession(ctx, s.Record.ID, m.ID(), s.Record.Epoch)
-	if errdefs.ReasonOf(err) == errdefs.Conflict {
-		record, err = t.table.registry.Session(ctx, s.Record.ID)
-	}
+	record, err := b.write(ctx)
 	if err == nil {
 		home := t.homeOf(record, m)
 		fresh := home != nil // no call of this session has reached this home

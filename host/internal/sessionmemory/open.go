@@ -18,8 +18,12 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// maxRequest is above the size of the arguments of OpenTool and HoldTool.
-const maxRequest = 1 << 10
+const (
+	// maxRequest is above the size of the arguments of OpenTool and HoldTool.
+	maxRequest = 1 << 10
+	// holdGrace is how long the write of HoldTool goes on after its call has ended.
+	holdGrace = 2 * time.Second
+)
 
 // opening is a worker's request for a session's memory. Its session, epoch and worker are those of the call
 // that asks, as the engine knows them.
@@ -89,6 +93,9 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 			return nil, err
 		}
 		defer m.unlock()
+		// A write that succeeds unseen would name a dict that is then dropped, and that reads as a loss.
+		ctx, cancel := outlasting(ctx, holdGrace)
+		defer cancel()
 		if err := m.hold(ctx, o); err != nil {
 			return nil, err
 		}
@@ -98,6 +105,16 @@ func (k *Keeper) Hold(ctx context.Context, args []byte) ([]byte, error) {
 		}
 	}
 	return msgpack.Marshal(nil)
+}
+
+// outlasting returns a context that ends grace after ctx.
+func outlasting(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	return longer, func() {
+		stop()
+		cancel()
+	}
 }
 
 func (k *Keeper) readOpening(ctx context.Context, args []byte) (o opening, err error) {
@@ -280,6 +297,6 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 // warnOfAsync logs, once for each pool, that a session's answers have stopped being durable.
 func (k *Keeper) warnOfAsync(pool string, id driver.SessionID) {
 	if _, hasWarned := k.asyncPools.LoadOrStore(pool, struct{}{}); !hasWarned {
-		k.Log.Warn("a session that had session_durability sync goes on with async; give the pool the same value on all nodes", "pool", pool, "session", id)
+		k.Log.Error("a session that had session_durability sync goes on with async; give the pool the same value on all nodes", "pool", pool, "session", id)
 	}
 }

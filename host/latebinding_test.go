@@ -1,0 +1,52 @@
+package host_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// slowBinds is a registry whose writes of a home take a second, also when their caller has left.
+type slowBinds struct{ *checkpoint.Local }
+
+func (r slowBinds) BindSession(ctx context.Context, id host.SessionID, home host.WorkerID, from uint64) (host.Session, error) {
+	var record host.Session
+	var err error
+	written := make(chan struct{})
+	time.AfterFunc(time.Second, func() {
+		defer close(written)
+		record, err = r.Local.BindSession(context.WithoutCancel(ctx), id, home, from)
+	})
+	select {
+	case <-written:
+		return record, err
+	case <-ctx.Done():
+		return host.Session{}, errdefs.Ended(ctx, "while the write was under way")
+	}
+}
+
+func TestSessionCanBeCopiedAfterACallHasLeftTheWriteOfItsHome(t *testing.T) {
+	change := func(c *host.Config, _ *hosttest.Launcher) {
+		c.Registry = slowBinds{checkpoint.NewLocal(0)}
+	}
+	inBubble(t, change, func(r *rig) {
+		r.launcher.Worker(r.opened(host.Request{Session: "ann"})).Crash()
+		time.Sleep(2 * time.Second)
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second/2)
+		defer cancel()
+		if err := <-r.start(ctx, host.Request{Tool: "echo", Session: "ann"}); errdefs.ReasonOf(err) != errdefs.Deadline {
+			t.Fatalf("the call gives %v", err)
+		}
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if err := r.CopySession(r.Context(), "ann", "ann-2"); err != nil {
+			t.Error(err)
+		}
+	})
+}
