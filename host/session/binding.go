@@ -9,8 +9,9 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// lateBindWait bounds the time for which a session waits for the write of a home whose call has ended.
-const lateBindWait = 2 * time.Second
+// lateBindWait bounds the time for which a session waits for the write of a home whose call has ended. It
+// outlasts an election.
+const lateBindWait = 5 * time.Second
 
 // binding is the write that gives a session another home. It has the entry's home lock until release is called.
 type binding struct {

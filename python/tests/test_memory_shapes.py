@@ -39,6 +39,11 @@ TUPLE = "class Account(typing.NamedTuple):" + FIELDS
 STRUCT = "class Account(msgspec.Struct):" + FIELDS
 OWN = "\n    def __setstate__(self, state): vars(self).update(state)"
 OWN_OF_MODEL = "\n    def __setstate__(self, state): super().__setstate__(state)"
+PACKED = """
+    def __getstate__(self): return {"o": self.owner}
+    def __setstate__(self, state): self.owner = state["o"]
+"""
+OLD_MODEL = "import pydantic.v1\n" + MODEL.replace("pydantic.", "pydantic.v1.")
 BASE = "class Base: pass\n"
 HOOK = "    def on_memory_migrate(self, session, checkpoint): return checkpoint.load({})"
 AS_ITSELF = "renamed={__name__ + '.Account': Account}"
@@ -59,6 +64,8 @@ def changed(tmp_path, old, new, load=None):
         (PLAIN, FROZEN, "is a frozen dataclass with slots now"),
         (PLAIN, MODEL, "is a pydantic model now"),
         (MODEL, PLAIN, "was a pydantic model"),
+        (OLD_MODEL, MODEL, "was a model of pydantic 1"),
+        (PLAIN + PACKED, PLAIN, "the field owner, for which its old objects have no value"),
         (PLAIN + OWN, MODEL, "is a pydantic model now"),
         (PLAIN + OWN, FROZEN, "is a frozen dataclass with slots now"),
         (TUPLE, MODEL.replace("balance", "cents"), "is a class of pydantic now"),
@@ -93,7 +100,7 @@ def test_hook_for_an_older_checkpoint_accepts_no_renamed_field(tmp_path):
         (PLAIN, "dataclasses.field(default_factory=list)"),
         (SLIM, "dataclasses.field(default_factory=list)"),
         (ATTRS, "attrs.Factory(list)"),
-        ("import pydantic.v1\n" + MODEL.replace("pydantic.", "pydantic.v1."), "[]"),
+        (OLD_MODEL, "[]"),
     ],
     ids=["model", "dataclass", "slots", "attrs", "old model"],
 )
@@ -210,6 +217,8 @@ def test_class_of_an_installed_package_is_checked_too(tmp_path):
         (PLAIN, PLAIN.replace("balance", "cents"), AS_ITSELF),
         (PLAIN, MODEL, AS_NAMESPACE),
         (MODEL, PLAIN, AS_NAMESPACE),
+        (OLD_MODEL, MODEL, AS_NAMESPACE),
+        (OLD_MODEL, OLD_MODEL + "\n    _n = pydantic.v1.PrivateAttr(3)", None),
         (FROZEN, "", AS_NAMESPACE),
     ],
     ids=lambda text: str(text)[-16:],

@@ -141,6 +141,9 @@ func (m *memory) receiveAndRecord(ctx context.Context, d *dict, w driver.Worker,
 	if err != nil {
 		return nil, err
 	}
+	if row.Sync && !u.isSync {
+		m.keeper.warnOfAsync(d.member.Pool().Name(), m.id)
+	}
 	next := u.fate.of(row.Record)
 	next.Lost, next.LostUnknown = 0, false // The worker has been told, and keeps that in the checkpoint.
 	next.Sync, next.Failing = u.isSync, false

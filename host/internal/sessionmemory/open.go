@@ -297,6 +297,6 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 // warnOfAsync logs, once for each pool, that a session's answers have stopped being durable.
 func (k *Keeper) warnOfAsync(pool string, id driver.SessionID) {
 	if _, hasWarned := k.asyncPools.LoadOrStore(pool, struct{}{}); !hasWarned {
-		k.Log.Error("a session that had session_durability sync goes on with async; give the pool the same value on all nodes", "pool", pool, "session", id)
+		k.Log.Error("a session that had session_durability sync goes on with async; unless that is meant, give the pool the same value on all nodes", "pool", pool, "session", id)
 	}
 }

@@ -28,14 +28,22 @@ def of(kind: Any) -> dict[str, Callable[[Any], object] | None]:
         models = getattr(kind, "model_fields", {})
         public = {name: _of_pydantic(field) for name, field in models.items()}
         return public | {name: _of_private(given) for name, given in _private_of(kind).items()}
-    if _is_old_model(kind):
-        return {name: _of_old_pydantic(field) for name, field in kind.__fields__.items()}
+    if is_old_model(kind):
+        public = {name: _of_old_pydantic(field) for name, field in kind.__fields__.items()}
+        private = kind.__private_attributes__
+        return public | {name: _of_private(given) for name, given in private.items()}
     return {}
 
 
 def is_validated(kind: object) -> bool:
     """Tells a model or a dataclass of pydantic, whose constructor ignores unknown names."""
-    return hasattr(kind, "__pydantic_validator__") or _is_old_model(kind)
+    return hasattr(kind, "__pydantic_validator__") or is_old_model(kind)
+
+
+def is_old_model(kind: object) -> bool:
+    """Tells a model of pydantic's version 1."""
+    is_new = hasattr(kind, "__pydantic_validator__")
+    return not is_new and hasattr(kind, "__fields_set__") and hasattr(kind, "__config__")
 
 
 def slots_of(kind: type) -> dict[str, Any]:
@@ -87,11 +95,6 @@ class Change:
         for name in self._order:  # pydantic dumps the fields in the order of this dict
             if name in attributes:
                 attributes[name] = attributes.pop(name)
-
-
-def _is_old_model(kind: object) -> bool:
-    """Tells a model of pydantic's version 1."""
-    return hasattr(kind, "__fields_set__") and hasattr(kind, "__config__")
 
 
 def _private_of(kind: type) -> dict[str, Any]:
@@ -173,5 +176,5 @@ def _of_private(attribute: Any) -> Callable[[Any], object] | None:
         return lambda model: factory(vars(model) | (model.__pydantic_private__ or {}))
     if factory is not None:
         return lambda _: factory()
-    is_required = type(attribute.default).__name__ == "PydanticUndefinedType"
+    is_required = type(attribute.default).__name__ in ("PydanticUndefinedType", "UndefinedType")
     return None if is_required else lambda _: copy.deepcopy(attribute.default)

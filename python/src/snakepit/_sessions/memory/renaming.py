@@ -14,6 +14,14 @@ from snakepit._sessions.memory.unpickler import Unpickler
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
+# The last one is that of pydantic's version 1.
+_PARTS_OF_MODEL: Final = (
+    "__dict__",
+    "__pydantic_extra__",
+    "__pydantic_private__",
+    "__private_attribute_values__",
+)
+
 _made: Final = ContextVar[list[SimpleNamespace]]("snakepit.namespaces")
 
 
@@ -76,9 +84,8 @@ class Renaming(Unpickler):
 
 def _unwrap_model(attributes: dict[str, Any]) -> None:
     """Turns the state of a pydantic model into its attributes."""
-    if "__pydantic_fields_set__" in attributes:
-        parts = ("__dict__", "__pydantic_extra__", "__pydantic_private__")
-        found = [attributes.get(part) or {} for part in parts]
+    if "__pydantic_fields_set__" in attributes or "__fields_set__" in attributes:
+        found = [attributes.get(part) or {} for part in _PARTS_OF_MODEL]
         attributes.clear()
         for part in found:
             attributes.update(part)

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 _PLAIN: Final = "a class with attributes"
 _BY_POSITION: Final = "a frozen dataclass with slots"
 _PYDANTIC: Final = "a pydantic model"
+_OLD_PYDANTIC: Final = "a model of pydantic 1"
 _EXCEPTION: Final = "an exception"
 _SLOTS: Final = "a class with slots"
 _ATTRS: Final = "a class of attrs with slots"
@@ -64,7 +65,9 @@ class _Shapes:
 
 
 def _shape_of(kind: type) -> Shape:
-    return kind, _style_of(kind), list(fields.of(kind)), *fields.slots_of(kind)
+    # Own hooks may store other names. If new code drops them, the state must have each field.
+    known = [] if _has_own_hook(kind) else list(fields.of(kind))
+    return kind, _style_of(kind), known, *fields.slots_of(kind)
 
 
 def check(
@@ -148,6 +151,8 @@ def _style_of(kind: type) -> str:
     """Leaves the class's own hooks aside, since new code may drop them."""
     if issubclass(kind, BaseException):
         return _EXCEPTION
+    if fields.is_old_model(kind):
+        return _OLD_PYDANTIC
     for owner in kind.__mro__:
         package = _package_of(vars(owner).get("__setstate__"))
         if package in _HOOKS:
