@@ -92,6 +92,7 @@ func (r *routes) copySession(ctx context.Context, from, to driver.SessionID) err
 	c := &Call{host: r.host, req: driver.Request{Session: from}}
 	for {
 		node, err := r.tryCopy(ctx, from, to)
+		err = r.unlessPaused(node, err)
 		if errdefs.MayHaveRun(err) {
 			e := *errdefs.Of(err)
 			e.Hint = "the copy may exist: copy again, and take the error exists for a success"

@@ -54,7 +54,8 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 		}
 	}
 	_, missing := r.host.resolve(o.wait, c.req)
-	if missing == nil && r.staysHere(c) {
+	cannotOpen := c.req.Session != "" && r.host.leaving.Load()
+	if missing == nil && !cannotOpen && r.staysHere(c) {
 		return "", nil
 	}
 	offers, err := r.host.catalog.Offers(c.req) // the other nodes' pools may differ during a deploy
@@ -66,7 +67,7 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 		nodes = append(nodes, t.Node)
 	}
 	self, _ := r.owners.Self()
-	if missing == nil || len(nodes) == 0 {
+	if (missing == nil && !cannotOpen) || len(nodes) == 0 {
 		nodes = append(nodes, self.Node)
 	}
 	if chosen := callids.Choose(nodes, c.id); chosen != self.Node {

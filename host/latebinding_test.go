@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -48,5 +49,34 @@ func TestSessionCanBeCopiedAfterACallHasLeftTheWriteOfItsHome(t *testing.T) {
 		if err := r.CopySession(r.Context(), "ann", "ann-2"); err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+// slowOpens is a registry whose callers learn only after a second that they have opened a session.
+type slowOpens struct{ *checkpoint.Local }
+
+func (r slowOpens) OpenSession(ctx context.Context, s host.Session) (host.Session, error) {
+	record, err := r.Local.OpenSession(ctx, s)
+	if !pool.Sleep(ctx, time.Second) {
+		return host.Session{}, errdefs.Ended(ctx, "while the write was under way")
+	}
+	return record, err
+}
+
+func TestSessionWhoseFirstCallHasLeftItsOpeningGetsTheOpenHook(t *testing.T) {
+	d := &diary{}
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		d.hooked("open", "restore")(c, l)
+		c.Registry = slowOpens{checkpoint.NewLocal(0)}
+	}
+	inBubble(t, change, func(r *rig) {
+		r.ready()
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second/2)
+		defer cancel()
+		if err := <-r.start(ctx, host.Request{Tool: "noted", Session: "s"}); errdefs.ReasonOf(err) != errdefs.Deadline {
+			t.Fatalf("the call gives %v", err)
+		}
+		r.must(host.Request{Tool: "noted", Session: "s"})
+		d.want(r, "open s", "noted s")
 	})
 }

@@ -159,8 +159,10 @@ func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessi
 			return true // it has ended, or another node owns it
 		}
 		switch errdefs.ReasonOf(err) { //nolint:exhaustive // after any other error the session goes on without what was to be saved
-		case errdefs.WorkerCrashed, errdefs.Cancelled, errdefs.Draining:
-			return true // the home has died, or the host ends
+		case errdefs.WorkerCrashed:
+			return true
+		case errdefs.Cancelled, errdefs.Draining: // the host ends
+			return !l.mayStay
 		case errdefs.Fenced:
 			return false
 		}
@@ -180,6 +182,9 @@ func (l *leavingHome) runHooks(ctx context.Context, hooks *slotHooks, save sessi
 		l.tellLater(ctx, n)
 	case n.Due():
 		hook, err := n.Hook()
+		if hooks.session.UsesMemory() { // Its resources write their last to that memory, also if the reload's caller has left.
+			ctx = context.WithoutCancel(ctx)
+		}
 		if err == nil {
 			_, err = hooks.run(ctx, hook, session.CloseHookWait)
 		}

@@ -164,7 +164,8 @@ func (r *routes) try(o opening, c *Call) (node string, err error) {
 	}
 	if err != nil {
 		if session.MayOpen(&c.req, err) {
-			return r.routeByTool(o, c)
+			node, err = r.routeByTool(o, c)
+			return node, r.unlessPaused(node, err)
 		}
 		return "", err
 	}
@@ -172,6 +173,15 @@ func (r *routes) try(o opening, c *Call) (node string, err error) {
 		return "", ownership.Refuse(c.req.Session, owner)
 	}
 	return owner.Node, r.forward(o, c, forwardTarget{node: owner.Node, epoch: epoch, pool: c.req.Pool})
+}
+
+// unlessPaused turns the registry's refusal of a new session into draining, if this node has paused for an
+// upgrade. A request that tried again here would keep that upgrade waiting until its deadline.
+func (r *routes) unlessPaused(node string, err error) error {
+	if node == "" && errdefs.ReasonOf(err) == errdefs.Fenced && !errdefs.MayHaveRun(err) && r.host.leaving.Load() {
+		return driver.Draining()
+	}
+	return err
 }
 
 // runHere runs the call on this node. A call that was on another node before is forwarded

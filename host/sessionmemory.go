@@ -21,7 +21,7 @@ func (h *Host) UseMemoryStore(store checkpoint.Store) { h.memory.UseStore(store)
 // newMemoryKeeper makes the keeper of sessions' memory, and adds the built-in tools by which workers reach it.
 func (h *Host) newMemoryKeeper() *sessionmemory.Keeper {
 	engine := sessionmemory.Engine{
-		Sessions: h.sessions, Log: h.log, Go: h.work.Go, AsCall: h.background, LeaveHome: h.leaveHomeToSleep,
+		Sessions: h.sessions, Log: h.log, Go: h.work.Go, AsCall: h.background, BeginSleep: h.beginSleep, LeaveHome: h.leaveHomeToSleep,
 		AwaitResumed: h.callIDs.AwaitAllResumed, RunsResumed: h.callIDs.RunsResumed,
 		Member: func(id driver.WorkerID) *pool.Member {
 			_, m := h.worker(id)
@@ -68,8 +68,10 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 	if err := c.host.memory.AwaitMove(ctx, turn.Entry(), g); err != nil {
 		return nil, err
 	}
-	hook := session.Hook{Name: sessionmemory.LoadHook, Session: turn.Entry().ID()}
-	hook.Epoch, hook.Local = turn.Terms()
+	hook, err := turn.LoadHook(sessionmemory.LoadHook)
+	if err != nil {
+		return nil, err
+	}
 	inv := hook.Call(ctx, c.id)
 	inv.Deadline = time.Now().Add(g.Pool().Config().StartTimeout)
 	run, err := g.Worker().Start(ctx, inv)
@@ -85,7 +87,10 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 		return goesOn, err
 	case <-time.After(time.Until(inv.Deadline)):
 	}
-	_, err = callread.Result(context.WithoutCancel(ctx), run, nil)
+	last, err := callread.Result(context.WithoutCancel(ctx), run, nil)
+	if err == nil {
+		turn.NoteLoaded(g, last.Payload)
+	}
 	g.NoteCrash(err)
 	err = c.host.memory.LoadEnded(turn.Entry(), g, err)
 	if err == nil || errdefs.ReasonOf(err) == errdefs.ToolNotFound { // That worker's SDK has no memory, so its tools use none.
@@ -103,7 +108,10 @@ func (h *Host) watchLoad(ctx context.Context, s *session.Entry, g *pool.Grant, r
 	h.work.Go(func() {
 		ctx, cancel := h.untilStopping(context.WithoutCancel(ctx))
 		defer cancel()
-		_, err := callread.Result(ctx, run, nil)
+		last, err := callread.Result(ctx, run, nil)
+		if err == nil {
+			s.NoteLoaded(g.Member(), last.Payload)
+		}
 		_ = h.memory.LoadEnded(s, g, err) // No call waits for the error.
 	})
 }
@@ -141,6 +149,18 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended e
 		m.Release()
 	}
 	return driver.Message{}, a.call.locate(err)
+}
+
+// beginSleep is sessionmemory.Engine.BeginSleep.
+func (h *Host) beginSleep() (end func(), ok bool) {
+	if h.gate.enter(onlyWhileOpen) != nil {
+		return nil, false
+	}
+	if h.leaving.Load() {
+		h.gate.leave()
+		return nil, false
+	}
+	return h.gate.leave, true
 }
 
 // leaveHomeToSleep is sessionmemory.Engine.LeaveHome.

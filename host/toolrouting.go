@@ -66,12 +66,16 @@ func (r *routes) lacksDisk() bool {
 	return ok && disk.DiskTrouble() != nil
 }
 
-// spills reports whether another node should run the call: it opens a session while this node's
-// disk is full, or its pool is overloaded. Other calls of sessions stay, and so do nested calls,
+// opensNoSessions reports whether the registry would refuse this node a new session: its disk is full, or
+// it has paused for an upgrade.
+func (r *routes) opensNoSessions() bool { return r.lacksDisk() || r.host.leaving.Load() }
+
+// spills reports whether another node should run the call: it opens a session while this node
+// can't, or its pool is overloaded. Other calls of sessions stay, and so do nested calls,
 // which go first in the queue.
 func (r *routes) spills(ctx context.Context, c *Call) bool {
 	p := c.target.pool
-	if p != nil && !c.spilled && c.req.Session != "" && r.lacksDisk() {
+	if p != nil && !c.spilled && c.req.Session != "" && r.opensNoSessions() {
 		return true // the session is new, and this node couldn't record it
 	}
 	if p == nil || c.spilled || c.req.Session != "" || p.Config().Spill == 0 || pool.LineageOf(ctx) != nil {

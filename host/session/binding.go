@@ -9,9 +9,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// lateBindWait bounds the time for which a session waits for the write of a home whose call has ended. It
-// outlasts an election.
-const lateBindWait = 5 * time.Second
+const (
+	// lateBindWait bounds the time for which a session waits for the write of a home whose call has ended. It
+	// outlasts an election.
+	lateBindWait = 5 * time.Second
+	// unseenOpenKept is how long the table expects the record of a session whose first call has left its write.
+	unseenOpenKept = 30 * time.Second
+)
 
 // binding is the write that gives a session another home. It has the entry's home lock until release is called.
 type binding struct {
@@ -70,4 +74,17 @@ func (b *binding) finishLate(ctx context.Context) {
 		unlock()
 		settled()
 	}
+}
+
+// noteUnseenOpen remembers that a session's first call has ended during the write that opens it. If that write
+// succeeds, the session is still new, and gets its open hook instead of a restore.
+func (t *Table) noteUnseenOpen(id driver.SessionID, home driver.WorkerID) {
+	t.unseen.Store(id, home)
+	time.AfterFunc(unseenOpenKept, func() { t.unseen.CompareAndDelete(id, home) })
+}
+
+// takeUnseenOpen reports, once, that a record is the one of such a write.
+func (t *Table) takeUnseenOpen(record driver.Session) bool {
+	home, isNoted := t.unseen.LoadAndDelete(record.ID)
+	return isNoted && home == record.Home
 }

@@ -32,7 +32,9 @@ type Entry struct {
 	next       *pool.Member  // the worker that has replaced the last home, for a session that was taken off it; nil: there's none
 	homeLock   chan struct{} // closed when the call that binds a new home, or runs the home's hook, is done; nil: there's no such call
 	lastUse    time.Time
-	memoryAt   *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to
+	// mayLackRestore says that an earlier host may have ended before the restore hook. The worker knows.
+	mayLackRestore bool
+	memoryAt       *pool.Member // the worker that has the current dict of the session's memory; nil: none is known to
 
 	pending        chan struct{}   // closed when it's settled whether the session goes on with its last home; nil: it's settled
 	homeLockHolder *pool.Grant     // grant of the call that runs the home's hook
@@ -118,6 +120,7 @@ const (
 // is called, since it may go on there. settled is nil when no call waits.
 func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left driver.Left) (settled func()) {
 	memory := s.table.memoryOf(s)
+	fresh = s.table.takeUnseenOpen(record) || fresh
 	s.mu.Lock()
 	mayUpdate := s.phase == phaseOpen && record.Epoch >= s.record.Epoch
 	if s.phase != phaseNew && !mayUpdate {
@@ -129,8 +132,10 @@ func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left
 		s.usesMemory.Store(true)
 	}
 	record = s.withMemoryAffinity(record)
-	wentToSleep := memory.Exists() && memory.Worker == "" // It has left its home, which the registry still names.
-	lives := !fresh && home != nil && home.Reattached() && !wentToSleep
+	// The session has gone to sleep, or hasn't yet woken, at the home that the registry names.
+	lacksMemory := memory.Exists() && memory.Worker != record.Home
+	lives := !fresh && home != nil && home.Reattached() && !lacksMemory
+	s.mayLackRestore = lives && memory.Exists()
 	s.phase = phaseOpen
 	s.record = record
 	s.home = home

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -62,12 +63,15 @@ func (t *Table) lastWake(ctx context.Context, s *Entry, hurried <-chan struct{})
 	if !s.needsLastWake() {
 		return nil
 	}
+	const doing = "while the session was woken for its on_session_close, so it's still open"
 	err := t.restoreUnlessGone(ctx, s, hurried)
 	switch {
 	case err == nil, pool.IsDone(s.gone):
 		return nil
 	case ctx.Err() != nil:
-		return errdefs.Ended(ctx, "while the session was woken for its on_session_close, so it's still open")
+		return errdefs.Ended(ctx, doing)
+	case outcome.EndedBy(ctx, err):
+		return errdefs.New(errdefs.Deadline, "the deadline was near %s", doing)
 	}
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // these say that this node can't wake any session now
 	case errdefs.Draining, errdefs.Fenced, errdefs.NoQuorum, errdefs.NotLeader:

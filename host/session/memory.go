@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/vmihailenco/msgpack/v5"
+
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -63,6 +65,35 @@ func (t *Turn) Entry() *Entry {
 
 // MemoryDue reports whether the call's worker must load the session's memory before the call.
 func (t *Turn) MemoryDue() bool { return t != nil && t.memoryDue }
+
+// LoadHook is the hook of that name by which the call's worker loads the session's memory.
+func (t *Turn) LoadHook(name string) (Hook, error) {
+	payload, err := msgpack.Marshal(map[string]bool{"restores": t.dueHook == driver.HookRestore})
+	return Hook{Name: name, Session: t.entry.id, Epoch: t.epoch, Local: t.local, Payload: payload}, err
+}
+
+// NoteLoaded takes the result of a LoadHook on m. It makes the restore hook due if an earlier host has left it undone.
+func (s *Entry) NoteLoaded(m *pool.Member, result []byte) {
+	var awaitsRestore bool
+	_ = msgpack.Unmarshal(result, &awaitsRestore) // Only a hint; an SDK may give nothing.
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.home != m || !s.mayLackRestore {
+		return
+	}
+	s.mayLackRestore = false
+	if awaitsRestore {
+		s.dueHook = driver.HookRestore
+	}
+}
+
+// NoteLoaded is [Entry.NoteLoaded] for the call that has waited for the load.
+func (t *Turn) NoteLoaded(g *pool.Grant, result []byte) {
+	t.entry.NoteLoaded(g.Member(), result)
+	if at := t.entry.State(); at.home == g.Member() {
+		t.dueHook = at.dueHook
+	}
+}
 
 // MoveHome makes m the session's home in the place of a live one that holds nothing of the session.
 func (t *Turn) MoveHome(ctx context.Context, m *pool.Member) error {

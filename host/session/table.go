@@ -37,6 +37,7 @@ type Table struct {
 	count atomic.Int64
 
 	poolless sync.Map // SessionID to the time.Time at which it expires; see notePoolless
+	unseen   sync.Map // SessionID to the WorkerID of its first home; see noteUnseenOpen
 
 	keptBytes atomic.Int64 // size of what all entries keep for restore hooks
 

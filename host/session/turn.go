@@ -211,6 +211,9 @@ func (t *Turn) open(ctx context.Context, m *pool.Member) error {
 		ID: t.entry.id, Pool: m.Pool().Name(), Home: m.ID(), TTL: m.Pool().Config().SessionTTL, OpenedAt: time.Now(),
 		Affinity: t.affinity, Concurrent: t.req.Concurrent, Availability: t.req.Availability,
 	})
+	if err != nil && ctx.Err() != nil {
+		t.table.noteUnseenOpen(t.entry.id, m.ID())
+	}
 	if err != nil {
 		return err
 	}

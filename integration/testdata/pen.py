@@ -1,6 +1,7 @@
 """A session's resource that holds an object of the session's memory."""
 
 import os
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,6 +17,9 @@ class Pen:
 @resource(scope="session")
 def pen(session: Session) -> Iterator[Pen]:
     yield Pen(session.memory.setdefault("entries", []))
+    while Path(__file__).with_name("hold-end").exists():
+        Path(__file__).with_name("begun-end").touch()
+        time.sleep(0.005)
     session.memory["ends"] = session.memory.get("ends", 0) + 1
     Path(__file__).with_name(f"closed-{session.id}").touch()
 

@@ -1,8 +1,21 @@
 """Sessions that have a memory, and a count that only their hooks carry."""
 
+import time
 from pathlib import Path
 
 from snakepit import Adapter, Context, tool
+
+
+def wait_while_held(step):
+    here = Path(__file__).parent
+    if not (here / f"hold-{step}").exists():
+        return
+    (here / f"begun-{step}").touch()
+    try:
+        while (here / f"hold-{step}").exists():
+            time.sleep(0.005)
+    finally:
+        (here / f"ended-{step}").touch()
 
 
 class Saving(Adapter):
@@ -16,9 +29,11 @@ class Saving(Adapter):
         if session.id == "unsavable":
             Path(__file__).with_name("refused").touch()
             raise ValueError("not now")
+        wait_while_held("save")
         return str(self.counts[session.id]).encode()
 
     def on_session_restore(self, session, saved):
+        wait_while_held("restore")
         self.counts[session.id] = -100 if saved is None else int(saved)
 
     def on_session_close(self, session, moved):

@@ -2,7 +2,9 @@
 package outcome
 
 import (
+	"context"
 	"errors"
+	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -93,4 +95,12 @@ func CheckSameRun(former, now uint64) error {
 	e.MayHaveRun = true
 	e.Hint = "discard the chunks so far, and repeat the id to read the new run from its beginning"
 	return e
+}
+
+// EndedBy reports whether ctx is the cause of err. A worker stops a run a moment before its deadline.
+func EndedBy(ctx context.Context, err error) bool {
+	const moment = 100 * time.Millisecond
+	deadline, hasDeadline := ctx.Deadline()
+	isNear := hasDeadline && time.Until(deadline) < moment
+	return err != nil && (ctx.Err() != nil || (isNear && errdefs.ReasonOf(err) == errdefs.Deadline))
 }

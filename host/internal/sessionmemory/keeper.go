@@ -42,6 +42,9 @@ type Engine struct {
 	AwaitResumed func(context.Context, driver.SessionID) error
 	// RunsResumed reports whether AwaitResumed would block.
 	RunsResumed func(driver.SessionID) bool
+	// BeginSleep keeps a stop or an upgrade waiting until end is called, since the next host couldn't finish a
+	// sleep whose hooks have run. It reports false once either has begun.
+	BeginSleep func() (end func(), ok bool)
 	// LeaveHome takes a session off its home, with the adapter's hooks. The caller has the session's turn
 	// alone. It reports false if that has to be tried later, along with the error of a save hook that has failed.
 	LeaveHome func(context.Context, *session.Entry) (hasLeft bool, saveErr error)

@@ -43,6 +43,12 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 	if !d.maySleep() {
 		return
 	}
+	end, ok := k.BeginSleep()
+	if !ok {
+		d.postpone()
+		return
+	}
+	defer end()
 	hasLeft, saveErr := k.LeaveHome(ctx, s)
 	switch {
 	case saveErr != nil:

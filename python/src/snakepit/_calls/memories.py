@@ -122,12 +122,18 @@ class Memories:
         del stay
         self._reclaimer.note(size)
 
-    def _run_load_hook(self, ctx: Context, **_more: Any) -> None:
+    def _run_load_hook(self, ctx: Context, *, restores: bool = False, **_more: Any) -> bool | None:
         call = running_call()
         if call is None or ctx.session is None:
             text = f"{ctx.tool} is about a session, and this call belongs to none"
             raise errors.InvalidArgumentsError(text)
-        self._open_in_turn(call)
+        try:
+            stay = self._open_in_turn(call)
+        finally:  # a host that dies may have recorded the dict
+            found = self.stays.get(call.request.session)
+            if found is not None and restores and self._has_restore_hook:
+                found.awaits_restore = True
+        return True if stay.awaits_restore else None
 
     def _open_in_turn(self, call: Call) -> Stay:
         """Takes no lock and masks no interrupt, so a cancel also ends a slow unpickling."""

@@ -22,11 +22,11 @@ from snakepit._api.tool import RESERVED, DefinitionError, definition_of
 from snakepit._sessions import memorytools
 from snakepit._tools import reading
 from snakepit._tools.lastingsession import LastingSession
+from snakepit._tools.restoring import Restoring
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Awaitable, Callable, Iterator
 
-    from snakepit._sessions.memory.stay import Stay
     from snakepit._sessions.session import Session
     from snakepit._tools.signature import Signature
 
@@ -43,7 +43,7 @@ class Hook:
     """The reserved name by which the host calls it."""
     capability: str
     """The capability in Describe that announces the hook."""
-    shape: Callable[..., None]
+    shape: Callable[..., object]
     """A function with the type hints of the arguments that the host sends."""
     more: tuple[str, ...] = ()
     """The arguments that the method gets after the session."""
@@ -56,6 +56,9 @@ def _bare(ctx: Context, **more: Any) -> None: ...
 
 
 def _restored(ctx: Context, state: dict[str, bytes], saved: bytes | None, **more: Any) -> None: ...
+
+
+def _loaded(ctx: Context, restores: bool = False, **more: Any) -> bool | None: ...
 
 
 def _closed(ctx: Context, moved: bool, **more: Any) -> None: ...
@@ -73,7 +76,7 @@ CLOSE: Final = _hook("close", _closed, "moved")
 HOOKS: Final = (OPEN, RESTORE, SAVE, CLOSE)
 STOP: Final = _hook("stop", _bare)
 """Ends a session's resources when the host stops. It's the SDK's own: no adapter has a method."""
-LOAD: Final = Hook("", memorytools.LOAD, "", _bare)
+LOAD: Final = Hook("", memorytools.LOAD, "", _loaded)
 """Loads a session's memory. Every worker has it."""
 
 
@@ -91,15 +94,15 @@ def find(adapter: object, base: type) -> Iterator[tuple[Hook, Callable[..., Any]
         DefinitionError: a hook has the wrong parameters or a misspelt name.
     """
     _refuse_misspelt(type(adapter))
+    can_restore = own_method(adapter, RESTORE, base) is not None
     for hook in HOOKS:
         method = own_method(adapter, hook, base)
         if method is None:
             continue
         _check(hook, method, type(adapter))
-        if inspect.iscoroutinefunction(method):
-            yield hook, _run_async(hook, method), True
-        else:
-            yield hook, _run(hook, method), False
+        run = _run(hook, method, can_restore=can_restore)
+        is_async = inspect.iscoroutinefunction(method)
+        yield hook, _as_async(run) if is_async else run, is_async
 
 
 def own_method(adapter: object, hook: Hook, base: type) -> Any:
@@ -157,38 +160,32 @@ def signature_of(hook: Hook, *, is_async: bool) -> Signature:
     return replace(reading.read(hook.tool, hook.shape), is_async=is_async)
 
 
-def _run(hook: Hook, method: Callable[..., Any]) -> Callable[..., Any]:
+def _run(hook: Hook, method: Callable[..., Any], *, can_restore: bool) -> Callable[..., Any]:
     def run(ctx: Context, **given: Any) -> Any:
         session = _session_of(ctx, given)
-        stay = _add_saved(ctx, given)
+        restoring = Restoring(ctx) if can_restore else None
+        if restoring is not None:
+            is_leaving = hook is CLOSE and given["moved"]
+            if restoring.is_due() and (hook is SAVE or is_leaving):
+                return restoring.saved() if hook is SAVE else None
+            if is_leaving:
+                restoring.note_left()
+            if hook is RESTORE and given["saved"] is None:
+                given["saved"] = restoring.saved()
         value = method(session, *(given[name] for name in hook.more))
-        return value if inspect.iscoroutine(value) else _result(hook, value, stay)
+        if inspect.iscoroutine(value):
+            return _result_of(hook, value, restoring)
+        return _result(hook, value, restoring)
 
     return run
 
 
-def _run_async(hook: Hook, method: Callable[..., Any]) -> Callable[..., Any]:
-    async def run(ctx: Context, **given: Any) -> Any:
-        session = _session_of(ctx, given)
-        stay = _add_saved(ctx, given)
-        value = await method(session, *(given[name] for name in hook.more))
-        return _result(hook, value, stay)
+def _as_async(run: Callable[..., Any]) -> Callable[..., Any]:
+    async def run_async(ctx: Context, **given: Any) -> Any:
+        value = run(ctx, **given)
+        return await value if inspect.iscoroutine(value) else value
 
-    return run
-
-
-def _add_saved(ctx: Context, given: dict[str, Any]) -> Stay | None:
-    """Gives the restore hook what has slept in the session's checkpoint, and returns its holder."""
-    if "saved" not in given:
-        return None
-    call: Any = ctx._port  # noqa: SLF001  the SDK's own
-    stay: Stay | None = call.stays.get(call.request.session)
-    if stay is None or stay.epoch != call.request.epoch:
-        return None
-    kept = stay.newly_saved or stay.saved
-    if kept is not None and given["saved"] is None:
-        given["saved"] = kept.data
-    return stay
+    return run_async
 
 
 def _session_of(ctx: Context, given: dict[str, Any]) -> Session:
@@ -200,9 +197,13 @@ def _session_of(ctx: Context, given: dict[str, Any]) -> Session:
     return LastingSession.of(ctx.session, shares_state=True)
 
 
-def _result(hook: Hook, value: Any, stay: Stay | None) -> bytes | None:
-    if stay is not None:
-        stay.saved = stay.newly_saved = None  # no later hook gets these bytes
+async def _result_of(hook: Hook, work: Awaitable[Any], restoring: Restoring | None) -> bytes | None:
+    return _result(hook, await work, restoring)
+
+
+def _result(hook: Hook, value: Any, restoring: Restoring | None) -> bytes | None:
+    if restoring is not None and hook in (OPEN, RESTORE):
+        restoring.note_restored()
     if hook is not SAVE or value is None:
         return None
     if type(value) not in (bytes, bytearray, memoryview):

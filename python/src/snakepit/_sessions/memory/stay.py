@@ -29,6 +29,8 @@ class Stay:
     """What was loaded with the dict. Each checkpoint has it until on_session_restore has had it."""
     newly_saved: Saved | None = None
     """What the host has sent for the latest checkpoint. A session may come back to this dict."""
+    awaits_restore: bool = False
+    """The adapter has an on_session_restore, which must run before the session's next call."""
     size: int | None = None
     """The bytes of its last checkpoint."""
     epoch: int | None = None

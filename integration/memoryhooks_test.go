@@ -1,0 +1,135 @@
+//go:build integration && linux
+
+package integration_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// wantCount calls the tool of saving.py, whose count is right only if each hook has run in its turn.
+func wantCount(t *testing.T, c *client.Client, session string, want int) {
+	t.Helper()
+	if got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session(session)); err != nil || got != want {
+		t.Errorf("session %s counts %d, %v, want %d", session, got, err, want)
+	}
+}
+
+// hold makes a step of saving.py or pen.py wait, until release is called.
+func (p *place) hold(t *testing.T, step string) (release func()) {
+	t.Helper()
+	path := filepath.Join(p.dir, "hold-"+step)
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return func() { _ = os.Remove(path) } // A test that needs the step's end fails without it.
+}
+
+func TestRestoreHookThatAnEarlierHostHasLeftUndoneRunsUnderTheNext(t *testing.T) {
+	t.Parallel()
+	for name, sleepsFirst := range map[string]bool{"before a call": false, "after a sleep": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			adapter, data := p.adapter(t, "saving.py"), filepath.Join(p.dir, "data")
+			args := []string{"--workers", "1", "--data-dir", data, "--set", "orphan_grace=1m"}
+			s := p.serve(t, adapter, append(args, "--set", "sleep_after=1ms")...)
+			c := dial(t, s)
+			wantCount(t, c, "ann", 1)
+			p.awaitSleep(t, data, "ann")
+			release := p.hold(t, "restore")
+			var calling sync.WaitGroup
+			calling.Go(func() { _ = c.Call(t.Context(), "count", nil, nil, snakepit.Session("ann")) }) // It ends with its client.
+			p.awaitFile(t, "begun-restore")
+			s.stop(t, syscall.SIGKILL)
+			_ = c.Close()
+			calling.Wait()
+			p.awaitFile(t, "ended-restore") // The loss of the host interrupts the hook.
+			release()
+			if sleepsFirst {
+				args = append(args, "--set", "sleep_after=1ms")
+			}
+			c = dial(t, p.serve(t, adapter, args...))
+			if sleepsFirst {
+				p.awaitSleep(t, data, "ann")
+			}
+			wantCount(t, c, "ann", 2)
+			wantCount(t, c, "ann", 3)
+		})
+	}
+}
+
+func TestNodeThatIsUpgradedLetsASessionFallAsleepAndPassesNewOnesOn(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	nodes := p.clusterOf(t, p.adapter(t, "saving.py"), "sleep_after=1ms", "http_listen=0", "save_timeout=1m")
+	data, door := filepath.Join(p.dir, "n1"), doors{p, decode[observed](t, nodes[0].ready)}
+	token := door.token(t, "shop", "--data-dir", data)
+	c, release := diaristOn(t, nodes[0], "ann").client, p.hold(t, "save")
+	wantCount(t, c, "ann", 1)
+	p.awaitFile(t, "begun-save")
+	var upgrading sync.WaitGroup
+	var pid int
+	upgrading.Go(func() { pid = decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"] })
+	eventually(t, "the node doesn't pause", func() bool {
+		return strings.Contains(p.must(t, "cluster", "status", "--data-dir", filepath.Join(p.dir, "n2")), "pausing")
+	})
+	var calling sync.WaitGroup
+	for _, header := range []string{"Snakepit-Session: bob", "Snakepit-Session: eve|Idempotency-Key: first"} {
+		calling.Go(func() { door.want(t, token, "POST /v1/tools/count", header+"|Snakepit-Timeout: 20s", "200 application/json 1") })
+	}
+	calling.Wait()
+	release()
+	upgrading.Wait()
+	defer p.stopHost(t, pid)
+	wantCount(t, diaristOn(t, nodes[1], "ann").client, "ann", 2)
+}
+
+func TestCloserWhoseDeadlineStopsTheLastWakeLeavesTheSessionOpen(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	data := filepath.Join(p.dir, "data")
+	c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1", "--data-dir", data, "--set", "sleep_after=1ms"))
+	wantCount(t, c, "ann", 1)
+	p.awaitSleep(t, data, "ann")
+	release := p.hold(t, "restore")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if err := c.CloseSession(ctx, "ann"); errdefs.ReasonOf(err) != errdefs.Deadline {
+		t.Errorf("the close gives %v", err)
+	}
+	release()
+	wantCount(t, c, "ann", 2)
+}
+
+func TestMoversDeadlineDoesNotCutTheEndOfAResource(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "pen.py")
+	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter})
+	d := diaristOn(t, first, "ann")
+	d.add(1)
+	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter}, first)
+	release := p.hold(t, "end")
+	eventually(t, "the resource's end doesn't begin", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
+		defer cancel()
+		_, err := d.client.MoveSession(ctx, "ann", second.ID)
+		_, missing := os.Stat(filepath.Join(p.dir, "begun-end"))
+		return err != nil && missing == nil
+	})
+	release()
+	if ends := d.ends(); ends != 1 {
+		t.Errorf("the memory counts %d ends of the resource", ends)
+	}
+}

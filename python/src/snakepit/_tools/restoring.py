@@ -1,0 +1,47 @@
+"""Keeps track of whether a session with a memory waits for its on_session_restore.
+
+Its host knows that too, but a later host takes the sessions of a worker for restored.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from snakepit._api.context import Context
+    from snakepit._sessions.memory.stay import Stay
+
+
+class Restoring:
+    """The part that one run of a hook has in that."""
+
+    def __init__(self, ctx: Context) -> None:
+        """Finds the dict of the hook's session, if the worker has one."""
+        call: Any = ctx._port  # noqa: SLF001  the SDK's own
+        self._stay: Stay | None = call.stays.get(call.request.session)
+        # Under another epoch, the dict may be that of an earlier session with the same id.
+        is_current = self._stay is not None and self._stay.epoch == call.request.epoch
+        self._current = self._stay if is_current else None
+
+    def is_due(self) -> bool:
+        """Tells that the adapter has nothing of the session, which it could save or close."""
+        return self._current is not None and self._current.awaits_restore
+
+    def saved(self) -> bytes | None:
+        """Gives what on_session_save has returned before the session's sleep or move."""
+        if self._current is None:
+            return None
+        kept = self._current.newly_saved or self._current.saved
+        return None if kept is None else kept.data
+
+    def note_left(self) -> None:
+        """Records that the adapter lets the session go, although its dict may stay."""
+        if self._stay is not None:
+            self._stay.awaits_restore = True
+
+    def note_restored(self) -> None:
+        """Records the hook's success. No later hook gets the saved bytes."""
+        if self._stay is not None:
+            self._stay.awaits_restore = False
+        if self._current is not None:
+            self._current.saved = self._current.newly_saved = None
