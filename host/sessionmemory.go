@@ -68,10 +68,7 @@ func (c *Call) loadMemory(ctx context.Context, turn *session.Turn, g *pool.Grant
 	if err := c.host.memory.AwaitMove(ctx, turn.Entry(), g); err != nil {
 		return nil, err
 	}
-	hook, err := turn.LoadHook(sessionmemory.LoadHook)
-	if err != nil {
-		return nil, err
-	}
+	hook := turn.LoadHook(sessionmemory.LoadHook)
 	inv := hook.Call(ctx, c.id)
 	inv.Deadline = time.Now().Add(g.Pool().Config().StartTimeout)
 	run, err := g.Worker().Start(ctx, inv)

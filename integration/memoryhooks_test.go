@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,11 +18,11 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// wantCount calls the tool of saving.py, whose count is right only if each hook has run in its turn.
-func wantCount(t *testing.T, c *client.Client, session string, want int) {
+// wantCount calls the tool of saving.py in the session ann, whose count is right only if each hook has run in its turn.
+func wantCount(t *testing.T, c *client.Client, want int) {
 	t.Helper()
-	if got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session(session)); err != nil || got != want {
-		t.Errorf("session %s counts %d, %v, want %d", session, got, err, want)
+	if got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session("ann")); err != nil || got != want {
+		t.Errorf("the session counts %d, %v, want %d", got, err, want)
 	}
 }
 
@@ -37,15 +38,15 @@ func (p *place) hold(t *testing.T, step string) (release func()) {
 
 func TestRestoreHookThatAnEarlierHostHasLeftUndoneRunsUnderTheNext(t *testing.T) {
 	t.Parallel()
-	for name, sleepsFirst := range map[string]bool{"before a call": false, "after a sleep": true} {
-		t.Run(name, func(t *testing.T) {
+	for _, next := range []string{"call", "sleep", "close"} {
+		t.Run(next, func(t *testing.T) {
 			t.Parallel()
 			p := newPlace(t)
 			adapter, data := p.adapter(t, "saving.py"), filepath.Join(p.dir, "data")
 			args := []string{"--workers", "1", "--data-dir", data, "--set", "orphan_grace=1m"}
 			s := p.serve(t, adapter, append(args, "--set", "sleep_after=1ms")...)
 			c := dial(t, s)
-			wantCount(t, c, "ann", 1)
+			wantCount(t, c, 1)
 			p.awaitSleep(t, data, "ann")
 			release := p.hold(t, "restore")
 			var calling sync.WaitGroup
@@ -56,15 +57,20 @@ func TestRestoreHookThatAnEarlierHostHasLeftUndoneRunsUnderTheNext(t *testing.T)
 			calling.Wait()
 			p.awaitFile(t, "ended-restore") // The loss of the host interrupts the hook.
 			release()
-			if sleepsFirst {
+			if next == "sleep" {
 				args = append(args, "--set", "sleep_after=1ms")
 			}
 			c = dial(t, p.serve(t, adapter, args...))
-			if sleepsFirst {
+			switch next {
+			case "sleep":
 				p.awaitSleep(t, data, "ann")
+			case "close":
+				p.must(t, "sessions", "close", "ann", "--data-dir", data)
+				p.awaitFile(t, "closed-ann-1")
+				return
 			}
-			wantCount(t, c, "ann", 2)
-			wantCount(t, c, "ann", 3)
+			wantCount(t, c, 2)
+			wantCount(t, c, 3)
 		})
 	}
 }
@@ -76,7 +82,7 @@ func TestNodeThatIsUpgradedLetsASessionFallAsleepAndPassesNewOnesOn(t *testing.T
 	data, door := filepath.Join(p.dir, "n1"), doors{p, decode[observed](t, nodes[0].ready)}
 	token := door.token(t, "shop", "--data-dir", data)
 	c, release := diaristOn(t, nodes[0], "ann").client, p.hold(t, "save")
-	wantCount(t, c, "ann", 1)
+	wantCount(t, c, 1)
 	p.awaitFile(t, "begun-save")
 	var upgrading sync.WaitGroup
 	var pid int
@@ -86,13 +92,15 @@ func TestNodeThatIsUpgradedLetsASessionFallAsleepAndPassesNewOnesOn(t *testing.T
 	})
 	var calling sync.WaitGroup
 	for _, header := range []string{"Snakepit-Session: bob", "Snakepit-Session: eve|Idempotency-Key: first"} {
-		calling.Go(func() { door.want(t, token, "POST /v1/tools/count", header+"|Snakepit-Timeout: 20s", "200 application/json 1") })
+		calling.Go(func() {
+			door.want(t, token, "POST /v1/tools/count", header+"|Snakepit-Timeout: 20s", "200 application/json 1")
+		})
 	}
 	calling.Wait()
 	release()
 	upgrading.Wait()
 	defer p.stopHost(t, pid)
-	wantCount(t, diaristOn(t, nodes[1], "ann").client, "ann", 2)
+	wantCount(t, diaristOn(t, nodes[1], "ann").client, 2)
 }
 
 func TestCloserWhoseDeadlineStopsTheLastWakeLeavesTheSessionOpen(t *testing.T) {
@@ -100,7 +108,7 @@ func TestCloserWhoseDeadlineStopsTheLastWakeLeavesTheSessionOpen(t *testing.T) {
 	p := newPlace(t)
 	data := filepath.Join(p.dir, "data")
 	c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1", "--data-dir", data, "--set", "sleep_after=1ms"))
-	wantCount(t, c, "ann", 1)
+	wantCount(t, c, 1)
 	p.awaitSleep(t, data, "ann")
 	release := p.hold(t, "restore")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -109,7 +117,7 @@ func TestCloserWhoseDeadlineStopsTheLastWakeLeavesTheSessionOpen(t *testing.T) {
 		t.Errorf("the close gives %v", err)
 	}
 	release()
-	wantCount(t, c, "ann", 2)
+	wantCount(t, c, 2)
 }
 
 func TestMoversDeadlineDoesNotCutTheEndOfAResource(t *testing.T) {
@@ -131,5 +139,43 @@ func TestMoversDeadlineDoesNotCutTheEndOfAResource(t *testing.T) {
 	release()
 	if ends := d.ends(); ends != 1 {
 		t.Errorf("the memory counts %d ends of the resource", ends)
+	}
+}
+
+func TestConcurrentSessionThatSeveralCallsWakeKeepsWhatItsHooksCarry(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	data := filepath.Join(p.dir, "data")
+	set := knobs("sleep_after=1ms", "slots=4", "worker_profile=thread")
+	c := dial(t, p.serve(t, p.adapter(t, "saving.py"), append(set, "--workers", "1", "--data-dir", data)...))
+	const rounds, calls = 4, 4
+	for range rounds {
+		var calling sync.WaitGroup
+		for range calls {
+			calling.Go(func() {
+				if err := c.Call(t.Context(), "count", nil, nil, snakepit.Session("ann"), snakepit.Concurrent()); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		calling.Wait()
+		p.awaitSleep(t, data, "ann")
+	}
+	wantCount(t, c, rounds*calls+1)
+}
+
+func TestSessionsThatQueueForSleepKeepWhatTheirHooksCarry(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1", "--set", "sleep_after=1ms"))
+	const sessions, rounds = 60, 12
+	for round := 1; round <= rounds; round++ {
+		for i := range sessions {
+			id := fmt.Sprint("s", i)
+			if got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session(id)); err != nil || got != round {
+				t.Fatalf("session %s counts %d, %v, want %d", id, got, err, round)
+			}
+		}
+		p.awaitFile(t, fmt.Sprintf("moved-%s-%d", "s0", round)) // Most others still wait for their sleep.
 	}
 }

@@ -44,7 +44,7 @@ func (t *Turn) startOnWorker(g *pool.Grant) (atHome bool, err error) {
 		t.dueHook = s.dueHook
 	}
 	beginsMemory := s.homeUnused && atHome && t.affinity.Strict() == "" && s.pool.Config().SessionWorkers.AllSleep
-	t.memoryDue = (s.UsesMemory() || beginsMemory) && s.memoryAt != g.Member()
+	t.memoryDue = (s.UsesMemory() || beginsMemory) && (s.memoryAt != g.Member() || (atHome && s.mayLackRestore))
 	t.local = s.record.Local()
 	g.BindSession(t.epoch, t.local)
 	s.running = append(s.running, g)

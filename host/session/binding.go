@@ -79,8 +79,9 @@ func (b *binding) finishLate(ctx context.Context) {
 // noteUnseenOpen remembers that a session's first call has ended during the write that opens it. If that write
 // succeeds, the session is still new, and gets its open hook instead of a restore.
 func (t *Table) noteUnseenOpen(id driver.SessionID, home driver.WorkerID) {
-	t.unseen.Store(id, home)
-	time.AfterFunc(unseenOpenKept, func() { t.unseen.CompareAndDelete(id, home) })
+	if _, isNoted := t.unseen.LoadOrStore(id, home); !isNoted { // Of two such writes, the first one counts.
+		time.AfterFunc(unseenOpenKept, func() { t.unseen.CompareAndDelete(id, home) })
+	}
 }
 
 // takeUnseenOpen reports, once, that a record is the one of such a write.

@@ -121,6 +121,8 @@ const (
 func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left driver.Left) (settled func()) {
 	memory := s.table.memoryOf(s)
 	fresh = s.table.takeUnseenOpen(record) || fresh
+	// The session has gone to sleep, or hasn't yet woken, at the home that the registry names.
+	lacksMemory := memory.Exists() && home != nil && home.Pool().Member(memory.Worker) == nil
 	s.mu.Lock()
 	mayUpdate := s.phase == phaseOpen && record.Epoch >= s.record.Epoch
 	if s.phase != phaseNew && !mayUpdate {
@@ -132,10 +134,8 @@ func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left
 		s.usesMemory.Store(true)
 	}
 	record = s.withMemoryAffinity(record)
-	// The session has gone to sleep, or hasn't yet woken, at the home that the registry names.
-	lacksMemory := memory.Exists() && memory.Worker != record.Home
 	lives := !fresh && home != nil && home.Reattached() && !lacksMemory
-	s.mayLackRestore = lives && memory.Exists()
+	s.mayLackRestore = lives && memory.Worker == record.Home
 	s.phase = phaseOpen
 	s.record = record
 	s.home = home
@@ -203,13 +203,18 @@ type State struct {
 	dueHook    string
 	pending    <-chan struct{}
 	memoryAt   *pool.Member
+
+	mayLackRestore bool
 }
 
 // State returns a copy of the session's state.
 func (s *Entry) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return State{Record: s.record, phase: s.phase, home: s.home, next: s.next, homeUnused: s.homeUnused, dueHook: s.dueHook, pending: s.pending, memoryAt: s.memoryAt}
+	return State{
+		Record: s.record, phase: s.phase, home: s.home, next: s.next, homeUnused: s.homeUnused, dueHook: s.dueHook, pending: s.pending,
+		memoryAt: s.memoryAt, mayLackRestore: s.mayLackRestore,
+	}
 }
 
 // Renew replaces the record of an open session by one that differs in its epoch alone.

@@ -89,7 +89,11 @@ func (s *Entry) SaveHook(at State) (h Hook, home *pool.Member, kept []byte) {
 	case !s.pool.Hooked(at.home, driver.HookSave):
 		return h, nil, nil
 	}
-	return Hook{Name: driver.HookSave, Session: s.id, Epoch: at.Record.Epoch, Payload: emptyMap()}, at.home, nil
+	payload := emptyMap()
+	if at.mayLackRestore {
+		payload = flag("inherited", true)
+	}
+	return Hook{Name: driver.HookSave, Session: s.id, Epoch: at.Record.Epoch, Payload: payload}, at.home, nil
 }
 
 // awaitHook waits for the call that runs the hook.
@@ -199,3 +203,9 @@ func (s *Entry) Saved() []byte {
 
 // emptyMap is an empty msgpack map.
 func emptyMap() []byte { return []byte{0x80} }
+
+// flag is a msgpack map with one boolean.
+func flag(name string, value bool) []byte {
+	payload, _ := msgpack.Marshal(map[string]bool{name: value}) // It can't fail.
+	return payload
+}

@@ -53,7 +53,7 @@ func (s *Entry) needsLastWakeLocked() bool {
 	if tools := s.pool.Tools(); tools != nil && !tools.HasOwnCloseHook() {
 		return false
 	}
-	return s.dueHook != "" || !s.pool.Alive(s.home)
+	return s.dueHook != "" || s.mayLackRestore || !s.pool.Alive(s.home)
 }
 
 // lastWake restores a session that needs that before its end. The caller has the turn alone, and keeps it.

@@ -67,9 +67,9 @@ func (t *Turn) Entry() *Entry {
 func (t *Turn) MemoryDue() bool { return t != nil && t.memoryDue }
 
 // LoadHook is the hook of that name by which the call's worker loads the session's memory.
-func (t *Turn) LoadHook(name string) (Hook, error) {
-	payload, err := msgpack.Marshal(map[string]bool{"restores": t.dueHook == driver.HookRestore})
-	return Hook{Name: name, Session: t.entry.id, Epoch: t.epoch, Local: t.local, Payload: payload}, err
+func (t *Turn) LoadHook(name string) Hook {
+	payload := flag("restores", t.dueHook == driver.HookRestore)
+	return Hook{Name: name, Session: t.entry.id, Epoch: t.epoch, Local: t.local, Payload: payload}
 }
 
 // NoteLoaded takes the result of a LoadHook on m. It makes the restore hook due if an earlier host has left it undone.

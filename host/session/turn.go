@@ -122,7 +122,7 @@ func (t *Turn) Placement() pool.Placement {
 	}
 	s := t.entry.State()
 	x := pool.Placement{Home: s.home, Session: t.entry.id, Next: s.next, Concurrent: s.Record.Concurrent}
-	x.Settled = s.Open() && !s.homeUnused && s.dueHook == "" && (s.memoryAt == s.home || !t.entry.UsesMemory())
+	x.Settled = s.Open() && !s.homeUnused && s.dueHook == "" && !s.mayLackRestore && (s.memoryAt == s.home || !t.entry.UsesMemory())
 	switch {
 	case s.phase != phaseOpen:
 	case t.affinity == driver.AffinityHome:

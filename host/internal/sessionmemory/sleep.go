@@ -33,6 +33,9 @@ func (k *Keeper) sleep(ctx context.Context, d *dict) {
 		return
 	}
 	defer s.PassUnused()
+	if k.dictOf(d.id) != d { // It has slept while this job waited, and the hooks would be those of its next dict.
+		return
+	}
 	if s.Busy() || k.RunsResumed(d.id) { // A call of an earlier host runs without the turn.
 		return
 	}

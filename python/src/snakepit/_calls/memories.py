@@ -130,10 +130,17 @@ class Memories:
         try:
             stay = self._open_in_turn(call)
         finally:  # a host that dies may have recorded the dict
-            found = self.stays.get(call.request.session)
-            if found is not None and restores and self._has_restore_hook:
-                found.awaits_restore = True
+            if restores and self._has_restore_hook:
+                self._expect_restore(call)
         return True if stay.awaits_restore else None
+
+    def _expect_restore(self, load: Call) -> None:
+        """Each call that waits for a concurrent session's wake loads it, some after the restore."""
+        stay = self.stays.get(load.request.session)
+        if stay is not None and stay.restored_epoch != load.request.epoch:
+            stay.awaits_restore = True
+            if stay.restored_epoch == load.request.epoch:  # the hook has ended meanwhile
+                stay.awaits_restore = False
 
     def _open_in_turn(self, call: Call) -> Stay:
         """Takes no lock and masks no interrupt, so a cancel also ends a slow unpickling."""
@@ -188,7 +195,7 @@ class Memories:
             with self._lock:
                 self.stays[session] = stay
         call.ask(memorytools.HOLD, {"stay": opened.stay, "manifest": opened.manifest or b""})
-        stay.epoch = call.request.epoch
+        stay.epoch = stay.held_epoch = call.request.epoch
         return stay
 
     def _load(self, call: Call, opened: _Opened) -> Stay:

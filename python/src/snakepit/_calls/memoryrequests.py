@@ -73,7 +73,10 @@ class MemoryRequests:
             raise errors.make("session_not_found", text)
         stay.last_save = arguments.number, time.monotonic()
         saved = arguments.saved
-        stay.newly_saved = None if saved is None else Saved(arguments.session, saved)
+        if saved is not None:
+            stay.newly_saved = Saved(arguments.session, saved)
+        elif not stay.awaits_restore:  # a later host lacks the bytes that the hook is to get
+            stay.newly_saved = None
         with Connection(partial(_check, call)) as store:
             store.open(arguments.socket, arguments.ticket)
             if self._memories.keeper is None:

@@ -163,7 +163,8 @@ def signature_of(hook: Hook, *, is_async: bool) -> Signature:
 def _run(hook: Hook, method: Callable[..., Any], *, can_restore: bool) -> Callable[..., Any]:
     def run(ctx: Context, **given: Any) -> Any:
         session = _session_of(ctx, given)
-        restoring = Restoring(ctx) if can_restore else None
+        is_inherited = bool(given.get("inherited"))
+        restoring = Restoring(ctx, is_inherited=is_inherited) if can_restore else None
         if restoring is not None:
             is_leaving = hook is CLOSE and given["moved"]
             if restoring.is_due() and (hook is SAVE or is_leaving):

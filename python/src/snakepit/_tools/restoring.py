@@ -15,12 +15,15 @@ if TYPE_CHECKING:
 class Restoring:
     """The part that one run of a hook has in that."""
 
-    def __init__(self, ctx: Context) -> None:
-        """Finds the dict of the hook's session, if the worker has one."""
+    def __init__(self, ctx: Context, *, is_inherited: bool) -> None:
+        """Finds the session's dict. With is_inherited, the host vouches that it's current."""
         call: Any = ctx._port  # noqa: SLF001  the SDK's own
         self._stay: Stay | None = call.stays.get(call.request.session)
+        self._epoch: int = call.request.epoch
+        if self._stay is not None and is_inherited:
+            self._stay.held_epoch = self._epoch
         # Under another epoch, the dict may be that of an earlier session with the same id.
-        is_current = self._stay is not None and self._stay.epoch == call.request.epoch
+        is_current = self._stay is not None and self._stay.held_epoch == self._epoch
         self._current = self._stay if is_current else None
 
     def is_due(self) -> bool:
@@ -42,6 +45,7 @@ class Restoring:
     def note_restored(self) -> None:
         """Records the hook's success. No later hook gets the saved bytes."""
         if self._stay is not None:
+            self._stay.restored_epoch = self._epoch
             self._stay.awaits_restore = False
         if self._current is not None:
             self._current.saved = self._current.newly_saved = None

@@ -35,6 +35,10 @@ class Stay:
     """The bytes of its last checkpoint."""
     epoch: int | None = None
     """Calls with this epoch use the dict without asking; None until the host has recorded it."""
+    held_epoch: int | None = None
+    """The last such epoch. It stays while a load asks the host again."""
+    restored_epoch: int | None = None
+    """The epoch of the last on_session_restore that has succeeded."""
     is_slow: bool = False
     """Its last pickle took too long for the worker's own process."""
     can_pickle_in_child: bool = True
