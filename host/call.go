@@ -390,7 +390,7 @@ func (a *attempt) release() { a.released.Do(a.free) }
 func (a *attempt) free() {
 	if a.grant != nil {
 		if s := a.session(); s.UsesMemory() && !a.isHook {
-			a.checkpoint = a.call.host.memory.Ended(s, a.grant, a.run, a.call.ctx.deadline)
+			a.checkpoint = a.call.host.memory.Ended(s, sessionmemory.EndedCall{Grant: a.grant, Run: a.run, Deadline: a.call.ctx.deadline, HasOpened: a.turn.HasOpened()})
 		}
 		a.grant.CheckOutcome(a.run, a.call.probe.Swap(0))
 		a.countRun()

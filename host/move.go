@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/outcome"
 	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
 	"github.com/snakepit-go/snakepit/host/session"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -81,16 +80,10 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 	if err := m.host.sessions.Owns(s.Record); err != nil {
 		return err
 	}
-	saved, err := m.save(ctx, s)
-	switch {
-	case ctx.Err() != nil && m.session.UsesMemory():
-		return errdefs.Ended(ctx, "while the session's save hook ran")
-	case outcome.EndedBy(ctx, err) && m.session.UsesMemory():
-		return errdefs.New(errdefs.Deadline, "the deadline was near while the session's save hook ran")
-	case err != nil: // A node that stops would lose what its worker holds anyway.
-		m.host.logStateLost(m.from.ID, s.Record.Home, err)
+	saved, err := m.runHooks(ctx, s)
+	if err != nil {
+		return err
 	}
-	m.endResources(ctx, s)
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
@@ -113,35 +106,6 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 		return nil
 	}
 	return err
-}
-
-// save returns what the home's save hook returns. What an earlier home saved, and this home hasn't
-// restored yet, is passed on as it is.
-func (m *move) save(ctx context.Context, s session.State) ([]byte, error) {
-	hook, home, kept := m.session.SaveHook(s)
-	if home == nil {
-		return kept, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, m.host.cfg.SaveTimeout)
-	defer cancel()
-	result, err := m.host.runHook(ctx, hookRun{Hook: hook, pool: m.session.Pool(), home: home, session: m.session})
-	if err != nil {
-		return nil, err
-	}
-	return m.host.decodeSaved(result)
-}
-
-// endResources ends the resources of a session with a memory before its last checkpoint here, since their last
-// code may write to that memory. If the session stays, its next call makes them anew. The mover's deadline
-// doesn't cut that code short.
-func (m *move) endResources(ctx context.Context, s session.State) {
-	p, home := m.host.worker(s.Record.Home)
-	if !m.session.UsesMemory() || home == nil || !s.IsAt(home) || !isCapable(home, capableStop) || m.session.Busy() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), m.host.cfg.SaveTimeout)
-	defer cancel()
-	m.host.runStopHook(ctx, p, home, m.session)
 }
 
 // hasMoved is a value for the parameter moved of session.Table.Disown.

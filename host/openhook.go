@@ -28,6 +28,9 @@ func (c *Call) runOpenHook(ctx context.Context, turn *session.Turn, g *pool.Gran
 		}
 		return a != nil, err
 	})
+	if turn.HasOpened() {
+		c.host.memory.Opened(turn.Entry())
+	}
 	return a, err
 }
 

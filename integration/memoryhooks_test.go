@@ -179,3 +179,70 @@ func TestSessionsThatQueueForSleepKeepWhatTheirHooksCarry(t *testing.T) {
 		p.awaitFile(t, fmt.Sprintf("moved-%s-%d", "s0", round)) // Most others still wait for their sleep.
 	}
 }
+
+func TestWhatTheOpenHookWritesIsKeptAlthoughTheFirstCallIsRefused(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1"))
+	err := c.Call(t.Context(), "is_opened", map[string]any{"unknown": 1}, nil, snakepit.Session("primed"))
+	if errdefs.ReasonOf(err) != errdefs.InvalidArguments {
+		t.Fatal(err)
+	}
+	if err := snakepit.CopySession(t.Context(), c, "primed", "copy"); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := snakepit.Call[bool](t.Context(), c, "is_opened", nil, snakepit.Session("copy")); err != nil || !got {
+		t.Errorf("the copy answers %t, %v", got, err)
+	}
+}
+
+func TestWhatTheSaveHookHasGivenOutlivesAHostThatDiesInTheCloseHook(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, release := p.adapter(t, "saving.py"), p.hold(t, "close")
+	args := []string{"--workers", "1", "--data-dir", filepath.Join(p.dir, "data"), "--set", "orphan_grace=1m"}
+	s := p.serve(t, adapter, append(args, "--set", "sleep_after=1ms")...)
+	wantCount(t, dial(t, s), 1)
+	p.awaitFile(t, "begun-close")
+	s.stop(t, syscall.SIGKILL)
+	release()
+	wantCount(t, dial(t, p.serve(t, adapter, args...)), 2)
+}
+
+func TestSessionIsToldThatTheEndOfItsResourceWasCutShort(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, data, release := p.adapter(t, "pen.py"), filepath.Join(p.dir, "data"), p.hold(t, "end")
+	d := diarist{t: t, client: dial(t, p.serve(t, adapter, "--workers", "1", "--data-dir", data, "--set", "sleep_after=1ms")), session: "ann"}
+	d.add(1)
+	p.awaitSleep(t, data, "ann")
+	release()
+	if got, err := snakepit.Call[bool](t.Context(), d.client, "has_lost", nil, snakepit.Session("ann")); err != nil || !got {
+		t.Errorf("the session answers %t, %v", got, err)
+	}
+}
+
+func TestSessionWithAMemoryStaysWhileItsWorkerHasNoSlotForItsHooks(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, set := p.adapter(t, "saving.py"), knobs("save_timeout=1s")
+	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter, more: set})
+	c := diaristOn(t, first, "ann").client
+	wantCount(t, c, 1)
+	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter, more: set}, first)
+	release := p.hold(t, "block")
+	var blocking sync.WaitGroup
+	blocking.Go(func() { _ = c.Call(t.Context(), "block", nil, nil, snakepit.Session("bob")) }) // Only its slot matters.
+	p.awaitFile(t, "begun-block")
+	move := func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err := c.MoveSession(ctx, "ann", second.ID)
+		return err
+	}
+	eventually(t, "the move doesn't wait", func() bool { return errdefs.ReasonOf(move()) == errdefs.Deadline })
+	release()
+	blocking.Wait()
+	eventually(t, "the session can't move", func() bool { return move() == nil })
+	wantCount(t, c, 2)
+}

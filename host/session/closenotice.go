@@ -18,6 +18,7 @@ type CloseNotice struct {
 	epoch   uint64
 	local   bool
 	moved   bool
+	saved   []byte // what the home has just saved of a session with a memory
 	woken   *Entry // set if the entry holds a slot for the hook
 }
 
@@ -40,7 +41,10 @@ func (n *CloseNotice) TakeSlot() HeldSlot {
 
 // Hook is the close hook that the home runs.
 func (n *CloseNotice) Hook() (Hook, error) {
-	payload, err := msgpack.Marshal(map[string]bool{"moved": n.moved})
+	payload, err := msgpack.Marshal(struct {
+		Moved bool   `msgpack:"moved"`
+		Saved []byte `msgpack:"saved,omitempty"`
+	}{n.moved, n.saved})
 	return Hook{Name: driver.HookClose, Session: n.Session, Epoch: n.epoch, Local: n.local, Payload: payload}, err
 }
 

@@ -45,6 +45,9 @@ func (s *Entry) LeaveHome(saved []byte) (n *CloseNotice, kept bool) {
 	}
 	kept = s.setSavedLocked(saved)
 	n = s.closeNoticeLocked(hasMoved)
+	if n != nil && s.UsesMemory() {
+		n.saved = saved
+	}
 	s.home = nil
 	s.next = s.pool.Successor(old)
 	s.homeUnused = true

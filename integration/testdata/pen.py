@@ -38,3 +38,8 @@ def read(pen: Pen) -> dict:
 @tool
 def ends(ctx: Context) -> int:
     return ctx.session.memory.get("ends", 0)
+
+
+@tool
+def has_lost(ctx: Context) -> bool:
+    return ctx.session.take_loss() is not None

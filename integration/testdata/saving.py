@@ -24,6 +24,8 @@ class Saving(Adapter):
 
     def on_session_open(self, session):
         self.counts[session.id] = 0
+        if session.id == "primed":
+            session.memory["is_opened"] = True
 
     def on_session_save(self, session):
         if session.id == "unsavable":
@@ -38,6 +40,7 @@ class Saving(Adapter):
 
     def on_session_close(self, session, moved):
         count = self.counts.pop(session.id)
+        wait_while_held("close")
         Path(__file__).with_name(f"{'moved' if moved else 'closed'}-{session.id}-{count}").touch()
 
     @tool
@@ -45,3 +48,11 @@ class Saving(Adapter):
         ctx.session.memory["used"] = True
         self.counts[ctx.session.id] += 1
         return self.counts[ctx.session.id]
+
+    @tool
+    def is_opened(self, ctx: Context) -> bool:
+        return ctx.session.memory.get("is_opened", False)
+
+    @tool
+    def block(self) -> None:
+        wait_while_held("block")

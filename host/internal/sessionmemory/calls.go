@@ -31,19 +31,38 @@ func (p *Pending) Wait(ctx context.Context) error {
 	}
 }
 
-// Ended counts a call that has ended in the slot g, and begins the checkpoint that is due. The call still has
+// Opened counts the open hook as a change, since no tool may follow it. A restore hook is none: the next home
+// would run it again.
+func (k *Keeper) Opened(s *session.Entry) {
+	if d := k.dictOf(s.ID()); d != nil {
+		d.noteChange(0, time.Now())
+	}
+}
+
+// EndedCall is a call that has ended on its worker.
+type EndedCall struct {
+	Grant     *pool.Grant
+	Run       driver.Running
+	Deadline  time.Time
+	HasOpened bool // the open hook has run for it, so it counts even if its tool hasn't begun
+}
+
+// Ended counts a call, and begins the checkpoint that is due. The call still has
 // its session's turn, so that checkpoint comes before the next call. Ended doesn't block. It returns what the
 // answer must wait for, or nil.
-func (k *Keeper) Ended(s *session.Entry, g *pool.Grant, run driver.Running, deadline time.Time) *Pending {
-	d := k.dictOf(s.ID())
-	if d == nil || d.member != g.Member() || !mayHaveChanged(run) {
+func (k *Keeper) Ended(s *session.Entry, c EndedCall) *Pending {
+	d, g := k.dictOf(s.ID()), c.Grant
+	if d == nil || d.member != g.Member() {
+		return nil
+	}
+	if !mayHaveChanged(c.Run) && (!c.HasOpened || hasEnded(d.member)) {
 		return nil
 	}
 	now, settings := time.Now(), d.settings()
 	made := d.noteChange(1, now)
 	// A call that is nested in one of its own session can't wait for a gap between calls. The outer call does.
 	if (settings.Sync || d.holdsAnswers()) && !g.Lineage().Has(s.ID()) {
-		return k.saveForAnswer(s, d, made, deadline)
+		return k.saveForAnswer(s, d, made, c.Deadline)
 	}
 	if d.isDue(now, settings.Interval) && !d.hasJob.Swap(true) {
 		k.saveInGap(s, d, g)

@@ -170,7 +170,7 @@ def _run(hook: Hook, method: Callable[..., Any], *, can_restore: bool) -> Callab
             if restoring.is_due() and (hook is SAVE or is_leaving):
                 return restoring.saved() if hook is SAVE else None
             if is_leaving:
-                restoring.note_left()
+                restoring.note_left(given.get("saved"))
             if hook is RESTORE and given["saved"] is None:
                 given["saved"] = restoring.saved()
         value = method(session, *(given[name] for name in hook.more))

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from snakepit._sessions.memory.layout import Saved
+
 if TYPE_CHECKING:
     from snakepit._api.context import Context
     from snakepit._sessions.memory.stay import Stay
@@ -19,6 +21,7 @@ class Restoring:
         """Finds the session's dict. With is_inherited, the host vouches that it's current."""
         call: Any = ctx._port  # noqa: SLF001  the SDK's own
         self._stay: Stay | None = call.stays.get(call.request.session)
+        self._session: str = call.request.session
         self._epoch: int = call.request.epoch
         if self._stay is not None and is_inherited:
             self._stay.held_epoch = self._epoch
@@ -37,10 +40,12 @@ class Restoring:
         kept = self._current.newly_saved or self._current.saved
         return None if kept is None else kept.data
 
-    def note_left(self) -> None:
-        """Records that the adapter lets the session go, although its dict may stay."""
+    def note_left(self, saved: bytes | None) -> None:
+        """Records that the adapter lets the session go with these bytes. The dict may stay."""
         if self._stay is not None:
             self._stay.awaits_restore = True
+        if self._current is not None and saved is not None:
+            self._current.newly_saved = Saved(self._session, bytes(saved))
 
     def note_restored(self) -> None:
         """Records the hook's success. No later hook gets the saved bytes."""

@@ -18,6 +18,7 @@ from typing import (
     get_origin,
 )
 
+from snakepit import errors
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._sessions import lateend
 from snakepit._tools import batchhints, calling, reading, uritemplate
@@ -243,7 +244,11 @@ def _ending(hook: Hook, own: Tool | None, end: Callable[[str], object]) -> Tool:
     is_async = own is not None and own.signature.is_async
 
     def run(ctx: Context, **given: Any) -> Any:
-        failure = None if ctx.session is None else _failure_of(end, ctx.session, hook)
+        try:
+            failure = None if ctx.session is None else _failure_of(end, ctx.session, hook)
+        except errors.Cancelled:
+            _note_cut_end(ctx)
+            raise
         with _logged_if_overtaken(failure):
             value: Any = None if own is None else own.function(ctx=ctx, **given)
         if failure is None:
@@ -258,6 +263,14 @@ def _ending(hook: Hook, own: Tool | None, end: Callable[[str], object]) -> Tool:
         return await own_hook
 
     return hook_tool(hook, run_async if is_async else run, is_async=is_async)
+
+
+def _note_cut_end(ctx: Context) -> None:
+    """Tells the session that its memory may lack what its resources were about to write."""
+    call: Any = ctx._port  # noqa: SLF001  the SDK's own
+    stay = call.stays.get(call.request.session)
+    if stay is not None:
+        stay.note_unknown_loss()
 
 
 def _failure_of(end: Callable[[str], object], session: Session, hook: Hook) -> Exception | None:

@@ -16,7 +16,7 @@ class MemoryLoss:
     calls: int = 0
     """So many calls had ended since the checkpoint. Their changes to the memory are gone."""
     is_exact: bool = True
-    """False: more calls may be lost, and their count was lost with a host."""
+    """False: more may be lost. A host was lost with its count, or a resource's end was cut."""
     state_is_newer: bool = False
     """``session.state`` has changes that were made after the checkpoint."""
     keys: tuple[str, ...] = ()

@@ -7,6 +7,7 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.memory import Memory
 
 if TYPE_CHECKING:
@@ -14,7 +15,6 @@ if TYPE_CHECKING:
 
     from snakepit._sessions.memory.files import Files
     from snakepit._sessions.memory.layout import Saved
-    from snakepit._sessions.memory.loss import MemoryLoss
 
 
 @dataclass(slots=True, eq=False)
@@ -54,6 +54,11 @@ class Stay:
     stored_until: float = field(default_factory=time.monotonic)
     """A call that has ended before this time has left no change that only the dict has."""
     _lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def note_unknown_loss(self) -> None:
+        """Records that the dict may lack something that no call has done."""
+        with self._lock:
+            self.loss = combined(self.loss, MemoryLoss(is_exact=False))
 
     def take_loss(self) -> MemoryLoss | None:
         """Gives the loss to one of the calls that ask."""

@@ -1,0 +1,96 @@
+package host
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/outcome"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/session"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// runHooks returns what the home's save hook returns. When the hook fails, the session moves without
+// saved state, since a node that stops would lose that anyway. What an earlier home saved, and this
+// home hasn't restored yet, is passed on as it is. After an error the session stays.
+func (m *move) runHooks(ctx context.Context, s session.State) ([]byte, error) {
+	if m.session.UsesMemory() {
+		return m.runHooksWithMemory(ctx, s)
+	}
+	hook, home, kept := m.session.SaveHook(s)
+	if home == nil {
+		return kept, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.host.cfg.SaveTimeout)
+	defer cancel()
+	result, err := m.host.runHook(ctx, hookRun{Hook: hook, pool: m.session.Pool(), home: home, session: m.session})
+	return m.savedOf(result, err), nil
+}
+
+// runHooksWithMemory also ends the session's resources, since their last code may write to the memory. If the
+// session stays, its next call makes them anew. Such a session is to lose nothing by a move, so it waits for
+// a slot of its home for as long as its mover does.
+func (m *move) runHooksWithMemory(ctx context.Context, s session.State) ([]byte, error) {
+	save, saver, saved := m.session.SaveHook(s)
+	p, home := m.host.worker(s.Record.Home)
+	if home == nil || !s.IsAt(home) {
+		return saved, nil
+	}
+	hasResources := isCapable(home, capableStop) && !m.session.Busy()
+	if saver == nil && !hasResources {
+		return saved, nil
+	}
+	hooks, err := m.awaitSlot(ctx, p, home)
+	if hooks == nil {
+		return saved, err
+	}
+	defer hooks.release()
+	if saver != nil {
+		result, err := hooks.run(ctx, save, m.host.cfg.SaveTimeout)
+		if outcome.EndedBy(ctx, err) {
+			return nil, errdefs.Wrap(errdefs.ReasonOf(err), err, "the move has ended while the session's save hook ran")
+		}
+		saved = m.savedOf(result, err)
+	}
+	if hasResources {
+		m.endResources(context.WithoutCancel(ctx), hooks, home) // The mover's deadline doesn't cut that code short.
+	}
+	return saved, nil
+}
+
+// awaitSlot gives nil and no error if the home has died.
+func (m *move) awaitSlot(ctx context.Context, p *pool.Pool, home *pool.Member) (*slotHooks, error) {
+	hook := session.Hook{Name: driver.HookSave, Session: m.from.ID}
+	c, slot, err := m.host.hookSlot(ctx, hookRun{Hook: hook, pool: p, home: home, priority: driver.PriorityHigh})
+	switch {
+	case err == nil:
+		return &slotHooks{m.host, m.session, c, slot}, nil
+	case errdefs.ReasonOf(err) == errdefs.SessionWorkerUnavailable:
+		m.host.logStateLost(m.from.ID, home.ID(), err)
+		return nil, nil
+	}
+	return nil, errdefs.Wrap(errdefs.ReasonOf(err), err, "the session stays, since its worker has had no free slot for its hooks")
+}
+
+func (m *move) endResources(ctx context.Context, hooks *slotHooks, home *pool.Member) {
+	if hooks.slot != nil {
+		stop := session.Hook{Name: stopHook, Session: m.from.ID, Epoch: m.from.Epoch, Local: m.from.Local()}
+		_, err := hooks.run(ctx, stop, m.host.cfg.SaveTimeout)
+		m.host.logNotTold(&session.CloseNotice{Session: m.from.ID, Home: home}, err)
+	} else if !m.session.Busy() { // The save hook was cancelled, and has taken the slot with it.
+		ctx, cancel := context.WithTimeout(ctx, m.host.cfg.SaveTimeout)
+		defer cancel()
+		m.host.runStopHook(ctx, home.Pool(), home, m.session)
+	}
+}
+
+// savedOf reads the end of a save hook, and logs its failure.
+func (m *move) savedOf(result []byte, err error) (saved []byte) {
+	if err == nil {
+		saved, err = m.host.decodeSaved(result)
+	}
+	if err != nil {
+		m.host.logStateLost(m.from.ID, m.from.Home, err)
+	}
+	return saved
+}
