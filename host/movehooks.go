@@ -61,7 +61,11 @@ func (m *move) runHooksWithMemory(ctx context.Context, s session.State) ([]byte,
 // awaitSlot gives nil and no error if the home has died.
 func (m *move) awaitSlot(ctx context.Context, p *pool.Pool, home *pool.Member) (*slotHooks, error) {
 	hook := session.Hook{Name: driver.HookSave, Session: m.from.ID}
-	c, slot, err := m.host.hookSlot(ctx, hookRun{Hook: hook, pool: p, home: home, priority: driver.PriorityHigh})
+	run := hookRun{Hook: hook, pool: p, home: home, priority: driver.PriorityHigh}
+	c, slot, err := m.host.hookSlot(ctx, run)
+	for errdefs.ReasonOf(err) == errdefs.QueueTimeout && m.host.sleep(ctx, moveRetry) {
+		c, slot, err = m.host.hookSlot(ctx, run)
+	}
 	switch {
 	case err == nil:
 		return &slotHooks{m.host, m.session, c, slot}, nil
@@ -69,6 +73,8 @@ func (m *move) awaitSlot(ctx context.Context, p *pool.Pool, home *pool.Member) (
 		m.host.logStateLost(m.from.ID, home.ID(), err)
 		return nil, nil
 	}
+	// The mover may be a node that stops, and reports to nobody.
+	m.host.log.Error("a session isn't moved, because its worker has no free slot for its hooks", "session", m.from.ID, "worker", home.ID(), "error", err)
 	return nil, errdefs.Wrap(errdefs.ReasonOf(err), err, "the session stays, since its worker has had no free slot for its hooks")
 }
 

@@ -211,21 +211,28 @@ func TestWhatTheSaveHookHasGivenOutlivesAHostThatDiesInTheCloseHook(t *testing.T
 
 func TestSessionIsToldThatTheEndOfItsResourceWasCutShort(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
-	adapter, data, release := p.adapter(t, "pen.py"), filepath.Join(p.dir, "data"), p.hold(t, "end")
-	d := diarist{t: t, client: dial(t, p.serve(t, adapter, "--workers", "1", "--data-dir", data, "--set", "sleep_after=1ms")), session: "ann"}
-	d.add(1)
-	p.awaitSleep(t, data, "ann")
-	release()
-	if got, err := snakepit.Call[bool](t.Context(), d.client, "has_lost", nil, snakepit.Session("ann")); err != nil || !got {
-		t.Errorf("the session answers %t, %v", got, err)
+	const withHook = "from snakepit import Adapter\n\n\nclass Pens(Adapter):\n    async def on_session_close(self, session, moved): ...\n\n\n@dataclass"
+	for name, before := range map[string]string{"alone": "@dataclass", "before an async hook": withHook} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			adapter, data, release := p.adapter(t, "pen.py"), filepath.Join(p.dir, "data"), p.hold(t, "end")
+			rewrite(t, adapter, "@dataclass", before)
+			d := diarist{t: t, client: dial(t, p.serve(t, adapter, "--workers", "1", "--data-dir", data, "--set", "sleep_after=1ms")), session: "ann"}
+			d.add(1)
+			p.awaitSleep(t, data, "ann")
+			release()
+			if got, err := snakepit.Call[bool](t.Context(), d.client, "has_lost", nil, snakepit.Session("ann")); err != nil || !got {
+				t.Errorf("the session answers %t, %v", got, err)
+			}
+		})
 	}
 }
 
 func TestSessionWithAMemoryStaysWhileItsWorkerHasNoSlotForItsHooks(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	adapter, set := p.adapter(t, "saving.py"), knobs("save_timeout=1s")
+	adapter, set := p.adapter(t, "saving.py"), knobs("save_timeout=1s", "queue_timeout=1s")
 	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter, more: set})
 	c := diaristOn(t, first, "ann").client
 	wantCount(t, c, 1)

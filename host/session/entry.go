@@ -121,8 +121,7 @@ const (
 func (s *Entry) adopt(record driver.Session, home *pool.Member, fresh bool, left driver.Left) (settled func()) {
 	memory := s.table.memoryOf(s)
 	fresh = s.table.takeUnseenOpen(record) || fresh
-	// The session has gone to sleep, or hasn't yet woken, at the home that the registry names.
-	lacksMemory := memory.Exists() && home != nil && home.Pool().Member(memory.Worker) == nil
+	lacksMemory := isYetToWake(record, memory, home)
 	s.mu.Lock()
 	mayUpdate := s.phase == phaseOpen && record.Epoch >= s.record.Epoch
 	if s.phase != phaseNew && !mayUpdate {

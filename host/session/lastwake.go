@@ -77,6 +77,9 @@ func (t *Table) lastWake(ctx context.Context, s *Entry, hurried <-chan struct{})
 	case errdefs.Draining, errdefs.Fenced, errdefs.NoQuorum, errdefs.NotLeader:
 		return err
 	}
+	if at := s.State(); at.mayLackRestore && errdefs.ReasonOf(err) == errdefs.QueueTimeout {
+		return nil // Its home is only busy, and gets the hook later.
+	}
 	t.log.Error("a session ends without on_session_close, because it can't be restored", "session", s.id, "error", err)
 	return nil
 }

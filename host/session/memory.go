@@ -37,6 +37,15 @@ func (s *Entry) withMemoryAffinity(record driver.Session) driver.Session {
 	return record
 }
 
+// isYetToWake reports whether a session's memory hasn't come to the home that its record names, or has gone to
+// sleep there. With the affinity hint, a call may instead have used the memory on another worker.
+func isYetToWake(record driver.Session, memory checkpoint.Record, home *pool.Member) bool {
+	if !memory.Exists() || home == nil || memory.Worker == record.Home {
+		return false
+	}
+	return record.Affinity != driver.AffinityHint || home.Pool().Member(memory.Worker) == nil
+}
+
 // memoryOf is the record of a session's memory.
 func (t *Table) memoryOf(s *Entry) checkpoint.Record {
 	if t.engine.Memory == nil {

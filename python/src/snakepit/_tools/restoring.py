@@ -44,8 +44,9 @@ class Restoring:
         """Records that the adapter lets the session go with these bytes. The dict may stay."""
         if self._stay is not None:
             self._stay.awaits_restore = True
-        if self._current is not None and saved is not None:
-            self._current.newly_saved = Saved(self._session, bytes(saved))
+        if self._current is not None:
+            kept = None if saved is None else Saved(self._session, bytes(saved))
+            self._current.newly_saved = kept
 
     def note_restored(self) -> None:
         """Records the hook's success. No later hook gets the saved bytes."""

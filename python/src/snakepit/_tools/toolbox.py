@@ -247,7 +247,7 @@ def _ending(hook: Hook, own: Tool | None, end: Callable[[str], object]) -> Tool:
         try:
             failure = None if ctx.session is None else _failure_of(end, ctx.session, hook)
         except errors.Cancelled:
-            _note_cut_end(ctx)
+            _note_cut_end(ctx, hook)
             raise
         with _logged_if_overtaken(failure):
             value: Any = None if own is None else own.function(ctx=ctx, **given)
@@ -259,17 +259,22 @@ def _ending(hook: Hook, own: Tool | None, end: Callable[[str], object]) -> Tool:
 
     async def run_async(ctx: Context, **given: Any) -> Any:
         # end may block, so run gets a thread. It returns the coroutine of the adapter's own hook.
-        own_hook = await to_thread(lambda: run(ctx, **given))
+        try:
+            own_hook = await to_thread(lambda: run(ctx, **given))
+        except BaseException as e:
+            if not isinstance(e, Exception):  # a cancel; asyncio isn't imported for its class
+                _note_cut_end(ctx, hook)
+            raise
         return await own_hook
 
     return hook_tool(hook, run_async if is_async else run, is_async=is_async)
 
 
-def _note_cut_end(ctx: Context) -> None:
+def _note_cut_end(ctx: Context, hook: Hook) -> None:
     """Tells the session that its memory may lack what its resources were about to write."""
     call: Any = ctx._port  # noqa: SLF001  the SDK's own
     stay = call.stays.get(call.request.session)
-    if stay is not None:
+    if stay is not None and hook not in (OPEN, RESTORE):
         stay.note_unknown_loss()
 
 
