@@ -192,5 +192,5 @@ func (h *Host) evacuate(ctx context.Context, workers []pool.WorkerStatus) {
 func (h *Host) sealMemory(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkpoint.SealTime(h.cfg.ShutdownTimeout))
 	defer cancel()
-	h.memory.SealAll(ctx)
+	h.memory.SealAll(ctx, !h.leaving.Load())
 }

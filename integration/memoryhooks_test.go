@@ -253,3 +253,23 @@ func TestSessionWithAMemoryStaysWhileItsWorkerHasNoSlotForItsHooks(t *testing.T)
 	eventually(t, "the session can't move", func() bool { return move() == nil })
 	wantCount(t, c, 2)
 }
+
+func TestSessionIsToldThatAStopHadNoSlotForTheEndOfItsResource(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "pen.py")
+	args := append(knobs("shutdown_timeout=1s", "queue_timeout=1s"), "--workers", "1", "--data-dir", filepath.Join(p.dir, "data"))
+	s := p.serve(t, adapter, args...)
+	c := dial(t, s)
+	diarist{t: t, client: c, session: "ann"}.add(1)
+	diarist{t: t, client: c, session: "bob"}.ends() // It takes no resource.
+	p.occupy(t, c)
+	s.stop(t, syscall.SIGTERM)
+	_ = c.Close()
+	c = dial(t, p.serve(t, adapter, args...))
+	for session, want := range map[string]bool{"ann": true, "bob": false} {
+		if got, err := snakepit.Call[bool](t.Context(), c, "has_lost", nil, snakepit.Session(session)); err != nil || got != want {
+			t.Errorf("session %s answers %t, %v", session, got, err)
+		}
+	}
+}

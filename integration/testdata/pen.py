@@ -41,5 +41,12 @@ def ends(ctx: Context) -> int:
 
 
 @tool
+def block() -> None:
+    Path(__file__).with_name("begun").touch()
+    while not Path(__file__).with_name("end").exists():
+        time.sleep(0.005)
+
+
+@tool
 def has_lost(ctx: Context) -> bool:
     return ctx.session.take_loss() is not None

@@ -19,6 +19,7 @@ type dict struct {
 	entry     atomic.Pointer[session.Entry] // the table's latest entry of the session
 	hasJob    atomic.Bool
 	isMissing atomic.Bool // the worker has said that it doesn't have the dict
+	isEnding  atomic.Bool // its worker is about to be stopped, and runs no further hook
 	isSealed  atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
 
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory

@@ -42,8 +42,10 @@ func (k *Keeper) Seal(ctx context.Context, s *session.Entry, saved []byte) error
 }
 
 // SealAll seals the memory of all sessions, for a host that stops. It blocks until that's done or ctx ends.
-func (k *Keeper) SealAll(ctx context.Context) {
+// With endsWorkers, no later host takes the workers over.
+func (k *Keeper) SealAll(ctx context.Context, endsWorkers bool) {
 	err := forEach(k.openDicts(), func(d *dict) error {
+		d.isEnding.Store(endsWorkers)
 		s := d.entry.Load()
 		turn := turnWait{s.ReserveTurn(), time.Now().Add(restWait)}
 		if err := turn.take(ctx); err != nil {
@@ -60,6 +62,9 @@ func (k *Keeper) SealAll(ctx context.Context) {
 // Evacuate takes the sessions' memory out of a worker that gets no more calls, and is about to be stopped.
 func (k *Keeper) Evacuate(ctx context.Context, member *pool.Member) {
 	here := slices.DeleteFunc(k.openDicts(), func(d *dict) bool { return d.member != member })
+	for _, d := range here {
+		d.isEnding.Store(true)
+	}
 	if err := forEach(here, func(d *dict) error { return k.unloadAtRest(ctx, d) }); err != nil {
 		k.Log.Error("a worker is stopped without the last checkpoints of sessions", "worker", member.ID(), "error", err)
 	}

@@ -45,6 +45,7 @@ type dictRequest struct {
 	Ticket  []byte           `msgpack:"ticket,omitempty"`
 	Saved   []byte           `msgpack:"saved"`
 	Number  uint64           `msgpack:"number,omitempty"`
+	IsLast  bool             `msgpack:"is_last,omitempty"`
 }
 
 // worker waits until the dict's worker takes requests.
@@ -68,7 +69,8 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	if saved == nil {
 		saved = d.entry.Load().Saved()
 	}
-	_, err := ask(ctx, w, saveTool, dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves})
+	r := dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves, IsLast: d.isEnding.Load()}
+	_, err := ask(ctx, w, saveTool, r)
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.isMissing.Store(true)
 	}

@@ -135,7 +135,7 @@ class Dispatcher:
     def _memory_requests(self) -> MemoryRequests:
         from snakepit._calls.memoryrequests import MemoryRequests  # noqa: PLC0415  as above
 
-        return MemoryRequests(self.memories())
+        return MemoryRequests(self.memories(), self.toolbox.resources.awaits_end)
 
     def open(self, request: Request, link: Link) -> Call | None:
         """Takes a call. The link always gets its end, a refusal included.

@@ -36,13 +36,15 @@ class _Arguments(msgspec.Struct):
     ticket: bytes = b""
     saved: bytes | None = None
     number: int = 0
+    is_last: bool = False
 
 
 class MemoryRequests:
     """Answers the requests on threads of its own."""
 
-    def __init__(self, memories: Memories) -> None:
-        """Starts nothing yet."""
+    def __init__(self, memories: Memories, awaits_end: Callable[[str], bool]) -> None:
+        """Starts nothing yet. awaits_end tells a session whose resources may still write."""
+        self._awaits_end = awaits_end
         self._memories = memories
         self._saves = _Queue("memory-save", _SAVE_THREADS)
         self._drops = _Queue("memory-drop", 1)  # they don't wait for slow saves
@@ -72,6 +74,8 @@ class MemoryRequests:
             text = f"this worker doesn't have that memory of the session {arguments.session!r}"
             raise errors.make("session_not_found", text)
         stay.last_save = arguments.number, time.monotonic()
+        if arguments.is_last and self._awaits_end(arguments.session):
+            stay.note_unknown_loss()
         saved = arguments.saved
         if saved is not None:
             stay.newly_saved = Saved(arguments.session, saved)

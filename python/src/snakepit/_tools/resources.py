@@ -127,6 +127,7 @@ class _Scope:
     assigned: dict[Callable[..., Any], variables.Values] = field(default_factory=dict)
     """The context variables that each resource of a session has set, itself or by its needs."""
     exits: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
+    has_exits: bool = False
     lock: threading.RLock = field(default_factory=threading.RLock)
 
 
@@ -248,6 +249,11 @@ class Resources:
             for session in list(self._sessions):
                 exits.callback(self.close_session, session)
 
+    def awaits_end(self, session: str) -> bool:
+        """Tells whether a resource of a session has yet to run its code after the yield."""
+        scope = self._sessions.get(session)
+        return scope is not None and scope.has_exits
+
     def close_session(self, session: str) -> None:
         """Closes a session's objects."""
         scope = self._sessions.pop(session, None)
@@ -337,6 +343,7 @@ class Resources:
             own.run(running.set, None)
             # The exits are callbacks, so that the failure of one isn't raised inside of the others.
             scope.exits.callback(self._exit, steps, own, changed)
+            scope.has_exits = True
         return value
 
     def _step(self, steps: Any, own: contextvars.Context, *default: None) -> Any:
