@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,6 +23,7 @@ const (
 	handOverLimit = 16  // sessions that move at once
 	// handOverRounds is how often HandOver looks for sessions that have come meanwhile.
 	handOverRounds = 3
+	batchPatience  = 2 * time.Second
 )
 
 // HandOver moves every session that this node owns, except local ones, to another node that
@@ -91,24 +93,37 @@ func (h *Host) handOverPools(ctx context.Context, pools map[string][]driver.Sess
 	return moved, left, err
 }
 
-// handOverPool moves the sessions of a pool, one batch after the other.
-func (h *Host) handOverPool(ctx context.Context, pool string, ids []driver.SessionID, slots chan struct{}) (moved int, failed error) {
-	for len(ids) > 0 {
+// handOverPool moves the sessions of a pool, one batch after the other. Sessions that wait for a long call
+// hold up the next batch only for batchPatience.
+func (h *Host) handOverPool(ctx context.Context, pool string, ids []driver.SessionID, slots chan struct{}) (int, error) {
+	var batches errgroup.Group
+	var moved atomic.Int64
+	var err error
+	for len(ids) > 0 && err == nil {
 		batch := ids[:min(len(ids), handOverBatch)]
 		ids = ids[len(batch):]
-		places, err := h.routes.owners.Place(ctx, pool, len(batch))
-		if err != nil {
-			return moved, err
+		var places []driver.Owner
+		if places, err = h.routes.owners.Place(ctx, pool, len(batch)); err != nil {
+			break
+		}
+		if len(places) < len(batch) {
+			err = noRoom(pool, len(ids)+len(batch)-len(places))
 		}
 		preferCheckpointHolders(h.cfg.Registry, batch, places)
-		n, failure := h.handOverBatch(ctx, pool, batch[:min(len(batch), len(places))], places, slots)
-		moved += n
-		failed = cmp.Or(failed, failure)
-		if len(places) < len(batch) {
-			return moved, noRoom(pool, len(ids)+len(batch)-len(places))
+		ended := make(chan struct{})
+		batches.Go(func() error {
+			defer close(ended)
+			n, failure := h.handOverBatch(ctx, pool, batch[:min(len(batch), len(places))], places, slots)
+			moved.Add(int64(n))
+			return failure
+		})
+		select {
+		case <-ended:
+		case <-time.After(batchPatience):
 		}
 	}
-	return moved, failed
+	err = cmp.Or(err, batches.Wait())
+	return int(moved.Load()), err
 }
 
 func noRoom(pool string, sessions int) error {
@@ -208,12 +223,13 @@ func (h *Host) handOver(ctx context.Context, id driver.SessionID, to destination
 	if err != nil {
 		return h.atSession(err, id)
 	}
+	m := &move{host: h, session: s, to: to, makeWay: func() {}}
 	select {
 	case slots <- struct{}{}:
-		defer func() { <-slots }()
+		m.makeWay = sync.OnceFunc(func() { <-slots })
+		defer m.makeWay()
 	case <-ctx.Done(): // run fails then, and passes the turn on
 	}
-	m := &move{host: h, session: s, to: to}
 	return h.atSession(m.run(ctx), id)
 }
 

@@ -30,6 +30,7 @@ type move struct {
 	host      *Host
 	session   *session.Entry
 	to        destination
+	makeWay   func()         // lets another session of a hand-over move in this one's place
 	from      driver.Session // the record before the move
 	savedSent bool           // the other node has, or may have, the saved bytes
 }

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/outcome"
@@ -60,10 +61,12 @@ func (m *move) runHooksWithMemory(ctx context.Context, s session.State) ([]byte,
 
 // awaitSlot gives nil and no error if the home has died.
 func (m *move) awaitSlot(ctx context.Context, p *pool.Pool, home *pool.Member) (*slotHooks, error) {
+	const patience = 100 * time.Millisecond
 	hook := session.Hook{Name: driver.HookSave, Session: m.from.ID}
 	run := hookRun{Hook: hook, pool: p, home: home, priority: driver.PriorityHigh}
+	defer time.AfterFunc(patience, m.makeWay).Stop() // The sessions of other workers can move meanwhile.
 	c, slot, err := m.host.hookSlot(ctx, run)
-	for errdefs.ReasonOf(err) == errdefs.QueueTimeout && m.host.sleep(ctx, moveRetry) {
+	for m.mayQueueAgain(ctx, err) {
 		c, slot, err = m.host.hookSlot(ctx, run)
 	}
 	switch {
@@ -76,6 +79,11 @@ func (m *move) awaitSlot(ctx context.Context, p *pool.Pool, home *pool.Member) (
 	// The mover may be a node that stops, and reports to nobody.
 	m.host.log.Error("a session isn't moved, because its worker has no free slot for its hooks", "session", m.from.ID, "worker", home.ID(), "error", err)
 	return nil, errdefs.Wrap(errdefs.ReasonOf(err), err, "the session stays, since its worker has had no free slot for its hooks")
+}
+
+func (m *move) mayQueueAgain(ctx context.Context, err error) bool {
+	reason := errdefs.ReasonOf(err)
+	return (reason == errdefs.QueueTimeout && ctx.Err() == nil) || (reason == errdefs.QueueFull && m.host.sleep(ctx, moveRetry))
 }
 
 func (m *move) endResources(ctx context.Context, hooks *slotHooks, home *pool.Member) {

@@ -39,7 +39,7 @@ func isCapable(m *pool.Member, capability string) bool {
 
 func (h *Host) runStopHooksOn(ctx context.Context, p *pool.Pool, m *pool.Member) {
 	for _, s := range h.sessions.AtHome(m) {
-		if h.sessions.Owns(s.State().Record) != nil || !s.TakeIfFree() {
+		if h.sessions.Owns(s.State().Record) != nil || !takeUnlessBusy(ctx, s) {
 			continue // the session can't be written here, or its call is about to be cut short
 		}
 		h.runStopHook(ctx, p, m, s)
@@ -48,6 +48,17 @@ func (h *Host) runStopHooksOn(ctx context.Context, p *pool.Pool, m *pool.Member)
 			return
 		}
 	}
+}
+
+// takeUnlessBusy takes the turn of a session that runs no call. It waits for a checkpoint that has the turn.
+func takeUnlessBusy(ctx context.Context, s *session.Entry) bool {
+	const checkpointWait = 2 * time.Second
+	if isFree := s.TakeIfFree(); isFree || !s.UsesMemory() || s.Busy() {
+		return isFree
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkpointWait)
+	defer cancel()
+	return s.TakeFirst(ctx) == nil
 }
 
 // runStopHook ends the resources of a session whose turn the caller has alone, and logs a failure.

@@ -95,7 +95,7 @@ func (s *Entry) SaveHook(at State) (h Hook, home *pool.Member, kept []byte) {
 	}
 	payload := emptyMap()
 	if at.mayLackRestore {
-		payload = flag("inherited", true)
+		payload = flag("inherited", at.mayLackRestore)
 	}
 	return Hook{Name: driver.HookSave, Session: s.id, Epoch: at.Record.Epoch, Payload: payload}, at.home, nil
 }

@@ -24,7 +24,9 @@ func (n *Node) HandOverSessions(ctx context.Context) {
 	n.registry().SetDraining(true)
 	moved, left, err := n.engine.HandOver(ctx)
 	switch {
-	case err != nil && ctx.Err() == nil && left > 0:
+	case ctx.Err() != nil && left > 0:
+		n.cfg.Logger.Error("shutdown_timeout is over, and sessions will move without what their save hooks give", "moved", moved, "left", left)
+	case err != nil && left > 0:
 		n.cfg.Logger.Warn("not every session could be handed over", "moved", moved, "left", left, "error", err)
 	default:
 		n.cfg.Logger.Info("sessions were handed over", "moved", moved, "left", left)

@@ -47,6 +47,9 @@ func (m *memory) takeFrom(ctx context.Context, d *dict, o opening) error {
 		e.Hint = "the home's slots may be held by calls that wait for this one: give the adapter more slots"
 		return e
 	}
+	if !d.member.Pool().Alive(d.member) { // A tainted worker hands no session over.
+		d.isEnding.Store(true)
+	}
 	d.wantedBy.Store(o.grant)
 	users := d.closeToCalls()
 	switch {
