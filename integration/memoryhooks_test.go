@@ -273,3 +273,43 @@ func TestSessionIsToldThatAStopHadNoSlotForTheEndOfItsResource(t *testing.T) {
 		}
 	}
 }
+
+func TestBusyWorkerHoldsUpNoOtherWorkersSessionsWhenTheirNodeStops(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter := p.adapter(t, "saving.py")
+	more := append(knobs("shutdown_timeout=8s"), "--workers", "2")
+	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter, more: more})
+	c := diaristOn(t, first, "").client
+	count := func(c *client.Client, session string) int {
+		got, err := snakepit.Call[int](t.Context(), c, "count", nil, snakepit.Session(session))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return got
+	}
+	const sessions = 80
+	for i := range sessions {
+		count(c, fmt.Sprint("s", i))
+	}
+	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter}, first)
+	p.memberOn(t, "n3", seat{address: freeAddress(t), machine: "n3", adapter: adapter}, first)
+	p.awaitThreeVoters(t)
+	records, err := c.Sessions(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.hold(t, "block")()
+	var blocking sync.WaitGroup
+	defer blocking.Wait()
+	blocking.Go(func() { _ = c.Call(t.Context(), "block", nil, nil, snakepit.Session(records[0].GetId())) }) // Only its slot matters.
+	p.awaitFile(t, "begun-block")
+	first.stop(t, syscall.SIGTERM)
+	_ = c.Close()
+	c = diaristOn(t, second, "").client
+	for _, r := range records {
+		if r.GetWorker() != records[0].GetWorker() && count(c, r.GetId()) != 2 {
+			t.Errorf("session %s has moved without its count", r.GetId())
+		}
+	}
+}
