@@ -313,3 +313,37 @@ func TestBusyWorkerHoldsUpNoOtherWorkersSessionsWhenTheirNodeStops(t *testing.T)
 		}
 	}
 }
+
+func TestRestoreHookThatSucceedsAfterItsCallHasLeftKeepsItsBytes(t *testing.T) {
+	t.Parallel()
+	for _, sleepAfter := range []string{"1ms", "1s"} { // With the first, the session sleeps before its next call.
+		t.Run(sleepAfter, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			data := filepath.Join(p.dir, "data")
+			c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1", "--data-dir", data, "--set", "sleep_after="+sleepAfter))
+			count := func(ctx context.Context) (int, error) {
+				return snakepit.Call[int](ctx, c, "count", nil, snakepit.Session("stubborn"))
+			}
+			if _, err := count(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			p.awaitSleep(t, data, "stubborn")
+			release := p.hold(t, "restore")
+			ctx, cancel := context.WithCancel(t.Context())
+			var calling sync.WaitGroup
+			calling.Go(func() { _, _ = count(ctx) }) // It's cancelled.
+			p.awaitFile(t, "begun-restore")
+			cancel()
+			calling.Wait()
+			p.awaitFile(t, "ended-restore")
+			release()
+			if sleepAfter == "1ms" {
+				p.awaitSleep(t, data, "stubborn")
+			}
+			if got, err := count(t.Context()); err != nil || got != 2 {
+				t.Errorf("the session counts %d, %v", got, err)
+			}
+		})
+	}
+}

@@ -1,9 +1,11 @@
 """Sessions that have a memory, and a count that only their hooks carry."""
 
+import contextlib
 import time
 from pathlib import Path
 
 from snakepit import Adapter, Context, tool
+from snakepit.errors import Cancelled
 
 
 def wait_while_held(step):
@@ -35,7 +37,8 @@ class Saving(Adapter):
         return str(self.counts[session.id]).encode()
 
     def on_session_restore(self, session, saved):
-        wait_while_held("restore")
+        with contextlib.suppress(Cancelled if session.id == "stubborn" else ()):
+            wait_while_held("restore")
         self.counts[session.id] = -100 if saved is None else int(saved)
 
     def on_session_close(self, session, moved):

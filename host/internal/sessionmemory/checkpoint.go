@@ -244,12 +244,14 @@ func (k *Keeper) stateDigest(ctx context.Context, id driver.SessionID) (uint64, 
 
 // reportFailure logs why a checkpoint has failed, unless that passes by itself or is logged as a loss.
 func (m *memory) reportFailure(ctx context.Context, d *dict, err error) {
-	if mayTryAgain(err) || ctx.Err() != nil || d.isLost() || !d.entry.Load().State().Open() {
+	reason := errdefs.ReasonOf(err)
+	isOver := reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired || !d.entry.Load().State().Open()
+	if mayTryAgain(err) || ctx.Err() != nil || d.isLost() || isOver {
 		return
 	}
 	m.keeper.count.failedCheckpoints.Add(1)
-	if reason := string(errdefs.ReasonOf(err)); d.reported != reason {
-		d.reported = reason
+	if d.reported != string(reason) {
+		d.reported = string(reason)
 		m.keeper.Log.Error("a session's memory gets no checkpoint, and its last one is kept", "session", m.id, "error", err)
 	}
 }

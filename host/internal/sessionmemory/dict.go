@@ -205,6 +205,13 @@ func (d *dict) postpone() {
 	d.notBefore = time.Now().Add(d.pause)
 }
 
+// isUnused reports whether no call has run on the dict, as far as this host knows.
+func (d *dict) isUnused() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.made.calls == 0 && !d.isInherited
+}
+
 func (d *dict) isPostponed(now time.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

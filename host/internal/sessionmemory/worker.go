@@ -39,13 +39,14 @@ func hasEnded(m *pool.Member) bool {
 
 // dictRequest is the argument of saveTool, confirmTool and dropTool.
 type dictRequest struct {
-	Session driver.SessionID `msgpack:"session"`
-	Stay    uint64           `msgpack:"stay"`
-	Socket  string           `msgpack:"socket,omitempty"`
-	Ticket  []byte           `msgpack:"ticket,omitempty"`
-	Saved   []byte           `msgpack:"saved"`
-	Number  uint64           `msgpack:"number,omitempty"`
-	IsLast  bool             `msgpack:"is_last,omitempty"`
+	Session  driver.SessionID `msgpack:"session"`
+	Stay     uint64           `msgpack:"stay"`
+	Socket   string           `msgpack:"socket,omitempty"`
+	Ticket   []byte           `msgpack:"ticket,omitempty"`
+	Saved    []byte           `msgpack:"saved"`
+	Number   uint64           `msgpack:"number,omitempty"`
+	IsLast   bool             `msgpack:"is_last,omitempty"`
+	IsUnused bool             `msgpack:"is_unused,omitempty"`
 }
 
 // worker waits until the dict's worker takes requests.
@@ -69,7 +70,8 @@ func (d *dict) save(ctx context.Context, w driver.Worker, t checkpoint.Ticket) e
 	if saved == nil {
 		saved = d.entry.Load().Saved()
 	}
-	r := dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves, IsLast: d.isEnding.Load()}
+	r := dictRequest{Session: d.id, Stay: d.stay, Socket: t.Socket, Ticket: t.Secret, Saved: saved, Number: d.saves}
+	r.IsLast, r.IsUnused = d.isEnding.Load(), d.isUnused()
 	_, err := ask(ctx, w, saveTool, r)
 	if errdefs.ReasonOf(err) == errdefs.SessionNotFound {
 		d.isMissing.Store(true)

@@ -37,6 +37,7 @@ class _Arguments(msgspec.Struct):
     saved: bytes | None = None
     number: int = 0
     is_last: bool = False
+    is_unused: bool = False
 
 
 class MemoryRequests:
@@ -76,11 +77,13 @@ class MemoryRequests:
         stay.last_save = arguments.number, time.monotonic()
         if arguments.is_last and self._awaits_end(arguments.session):
             stay.note_unknown_loss()
+        if not arguments.is_unused:
+            stay.restored_with = None
         saved = arguments.saved
         if saved is not None:
             stay.newly_saved = Saved(arguments.session, saved)
         elif not stay.awaits_restore:  # a later host lacks the bytes that the hook is to get
-            stay.newly_saved = None
+            stay.newly_saved = stay.restored_with
         with Connection(partial(_check, call)) as store:
             store.open(arguments.socket, arguments.ticket)
             if self._memories.keeper is None:

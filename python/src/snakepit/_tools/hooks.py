@@ -169,6 +169,8 @@ def _run(hook: Hook, method: Callable[..., Any], *, can_restore: bool) -> Callab
             is_leaving = hook is CLOSE and given["moved"]
             if restoring.is_due() and (hook is SAVE or is_leaving):
                 return restoring.saved() if hook is SAVE else None
+            if hook is SAVE:
+                restoring.note_saving()
             if is_leaving:
                 restoring.note_left(given.get("saved"))
             if hook is RESTORE and given["saved"] is None:

@@ -38,6 +38,8 @@ class Restoring:
         if self._current is None:
             return None
         kept = self._current.newly_saved or self._current.saved
+        if kept is None and self._current.restored_epoch == self._epoch:
+            kept = self._current.restored_with  # the host has missed the hook's success
         return None if kept is None else kept.data
 
     def note_left(self, saved: bytes | None) -> None:
@@ -48,10 +50,17 @@ class Restoring:
             kept = None if saved is None else Saved(self._session, bytes(saved))
             self._current.newly_saved = kept
 
+    def note_saving(self) -> None:
+        """Records that the save hook runs, which outdates all earlier bytes."""
+        if self._stay is not None:
+            self._stay.newly_saved = self._stay.restored_with = None
+
     def note_restored(self) -> None:
-        """Records the hook's success. No later hook gets the saved bytes."""
+        """Records the hook's success. Only a repeat of that hook gets the saved bytes again."""
         if self._stay is not None:
             self._stay.restored_epoch = self._epoch
             self._stay.awaits_restore = False
-        if self._current is not None:
-            self._current.saved = self._current.newly_saved = None
+        stay = self._current
+        if stay is not None:
+            stay.restored_with = stay.newly_saved or stay.saved or stay.restored_with
+            stay.saved = stay.newly_saved = None
