@@ -18,8 +18,8 @@ type CloseNotice struct {
 	epoch   uint64
 	local   bool
 	moved   bool
-	saved   []byte // what the home has just saved of a session with a memory
-	woken   *Entry // set if the entry holds a slot for the hook
+	saved   *[]byte // what the home has just saved of a session with a memory; a pointer keeps notices comparable
+	woken   *Entry  // set if the entry holds a slot for the hook
 }
 
 // Due reports whether the home is alive and its adapter has the close hook. A nil notice
@@ -42,8 +42,8 @@ func (n *CloseNotice) TakeSlot() HeldSlot {
 // Hook is the close hook that the home runs.
 func (n *CloseNotice) Hook() (Hook, error) {
 	payload, err := msgpack.Marshal(struct {
-		Moved bool   `msgpack:"moved"`
-		Saved []byte `msgpack:"saved,omitempty"`
+		Moved bool    `msgpack:"moved"`
+		Saved *[]byte `msgpack:"saved,omitempty"`
 	}{n.moved, n.saved})
 	return Hook{Name: driver.HookClose, Session: n.Session, Epoch: n.epoch, Local: n.local, Payload: payload}, err
 }

@@ -45,8 +45,8 @@ func (s *Entry) LeaveHome(saved []byte) (n *CloseNotice, kept bool) {
 	}
 	kept = s.setSavedLocked(saved)
 	n = s.closeNoticeLocked(hasMoved)
-	if n != nil && s.UsesMemory() {
-		n.saved = saved
+	if n != nil && s.UsesMemory() && saved != nil {
+		n.saved = &saved
 	}
 	s.home = nil
 	s.next = s.pool.Successor(old)

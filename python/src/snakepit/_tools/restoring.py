@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from snakepit._sessions.memory.layout import Saved
-
 if TYPE_CHECKING:
     from snakepit._api.context import Context
     from snakepit._sessions.memory.stay import Stay
@@ -46,9 +44,9 @@ class Restoring:
         """Records that the adapter lets the session go with these bytes. The dict may stay."""
         if self._stay is not None:
             self._stay.awaits_restore = True
-        if self._current is not None:
-            kept = None if saved is None else Saved(self._session, bytes(saved))
-            self._current.newly_saved = kept
+        # After a move to another node, the bytes have come with the last checkpoint instead.
+        if self._current is not None and saved is not None:
+            self._current.keep_saved(self._session, saved)
 
     def note_saving(self) -> None:
         """Records that the save hook runs, which outdates all earlier bytes."""

@@ -7,6 +7,7 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.memory import Memory
 
@@ -14,7 +15,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from snakepit._sessions.memory.files import Files
-    from snakepit._sessions.memory.layout import Saved
 
 
 @dataclass(slots=True, eq=False)
@@ -56,6 +56,10 @@ class Stay:
     stored_until: float = field(default_factory=time.monotonic)
     """A call that has ended before this time has left no change that only the dict has."""
     _lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def keep_saved(self, session: str, data: bytes) -> None:
+        """Keeps what on_session_save has just returned, in the place of earlier bytes."""
+        self.newly_saved = Saved(session, bytes(data))
 
     def note_unknown_loss(self) -> None:
         """Records that the dict may lack something that no call has done."""
