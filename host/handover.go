@@ -23,7 +23,6 @@ const (
 	handOverLimit = 16  // sessions that move at once
 	// handOverRounds is how often HandOver looks for sessions that have come meanwhile.
 	handOverRounds = 3
-	batchPatience  = 2 * time.Second
 )
 
 // HandOver moves every session that this node owns, except local ones, to another node that
@@ -94,7 +93,7 @@ func (h *Host) handOverPools(ctx context.Context, pools map[string][]driver.Sess
 }
 
 // handOverPool moves the sessions of a pool, one batch after the other. Sessions that wait for a long call
-// hold up the next batch only for batchPatience.
+// don't hold up the next batch.
 func (h *Host) handOverPool(ctx context.Context, pool string, ids []driver.SessionID, slots chan struct{}) (int, error) {
 	var batches errgroup.Group
 	var moved atomic.Int64
@@ -117,13 +116,25 @@ func (h *Host) handOverPool(ctx context.Context, pool string, ids []driver.Sessi
 			moved.Add(int64(n))
 			return failure
 		})
-		select {
-		case <-ended:
-		case <-time.After(batchPatience):
-		}
+		awaitFreePlace(ended, slots)
 	}
 	err = cmp.Or(err, batches.Wait())
 	return int(moved.Load()), err
+}
+
+// awaitFreePlace returns when a batch has ended, or none of its sessions waits for a place in slots.
+func awaitFreePlace(ended <-chan struct{}, slots chan struct{}) {
+	const lookEvery = 100 * time.Millisecond
+	for {
+		select {
+		case <-ended:
+			return
+		case <-time.After(lookEvery):
+			if len(slots) < cap(slots) {
+				return
+			}
+		}
+	}
 }
 
 func noRoom(pool string, sessions int) error {
@@ -223,13 +234,9 @@ func (h *Host) handOver(ctx context.Context, id driver.SessionID, to destination
 	if err != nil {
 		return h.atSession(err, id)
 	}
-	m := &move{host: h, session: s, to: to, makeWay: func() {}}
-	select {
-	case slots <- struct{}{}:
-		m.makeWay = sync.OnceFunc(func() { <-slots })
-		defer m.makeWay()
-	case <-ctx.Done(): // run fails then, and passes the turn on
-	}
+	m := &move{host: h, session: s, to: to, places: slots}
+	m.takePlace(ctx)
+	defer m.makeWay()
 	return h.atSession(m.run(ctx), id)
 }
 

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -30,9 +31,24 @@ type move struct {
 	host      *Host
 	session   *session.Entry
 	to        destination
-	makeWay   func()         // lets another session of a hand-over move in this one's place
+	places    places // bounds the moves of a hand-over that work at once
+	hasPlace  atomic.Bool
 	from      driver.Session // the record before the move
 	savedSent bool           // the other node has, or may have, the saved bytes
+}
+
+// takePlace gives up when ctx ends. The move then fails at its next step.
+func (m *move) takePlace(ctx context.Context) {
+	if !m.hasPlace.Load() && m.places.enter(ctx) {
+		m.hasPlace.Store(true)
+	}
+}
+
+// makeWay lets another session move in this one's place.
+func (m *move) makeWay() {
+	if m.hasPlace.Swap(false) {
+		m.places.leave()
+	}
 }
 
 // run moves the session, and passes its turn on. The order is: the home saves the session,
@@ -85,6 +101,7 @@ func (m *move) prepare(ctx context.Context, s session.State) error {
 	if err != nil {
 		return err
 	}
+	m.takePlace(ctx) // It may have made way while it waited for its worker.
 	if m.session.Busy() {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}

@@ -61,7 +61,7 @@ func (m *move) runHooksWithMemory(ctx context.Context, s session.State) ([]byte,
 
 // awaitSlot gives nil and no error if the home has died.
 func (m *move) awaitSlot(ctx context.Context, p *pool.Pool, home *pool.Member) (*slotHooks, error) {
-	const patience = 100 * time.Millisecond
+	const patience = 20 * time.Millisecond
 	hook := session.Hook{Name: driver.HookSave, Session: m.from.ID}
 	run := hookRun{Hook: hook, pool: p, home: home, priority: driver.PriorityHigh}
 	defer time.AfterFunc(patience, m.makeWay).Stop() // The sessions of other workers can move meanwhile.

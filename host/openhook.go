@@ -28,8 +28,8 @@ func (c *Call) runOpenHook(ctx context.Context, turn *session.Turn, g *pool.Gran
 		}
 		return a != nil, err
 	})
-	if turn.HasOpened() {
-		c.host.memory.Opened(turn.Entry())
+	if err == nil {
+		c.host.memory.HookEnded(turn)
 	}
 	return a, err
 }

@@ -347,3 +347,17 @@ func TestRestoreHookThatSucceedsAfterItsCallHasLeftKeepsItsBytes(t *testing.T) {
 		})
 	}
 }
+
+func TestRestoreHookThatHasSucceededDoesNotGetItsBytesAgain(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	adapter, args := p.adapter(t, "saving.py"), []string{"--workers", "1", "--data-dir", filepath.Join(p.dir, "data")}
+	s := p.serve(t, adapter, args...)
+	c := dial(t, s)
+	wantCount(t, c, 1)
+	if err := c.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	s.stop(t, syscall.SIGTERM) // A stop runs no save hook, and the memory has what the restore hook has done.
+	wantCount(t, dial(t, p.serve(t, adapter, args...)), -99)
+}

@@ -31,10 +31,15 @@ func (p *Pending) Wait(ctx context.Context) error {
 	}
 }
 
-// Opened counts the open hook as a change, since no tool may follow it. A restore hook is none: the next home
-// would run it again.
-func (k *Keeper) Opened(s *session.Entry) {
-	if d := k.dictOf(s.ID()); d != nil {
+// HookEnded takes the success of the hook before a call. It counts the open hook as a change, since no tool may
+// follow it. A restore hook is none: the next home would run it again.
+func (k *Keeper) HookEnded(turn *session.Turn) {
+	d := k.dictOf(turn.Entry().ID())
+	if d == nil {
+		return
+	}
+	d.hasHadHook.Store(true)
+	if turn.HasOpened() {
 		d.noteChange(0, time.Now())
 	}
 }

@@ -13,14 +13,15 @@ import (
 
 // dict is what the host knows of a session's live dict in a worker.
 type dict struct {
-	id        driver.SessionID
-	member    *pool.Member
-	stay      uint64
-	entry     atomic.Pointer[session.Entry] // the table's latest entry of the session
-	hasJob    atomic.Bool
-	isMissing atomic.Bool // the worker has said that it doesn't have the dict
-	isEnding  atomic.Bool // its worker is about to be stopped, and runs no further hook
-	isSealed  atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
+	id         driver.SessionID
+	member     *pool.Member
+	stay       uint64
+	entry      atomic.Pointer[session.Entry] // the table's latest entry of the session
+	hasJob     atomic.Bool
+	isMissing  atomic.Bool // the worker has said that it doesn't have the dict
+	hasHadHook atomic.Bool // this host has seen the open or the restore hook succeed
+	isEnding   atomic.Bool // its worker is about to be stopped, and runs no further hook
+	isSealed   atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
 
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
 	parked   sync.Map                   // the *pool.Grant of the calls in AwaitMove
@@ -205,11 +206,11 @@ func (d *dict) postpone() {
 	d.notBefore = time.Now().Add(d.pause)
 }
 
-// isUnused reports whether no call has run on the dict, as far as this host knows.
+// isUnused reports whether neither a call nor the hook before it has succeeded on the dict, as far as this host knows.
 func (d *dict) isUnused() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.made.calls == 0 && !d.isInherited
+	return d.made.calls == 0 && !d.isInherited && !d.hasHadHook.Load()
 }
 
 func (d *dict) isPostponed(now time.Time) bool {
