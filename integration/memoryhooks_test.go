@@ -361,3 +361,28 @@ func TestRestoreHookThatHasSucceededDoesNotGetItsBytesAgain(t *testing.T) {
 	s.stop(t, syscall.SIGTERM) // A stop runs no save hook, and the memory has what the restore hook has done.
 	wantCount(t, dial(t, p.serve(t, adapter, args...)), -99)
 }
+
+func TestWhatTheRestoreHookWritesIsKeptAlthoughNoCallFollows(t *testing.T) {
+	t.Parallel()
+	for name, firstTool := range map[string]string{"in a copy": "count", "in a first checkpoint": "block"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			data := filepath.Join(p.dir, "data")
+			c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1", "--data-dir", data, "--set", "checkpoint_interval=100ms"))
+			diarist{t: t, client: c, session: "filing"}.do(firstTool, nil)
+			if err := c.Reload(t.Context(), "", nil); err != nil {
+				t.Fatal(err)
+			}
+			eventually(t, "the session has no checkpoint", func() bool {
+				return strings.Contains(p.must(t, "sessions", "show", "filing", "--data-dir", data), "copies")
+			})
+			if err := snakepit.CopySession(t.Context(), c, "filing", "copy"); err != nil {
+				t.Fatal(err)
+			}
+			if got, err := snakepit.Call[bool](t.Context(), c, "is_opened", nil, snakepit.Session("copy")); err != nil || !got {
+				t.Errorf("the copy answers %t, %v", got, err)
+			}
+		})
+	}
+}

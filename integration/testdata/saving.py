@@ -39,6 +39,8 @@ class Saving(Adapter):
     def on_session_restore(self, session, saved):
         with contextlib.suppress(Cancelled if session.id == "stubborn" else ()):
             wait_while_held("restore")
+        if session.id == "filing":
+            session.memory["is_opened"] = True
         self.counts[session.id] = -100 if saved is None else int(saved)
 
     def on_session_close(self, session, moved):

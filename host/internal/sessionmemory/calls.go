@@ -31,16 +31,18 @@ func (p *Pending) Wait(ctx context.Context) error {
 	}
 }
 
-// HookEnded takes the success of the hook before a call. It counts the open hook as a change, since no tool may
-// follow it. A restore hook is none: the next home would run it again.
+// HookEnded takes the success of the hook before a call, which no tool may follow. A restore hook counts as a
+// change only if there is no checkpoint. Otherwise the next home would run it again on that checkpoint.
 func (k *Keeper) HookEnded(turn *session.Turn) {
 	d := k.dictOf(turn.Entry().ID())
 	if d == nil {
 		return
 	}
 	d.hasHadHook.Store(true)
-	if turn.HasOpened() {
+	if row, _ := k.Registry.Row(d.id); turn.HasOpened() || row.Manifest.IsZero() {
 		d.noteChange(0, time.Now())
+	} else {
+		d.isRestoredSinceCopy.Store(true)
 	}
 }
 

@@ -2,6 +2,7 @@ package sessionmemory
 
 import (
 	"context"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/session"
@@ -41,6 +42,9 @@ func (k *Keeper) Copy(ctx context.Context, s *session.Entry, to driver.SessionID
 // prepareCopy makes the record say all that a copy must know: a checkpoint with every call, or what is lost.
 func (m *memory) prepareCopy(ctx context.Context, s *session.Entry, epoch uint64) error {
 	if d := m.dict.Load(); d != nil && d.entry.Load() == s {
+		if d.isRestoredSinceCopy.Swap(false) {
+			d.noteChange(0, time.Now())
+		}
 		if d.isClean() && !d.isLost() && !d.hasOwnWorker() {
 			return nil
 		}

@@ -13,15 +13,16 @@ import (
 
 // dict is what the host knows of a session's live dict in a worker.
 type dict struct {
-	id         driver.SessionID
-	member     *pool.Member
-	stay       uint64
-	entry      atomic.Pointer[session.Entry] // the table's latest entry of the session
-	hasJob     atomic.Bool
-	isMissing  atomic.Bool // the worker has said that it doesn't have the dict
-	hasHadHook atomic.Bool // this host has seen the open or the restore hook succeed
-	isEnding   atomic.Bool // its worker is about to be stopped, and runs no further hook
-	isSealed   atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
+	id                  driver.SessionID
+	member              *pool.Member
+	stay                uint64
+	entry               atomic.Pointer[session.Entry] // the table's latest entry of the session
+	hasJob              atomic.Bool
+	isMissing           atomic.Bool // the worker has said that it doesn't have the dict
+	isRestoredSinceCopy atomic.Bool // the restore hook may have written what a copy wouldn't get by its own
+	hasHadHook          atomic.Bool // this host has seen the open or the restore hook succeed
+	isEnding            atomic.Bool // its worker is about to be stopped, and runs no further hook
+	isSealed            atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
 
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
 	parked   sync.Map                   // the *pool.Grant of the calls in AwaitMove
