@@ -28,7 +28,7 @@ func (c *Call) runOpenHook(ctx context.Context, turn *session.Turn, g *pool.Gran
 		}
 		return a != nil, err
 	})
-	if err == nil {
+	if err == nil && turn.HasRunHook() {
 		c.host.memory.HookEnded(turn)
 	}
 	return a, err
@@ -50,7 +50,8 @@ func (c *Call) hook(ctx context.Context, turn *session.Turn, g *pool.Grant, h se
 func (c *Call) hookInSlot(ctx context.Context, turn *session.Turn, g *pool.Grant, h session.Hook) ([]byte, *attempt, error) {
 	a := &attempt{call: c, grant: g, turn: turn, began: c.host.clock(), isHook: true}
 	var err error
-	if a.run, err = g.Worker().Start(ctx, h.Call(ctx, c.id)); err != nil {
+	a.run, err = g.Worker().Start(ctx, h.Call(ctx, c.id))
+	if err != nil {
 		return nil, nil, c.notStarted(ctx, g, err)
 	}
 	result, err := lastOf(ctx, a.run)

@@ -130,3 +130,18 @@ func TestCopiesOfABusyConcurrentSessionAreOfOneMoment(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyOfAMemoryThatHasOnlyWokenTakesNoCheckpoint(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	o := observe(t, p.serve(t, p.adapter(t, "diary.py"), append(knobs("checkpoint_interval=1h"), "-o", "json")...))
+	ann := diarist{t: t, client: o.Client, session: "ann"}
+	ann.add(1)
+	woken := ann.copyTo("woken")
+	if err := woken.try("fill", map[string]any{"size": "none"}); errdefs.ReasonOf(err) != errdefs.InvalidArguments {
+		t.Fatalf("the call that only wakes the session: %v", err)
+	}
+	last := woken.copyTo("last")
+	o.wantMemoryMetrics(t, map[string][2]float64{"wakes_total": {1, 1}, "checkpoints_total": {1, 1}})
+	last.want(1)
+}

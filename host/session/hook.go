@@ -31,7 +31,10 @@ func (h Hook) Call(ctx context.Context, id string) driver.Invocation {
 func (t *Turn) HookDue() bool { return t != nil && t.dueHook != "" }
 
 // HasOpened reports whether the adapter's open hook has succeeded in this turn.
-func (t *Turn) HasOpened() bool { return t != nil && t.hasOpened }
+func (t *Turn) HasOpened() bool { return t != nil && t.ranHook == driver.HookOpen }
+
+// HasRunHook reports whether the adapter's open or restore hook has succeeded in this turn.
+func (t *Turn) HasRunHook() bool { return t != nil && t.ranHook != "" }
 
 // RunHook runs the hook that is due before the first call on a session's home, by calling
 // run, and returns once the call may start. The hook has the slot and the id of that call,
@@ -77,7 +80,7 @@ func (t *Turn) runDue(ctx context.Context, g *pool.Grant, done func(), run func(
 		if running, err = run(h, done); err != nil || running {
 			return running, err
 		}
-		t.hasOpened = h.Name == driver.HookOpen
+		t.ranHook = h.Name
 	}
 	t.hookDone()
 	return false, nil
@@ -95,7 +98,8 @@ func (s *Entry) SaveHook(at State) (h Hook, home *pool.Member, kept []byte) {
 	}
 	payload := emptyMap()
 	if at.mayLackRestore {
-		payload = flag("inherited", at.mayLackRestore)
+		const isInherited = true
+		payload = flag("inherited", isInherited)
 	}
 	return Hook{Name: driver.HookSave, Session: s.id, Epoch: at.Record.Epoch, Payload: payload}, at.home, nil
 }
