@@ -102,7 +102,8 @@ func (h *Host) handOverPool(ctx context.Context, pool string, ids []driver.Sessi
 		batch := ids[:min(len(ids), handOverBatch)]
 		ids = ids[len(batch):]
 		var places []driver.Owner
-		if places, err = h.routes.owners.Place(ctx, pool, len(batch)); err != nil {
+		places, err = h.routes.owners.Place(ctx, pool, len(batch))
+		if err != nil {
 			break
 		}
 		if len(places) < len(batch) {

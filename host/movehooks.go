@@ -88,8 +88,7 @@ func (m *move) mayQueueAgain(ctx context.Context, err error) bool {
 
 func (m *move) endResources(ctx context.Context, hooks *slotHooks, home *pool.Member) {
 	if hooks.slot != nil {
-		stop := session.Hook{Name: stopHook, Session: m.from.ID, Epoch: m.from.Epoch, Local: m.from.Local()}
-		_, err := hooks.run(ctx, stop, m.host.cfg.SaveTimeout)
+		_, err := hooks.run(ctx, stopHookOf(m.from), m.host.cfg.SaveTimeout)
 		m.host.logNotTold(&session.CloseNotice{Session: m.from.ID, Home: home}, err)
 	} else if !m.session.Busy() { // The save hook was cancelled, and has taken the slot with it.
 		ctx, cancel := context.WithTimeout(ctx, m.host.cfg.SaveTimeout)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/session"
 )
@@ -64,7 +65,10 @@ func takeUnlessBusy(ctx context.Context, s *session.Entry) bool {
 // runStopHook ends the resources of a session whose turn the caller has alone, and logs a failure.
 func (h *Host) runStopHook(ctx context.Context, p *pool.Pool, home *pool.Member, s *session.Entry) {
 	record := s.State().Record
-	hook := session.Hook{Name: stopHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local()}
-	_, err := h.runHook(ctx, hookRun{Hook: hook, pool: p, home: home, session: s})
+	_, err := h.runHook(ctx, hookRun{Hook: stopHookOf(record), pool: p, home: home, session: s})
 	h.logNotTold(&session.CloseNotice{Session: record.ID, Home: home}, err)
+}
+
+func stopHookOf(record driver.Session) session.Hook {
+	return session.Hook{Name: stopHook, Session: record.ID, Epoch: record.Epoch, Local: record.Local()}
 }

@@ -123,16 +123,12 @@ func TestCloserWhoseDeadlineStopsTheLastWakeLeavesTheSessionOpen(t *testing.T) {
 func TestMoversDeadlineDoesNotCutTheEndOfAResource(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	adapter := p.adapter(t, "pen.py")
-	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter})
-	d := diaristOn(t, first, "ann")
-	d.add(1)
-	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter}, first)
+	d, otherNode := p.sessionWithPen(t)
 	release := p.hold(t, "end")
 	eventually(t, "the resource's end doesn't begin", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 		defer cancel()
-		_, err := d.client.MoveSession(ctx, "ann", second.ID)
+		_, err := d.client.MoveSession(ctx, "ann", otherNode)
 		_, missing := os.Stat(filepath.Join(p.dir, "begun-end"))
 		return err != nil && missing == nil
 	})

@@ -203,18 +203,25 @@ func TestMemoryLosesNothingWhenTheWholeClusterStops(t *testing.T) {
 func TestWhatAResourceWritesAtItsEndMovesWithItsSession(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	adapter := p.adapter(t, "pen.py")
-	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter})
-	d := diaristOn(t, first, "ann")
-	d.add(1)
-	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter}, first)
+	d, otherNode := p.sessionWithPen(t)
 	eventually(t, "the session can't move", func() bool {
-		_, err := d.client.MoveSession(t.Context(), "ann", second.ID)
+		_, err := d.client.MoveSession(t.Context(), "ann", otherNode)
 		return err == nil
 	})
 	if ends := d.ends(); ends != 1 {
 		t.Errorf("the memory counts %d ends of the resource", ends)
 	}
+}
+
+// sessionWithPen starts two nodes of pen.py, and opens the session ann with its resource on the first.
+func (p *place) sessionWithPen(t *testing.T) (d diarist, otherNode string) {
+	t.Helper()
+	adapter := p.adapter(t, "pen.py")
+	first := p.memberOn(t, "n1", seat{address: freeAddress(t), machine: "n1", adapter: adapter})
+	d = diaristOn(t, first, "ann")
+	d.add(1)
+	second := p.memberOn(t, "n2", seat{address: freeAddress(t), machine: "n2", adapter: adapter}, first)
+	return d, second.ID
 }
 
 // ends is how often the resource of pen.py has ended in the session.

@@ -14,7 +14,6 @@ from snakepit import errors
 from snakepit._calls import wire
 from snakepit._calls.call import Call, stopped
 from snakepit._sessions import memorytools
-from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.save import save
 from snakepit._sessions.memory.store import Connection
 
@@ -79,9 +78,8 @@ class MemoryRequests:
             stay.note_unknown_loss()
         if not arguments.is_unused:
             stay.restored_with = None
-        saved = arguments.saved
-        if saved is not None:
-            stay.newly_saved = Saved(arguments.session, saved)
+        if arguments.saved is not None:
+            stay.keep_saved(arguments.session, arguments.saved)
         elif not stay.awaits_restore:  # a later host lacks the bytes that the hook is to get
             stay.newly_saved = stay.restored_with
         with Connection(partial(_check, call)) as store:

@@ -7,10 +7,10 @@ from typing import Any, Final, Self, SupportsIndex
 from typing_extensions import override
 
 from snakepit._sessions.memory import trial
+from snakepit._sessions.memory.shapes import PLAIN
 
 # How many assignments between two checkpoints get a trial. The checkpoint names what they miss.
 _TRIALS: Final = 16
-_PLAIN: Final = frozenset({type(None), bool, int, float, str, bytes})
 
 
 class _Absent:
@@ -65,7 +65,7 @@ class Memory(dict[Any, Any]):
         return dict, (), None, None, iter(self.items())
 
     def _check(self, key: object, value: object) -> None:
-        if type(value) in _PLAIN and type(key) in _PLAIN:
+        if type(value) in PLAIN and type(key) in PLAIN:
             return
         if self._trials > 0:
             self._trials -= 1
