@@ -21,14 +21,16 @@ func (c *Call) runOpenHook(ctx context.Context, turn *session.Turn, g *pool.Gran
 	if !turn.HookDue() {
 		return nil, nil
 	}
+	hasRun := false // The adapter may lack the hook, or another call may run it.
 	err = turn.RunHook(ctx, g, func(h session.Hook, over func()) (running bool, err error) {
+		hasRun = true
 		a, err = c.hook(ctx, turn, g, h)
 		if a != nil {
 			a.onRelease = over
 		}
 		return a != nil, err
 	})
-	if err == nil && turn.HasRunHook() {
+	if err == nil && hasRun {
 		c.host.memory.HookEnded(turn)
 	}
 	return a, err

@@ -31,10 +31,7 @@ func (h Hook) Call(ctx context.Context, id string) driver.Invocation {
 func (t *Turn) HookDue() bool { return t != nil && t.dueHook != "" }
 
 // HasOpened reports whether the adapter's open hook has succeeded in this turn.
-func (t *Turn) HasOpened() bool { return t != nil && t.ranHook == driver.HookOpen }
-
-// HasRunHook reports whether the adapter's open or restore hook has succeeded in this turn.
-func (t *Turn) HasRunHook() bool { return t != nil && t.ranHook != "" }
+func (t *Turn) HasOpened() bool { return t != nil && t.hasOpened }
 
 // RunHook runs the hook that is due before the first call on a session's home, by calling
 // run, and returns once the call may start. The hook has the slot and the id of that call,
@@ -80,7 +77,7 @@ func (t *Turn) runDue(ctx context.Context, g *pool.Grant, done func(), run func(
 		if running, err = run(h, done); err != nil || running {
 			return running, err
 		}
-		t.ranHook = h.Name
+		t.hasOpened = h.Name == driver.HookOpen
 	}
 	t.hookDone()
 	return false, nil

@@ -24,7 +24,7 @@ type Turn struct {
 	local      bool            // the session never leaves its node, so the call may run without a lease
 	dueHook    string          // the hook that must run on the worker before the call; empty: none
 	memoryDue  bool            // the worker must load the session's memory before that
-	ranHook    string          // the adapter's hook that has succeeded for this call; empty: none
+	hasOpened  bool            // the open hook has run for this call
 	leaseOver  <-chan struct{} // closed when other nodes may own the session; nil: they never do
 	isBorrowed bool            // the entry's turn stays with its holder when this one is passed
 
