@@ -7,7 +7,7 @@ from typing import Any, Final, Self, SupportsIndex
 from typing_extensions import override
 
 from snakepit._sessions.memory import trial
-from snakepit._sessions.memory.shapes import PLAIN
+from snakepit._sessions.memory.shapes import PLAIN_TYPES
 
 # How many assignments between two checkpoints get a trial. The checkpoint names what they miss.
 _TRIALS: Final = 16
@@ -65,7 +65,7 @@ class Memory(dict[Any, Any]):
         return dict, (), None, None, iter(self.items())
 
     def _check(self, key: object, value: object) -> None:
-        if type(value) in PLAIN and type(key) in PLAIN:
+        if type(value) in PLAIN_TYPES and type(key) in PLAIN_TYPES:
             return
         if self._trials > 0:
             self._trials -= 1

@@ -33,7 +33,7 @@ _FITS: Final = {
     _BY_POSITION: (_PLAIN, _SLOTS),
     _EXCEPTION: (_PLAIN,),
 }
-PLAIN: Final = frozenset({type(None), bool, int, float, str, bytes})
+PLAIN_TYPES: Final = frozenset({type(None), bool, int, float, str, bytes})
 """Values of these types can always be pickled, and no code of an adapter hashes them."""
 
 # The packages whose __setstate__ gives a class its style. Any other hook is the class's own.
@@ -114,7 +114,7 @@ def _rehash(found: Any) -> None:
     """Mends a dict or a set whose keys have got new fields, and with them other hashes."""
     if issubclass(type(found), dict):
         # A look-up proves nothing here, since a dict may find a key by its identity alone.
-        if any(type(key) not in PLAIN for key in dict.keys(found)):
+        if any(type(key) not in PLAIN_TYPES for key in dict.keys(found)):
             dicts.rehash(found)
     elif issubclass(type(found), set | frozenset) and not all(key in found for key in found):
         if isinstance(found, frozenset):
