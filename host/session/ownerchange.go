@@ -6,6 +6,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // OwnerChanged handles the news that this node has begun to own a session, or has ceased
@@ -44,6 +45,9 @@ func (t *Table) Own(record driver.Session) {
 		return
 	}
 	t.poolless.Delete(record.ID)
+	if t.owners.isNobody(record.Owner) {
+		return
+	}
 	if s := t.findIn(record.ID, p); s != nil && !t.replacesEntry(s, record) {
 		return
 	}
@@ -97,11 +101,21 @@ func (t *Table) Owns(record driver.Session) error {
 	if t.owners == nil {
 		return nil
 	}
+	if t.awaitsOwner(record) {
+		return errdefs.Wrap(errdefs.SessionMoved, driver.ErrOwnedElsewhere, "session %q hasn't been given to a node yet", names.Cut(string(record.ID)))
+	}
 	ownership := t.owners.Of(record.Owner)
 	if record.Local() && ownership.wasOwnedHere() {
 		return nil
 	}
 	return ownership.Refuse(record.ID, record.Owner)
+}
+
+// awaitsOwner reports whether the leader is about to give a session its first owner, under a new epoch. A call
+// that ran before that would be killed, and might run beside one on another node. Without its pool a session
+// runs no call and may never get an owner, so it's left to any node to end it.
+func (t *Table) awaitsOwner(record driver.Session) bool {
+	return t.owners.isNobody(record.Owner) && t.engine.Pool(record.Pool) != nil
 }
 
 // mayExpire fails unless this node may end a session that no call uses. Ending it is a

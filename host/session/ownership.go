@@ -39,8 +39,8 @@ func NewOwners(r driver.Registry) *Owners {
 }
 
 // Of is this node's relation to a session with this owner. It reads memory alone. The zero
-// Owner is that of a session from before the node had others beside it: it counts as owned
-// here.
+// Owner is that of a session from a backup, or from before the node had others beside it. It counts
+// as owned here, but [Table.Owns] lets none of its calls run.
 func (o *Owners) Of(owner driver.Owner) Ownership {
 	self, holds := o.Self()
 	switch {
@@ -149,6 +149,15 @@ func (o *Owners) ownedElsewhere(owner driver.Owner) bool {
 	}
 	ownership := o.Of(owner)
 	return ownership == PreviousStart || ownership == OwnedElsewhere
+}
+
+// isNobody reports whether a session with this owner is in a cluster, and no node's.
+func (o *Owners) isNobody(owner driver.Owner) bool {
+	if o == nil || owner != (driver.Owner{}) {
+		return false
+	}
+	self, holds := o.Self()
+	return self != owner || !holds
 }
 
 // isOwnedHere reports whether this node owns a session, with a lease or without, by what
