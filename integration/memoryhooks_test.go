@@ -382,3 +382,30 @@ func TestWhatTheRestoreHookWritesIsKeptAlthoughNoCallFollows(t *testing.T) {
 		})
 	}
 }
+
+func TestNextHostKeepsWhatTheRestoreHookOfAnIdleSessionHasWritten(t *testing.T) {
+	t.Parallel()
+	const untilSealed = 33 * time.Second // The record of an idle session then says that nothing is unsaved.
+	p := newPlace(t)
+	adapter, args := p.adapter(t, "saving.py"), []string{"--workers", "1", "--data-dir", filepath.Join(p.dir, "data"), "--set", "orphan_grace=1m"}
+	s := p.serve(t, adapter, args...)
+	c := dial(t, s)
+	wantCount(t, c, 1)
+	diarist{t: t, client: c, session: "filing"}.do("count", nil)
+	if err := c.Reload(t.Context(), "", nil); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(untilSealed)
+	s.stop(t, syscall.SIGKILL)
+
+	s = p.serve(t, adapter, args...)
+	c = dial(t, s)
+	if err := snakepit.CopySession(t.Context(), c, "filing", "copy"); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := snakepit.Call[bool](t.Context(), c, "is_opened", nil, snakepit.Session("copy")); err != nil || !got {
+		t.Errorf("the copy answers %t, %v", got, err)
+	}
+	s.stop(t, syscall.SIGTERM)
+	wantCount(t, dial(t, p.serve(t, adapter, args...)), -99) // The saved bytes are spent.
+}

@@ -42,7 +42,7 @@ func (k *Keeper) HookEnded(turn *session.Turn) {
 	if row, _ := k.Registry.Row(d.id); turn.HasOpened() || row.Manifest.IsZero() {
 		d.noteChange(0, time.Now())
 	} else {
-		d.isRestoredSinceCopy.Store(true)
+		d.hasUncountedRestore.Store(true)
 	}
 }
 

@@ -87,6 +87,7 @@ func (m *memory) save(ctx context.Context, d *dict, f fate, taken func()) error 
 		return err
 	}
 	isSync := d.settings().Sync
+	d.countRestore()
 	has := d.beginCheckpoint(isSync)
 	d.saves++
 	leftOut, err := m.receiveAndRecord(ctx, d, w, upload{has: has, fate: f, isSync: isSync, taken: taken})

@@ -2,7 +2,6 @@ package sessionmemory
 
 import (
 	"context"
-	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/session"
@@ -42,9 +41,7 @@ func (k *Keeper) Copy(ctx context.Context, s *session.Entry, to driver.SessionID
 // prepareCopy makes the record say all that a copy must know: a checkpoint with every call, or what is lost.
 func (m *memory) prepareCopy(ctx context.Context, s *session.Entry, epoch uint64) error {
 	if d := m.dict.Load(); d != nil && d.entry.Load() == s {
-		if d.isRestoredSinceCopy.Swap(false) {
-			d.noteChange(0, time.Now())
-		}
+		d.countRestore() // The copy's own restore hook gets no saved bytes.
 		if d.isClean() && !d.isLost() && !d.hasOwnWorker() {
 			return nil
 		}

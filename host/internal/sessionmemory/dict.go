@@ -19,8 +19,8 @@ type dict struct {
 	entry               atomic.Pointer[session.Entry] // the table's latest entry of the session
 	hasJob              atomic.Bool
 	isMissing           atomic.Bool // the worker has said that it doesn't have the dict
-	isRestoredSinceCopy atomic.Bool // the restore hook may have written what a copy wouldn't get by its own
-	hasHadHook          atomic.Bool // this host has seen the open or the restore hook succeed
+	hasUncountedRestore atomic.Bool // the restore hook may have written what neither the last checkpoint nor made has
+	hasHadHook          atomic.Bool // the open or the restore hook won't be repeated: it has succeeded, or an earlier host has run it
 	isEnding            atomic.Bool // its worker is about to be stopped, and runs no further hook
 	isSealed            atomic.Bool // the record may say Asleep, so no call may use the dict before the next write; set under the session's lock
 
@@ -98,6 +98,14 @@ func (d *dict) noteChange(calls uint64, now time.Time) progress {
 		d.changedAt = now
 	}
 	return d.made
+}
+
+// countRestore counts what the restore hook may have written as a change. A checkpoint then replaces the one on
+// which the hook would run again.
+func (d *dict) countRestore() {
+	if d.hasUncountedRestore.Swap(false) && d.hasHooks() {
+		d.noteChange(0, time.Now())
+	}
 }
 
 // isSaved reports whether a checkpoint has p.

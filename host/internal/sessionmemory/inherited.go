@@ -9,7 +9,8 @@ import (
 )
 
 // inherit takes over the dict that the record names, if an earlier host has left its worker here. That
-// host's count of calls is lost with it.
+// host's count of calls is lost with it, and so is what it knew of the hooks: even a record that says Asleep may
+// be older than the restore hook.
 func (m *memory) inherit(s *session.Entry, row checkpoint.Row) {
 	if m.dict.Load() != nil || row.Worker == "" || m.keeper.store == nil {
 		return
@@ -19,6 +20,8 @@ func (m *memory) inherit(s *session.Entry, row checkpoint.Row) {
 		return
 	}
 	d := newDict(s, member, row.Record)
+	d.hasHadHook.Store(true)
+	d.hasUncountedRestore.Store(true)
 	if !row.Asleep {
 		d.markInherited()
 	}
