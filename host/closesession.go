@@ -13,6 +13,8 @@ import (
 type sessionEnd struct {
 	here  func(ctx context.Context, id driver.SessionID) error
 	there func(ctx context.Context, node string, id driver.SessionID) error
+
+	isForced bool
 }
 
 // CloseSession ends a session once the calls that came before have ended; its id may be
@@ -55,7 +57,7 @@ func stillBusy(err error) bool {
 // first, the session ends all the same. Called by one of the session's own calls, it
 // returns at once. A node of an earlier version waits for the calls.
 func (h *Host) TerminateSession(ctx context.Context, id driver.SessionID) error {
-	end := sessionEnd{here: h.terminate}
+	end := sessionEnd{here: h.terminate, isForced: true}
 	if h.routes != nil {
 		end.there = h.routes.terminate
 	}
@@ -160,6 +162,9 @@ func (r *routes) endSession(ctx context.Context, id driver.SessionID, end sessio
 
 func (r *routes) tryEnd(ctx context.Context, id driver.SessionID, end sessionEnd) (node string, err error) {
 	owner, _, err := r.owners.Owner(ctx, id)
+	if err := r.refuseOwnerless(ctx, id, owner); err != nil && !end.isForced { // Its owner runs the close hook.
+		return "", err
+	}
 	ownership := r.owners.OfSession(ctx, id, owner)
 	switch {
 	case err != nil, ownership == session.OwnedHere: // an unknown session may still be in the table

@@ -110,6 +110,9 @@ func (r *routes) copySession(ctx context.Context, from, to driver.SessionID) err
 // tryCopy has the present owner copy the session. node is empty unless another node was asked.
 func (r *routes) tryCopy(ctx context.Context, from, to driver.SessionID) (node string, err error) {
 	owner, _, err := r.owners.Owner(ctx, from)
+	if err := r.refuseOwnerless(ctx, from, owner); err != nil {
+		return "", err
+	}
 	ownership := r.owners.OfSession(ctx, from, owner)
 	switch {
 	case err != nil, ownership == session.OwnedHere: // a call here may be about to open an unknown session

@@ -102,6 +102,7 @@ func (r *routes) relocate(ctx context.Context, id driver.SessionID, to driver.Ow
 func (r *routes) tryRelocate(ctx context.Context, id driver.SessionID, to driver.Owner) (from driver.Owner, err error) {
 	from, _, err = r.owners.Find(ctx, id)
 	if err == nil && from == (driver.Owner{}) { // the record is older than the cluster
+		err = r.refuseOwnerless(ctx, id, from)
 		from, _ = r.owners.Self()
 	}
 	switch {

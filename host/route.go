@@ -159,7 +159,10 @@ func (r *routes) try(o opening, c *Call) (node string, err error) {
 	if err == nil {
 		ownership = r.owners.OfSession(o.wait, c.req.Session, owner)
 	}
-	if ownership == session.OwnedHere || r.host.hostTool(o.wait, c.req) != nil {
+	if ownership == session.OwnedHere {
+		err = r.refuseOwnerless(o.wait, c.req.Session, owner)
+	}
+	if (ownership == session.OwnedHere && err == nil) || r.host.hostTool(o.wait, c.req) != nil {
 		return "", r.runHere(o, c)
 	}
 	if err != nil {

@@ -72,6 +72,9 @@ func (h *Host) findSessions(ctx context.Context, q sessionpage.Query) ([]driver.
 
 func (h *Host) sessionStatus(r driver.Session, now time.Time) SessionStatus {
 	s := SessionStatus{Session: r, Node: cmp.Or(r.Owner.Node, h.cfg.Node), Away: h.sessions.OwnsElsewhere(r.Owner)}
+	if h.routes.isNobody(r.Owner) {
+		s.Node = ""
+	}
 	if !s.Away {
 		s.ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
 	}

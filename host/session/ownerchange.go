@@ -102,7 +102,7 @@ func (t *Table) Owns(record driver.Session) error {
 		return nil
 	}
 	if t.awaitsOwner(record) {
-		return errdefs.Wrap(errdefs.SessionMoved, driver.ErrOwnedElsewhere, "session %q hasn't been given to a node yet", names.Cut(string(record.ID)))
+		return errdefs.Wrap(errdefs.SessionMoved, driver.ErrOwnedElsewhere, "session %q waits for a node that has room for it", names.Cut(string(record.ID)))
 	}
 	ownership := t.owners.Of(record.Owner)
 	if record.Local() && ownership.wasOwnedHere() {
