@@ -174,6 +174,34 @@ func TestAsyncMemoryCountsWhatADeadWorkerHasLost(t *testing.T) {
 	d.want(1, 2)
 }
 
+func TestCallThatDiesWithItsWorkerIsToldByItsStateAndIsNotCounted(t *testing.T) {
+	t.Parallel()
+	for name, losesHost := range map[string]bool{"under its host": false, "under the next host": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			h := p.diaryHost(t, "pool_size=1", "session_durability=sync", "orphan_grace=1m")
+			pid := h.session(t, "other").read().PID
+			args := map[string]any{"entry": 1, "begun": filepath.Join(p.dir, "begun"), "until": filepath.Join(p.dir, "end")}
+			var calling sync.WaitGroup
+			first := h.session(t, "ann", snakepit.CallID("first"))
+			calling.Go(func() { _ = first.try("add_and_wait", args) }) // It ends with its worker or its client.
+			p.awaitFile(t, "begun")
+			if losesHost {
+				h.stop(t, syscall.SIGKILL)
+				_ = h.client.Close()
+				h.start(t)
+			}
+			killWorker(t, pid)
+			calling.Wait()
+			got := h.session(t, "ann").read()
+			if l := got.Loss; len(got.Entries) > 0 || l == nil || l.Calls != 0 || !l.StateIsNewer {
+				t.Errorf("after a first call that has written the state: %v and %+v", got.Entries, l)
+			}
+		})
+	}
+}
+
 func TestMemoryAfterTheLossOfHostAndWorker(t *testing.T) {
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "checkpoint_interval=1h", "orphan_grace=0")

@@ -64,7 +64,7 @@ func (t *Table) Disown(s *Entry, moved bool) {
 		return
 	}
 	for _, g := range slices.DeleteFunc(d.running, (*pool.Grant).TakeBack) {
-		t.engine.Kill(g.Member(), "session "+strconv.Quote(names.Cut(string(s.id)))+" isn't this node's any more")
+		t.engine.Kill(g.Member(), "session "+strconv.Quote(names.Cut(string(s.id)))+" isn't this node's any more, or was replaced from a backup")
 	}
 	t.forgetDisowned(d, moved)
 }

@@ -79,6 +79,12 @@ class Diary(Adapter):
         return note(ctx, entry)
 
     @tool
+    def add_and_wait(self, ctx: Context, entry: int, begun: str, until: str) -> None:
+        ctx.session.state["last"] = entry
+        note(ctx, entry)
+        wait_for(begun, until)
+
+    @tool
     def read(self, ctx: Context) -> dict:
         return told(ctx)
 

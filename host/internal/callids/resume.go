@@ -198,11 +198,24 @@ func startWhenThawed(ctx context.Context, w driver.Worker, inv driver.Invocation
 // begunRun is the run of a call that has begun, even if this host's frame never reaches the worker.
 type begunRun struct{ driver.Running }
 
+// End implements driver.Ender.
+func (r begunRun) End() error {
+	ender, ok := r.Running.(driver.Ender)
+	if !ok {
+		return nil
+	}
+	return asBegun(ender.End())
+}
+
 // Recv implements driver.Running.
 func (r begunRun) Recv(ctx context.Context) (driver.Message, error) {
 	m, err := r.Running.Recv(ctx)
+	return m, asBegun(err)
+}
+
+func asBegun(err error) error {
 	if outcome.NeverReached(err) {
-		err = outcome.HasBegun(err)
+		return outcome.HasBegun(err)
 	}
-	return m, err
+	return err
 }

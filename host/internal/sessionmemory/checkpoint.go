@@ -2,16 +2,11 @@ package sessionmemory
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/session"
@@ -229,18 +224,6 @@ func (m *memory) replicate(ctx context.Context, d *dict, row checkpoint.Row, nex
 		m.keeper.Log.Warn("a checkpoint of a session's memory is on this node alone for now", "session", m.id, "error", err)
 	}
 	return nodes, nil
-}
-
-// stateDigest is a hash of the keys and values of a session's state. It leaves out their versions, which
-// a copy or a backup changes.
-func (k *Keeper) stateDigest(ctx context.Context, id driver.SessionID) (uint64, error) {
-	state, err := k.States.State(ctx, id)
-	var all []byte
-	for _, key := range slices.Sorted(maps.Keys(state)) {
-		all = append(binary.AppendUvarint(all, uint64(len(key))), key...)
-		all = append(binary.AppendUvarint(all, uint64(len(state[key].Bytes))), state[key].Bytes...)
-	}
-	return xxhash.Sum64(all), err
 }
 
 // reportFailure logs why a checkpoint has failed, unless that passes by itself or is logged as a loss.

@@ -261,12 +261,12 @@ func (m *memory) unseal(ctx context.Context, d *dict, row checkpoint.Row) error 
 // wake records a dict that a worker has just made of the row's checkpoint.
 func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error {
 	lost, err := m.lossOf(ctx, row)
-	next := row.Record
-	if err == nil && !row.Exists() {
-		next.StateDigest, err = m.keeper.stateDigest(ctx, m.id)
-	}
 	if err != nil {
 		return err
+	}
+	next := row.Record
+	if !row.Exists() {
+		next.StateDigest = digestOf(nil) // The call may have written the state before it has asked for the memory.
 	}
 	member := o.grant.Member()
 	next.LostUnknown = hasUncountedCalls(row.Record)

@@ -493,7 +493,7 @@ def _session_tools(record: SessionRecord, epoch: int) -> dict[str, Callable[...,
 
     def hold(stay: int, **_more: object) -> None:
         record.check_epoch(epoch)
-        record.memory.hold(stay, record.version)
+        record.memory.stay = stay
 
     return {GET: record.read, SET: change, memorytools.OPEN: open_memory, memorytools.HOLD: hold}
 

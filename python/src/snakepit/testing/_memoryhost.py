@@ -55,12 +55,6 @@ class MemoryRecord:
         number = 1 + secrets.randbits(62)
         return {"stay": number, "ticket": self.data, "loss": loss if self.calls else None}
 
-    def hold(self, stay: int, state_version: int) -> None:
-        """Records the current dict."""
-        if not self.stay:
-            self.state_version = state_version
-        self.stay = stay
-
     def count_call(self) -> None:
         """Notes the end of a call."""
         if self.stay:
