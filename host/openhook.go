@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessionmemory"
@@ -91,8 +92,10 @@ func hookFailed(hook string, p *pool.Pool, m *pool.Member, err error) error {
 		e.Message = driver.HookMethod(hook) + ": " + e.Message
 	}
 	e.MayHaveRun, e.Ran = false, false
-	if e.Hint == "" && (hook == driver.HookOpen || hook == driver.HookRestore || hook == sessionmemory.LoadHook) {
-		e.Hint = "the tool hasn't run"
+	const notRun = "the tool hasn't run" // Python's client reads these words.
+	precedesTool := hook == driver.HookOpen || hook == driver.HookRestore || hook == sessionmemory.LoadHook
+	if precedesTool && !strings.Contains(e.Hint, notRun) {
+		e.Hint = strings.TrimPrefix(e.Hint+"; "+notRun, "; ")
 	}
 	return &e
 }

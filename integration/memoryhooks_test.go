@@ -192,6 +192,19 @@ func TestWhatTheOpenHookWritesIsKeptAlthoughTheFirstCallIsRefused(t *testing.T) 
 	}
 }
 
+func TestCopyRunsTheOpenHookThatHasFailedForItsSource(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	c := dial(t, p.serve(t, p.adapter(t, "saving.py"), "--workers", "1"))
+	if err := c.Call(t.Context(), "count", nil, nil, snakepit.Session("unopened")); errdefs.ReasonOf(err) != errdefs.PythonException {
+		t.Fatal(err)
+	}
+	if err := snakepit.CopySession(t.Context(), c, "unopened", "ann"); err != nil {
+		t.Fatal(err)
+	}
+	wantCount(t, c, 1)
+}
+
 func TestWhatTheSaveHookHasGivenOutlivesAHostThatDiesInTheCloseHook(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)

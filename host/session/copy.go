@@ -33,7 +33,8 @@ func (t *Table) Copy(ctx context.Context, from, to driver.SessionID, write func(
 	if err != nil {
 		return err
 	}
-	target.adopt(record, nil, recordedEarlier, driver.Left{})
+	isUnopened := source.State().dueHook == driver.HookOpen // That hook has failed, or no call has got to it.
+	target.adopt(record, nil, isUnopened, driver.Left{})
 	return nil
 }
 

@@ -48,10 +48,18 @@ func (s *Entry) take(ctx context.Context, t *pool.Ticket, alone bool) error {
 	case <-w.leaseOver:
 		err = driver.NoLease()
 	case <-t.Expired():
-		err = errdefs.New(errdefs.QueueTimeout, "earlier calls of its session took longer than %s", t.Timeout())
+		err = s.waitedTooLong(t)
 	}
 	s.leaveQueue(w)
 	return err
+}
+
+func (s *Entry) waitedTooLong(t *pool.Ticket) error {
+	e := errdefs.New(errdefs.QueueTimeout, "earlier calls of its session took longer than %s", t.Timeout())
+	if s.UsesMemory() && s.concurrent() {
+		e.Hint = "a checkpoint of the session's memory holds new calls back until the running ones have ended, with session_durability sync after each call; run long calls in another session"
+	}
+	return e
 }
 
 // takeOrQueue takes the turn and returns nil, or adds a waiter to the queue and returns

@@ -26,6 +26,9 @@ class Saving(Adapter):
 
     def on_session_open(self, session):
         self.counts[session.id] = 0
+        if session.id == "unopened":
+            session.memory["used"] = True
+            raise ValueError("not now")
         if session.id == "primed":
             session.memory["is_opened"] = True
 

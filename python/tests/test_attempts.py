@@ -34,6 +34,17 @@ def test_only_a_host_that_leaves_has_lost_the_call(retry_after, is_loss):
     assert (attempts.pause_after(error) is not None) == is_loss
 
 
+@pytest.mark.parametrize(
+    ("hint", "may_have_run"),
+    [("", True), ("the tool hasn't run", False), ("migrate it; the tool hasn't run", False)],
+)
+def test_an_exception_is_the_tools_unless_the_host_names_a_hook_before_it(hint, may_have_run):
+    nodes = Nodes([SimpleNamespace(name="host", local=None)], reconnect_wait=0)
+    attempts = Attempts(nodes, host_pb2.Invocation(tool="add"), None)
+    error = attempts.failure(errors.make("python_exception", hint=hint))
+    assert error.may_have_run == may_have_run
+
+
 def test_a_set_has_the_same_bytes_whatever_its_order():
     one, other = set(range(0, 17, 8)), set(range(16, -1, -8))
     assert list(one) != list(other)

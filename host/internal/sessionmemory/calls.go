@@ -153,7 +153,11 @@ func notStored(cause error) error {
 	e := *errdefs.Of(cause)
 	e.Message = "the tool has run, but the session's memory isn't stored: " + e.Message
 	e.MayHaveRun, e.Ran, e.NotBegun = true, true, false
-	if e.Hint == "" {
+	switch {
+	case e.Hint != "":
+	case e.Reason == errdefs.SessionNotFound:
+		e.Hint = "the session was closed meanwhile, or its worker has dropped the memory"
+	default:
 		e.Hint = "the call's changes stay for as long as its worker lives, so look before you repeat it"
 	}
 	return &e

@@ -162,7 +162,7 @@ class Attempts:
         """Gives the caller's error. A question that has failed says less than the call's loss."""
         is_telling = last.reason in ("outcome_unknown", "conflict", "cancelled", "deadline")
         error = last if self._lost is None or is_telling or _is_of_call(last) else self._lost
-        error.may_have_run |= self.may_have_run or error.ran or error.reason in _OF_A_RUN
+        error.may_have_run |= self.may_have_run or error.ran or _is_of_a_run(error)
         return error
 
     def _begin(self, connection: Connection, *, has_input: bool) -> None:
@@ -195,6 +195,11 @@ class Attempts:
                 self._lost, self.may_have_run = None, not has_never_run
                 return 0.0
         return None if _is_of_call(error) else self.patience.pause_after(error, self._resume_wait)
+
+
+def _is_of_a_run(error: errors.Error) -> bool:
+    """A hook before the tool fails with the same reasons, and only its hint says so."""
+    return error.reason in _OF_A_RUN and "the tool hasn't run" not in error.hint
 
 
 def _is_of_call(error: errors.Error) -> bool:
