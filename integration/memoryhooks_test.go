@@ -203,6 +203,9 @@ func TestCopyRunsTheOpenHookThatHasFailedForItsSource(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantCount(t, c, 1)
+	if got, err := snakepit.Call[bool](t.Context(), c, "has_loss", nil, snakepit.Session("ann")); err != nil || got {
+		t.Errorf("the copy is told of a loss: %t, %v", got, err)
+	}
 }
 
 func TestWhatTheSaveHookHasGivenOutlivesAHostThatDiesInTheCloseHook(t *testing.T) {

@@ -27,6 +27,7 @@ class Saving(Adapter):
     def on_session_open(self, session):
         self.counts[session.id] = 0
         if session.id == "unopened":
+            session.state["tries"] = 1
             session.memory["used"] = True
             raise ValueError("not now")
         if session.id == "primed":
@@ -60,6 +61,10 @@ class Saving(Adapter):
     @tool
     def is_opened(self, ctx: Context) -> bool:
         return ctx.session.memory.get("is_opened", False)
+
+    @tool
+    def has_loss(self, ctx: Context) -> bool:
+        return ctx.session.take_loss() is not None
 
     @tool
     def block(self) -> None:

@@ -16,6 +16,12 @@ func (k *Keeper) stateDigest(ctx context.Context, id driver.SessionID) (uint64, 
 	return digestOf(state), err
 }
 
+// hasState is true if the state can't be read.
+func (k *Keeper) hasState(ctx context.Context, id driver.SessionID) bool {
+	state, err := k.States.State(ctx, id)
+	return err != nil || len(state) > 0
+}
+
 // digestOf is a hash of the keys and values of a session's state. It leaves out their versions, which
 // a copy or a backup changes.
 func digestOf(state map[string]driver.StateValue) uint64 {

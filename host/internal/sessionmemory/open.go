@@ -286,6 +286,9 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	if lost != nil {
 		d.noteChange(0, time.Now()) // The worker keeps the loss in the next checkpoint, until a call has asked.
 	}
+	if !row.Exists() && m.keeper.hasState(ctx, m.id) {
+		d.noteChange(0, time.Now()) // Until a checkpoint is taken the state counts as newer, and no call may follow.
+	}
 	if lost != nil && !lost.IsExact {
 		m.keeper.count.uncountedLosses.Add(1)
 		m.keeper.Log.Warn("a session goes on from its last checkpoint, and may have lost calls", "session", m.id)
