@@ -86,7 +86,17 @@ func (m *move) run(ctx context.Context) error {
 		m.done(perhapsNotMade) // the host ends, and starts no further call of the session
 		finishJobs(ctx, err)
 	}
-	return err
+	return explainFenced(err)
+}
+
+// explainFenced gives a hint to the registry's refusal of a move's target.
+func explainFenced(err error) error {
+	if errdefs.ReasonOf(err) != errdefs.Fenced || errdefs.Of(err).Hint != "" {
+		return err
+	}
+	e := *errdefs.Of(err)
+	e.Hint = "the other node is down, stops or is being upgraded; try again once `snakepit cluster status` shows it as up"
+	return &e
 }
 
 // prepare has the home save the session, and sends the saved bytes to the other node.

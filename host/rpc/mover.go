@@ -72,7 +72,7 @@ func (m Mover) room(ctx context.Context, c members.Cluster, n members.Node) (hos
 	room := host.NodeRoom{Owner: ownerOf(n)}
 	if why := whyNotEligible(n); why != "" {
 		e := errdefs.New(errdefs.Conflict, "node %q %s: it gets no sessions", n.ID, why)
-		e.Hint = "`snakepit cluster status` lists those that are up"
+		e.Hint = "`snakepit cluster status` lists those that are up; a node that pauses for an upgrade is soon up again"
 		return room, e
 	}
 	if n.ID == c.Self {
