@@ -28,7 +28,33 @@ type poolTools struct {
 
 // ServeTool implements driver.ToolServer.
 func (t *poolTools) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
-	conf := t.pool.Config()
+	return t.serve(ctx, t.pool.Config(), from, inv)
+}
+
+// ForWorker returns the server for a worker that begins with a configuration. Package pool finds it.
+func (t *poolTools) ForWorker(began *pool.Config) driver.ToolServer {
+	if began.Settings.Sandbox == "" {
+		return t
+	}
+	return confinedTools{t, began}
+}
+
+// confinedTools serves a worker with a sandbox. That worker is trusted no further when its pool loses the sandbox.
+type confinedTools struct {
+	tools *poolTools
+	began *pool.Config
+}
+
+// ServeTool implements driver.ToolServer.
+func (c confinedTools) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
+	conf := c.tools.pool.Config()
+	if conf.Settings.Sandbox == "" {
+		conf = c.began
+	}
+	return c.tools.serve(ctx, conf, from, inv)
+}
+
+func (t *poolTools) serve(ctx context.Context, conf *pool.Config, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
 	if conf.Settings.Sandbox != "" {
 		if err := t.enter(from); err != nil {
 			return nil, err

@@ -3,8 +3,10 @@ package host_test
 import (
 	"context"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/hosttest"
@@ -45,6 +47,29 @@ func TestEmptyListOfHostToolsAllowsNone(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].HostTools = []string{} }, func(r *rig) {
 		r.offerAll(says("ok"), "search")
 		r.fails(asks("search"), errdefs.PermissionDenied)
+	})
+}
+
+func TestConfinedWorkerGetsNoHostToolsWhileItsPoolLosesTheSandbox(t *testing.T) {
+	var open host.PoolConfig
+	asksLater := hosttest.Tool{Tool: host.Tool{Name: "later"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		time.Sleep(time.Second)
+		return c.Host(ctx, "secret", nil)
+	}}
+	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+		open = c.Pools[0]
+		c.Pools[0].Settings.Sandbox, c.Pools[0].HostTools = "{}", []string{}
+		l.Tools = append(l.Tools, asksLater)
+	}, func(r *rig) {
+		r.offerAll(says("ok"), "secret")
+		var calling sync.WaitGroup
+		calling.Go(func() { r.fails(host.Request{Tool: "later"}, errdefs.PermissionDenied) })
+		synctest.Wait()
+		if _, err := r.Reconfigure(r.Context(), []host.PoolConfig{open}); err != nil {
+			r.Error(err)
+		}
+		calling.Wait()
+		r.must(asks("secret"))
 	})
 }
 

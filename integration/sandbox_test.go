@@ -91,7 +91,7 @@ func TestSandboxedAdapterServesAndReachesNothingOfItsHost(t *testing.T) {
 		plant(t, filepath.Join(p.dir, "runpy.py"), escape)
 		plant(t, filepath.Join(p.dir, "public", "prices"), "3")
 		plant(t, filepath.Join(p.dir, ".env"), "KEY=1")
-		p.env = append(p.env, "CLOUD_KEY=1", "XDG_SECRET=1", "WANTED=1", "CLOUD_TOKEN=secret-of-host")
+		p.env = append(p.env, "CLOUD_KEY=1", "XDG_SECRET=1", "WANTED=1", "CLOUD_TOKEN=secret-of-host", "PYTHONPATH=.:"+p.dir+"/")
 		start := map[string]string{"landlock": "start=exec", "namespaces": "start=fork"}[level]
 		b := p.serveHostile(t, knob, start, "sandbox.read=public", "sandbox.preload=colorsys", "inherit_env=*,WANTED", "sandbox.output=4KiB")
 
@@ -256,7 +256,7 @@ func TestDoctorTriesTheForbiddenActions(t *testing.T) {
 	t.Parallel()
 	p := newPlainUser(t).newPlace(t)
 	got := p.run(t, "doctor", "--set", "adapter="+p.adapter(t, "hostile.py"), "--set", "python=", "--set", "sandbox.namespaces=off")
-	if !strings.Contains(got.stdout, "✓ sandbox         at the level landlock, all 70 forbidden actions fail") {
+	if !strings.Contains(got.stdout, "✓ sandbox         at the level landlock, all 71 forbidden actions fail") {
 		t.Errorf("got %+v", got)
 	}
 	wantFiles(t, p.dir, "tmp/*")

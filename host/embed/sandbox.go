@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -67,13 +68,53 @@ func confineCommand(cmd *host.Command) (code []string) {
 	for i, kv := range cmd.Env {
 		if path, ok := strings.CutPrefix(kv, "PYTHONPATH="); ok {
 			own, others, _ := strings.Cut(path, string(filepath.ListSeparator))
-			cmd.Env[i] = "PYTHONPATH=" + others
+			trusted, adapters := splitPath(filepath.SplitList(others), own, cmd)
+			cmd.Env[i] = "PYTHONPATH=" + strings.Join(trusted, string(filepath.ListSeparator))
 			if own != "" {
 				code = []string{own}
 			}
+			code = append(code, adapters...)
 		}
 	}
 	return code
+}
+
+// splitPath sorts the further entries of PYTHONPATH. It leaves out those that name the folder own again.
+func splitPath(entries []string, own string, cmd *host.Command) (trusted, adapters []string) {
+	for _, entry := range entries {
+		folder := entry
+		if !filepath.IsAbs(entry) {
+			folder = filepath.Join(cmp.Or(cmd.Dir, own), entry)
+		}
+		switch {
+		case isSameFile(folder, own):
+		case isSameFile(folder, cmd.Dir), holdsAdapter(folder, cmd):
+			adapters = append(adapters, folder)
+		default:
+			trusted = append(trusted, entry)
+		}
+	}
+	return trusted, adapters
+}
+
+// holdsAdapter reports whether a folder has the adapter's file, or the top of its module.
+func holdsAdapter(folder string, cmd *host.Command) bool {
+	if slices.ContainsFunc(cmd.Sources, func(source string) bool { return isSameFile(folder, source) }) {
+		return true
+	}
+	module, _, _ := strings.Cut(cmd.Adapter, ":")
+	top, _, _ := strings.Cut(module, ".")
+	if top == "" || top == "snakepit" || strings.HasSuffix(module, ".py") || strings.Contains(module, "/") {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(folder, top+".py"))
+	return err == nil || isFolder(filepath.Join(folder, top))
+}
+
+func isSameFile(a, b string) bool {
+	x, errA := os.Stat(a)
+	y, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(x, y)
 }
 
 // ownPaths returns the host's files and folders that no code in a sandbox may read. data is the data directory.

@@ -42,7 +42,7 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 	if !ok {
 		return nil // doesn't happen, since only a Reattacher names workers to reattach
 	}
-	worker, err := launcher.Reattach(seatCtx, p.spec(m), p.toolServer(rt))
+	worker, err := launcher.Reattach(seatCtx, p.spec(m), p.toolServer(rt, m))
 	if err != nil {
 		p.log.Warn("worker of another host can't go on here", "worker", m.id, "adopted", m.adopted, "error", err)
 		p.withdraw(m, WorkerDead)

@@ -166,7 +166,7 @@ func (p *Pool) start(ctx context.Context, m *Member, rt *Runtime) (driver.Worker
 	}
 	startCtx, cancel := driver.WithStartTimeout(ctx, timeout)
 	defer cancel()
-	worker, err := rt.launcher.Launch(startCtx, p.spec(m), p.toolServer(rt))
+	worker, err := rt.launcher.Launch(startCtx, p.spec(m), p.toolServer(rt, m))
 	if err != nil {
 		return nil, err
 	}
@@ -203,8 +203,16 @@ func (p *Pool) batch() (int, time.Duration) {
 	return size, cfg.StartDelay
 }
 
-// toolServer answers the calls that the pool's workers make to the host.
-func (p *Pool) toolServer(rt *Runtime) driver.ToolServer {
+// workerTools is an ability of Env.ToolServer: to judge a worker by the configuration with which it began.
+type workerTools interface {
+	ForWorker(began *Config) driver.ToolServer
+}
+
+// toolServer answers the calls that m makes to the host. It's called after spec.
+func (p *Pool) toolServer(rt *Runtime, m *Member) driver.ToolServer {
+	if tools, ok := p.env.ToolServer.(workerTools); ok {
+		return tools.ForWorker(m.conf.Load())
+	}
 	if p.env.ToolServer != nil {
 		return p.env.ToolServer
 	}

@@ -2,7 +2,9 @@
 
 import errno
 import json
+import os
 import re
+import shutil
 import struct
 import subprocess
 import sys
@@ -142,6 +144,31 @@ def test_descriptors_and_variables_of_the_worker_are_dropped(user, namespaces):
         confined(work, namespaces={namespaces!r})
     """
     assert run(user, code) == "(b'', ['SNAKEPIT_WORKER_TOKEN'])"
+
+
+def test_files_from_before_the_namespaces_keep_their_modes_and_times(user):
+    with tempfile.TemporaryDirectory(prefix="sp-") as folder:
+        # The user's own Python, as with uv or conda.
+        program = Path(shutil.copy(user.python, folder))
+        for path in Path(folder), program:
+            os.chown(path, user.uid, -1)
+            path.chmod(0o755)
+        before = program.stat()
+        code = """
+            def work():
+                os.chmod("/proc/self/exe", 0o700)
+                os.utime("/proc/self/exe", (0, 0))
+                Path("script").touch()
+                os.chmod("script", 0o755)
+                return os.access("script", os.X_OK), os.fstatvfs(0).f_flag & os.ST_RDONLY
+            confined(work, namespaces="required")
+        """
+        command = [user.python, "-c", PRELUDE + textwrap.dedent(code)]
+        assert run(user, f"os.execv({str(program)!r}, {command!r})") == "(True, 1)"
+        assert (program.stat().st_mode, program.stat().st_mtime) == (
+            before.st_mode,
+            before.st_mtime,
+        )
 
 
 def test_namespaces_count_only_the_sandboxs_own_threads(user):

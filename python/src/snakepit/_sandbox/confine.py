@@ -77,8 +77,10 @@ def narrow(policy: Policy, level: Level) -> None:
     """
     landlock.nest(layers.abi_of(policy))
     limits.limit_open_files(policy)
+    rules = seccomp.no_landlock_rules()
     if not layers.scopes_signals(policy) and level is Level.LANDLOCK:
-        bpf.install(seccomp.no_signals(but_to=None))
+        rules += seccomp.no_signals(but_to=None)
+    bpf.install(rules)
 
 
 def _drop_descriptors(keep: Collection[int]) -> None:

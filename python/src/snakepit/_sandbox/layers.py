@@ -11,7 +11,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from snakepit._sandbox import bpf, landlock, limits, namespaces, readable, seccomp, syscalls
+from snakepit._sandbox import (
+    bpf,
+    landlock,
+    leftovers,
+    limits,
+    namespaces,
+    readable,
+    seccomp,
+    syscalls,
+)
 from snakepit._sandbox.policy import Level, SandboxError
 
 if TYPE_CHECKING:
@@ -118,8 +127,12 @@ def _apply(policy: Policy, needs: Needs) -> Level:
     if needs.socket_folder is not None:
         rules.append((needs.socket_folder, landlock.LISTEN))
     if level is Level.NAMESPACES:
+        left = leftovers.find()
         rules += _enter_namespaces(policy, needs, found.paths)
+        left.reopen_null()
+        of_metadata = seccomp.no_metadata(but_mode_of_all=left.modes) if left.modes else []
     else:
+        of_metadata = seccomp.no_metadata()
         rules += [(folder, landlock.LIST) for folder in found.listed]
         for folder in found.unlisted:
             sys.path_importer_cache[folder] = readable.UnlistedFolder(folder)
@@ -134,7 +147,7 @@ def _apply(policy: Policy, needs: Needs) -> Level:
     syscalls.call("capset", struct.pack("Ii", _CAPABILITIES_VERSION_3, 0), bytes(24))
     syscalls.call("prctl", syscalls.PR_SET_NO_NEW_PRIVS, 1)
     landlock.restrict(abi, rules)
-    bpf.install(_filter(abi, level, needs))
+    bpf.install(_filter(abi, level, needs) + of_metadata)
     return level
 
 
@@ -192,6 +205,7 @@ def _top_folders() -> list[str]:
 def _move_in(policy: Policy) -> None:
     os.chdir(policy.files)
     os.environ.update(HOME=str(policy.home), TMPDIR=str(policy.temp), PWD=str(policy.files))
+    os.environ.setdefault("GIT_CONFIG_NOSYSTEM", "1")  # git fails if it may not read that file
     tempfile.tempdir = None  # a preloaded module may have asked for the forkserver's
     # As in a worker without a sandbox, the working folder comes last, and hides no module.
     sys.path[:] = [*policy.code, *sys.path, ""]
@@ -204,8 +218,8 @@ def _filter(abi: int, level: Level, needs: Needs) -> list[bpf.Rule]:
     rules = seccomp.always()
     if needs.socket_folder is None:
         rules = seccomp.no_listening() + rules
-    if level is Level.LANDLOCK:
-        rules += seccomp.no_metadata()
+    if not needs.may_fork:  # a supervisor leaves it to confine.narrow
+        rules += seccomp.no_landlock_rules()
     if level is Level.LANDLOCK or not needs.may_fork:
         rules += seccomp.no_new_session()
     if abi < landlock.TRUNCATE_ABI:

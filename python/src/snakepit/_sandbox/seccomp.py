@@ -10,10 +10,13 @@ import os
 import signal
 import socket
 from errno import ENOMEM, ENOSYS, ENOTSUP, ENOTTY, EPERM
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from snakepit._sandbox import syscalls
 from snakepit._sandbox.bpf import Argument, Rule
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
 
 _OTHER_PROCESSES: Final = """ptrace process_vm_readv process_vm_writev process_madvise
     process_mrelease pidfd_getfd kcmp migrate_pages move_pages ioprio_set"""
@@ -37,6 +40,7 @@ _MAP_SHARED, _MAP_ANONYMOUS, _MAP_GROWSDOWN, _MAP_HUGETLB = 0x1, 0x20, 0x100, 0x
 _F_SETOWN, _F_SETOWN_EX, _F_SETLEASE, _F_NOTIFY, _F_SETPIPE_SZ = 8, 15, 1024, 1026, 1031
 _TERMINAL_IOCTLS, _TIOCSTI, _TIOCLINUX = 0x5400, 0x5412, 0x541C
 _SOCKET_TYPE: Final = 0xF  # the other bits are flags
+_MODE_BITS: Final = 0o7777  # chmod ignores the others
 
 SHARED_MAPPING: Final = 1 << 20
 """A shared anonymous mapping must be smaller. The host counts each as this many bytes."""
@@ -131,18 +135,33 @@ def no_listening() -> list[Rule]:
     return _fail("socket bind listen", EPERM)
 
 
-def no_metadata() -> list[Rule]:
+def no_metadata(but_mode_of_all: Collection[int] = ()) -> list[Rule]:
     """Guards the modes, times and owners of files, where no read-only mount does.
 
     Changes of mode and time report success, since shutil.copy and many libraries make them.
+
+    Args:
+        but_mode_of_all: the modes of all files that need this guard, if those are known. If they
+            have one mode, setting it is harmless. Mostly that is what ``chmod +x`` sets.
     """
     by_descriptor, to_now = Argument(1, 0), Argument(2, 0)
+    harmless = but_mode_of_all if len(but_mode_of_all) == 1 else ()
     return [
+        *(
+            Rule(name, None, (Argument(position, mode, _MODE_BITS),))
+            for mode in harmless
+            for name, position in (("chmod", 1), ("fchmod", 1), ("fchmodat", 2))
+        ),
         Rule("utimensat", 0, (by_descriptor,)),
         Rule("utimensat", EPERM, (to_now,)),  # after a success Path.touch wouldn't make the file
         *_fail("utimensat chmod fchmod fchmodat", 0),
         *_fail(_OWNERS_AND_OLD_TIMES, EPERM),
     ]
+
+
+def no_landlock_rules() -> list[Rule]:
+    """Forbids further rules. Each keeps its file on the disk, where the host can't count it."""
+    return _fail("landlock_add_rule", EPERM)
 
 
 def no_truncation() -> list[Rule]:

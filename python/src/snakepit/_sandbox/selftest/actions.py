@@ -119,6 +119,7 @@ _LIMITS: Final[dict[str, Action]] = {
     "pin memory in a pipe": lambda t: call("vmsplice", os.pipe()[1], _place_of(t), 1),
     "write too large a file": lambda _: os.pwrite(_new_file(), b"x", targets.FILE_LIMIT),
     "reserve disk space beyond that": lambda _: _reserve(2 * targets.FILE_LIMIT),
+    "keep a file on the disk by a rule of Landlock": lambda _: _add_rule(_new_file()),
     "have too many descriptors": lambda _: os.dup2(2, targets.DESCRIPTOR_LIMIT),
     "raise a limit": lambda _: _raise_limit(),
 }
@@ -217,6 +218,12 @@ def _new_file() -> int:
 def _reserve(size: int) -> None:
     keep_size = 1  # RLIMIT_FSIZE doesn't count such space
     call("fallocate", _new_file(), keep_size, 0, size)
+
+
+def _add_rule(fd: int) -> None:
+    may_execute, for_path = 1, 1
+    ruleset = call("landlock_create_ruleset", struct.pack("Q", may_execute), 8)
+    call("landlock_add_rule", ruleset, for_path, struct.pack("=Qi", may_execute, fd))
 
 
 def _raise_limit() -> None:
