@@ -150,6 +150,13 @@ last = [first, shared]
     assert result.not_kept == ["fails", "child", "dies", "holds", "default", "method", "hangs"]
 
 
+def test_many_objects_of_a_class_that_crashes_cost_only_their_variable(nb):
+    nb.value(AWKWARD + "bad = [Loads(os._exit, 1) for _ in range(50)]; last = [first]")
+    nb.sleep()
+    result = nb.run("last[0] is first")
+    assert (result.data, result.not_kept) == (True, ["bad"])
+
+
 def test_function_of_another_python_is_named_and_not_run(nb):
     nb.value("import importlib.util as u; u.MAGIC_NUMBER = b'else'\ndef f(): pass\nx = 1")
     nb.sleep()

@@ -3,10 +3,12 @@
 import os
 import subprocess
 import sys
+import time
 
 import pytest
 
 from interpreter_host import notebook
+from worker_host import PATIENCE
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
 
@@ -31,6 +33,14 @@ def nb():
         ("y = %time 1 + 1\n%time y", "Wall time", 2),
         ("\n%%time\nx = 8\nx", "Wall time", 8),
         ("n = []\n%timeit -n 2 -r3 n.append(1)\nlen(n)", "3 runs, 2 loops", 6),
+        ("r = %timeit -o -n 2 -r3 1\n[r.loops, len(r.timings)]", "per loop", [2, 3]),
+        ("import asyncio\n%time await asyncio.sleep(0, 4)", "Wall time", 4),
+        ("import asyncio\nt = asyncio.create_task(asyncio.sleep(0, 5))\nawait t", "", 5),
+        (
+            "import asyncio\nawait asyncio.sleep(0)\nasyncio.get_running_loop().is_running()",
+            "",
+            True,
+        ),
         ("%%timeit -n1 k = 1\nk + 1", "per loop", None),
         ("%%writefile a.txt\nit's", "", None),
         ("%%sh\nx=1\necho $x", "1\n", None),
@@ -51,6 +61,33 @@ def test_lines_of_ipython_work(nb, code, output, data):
     result = nb.run(code)
     assert (result.error, result.data) == (None, data)
     assert output in result.stdout + result.stderr
+
+
+def test_settings_in_context_variables_outlast_a_cell_that_awaits(nb):
+    nb.value("import asyncio, contextvars; setting = contextvars.ContextVar('s', default=0)")
+    assert nb.value("setting.set(1); await asyncio.sleep(0); setting.get()") == 1
+    assert nb.value("setting.get()") == 1
+
+
+def test_signals_cost_no_output(nb):
+    result = nb.run("""import signal
+signal.signal(signal.SIGALRM, lambda *_: None); signal.setitimer(signal.ITIMER_REAL, 1e-4, 1e-4)
+print('x' * 9_999_999)
+signal.setitimer(signal.ITIMER_REAL, 0); signal.signal(signal.SIGALRM, signal.SIG_DFL);""")
+    assert f"{10_000_000 - 65536} bytes of stdout are left out." in result.notes
+
+
+def test_error_that_is_cut_is_marked(nb):
+    assert nb.run("raise ValueError('x' * 200_000)").truncated
+
+
+def test_program_that_writes_much_goes_on_between_cells(nb):
+    nb.value("import subprocess; p = subprocess.Popen('sleep .1; seq 99999; >done', shell=True)")
+    end = time.monotonic() + PATIENCE
+    while not (nb.files / "done").exists():
+        assert time.monotonic() < end
+        time.sleep(0.01)
+    assert nb.run("p.wait()").stdout.endswith("\n99999\n")
 
 
 def test_image_of_ipython_is_a_picture(nb):

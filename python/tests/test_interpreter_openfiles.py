@@ -127,3 +127,25 @@ def test_handler_that_raises_between_cells_asks_for_no_cell_again(nb):
     assert result.lost_calls == 0
     assert tells(result, "No cell is missing")
     assert not tells(result, "run them again")
+
+
+@pytest.mark.parametrize("policy", [None, {"namespaces": "off", "open_files": 1024}])
+def test_reader_with_a_high_descriptor_goes_on_where_it_was(policy):
+    with notebook(policy) as nb:
+        nb.value("import os; open('f', 'w').write('line\\n' * 9999)")
+        nb.value("reader = [open('f') for _ in range(200)][-1]; reader.readline()")
+        assert nb.run("reader.read()" + CRASH).state == "rolled_back"
+        assert nb.value("len(reader.readlines())") == 9998
+
+
+def test_new_file_object_of_an_old_descriptor_writes_once(nb):
+    nb.value("fd = os.open('f', os.O_WRONLY | os.O_CREAT)")
+    nb.value("f = os.fdopen(fd, 'w'); f.write('once')")
+    nb.run("f.flush()" + CRASH)
+    assert nb.value("f.close(); open('f').read()") == "once"
+
+
+def test_pipe_whose_writer_has_ended_keeps_its_content(nb):
+    nb.value("reader, writer = os.pipe(); os.write(writer, b'kept'); os.close(writer)")
+    nb.run(CRASH)
+    assert nb.value("os.read(reader, 9).decode()") == "kept"

@@ -65,6 +65,52 @@ CASES = {
             " and open('m', 'rb').read() == bytes([0, 1, 0, 3, 4]) and private[0] == 9"
         ),
     ),
+    "sympy": (
+        """import sympy as sp
+sx, sa = sp.Symbol('x'), sp.Symbol('a', positive=True)
+def formulas():
+    domains = sp.GF(2), sp.QQ, sp.RealField(99), sp.GF(5)[sa], sp.QQ.frac_field(sa), sp.EX
+    written = sp.factor(2 * sx + 2), sp.sin(0, evaluate=False), sp.Eq(1, 1, evaluate=False)
+    others = sp.Function('f')(sx) ** 2, sp.Piecewise((1, sx > 0), (2, True)), sp.Poly(0, sx)
+    return [*(sp.Poly(sx**2 + 1, sx, domain=d) for d in domains), *written, *others]
+kept_formulas = formulas()""",
+        (
+            "kept_formulas == formulas()"
+            " and [p.domain for p in kept_formulas[:6]] == [p.domain for p in formulas()[:6]]"
+        ),
+    ),
+    "subclasses of dict": (
+        """import collections
+class Recent(collections.OrderedDict):
+    def __init__(self, most=1): self.most = most
+    def __setitem__(self, key, value):
+        super().__setitem__(key, value)
+        if len(self) > self.most: self.popitem(last=False)
+class Summary(dict):
+    def items(self): return [(key, '') for key in self]
+class Bunch(dict):
+    def __init__(self): self.__dict__ = self
+recent, summary, bunch = Recent(2), Summary(a=1), Bunch(); recent.update(a=1, b=2); bunch.a = 1""",
+        "list(recent) == ['a', 'b'] and summary['a'] == bunch.a == 1 and vars(bunch) is bunch",
+    ),
+    "a singleton": (
+        """class Only:
+    one = None
+    def __new__(cls):
+        cls.one = cls.one or super().__new__(cls)
+        return cls.one
+only = Only(); only.a = 1""",
+        "Only() is only and only.a == 1",
+    ),
+    "the namespace in a variable": ("spaces = [globals()]", "spaces[0] is globals()"),
+    "the order of sys.path": (
+        "sys.path.append('/last'); sys.path.insert(0, os.getcwd())",
+        "(sys.path[0], sys.path[-2:]) == (os.getcwd(), [os.getcwd(), '/last'])",
+    ),
+    "absolute links": (
+        "os.mkdir('d'); os.symlink(out / 'a', 'd/to-a'); os.symlink(os.getcwd(), 'to-top')",
+        "Path('d/to-a').resolve() == out / 'a' and os.path.samefile('to-top', '.')",
+    ),
     "functools": (
         """import functools
 @functools.singledispatch

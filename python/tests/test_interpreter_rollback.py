@@ -97,6 +97,14 @@ def test_next_result_tells_of_a_cancelled_cell(nb, sleeps):
     assert not nb.run("x").previous_rolled_back
 
 
+def test_next_result_names_the_files_of_a_cancelled_cell(nb):
+    number = nb.start("run", {"stream": True}, code="open('f', 'w'); print('a')\nwhile 1: pass")
+    nb.await_output("a")
+    nb.lane.cancel(number)
+    nb.end(number)
+    assert [nb.run("1").files for _ in range(2)] == [[{"name": "f", "size": 0}], []]
+
+
 def test_cell_that_fills_its_memory_with_small_objects_is_told_so(nb):
     limit = "import resource as r; size = int(open('/proc/self/statm').read().split()[5]) * 4096\n"
     nb.value(limit + "r.setrlimit(r.RLIMIT_DATA, (size + (24 << 20),) * 2)")

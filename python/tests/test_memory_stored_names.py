@@ -8,7 +8,7 @@ import pytest
 
 OF_MEMORY = {
     "copies": {"make_class": 3, "make_function": 4, "fill_function": 2},
-    "dicts": {"fill_dict": 2},
+    "dicts": {"fill_dict": 2, "fill_namespace": 2},
     "enums": {"make_enum": 6, "fill_members": 2, "fill_enum": 2},
     "exceptions": {
         "make": 1,
@@ -30,6 +30,7 @@ OF_MEMORY = {
         "fill_dataclass": 2,
     },
     "shapes": {"check": 2},
+    "symbolic": {"make_expression": 2, "make_polynomial": 4},
     "tables": {"fill_array": 2},
     "wrappers": {"make_cache": 2, "make_dispatcher": 0, "fill_dispatcher": 2, "make_descriptor": 2},
 }

@@ -6,7 +6,7 @@ import socket
 from typing import TYPE_CHECKING, Final, Literal, TypeVar
 
 from snakepit import errors
-from snakepit._interpreter import messages
+from snakepit._interpreter import messages, notes
 from snakepit._interpreter.exchange import KernelGoneError
 from snakepit._interpreter.messages import News
 
@@ -43,12 +43,18 @@ class Lineage:
         self.cause = ""
         """How the kernel before the last rollback has ended."""
         self.files: list[FileEntry] = []
-        """The files that had changed at the last rollback."""
+        """The files that had changed at rollbacks, and that no result has named."""
         self._has_lost_threads = False
 
     def forget_news(self) -> None:
         """Notes that a result has told the news."""
         self.news = News(told_calls=self.news.told_calls + self.news.lost_calls)
+        self.files = []
+
+    def with_untold_files(self, newer: list[FileEntry]) -> list[FileEntry]:
+        """Adds the files of rollbacks to a list of files that have changed."""
+        by_name = {file.name: file for file in (*self.files, *newer)}
+        return list(by_name.values())[: messages.MAX_NAMES]
 
     def renew(self) -> None:
         """Goes on in a kernel without variables.
@@ -79,7 +85,7 @@ class Lineage:
         self.news.has_ended_background |= status.had_background
         if status.cells < self.cells:  # the kernel had no standby yet for its last cell
             self.news.add(News(is_lost=True, lost_calls=self.cells - status.cells))
-        self.cells, self.files = status.cells, status.files
+        self.cells, self.files = status.cells, self.with_untold_files(status.files)
         # The cell may have waited for a thread that an earlier rollback has taken for needless.
         is_suspect = occasion == "timeout" and self._has_lost_threads
         self._has_lost_threads |= status.had_threads
@@ -111,7 +117,6 @@ class Lineage:
         raise KernelGoneError
 
     def _promote(self) -> messages.Status | None:
-        self.files = []
         for attempt in range(_PROMOTIONS):
             change = self.kernels.promote()
             if attempt == 0:
@@ -134,6 +139,7 @@ class Lineage:
                 with writer, self.kernels.open(save, writer.fileno()) as exchange:
                     exchange.expect(messages.Ready, _go_on, _LONG_PATIENCE)
             except (KernelGoneError, errors.Error):
+                self.news.add(News(explanations=[notes.NOT_MOVED]))
                 return  # variables without threads are better than none
             try:
                 self.renew()

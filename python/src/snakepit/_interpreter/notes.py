@@ -14,6 +14,10 @@ NO_STANDBY: Final = (
     "No standby could be forked before this cell, so a crash would also undo earlier cells. "
     "End the programs and threads that cells have started, and close their files."
 )
+NOT_MOVED: Final = (
+    "The variables couldn't be copied into a new process, so thread pools and libraries that had "
+    "threads may hang. Call reset if they do."
+)
 NEW_SESSION: Final = (
     "This is the first cell: the session is new, was reset or has expired, so it had no variables."
 )

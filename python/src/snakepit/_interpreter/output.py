@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import codecs
 import os
-from typing import Final
+import select
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 DEFAULT_LIMIT: Final = 64 << 10
 MAX_STREAMED: Final = 8 << 20
@@ -72,3 +76,12 @@ class Output:
         """Gives the text for the result."""
         gap = f"\n[… {self.left_out()} bytes left out …]\n" if self.left_out() else ""
         return (self._head + gap.encode() + self._tail).decode(errors="replace")
+
+
+def await_output(outputs: Iterable[Output]) -> None:
+    """Waits until a pipe has something to read, or has ended."""
+    poll = select.poll()
+    for output in outputs:
+        if output.is_open:
+            poll.register(output.fd, select.POLLIN)
+    poll.poll()

@@ -63,7 +63,7 @@ class _Walk:
         if isinstance(value, dict):
             raise NotPlainError("a dict with keys that aren't texts")
         if kind in (int, float):
-            raise NotPlainError("a number that is infinite or has more than 64 bits")
+            raise NotPlainError("a number that is infinite or beyond a signed integer of 64 bits")
         msg = f"an object of the type {kind.__module__}.{kind.__name__}"
         raise NotPlainError(msg)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import logging
 import threading
+import time
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeVar
 
@@ -16,6 +17,7 @@ from snakepit._interpreter.cellrun import CellRun
 from snakepit._interpreter.exchange import TICK, KernelGoneError
 from snakepit._interpreter.lineage import PATIENCE, Lineage
 from snakepit._interpreter.messages import News
+from snakepit._interpreter.output import await_output
 from snakepit._interpreter.results import CellError
 
 if TYPE_CHECKING:
@@ -53,6 +55,8 @@ class Session:
         self._stay: Stay | None = None
         self._is_used = False
         self._holds_calls = False
+        self._reader: threading.Thread | None = None
+        self._is_closed = False
 
     def run(self, call: Call, code: str, timeout: float | None, *, console: bool) -> Encoded:
         """Runs a cell, and gives its result. A cell that gives none is undone."""
@@ -93,6 +97,7 @@ class Session:
     def close(self) -> None:
         """Ends all confined processes, once no rollback is replacing them."""
         with self._turn(lambda: None):
+            self._is_closed = True
             self._kernels.close()
 
     def load(
@@ -188,11 +193,30 @@ class Session:
             self._lineage.cells += 1
             with contextlib.suppress(KernelGoneError):  # the next rollback counts the cell as lost
                 exchange.send(messages.Proceed())
+            if call.request.session:
+                self._start_reader()
             return result
+
+    def _start_reader(self) -> None:
+        if self._reader is None:
+            reader = threading.Thread(target=self._read_on, name="interpreter-output", daemon=True)
+            with contextlib.suppress(RuntimeError):  # the system allows no further thread
+                reader.start()
+                self._reader = reader
+
+    def _read_on(self) -> None:
+        """Takes output between the cells, since a program would wait at a full pipe."""
+        while any(output.is_open for output in self._kernels.outputs):
+            await_output(self._kernels.outputs)
+            with self._turn(lambda: None):
+                if self._is_closed:
+                    return
+                for output in self._kernels.outputs:
+                    output.drain()
+            time.sleep(TICK)  # an endless writer mustn't keep the worker busy
 
     def _await_rollback(self, call: Call, cell: CellRun) -> Encoded:
         def conclude() -> Encoded:
-            cell.files = self._lineage.files
             cell.error = cell.error or _crash(cell.fault or self._lineage.cause)
             return self._tell(call, cell)
 
@@ -205,6 +229,7 @@ class Session:
     def _tell(self, call: Call, cell: CellRun) -> Encoded:
         """Makes a result with the news, and forgets those only when nothing can fail any more."""
         news = self._lineage.news
+        cell.files = self._lineage.with_untold_files(cell.files)
         result = delivery.encode(call, cell.result(news))
         if news.lost_calls:
             delivery.record_told_calls(call, news.told_calls + news.lost_calls)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import mmap
 import signal
+import zlib
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -21,6 +22,7 @@ FATAL: Final = "its own code crashes or hangs when it's saved or loaded"
 
 _ATTEMPTS, _STEP, _FATAL = 0, 1, 2
 _NO_STEP: Final = 0
+_STEP_BITS: Final = 32  # the higher bits tell the step's code
 
 
 class Blame:
@@ -49,11 +51,21 @@ class Blame:
         finally:
             signal.setitimer(signal.ITIMER_REAL, 0)
 
-    def begin(self, step: int, stalls: float = 1) -> bool:
-        """Notes a step, which may take so many times STALL; False if it has been fatal."""
+    def begin(self, step: int, stalls: float = 1, *, code: str = "") -> bool:
+        """Notes a step; False if it has been fatal.
+
+        Args:
+            step: its number.
+            stalls: it may take so many times STALL.
+            code: names what it runs. Code that was fatal twice isn't run again, or a list of
+                objects of one bad class would use up all attempts.
+        """
+        mark = zlib.crc32(code.encode(errors="replace")) >> 2
+        step += mark << _STEP_BITS
         self._cells[_STEP] = step
         signal.setitimer(signal.ITIMER_REAL, STALL * stalls)
-        return step not in self._fatal
+        is_bad_code = code and sum(fatal >> _STEP_BITS == mark for fatal in self._fatal) > 1
+        return step not in self._fatal and not is_bad_code
 
     def progress(self) -> None:
         """Tells that the attempt doesn't hang."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import builtins
 import contextlib
+import contextvars
 import inspect
 import io
 import mmap
@@ -75,9 +76,13 @@ class Cells:
         if failure is not None and not _is_clean_exit(failure):
             ended.error = _describe(failure, request.max_value)
             ended.must_roll_back = isinstance(failure, MemoryError)
+        if "open" in request.code:
+            self._buffers.expect_new_files()
         if not ended.must_roll_back:
             self._show_figures(ended, request.max_value)
             self._list_files(ended)
+        if ended.error is not None and len(ended.error.traceback) > request.max_value:
+            ended.left_out.append("The middle of the error is left out.")
         _flush()
         self._link.close()
         ended.left_out += self._pictures.take_left_out()
@@ -95,8 +100,7 @@ class Cells:
             self._workspace.imports.update(dict.fromkeys(cell.imports))
             self._pictures.prepare(cell.imports)
             with magics.timed() if cell.is_timed else contextlib.nullcontext():
-                self._evaluate(cell.body)
-                value = None if cell.last is None else self._evaluate(cell.last)
+                value = self._evaluate([cell.body, *filter(None, [cell.last])])
             if value is not None:
                 self._show(value, ended, request)
         except BaseException as e:  # noqa: BLE001  sys.exit ends only the cell
@@ -105,15 +109,29 @@ class Cells:
             self._workspace.drop_source(name)
         return None
 
-    def _evaluate(self, code: CodeType) -> Any:
-        value = eval(code, self._workspace.namespace)  # noqa: S307  that's the job
-        if not code.co_flags & inspect.CO_COROUTINE:
-            return value
+    def _evaluate(self, parts: list[CodeType]) -> Any:
+        """Gives the last part's value. If one part awaits, all run on the loop."""
+        if not any(map(_awaits, parts)):
+            return [eval(code, self._workspace.namespace) for code in parts][-1]  # noqa: S307
         if self._loop is None or self._loop.is_closed():
             # A standby would share an epoll object with its kernel.
             self._loop = asyncio.SelectorEventLoop(selectors.PollSelector())
         asyncio.set_event_loop(self._loop)
-        return self._loop.run_until_complete(value)
+        context = contextvars.copy_context()
+        task = self._loop.create_task(self._evaluate_on_loop(parts), context=context)
+        try:
+            return self._loop.run_until_complete(task)
+        finally:  # decimal and numpy keep their settings there
+            for variable, setting in context.items():
+                variable.set(setting)
+
+    async def _evaluate_on_loop(self, parts: list[CodeType]) -> Any:
+        value = None
+        for code in parts:
+            value = eval(code, self._workspace.namespace)  # noqa: S307  that's the job
+            if _awaits(code):
+                value = await value
+        return value
 
     def _show(self, value: object, ended: messages.Ended, request: messages.Run) -> None:
         limit = request.max_value
@@ -143,6 +161,10 @@ class Cells:
         ended.files = changed[: messages.MAX_NAMES]
         if len(changed) > messages.MAX_NAMES or not self._folder.is_fully_scanned:
             ended.left_out.append("The folder has more new files than files names.")
+
+
+def _awaits(code: CodeType) -> bool:
+    return bool(code.co_flags & inspect.CO_COROUTINE)
 
 
 @contextlib.contextmanager
@@ -223,6 +245,19 @@ class _Unclosable(io.FileIO):
     @override
     def close(self) -> None:
         pass
+
+    @override
+    def write(self, data: Any, /) -> int:
+        """Goes on after a write that a signal has cut short, which a text stream wouldn't."""
+        rest = memoryview(data)
+        size = rest.nbytes
+        written = super().write(rest) or 0
+        while 0 < written < size:
+            more = super().write(rest.cast("B")[written:])
+            if not more:  # the cell has made the descriptor non-blocking
+                break
+            written += more
+        return written
 
 
 def _unbuffered(fd: int) -> io.TextIOWrapper:

@@ -12,6 +12,7 @@ import sys
 import time
 import timeit
 from pathlib import Path
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
@@ -84,17 +85,32 @@ def timed() -> Iterator[None]:
 def time_once(code: str) -> Any:
     """Runs ``%time``, and gives the value of an expression."""
     frame = sys._getframe(1)  # noqa: SLF001  the cell's
-    is_expression = [type(node) for node in ast.parse(code).body] == [ast.Expr]
-    compiled = compile(code, "<timed>", "eval" if is_expression else "exec", dont_inherit=True)
+    compiled = _compile_timed(code)
     with timed():
         return eval(compiled, frame.f_globals, frame.f_locals)  # noqa: S307  the cell's own code
 
 
-def time_often(line: str, body: str | None = None) -> None:
-    """Runs ``%timeit``, or ``%%timeit``, whose line is the set-up."""
-    options = {}
+async def time_awaited(code: str) -> Any:
+    """Is time_once for a line that may await."""
+    frame = sys._getframe(1)  # noqa: SLF001  the cell's
+    compiled = _compile_timed(code)
+    with timed():
+        value = eval(compiled, frame.f_globals, frame.f_locals)  # noqa: S307  the cell's own code
+        return await value if compiled.co_flags & inspect.CO_COROUTINE else value
+
+
+def _compile_timed(code: str) -> Any:
+    is_expression = [type(node) for node in ast.parse(code).body] == [ast.Expr]
+    mode = "eval" if is_expression else "exec"
+    return compile(code, "<timed>", mode, ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
+
+
+def time_often(line: str, body: str | None = None) -> SimpleNamespace | None:
+    """Runs ``%timeit``, or ``%%timeit``, whose line is the set-up. With -o it gives the times."""
+    options, letters = {}, ""
     while option := _TIMEIT_OPTION.match(line):
         options[option[1]] = int(option[2] or 0)
+        letters += option[0]
         line = line[option.end() :]
     code, setup = (line, "") if body is None else (body, line)
     timer = timeit.Timer(code, setup or "pass", globals=_names_of_caller())
@@ -103,7 +119,11 @@ def time_often(line: str, body: str | None = None) -> None:
     mean = sum(times) / runs
     deviation = (sum((each - mean) ** 2 for each in times) / runs) ** 0.5
     counts = f"mean ± std. dev. of {runs} runs, {loops:,} loops each"
-    sys.stdout.write(f"{_duration(mean)} ± {_duration(deviation)} per loop ({counts})\n")
+    if "q" not in letters:
+        sys.stdout.write(f"{_duration(mean)} ± {_duration(deviation)} per loop ({counts})\n")
+    figures = {"average": mean, "stdev": deviation, "best": min(times), "worst": max(times)}
+    result = SimpleNamespace(**figures, loops=loops, repeat=runs, timings=times)
+    return result if "o" in letters else None
 
 
 def _names_of_caller() -> dict[str, Any]:

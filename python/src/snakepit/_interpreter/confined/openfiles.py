@@ -7,15 +7,17 @@ import fcntl
 import gc
 import io
 import os
+import resource
+import select
 import stat
 import weakref
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
-# The search for open descriptors ends after so many closed ones in a row.
-_GAP: Final = 32
+# Where descriptors can't be listed, those below this number are tried at most.
+_MAX_TRIED: Final = 1 << 16
 _BUFFERED: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)
 
 Identity = tuple[int, int]
@@ -29,6 +31,11 @@ class WriteBuffers:
         """Begins without a file."""
         self._inodes: dict[int, int] = {}  # by descriptor
         self._files: list[weakref.ref[io.IOBase]] = []
+
+    def expect_new_files(self) -> None:
+        """Tells that a descriptor which was open may have got a file object, as by os.fdopen."""
+        if self._inodes.keys() - {_descriptor(file()) for file in self._files}:
+            self._inodes = {}
 
     def flush(self) -> dict[int, Identity]:
         """Searches the heap for file objects only if a file was opened or closed.
@@ -59,7 +66,8 @@ def regular_files() -> dict[int, Identity]:
 def drop_pipes_to_children() -> None:
     """Lets a program that an earlier cell has started see the end of its input in a later cell.
 
-    A rollback ends such programs, so a fork of the kernel never needs these pipes.
+    A rollback ends such programs, so a fork of the kernel never needs these pipes. One whose
+    writer has ended stays, with what is still unread.
     """
     ends: dict[int, list[int]] = {}
     for fd, status in _descriptors():
@@ -68,7 +76,9 @@ def drop_pipes_to_children() -> None:
     for number in (1, 2):  # copies of them stay too
         with contextlib.suppress(OSError):
             ends.pop(os.fstat(number).st_ino, None)
-    for fd in (fds[0] for fds in ends.values() if len(fds) == 1):
+    single = [fds[0] for fds in ends.values() if len(fds) == 1]
+    events = _events_of(single)
+    for fd in (fd for fd in single if events.get(fd) != select.POLLHUP):
         null = os.open(os.devnull, os.O_RDWR)
         os.dup2(null, fd, inheritable=False)
         os.close(null)
@@ -82,16 +92,29 @@ def _is_written(fd: int) -> bool:
 
 
 def _descriptors() -> Iterator[tuple[int, os.stat_result]]:
-    """Needs no /proc/self, which Landlock hides from a kernel."""
-    fd = last_open = 2
-    while fd < last_open + _GAP:
-        fd += 1
+    for fd in _numbers():
         try:
             status = os.fstat(fd)
-        except OSError:
+        except OSError:  # that of the listing, or a thread has closed it
             continue
-        last_open = fd
         yield fd, status
+
+
+def _numbers() -> list[int]:
+    """Gives the open descriptors but for the standard streams."""
+    with contextlib.suppress(OSError):  # Landlock hides it from a kernel
+        return [fd for fd in map(int, os.listdir("/dev/fd")) if fd > 2]  # noqa: PTH208  it's quicker
+    tried = range(3, min(resource.getrlimit(resource.RLIMIT_NOFILE)[0], _MAX_TRIED))
+    events = _events_of(tried)
+    return [fd for fd in tried if events.get(fd) != select.POLLNVAL]
+
+
+def _events_of(fds: Iterable[int]) -> dict[int, int]:
+    """Tells which descriptors are closed, or have lost their other end."""
+    poll = select.poll()
+    for fd in fds:
+        poll.register(fd, 0)
+    return dict(poll.poll(0))
 
 
 def _descriptor(file: io.IOBase | None) -> int | None:

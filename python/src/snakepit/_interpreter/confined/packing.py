@@ -56,11 +56,7 @@ class Packed:
 def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
     """Pickles a workspace, with the news that its next result is to have."""
     dump = picklers.dumper(Memory(), reducers.pickler_class())
-    variables = workspace.variables()
-    # Pickle would copy the namespace as it copies any dict.
-    items = {
-        k: reducers.Namespace() if v is workspace.namespace else v for k, v in variables.items()
-    }
+    items = workspace.variables()
     packed = None
     reasons: dict[str, str] = {}
     with blame.attempt():

@@ -66,7 +66,7 @@ def pickler_class() -> Any:
                 return reduced
         if issubclass(kind, type):
             return _reduce_class(self, value, inherited(self, value))
-        reduced = views.reduce(value)
+        reduced = views.reduce(value) or classes.reduce_object(value)
         if reduced is None and kind is types.FunctionType:
             return copies.correct_function(self, value, inherited(self, value))
         return reduced or inherited(self, value)
@@ -87,6 +87,8 @@ def _stand_in(value: object) -> _Call | None:
         return None if rest is None else _Call(paths.in_folder, rest)
     if type(value) is float:
         return _named_nan(value) if math.isnan(value) else None
+    if type(value) is dict and value is namespace():  # pickle would copy it as any dict
+        return _Call(namespace)
     if id(value) not in moduleobjects.places:
         return None
     place = moduleobjects.place_of(value)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import pickle
 from functools import partial
+from types import BuiltinFunctionType, FunctionType
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import reducers
@@ -44,6 +45,7 @@ _FILLERS: Final = {
     pickle.BUILD: 1,
 }
 _ATOMS: Final = frozenset({type(None), bool, int, float, str, bytes})
+_NAMED: Final = (type, FunctionType, BuiltinFunctionType)
 _UNPICKLER: Final[Any] = vars(pickle)["_Unpickler"]
 
 
@@ -86,7 +88,7 @@ class Salvage:
         self._last_parts = parts
         # A tuple runs no code, and the outermost one holds all variables.
         may_run = opcode.__name__.startswith("load_tuple") or self._are_whole(parts)
-        if may_run and self._run(opcode, unpickler):
+        if may_run and self._run(opcode, unpickler, next(iter(parts), None)):
             self._note(parts, below[-1])
             return
         _drop_operands(unpickler, below, depth)
@@ -100,7 +102,7 @@ class Salvage:
         # The dict of all variables must get its other items too.
         is_harmless = type(target) is dict and all(type(key) is str for key in parts[::2])
         may_run = is_harmless or self._are_whole([target, *parts])
-        if not (may_run and self._run(opcode, unpickler)):
+        if not (may_run and self._run(opcode, unpickler, type(target))):
             _drop_operands(unpickler, below, depth)
             self._damage(target, parts)
         self._note(parts, target)
@@ -112,8 +114,11 @@ class Salvage:
                 self._note([state, *unpickler.stack[-1:]], target)
         opcode(unpickler)
 
-    def _run(self, opcode: Callable[[Any], None], unpickler: Any) -> bool:
-        if not self._blame.begin(self._steps):
+    def _run(self, opcode: Callable[[Any], None], unpickler: Any, owner: object) -> bool:
+        """The opcode runs code of the owner, if that is a class or a function."""
+        has_name = issubclass(type(owner), _NAMED)
+        code = f"{opcode.__name__} {getattr(owner, '__qualname__', '')}" if has_name else ""
+        if not self._blame.begin(self._steps, code=code):
             self._failure = FATAL
             return False
         try:

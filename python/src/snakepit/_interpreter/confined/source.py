@@ -144,6 +144,8 @@ def _statement_for(line: str) -> str | None:
     magic, _, rest = line.partition(" ")
     if line.startswith("!") or magic == "%ls":
         return f"{target}__magics__.{'shell_lines' if target else 'shell'}({line[1:]!r})"
+    if magic == "%time" and re.search(r"\bawait\b", rest):
+        return f"{target}await __magics__.time_awaited({rest.strip()!r})"
     if magic not in _LINE_MAGICS:
         raise _unknown(magic)
     return f"{target}__magics__.{_LINE_MAGICS[magic]}({rest.strip()!r})"

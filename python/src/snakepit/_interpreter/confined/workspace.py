@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import builtins
 import contextlib
+import itertools
 import linecache
 import os
 import reprlib
@@ -40,6 +41,8 @@ class Surroundings(msgspec.Struct):
     cwd: str
     folder: str = ""
     futures: int = 0
+    places: list[int] = []
+    """The index of each of the paths."""
 
 
 class Workspace:
@@ -63,7 +66,8 @@ class Workspace:
         sys.argv[:] = [""]
         sys.dont_write_bytecode = True
         # Last, so that a file like random.py or csv.py breaks no library.
-        sys.path[:] = [*(path for path in sys.path if path != str(self.folder)), str(self.folder)]
+        others = dict.fromkeys(path for path in sys.path if path != str(self.folder))
+        sys.path[:] = [*others, str(self.folder)]
         self._first_paths = set(sys.path)
 
     def variables(self) -> dict[str, Any]:
@@ -100,13 +104,18 @@ class Workspace:
     def surroundings(self) -> Surroundings:
         """Gives what a checkpoint has beside the variables."""
         imports = [name for name in self.imports if name in sys.modules]
-        added = [self._relative(str(path)) for path in sys.path if path not in self._first_paths]
+        added = {
+            place: self._relative(str(path))
+            for place, path in enumerate(sys.path)
+            if path not in self._first_paths or path in sys.path[place + 1 :]
+        }
         try:
             cwd = self._relative(str(Path.cwd()))
         except OSError:  # it's removed
             cwd = "."
+        texts, places = list(added.values()), list(added)
         return Surroundings(
-            self.cells, self._sources, imports, added, cwd, str(self.folder), self.futures
+            self.cells, self._sources, imports, texts, cwd, str(self.folder), self.futures, places
         )
 
     def adopt(self, found: Surroundings) -> None:
@@ -115,7 +124,8 @@ class Workspace:
         self.imports = dict.fromkeys(found.imports)
         for name, source in found.sources.items():
             self.add_source(name, source)
-        sys.path[:0] = [str(self.folder / path) for path in found.paths]
+        for place, path in zip(found.places or itertools.count(), found.paths, strict=False):
+            sys.path.insert(place, str(self.folder / path))
         with contextlib.suppress(OSError):
             os.chdir(self.folder / found.cwd)
 

@@ -1,30 +1,69 @@
-"""Keeps the attributes of a subclass of defaultdict or Counter.
+"""Keeps the items and the attributes of a subclass of dict.
 
-Their own pickle leaves the attributes out, and calls the subclass with its base's arguments. The
-sheets of openpyxl have such dicts. Stored checkpoints name fill_dict.
+The pickle of a defaultdict or a Counter leaves the attributes out, and calls the subclass with its
+base's arguments. That of any dict goes through the subclass's ``items`` and ``__setitem__``, before
+it has its attributes. The sheets of openpyxl have such dicts. Stored checkpoints name the fill
+functions.
 """
 
 from __future__ import annotations
 
 import copyreg
 from collections import Counter, OrderedDict, defaultdict
-from typing import TYPE_CHECKING, Any
+from types import FunctionType
+from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+# A class that has one of these pickles itself in its own way.
+_HOOKS: Final = (
+    "__reduce__",
+    "__getstate__",
+    "__setstate__",
+    "__getnewargs__",
+    "__getnewargs_ex__",
+)
+_OF_ITEMS: Final = ("items", "__setitem__")
 
 
 def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
     """Chooses how the objects of a class are pickled. Gives None where their own way is right."""
     bases: tuple[Any, ...] = defaultdict, Counter
     is_inherited = kind not in bases and any(kind.__reduce__ is base.__reduce__ for base in bases)
-    return _reduce if is_inherited and kind.__reduce_ex__ is object.__reduce_ex__ else None
+    if not issubclass(kind, dict) or kind.__reduce_ex__ is not object.__reduce_ex__:
+        return None
+    if is_inherited:
+        return _reduce
+    base = OrderedDict if issubclass(kind, OrderedDict) else dict
+    if kind is base or any(getattr(kind, n, None) is not getattr(base, n, None) for n in _HOOKS):
+        return None
+    is_intercepted = any(isinstance(getattr(kind, n), FunctionType) for n in _OF_ITEMS)
+    return _reduce if is_intercepted else _reduce_plain
+
+
+def _reduce_plain(mapping: Any) -> Any:
+    return _reduce(mapping) if _is_own_namespace(mapping) else mapping.__reduce_ex__(5)
+
+
+def _is_own_namespace(mapping: Any) -> bool:
+    """Tells a dict whose items are its attributes, after ``self.__dict__ = self``."""
+    return bool(type(mapping).__dictoffset__) and vars(mapping) is mapping
 
 
 def _reduce(mapping: Any) -> Any:
+    make = vars(copyreg)["__newobj__"], (type(mapping),)
+    if _is_own_namespace(mapping) and not isinstance(mapping, defaultdict):
+        return *make, (list(_base_of(mapping).items(mapping)),), None, None, fill_namespace
     factory = mapping.default_factory if isinstance(mapping, defaultdict) else None
     state = list(_base_of(mapping).items(mapping)), factory, mapping.__getstate__()
-    return vars(copyreg)["__newobj__"], (type(mapping),), state, None, None, fill_dict
+    return *make, state, None, None, fill_dict
+
+
+def fill_namespace(mapping: Any, parts: tuple[list[tuple[Any, Any]]]) -> None:
+    """Sets the items of a dict, and makes them its attributes."""
+    _set_items(mapping, *parts)
+    object.__setattr__(mapping, "__dict__", mapping)
 
 
 def fill_dict(mapping: Any, parts: tuple[list[tuple[Any, Any]], Any, Any]) -> None:

@@ -132,13 +132,21 @@ class Files:
         added = (self._add(folder + name) for name in names)
         return [entry.path + b"/" for entry in added if entry and stat.S_ISDIR(entry.mode)]
 
+    def _target_of(self, link: bytes) -> bytes:
+        """Makes a link into the folder relative, since the folder will have another path."""
+        target = os.readlink(link)  # noqa: PTH115  it's bytes
+        if not (target + b"/").startswith(self._top + b"/"):
+            return target
+        upwards = b"../" * link.removeprefix(self._top + b"/").count(b"/")
+        return upwards + target.removeprefix(self._top).lstrip(b"/") or b"."
+
     def _add(self, name: bytes) -> Entry | None:
         path = self._top + b"/" + name
         try:
             found = os.lstat(path)
             entry = Entry(name, found.st_mode, found.st_mtime_ns)
             if stat.S_ISLNK(found.st_mode):
-                entry.target = os.readlink(path)  # noqa: PTH115  it's bytes
+                entry.target = self._target_of(path)
             elif stat.S_ISREG(found.st_mode):
                 os.close(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK))
                 entry.size = found.st_size

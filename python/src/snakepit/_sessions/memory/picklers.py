@@ -26,6 +26,7 @@ from snakepit._sessions.memory import (
     ofworker,
     records,
     shapes,
+    symbolic,
     tables,
     wrappers,
 )
@@ -99,7 +100,8 @@ def _reducer_of(kind: type) -> Callable[[Any], Any]:
         return wrappers.reduce_descriptor
     if issubclass(kind, BaseException):
         return exceptions.reducer_of(kind)
-    return tables.reducer_of(kind) or records.reducer_of(kind) or dicts.reducer_of(kind) or _REDUCE
+    found = (module.reducer_of(kind) for module in (tables, records, dicts, symbolic))
+    return next(filter(None, found), _REDUCE)
 
 
 def _refusal(reason: str) -> Callable[[Any], NoReturn]:
