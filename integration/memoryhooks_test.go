@@ -399,9 +399,19 @@ func TestWhatTheRestoreHookWritesIsKeptAlthoughNoCallFollows(t *testing.T) {
 	}
 }
 
+// awaitSeals waits for the writes by which the records of idle sessions say that nothing is unsaved. They come
+// after 30 s, and nothing else writes to the registry by then.
+func awaitSeals(t *testing.T, data string) {
+	t.Helper()
+	quietAt := time.Now().Add(15 * time.Second)
+	eventuallyWithin(t, time.Minute, "the idle sessions aren't sealed", func() bool {
+		log, err := os.Stat(filepath.Join(data, "ledger.db"))
+		return err == nil && log.ModTime().After(quietAt) && time.Since(log.ModTime()) > 2*time.Second
+	})
+}
+
 func TestNextHostKeepsWhatTheRestoreHookOfAnIdleSessionHasWritten(t *testing.T) {
 	t.Parallel()
-	const untilSealed = 33 * time.Second // The record of an idle session then says that nothing is unsaved.
 	p := newPlace(t)
 	adapter, args := p.adapter(t, "saving.py"), []string{"--workers", "1", "--data-dir", filepath.Join(p.dir, "data"), "--set", "orphan_grace=1m"}
 	s := p.serve(t, adapter, args...)
@@ -411,7 +421,7 @@ func TestNextHostKeepsWhatTheRestoreHookOfAnIdleSessionHasWritten(t *testing.T) 
 	if err := c.Reload(t.Context(), "", nil); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(untilSealed)
+	awaitSeals(t, filepath.Join(p.dir, "data"))
 	s.stop(t, syscall.SIGKILL)
 
 	s = p.serve(t, adapter, args...)
