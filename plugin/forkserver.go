@@ -176,7 +176,7 @@ func (f *forkserver) takeLine(line string) bool {
 
 var (
 	errReplaced      = errors.New("another forkserver takes its place")
-	errNotForkserver = errors.New("its command isn't a forkserver, as only Python's SDK is; set start to exec")
+	errNotForkserver = errors.New("its command isn't a forkserver, as only Python's SDK is; if the workers start all the same, set start to exec")
 )
 
 // await waits until the adapter is imported. A command that ends before it says "importing"

@@ -30,7 +30,7 @@ func (c *Client) Run(ctx context.Context, code string, options ...snakepit.CallO
 	return snakepit.Call[Result](ctx, c.sp, "run", map[string]any{"code": code}, c.with(options)...)
 }
 
-// Stream is [Client.Run], and also writes the cell's output as it comes. An error of a writer cancels the cell.
+// Stream is [Client.Run], and also writes the cell's output as it comes. A writer may be nil, and its error cancels the cell.
 // Without a deadline in ctx, the host's stream_timeout applies.
 func (c *Client) Stream(ctx context.Context, code string, stdout, stderr io.Writer, options ...snakepit.CallOption) (Result, error) {
 	for chunk, err := range snakepit.Stream[Result](ctx, c.sp, "run", map[string]any{"code": code}, c.with(options)...) {
@@ -40,6 +40,9 @@ func (c *Client) Stream(ctx context.Context, code string, stdout, stderr io.Writ
 		to, text := stdout, chunk.Stdout
 		if text == "" {
 			to, text = stderr, chunk.Stderr
+		}
+		if to == nil {
+			continue
 		}
 		if _, err := io.WriteString(to, text); err != nil {
 			return Result{}, err

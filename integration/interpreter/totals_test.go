@@ -4,6 +4,7 @@ package interpreter_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
@@ -13,6 +14,12 @@ import (
 // inChildren runs work in a bounded number of children, which then wait.
 func inChildren(count int, work string) string {
 	return fmt.Sprintf("for _ in range(%d):\n if os.fork() == 0:\n  %s\n  time.sleep(600)\n  os._exit(0)", count, work)
+}
+
+// growing makes a file grow until the cell is killed. One step could come before the host has measured what the
+// last cell has left.
+func growing(name string) string {
+	return fmt.Sprintf("for _ in range(60):\n with open(%q, 'ab') as f: f.truncate(f.tell() + (4 << 20))\n time.sleep(0.25)", name)
 }
 
 // wantRollback runs a cell of the session ann that changes x and then waits until it's killed.
@@ -40,9 +47,8 @@ func TestCellThatExceedsATotalIsRolledBack(t *testing.T) {
 				h.wantRollback(inChildren(90, "os.setpgid(0, 0)"))
 			}
 
-			const fill = "open('%d', 'wb').write(bytes(10 << 20))"
-			h.wantRollback(fmt.Sprintf(fill, 0))
-			h.wantRollback(fmt.Sprintf(fill, 1))
+			h.wantRollback(growing("0"))
+			h.wantRollback(growing("1"))
 			h.wantTrue("ann", "os.remove('0'); os.remove('1'); x == 1")
 		})
 	}
@@ -66,11 +72,14 @@ func TestWorkerEndsIfItsFolderKeepsGrowingOverItsLimit(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, "adapter_args=preload=", "sandbox_folder_size=1MiB")
 	h.run("ann", "import time; x = 1; steps = (n for n in range(99))")
-	const grow = "open('large', 'ab').truncate(%d << 22)"
-	for n := range 3 {
-		h.wantRollback(fmt.Sprintf(grow, n+1))
+	for range 3 {
+		h.wantRollback(growing("large"))
 	}
-	_, err := h.session("ann").Run(t.Context(), fmt.Sprintf(grow, 4)+"; time.sleep(600)")
+	crashed, err := h.session("ann").Stream(t.Context(), "print(1)\n"+segfault, nil, nil)
+	if err != nil || !strings.Contains(strings.Join(crashed.Notes, " "), "Delete some") {
+		t.Errorf("a rollback beside the full folder: %+v, %v", crashed, err)
+	}
+	_, err = h.session("ann").Run(t.Context(), growing("large"))
 	if errdefs.ReasonOf(err) != errdefs.WorkerCrashed {
 		t.Errorf("got %v", err)
 	}

@@ -65,8 +65,8 @@ def test_lines_of_ipython_work(nb, code, output, data):
 
 def test_settings_in_context_variables_outlast_a_cell_that_awaits(nb):
     nb.value("import asyncio, contextvars; setting = contextvars.ContextVar('s', default=0)")
-    assert nb.value("setting.set(1); await asyncio.sleep(0); setting.get()") == 1
-    assert nb.value("setting.get()") == 1
+    assert nb.value("token = setting.set(1); await asyncio.sleep(0); setting.get()") == 1
+    assert nb.value("was = setting.get(); setting.reset(token); was, setting.get()") == [1, 0]
 
 
 def test_signals_cost_no_output(nb):

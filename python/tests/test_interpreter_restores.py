@@ -71,12 +71,15 @@ sx, sa = sp.Symbol('x'), sp.Symbol('a', positive=True)
 def formulas():
     domains = sp.GF(2), sp.QQ, sp.RealField(99), sp.GF(5)[sa], sp.QQ.frac_field(sa), sp.EX
     written = sp.factor(2 * sx + 2), sp.sin(0, evaluate=False), sp.Eq(1, 1, evaluate=False)
+    written += sp.Max(1, 2, evaluate=False), sp.sin(sx).series(sx, 0, 4)
+    domains += sp.QQ.poly_ring(sa, order='grlex'), sp.QQ.old_poly_ring(sa)
     others = sp.Function('f')(sx) ** 2, sp.Piecewise((1, sx > 0), (2, True)), sp.Poly(0, sx)
     return [*(sp.Poly(sx**2 + 1, sx, domain=d) for d in domains), *written, *others]
 kept_formulas = formulas()""",
         (
             "kept_formulas == formulas()"
-            " and [p.domain for p in kept_formulas[:6]] == [p.domain for p in formulas()[:6]]"
+            " and [p.domain for p in kept_formulas[:8]] == [p.domain for p in formulas()[:8]]"
+            " and all(f.is_commutative for f in kept_formulas if isinstance(f, sp.Add))"
         ),
     ),
     "subclasses of dict": (
@@ -88,10 +91,16 @@ class Recent(collections.OrderedDict):
         if len(self) > self.most: self.popitem(last=False)
 class Summary(dict):
     def items(self): return [(key, '') for key in self]
+class Mirror(dict):
+    def __setitem__(self, key, value): vars(self)[key] = value
+mirror = Mirror(); mirror[1] = 2
 class Bunch(dict):
     def __init__(self): self.__dict__ = self
 recent, summary, bunch = Recent(2), Summary(a=1), Bunch(); recent.update(a=1, b=2); bunch.a = 1""",
-        "list(recent) == ['a', 'b'] and summary['a'] == bunch.a == 1 and vars(bunch) is bunch",
+        (
+            "list(recent) == ['a', 'b'] and summary['a'] == bunch.a == 1 and vars(bunch) is bunch"
+            " and vars(mirror) == {1: 2}"
+        ),
     ),
     "a singleton": (
         """class Only:
@@ -101,6 +110,15 @@ recent, summary, bunch = Recent(2), Summary(a=1), Bunch(); recent.update(a=1, b=
         return cls.one
 only = Only(); only.a = 1""",
         "Only() is only and only.a == 1",
+    ),
+    "what __new__ makes and __getstate__ leaves out": (
+        """class Fresh:
+    def __new__(cls):
+        made = super().__new__(cls); made.cache = {}
+        return made
+    def __getstate__(self): return None
+fresh = Fresh()""",
+        "fresh.cache == {}",
     ),
     "the namespace in a variable": ("spaces = [globals()]", "spaces[0] is globals()"),
     "the order of sys.path": (

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,7 +59,7 @@ func (p *program) doctor(ctx context.Context, args []string, fix bool) error {
 		}
 	}
 	if len(failed) > 0 {
-		return errdefs.New(errdefs.InvalidConfig, "see to: %s", strings.Join(failed, ", "))
+		return errdefs.New(errdefs.InvalidConfig, "see to: %s", strings.Join(slices.Compact(failed), ", "))
 	}
 	return nil
 }

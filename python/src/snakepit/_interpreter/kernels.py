@@ -56,6 +56,8 @@ class Kernels:
         """Takes the socket to the supervisor, and its standard output and error."""
         supervisor.settimeout(_PATIENCE)
         self.outputs = outputs
+        self.folder_limit = 0
+        """The bytes beyond which the host kills a cell for its files; 0 for no limit."""
         self._supervisor = supervisor
         self._kernel: socket.socket | None = None
 

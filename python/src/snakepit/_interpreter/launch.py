@@ -122,4 +122,6 @@ def start(folder: Path, policy: policies.Policy | None) -> Kernels:
     if policy is not None and policy.output:
         for output in outputs:
             output.max_streamed = policy.output
-    return Kernels(ours, outputs)
+    kernels = Kernels(ours, outputs)
+    kernels.folder_limit = 0 if policy is None else policy.folder_size
+    return kernels

@@ -82,6 +82,8 @@ class Lineage:
             return
         self.news.has_lost_background |= occasion == "idle" and status.was_active
         self.news.add(News(explanations=status.file_notes))
+        if 0 < self.kernels.folder_limit < status.folder_size:
+            self.news.add(News(explanations=[notes.FOLDER_FULL.format(self.kernels.folder_limit)]))
         self.news.has_ended_background |= status.had_background
         if status.cells < self.cells:  # the kernel had no standby yet for its last cell
             self.news.add(News(is_lost=True, lost_calls=self.cells - status.cells))

@@ -236,6 +236,7 @@ class Status(_Message):
     """Sentences about the open files that aren't as the variables expect."""
     has_stale_connections: bool = False
     """A connection to a database file can't be used any more, and can't be closed."""
+    folder_size: int = 0
 
 
 class Unpacked(_Message):

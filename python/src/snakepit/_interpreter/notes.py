@@ -18,6 +18,10 @@ NOT_MOVED: Final = (
     "The variables couldn't be copied into a new process, so thread pools and libraries that had "
     "threads may hang. Call reset if they do."
 )
+FOLDER_FULL: Final = (
+    "The session's files have more than the {} bytes of sandbox_folder_size. Delete some before "
+    "you write more, or the session loses its worker."
+)
 NEW_SESSION: Final = (
     "This is the first cell: the session is new, was reset or has expired, so it had no variables."
 )

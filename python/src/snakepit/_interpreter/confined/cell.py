@@ -50,6 +50,7 @@ class Cells:
         self._link = HostLink()
         self._pictures = Pictures(self._link)
         self._loop: asyncio.AbstractEventLoop | None = None
+        self._context = contextvars.copy_context()  # decimal and numpy keep their settings there
         vars(builtins).update(
             host=Host(self._link),
             display=self._pictures.display,
@@ -79,7 +80,7 @@ class Cells:
         if "open" in request.code:
             self._buffers.expect_new_files()
         if not ended.must_roll_back:
-            self._show_figures(ended, request.max_value)
+            self._context.run(self._show_figures, ended, request.max_value)
             self._list_files(ended)
         if ended.error is not None and len(ended.error.traceback) > request.max_value:
             ended.left_out.append("The middle of the error is left out.")
@@ -102,7 +103,7 @@ class Cells:
             with magics.timed() if cell.is_timed else contextlib.nullcontext():
                 value = self._evaluate([cell.body, *filter(None, [cell.last])])
             if value is not None:
-                self._show(value, ended, request)
+                self._context.run(self._show, value, ended, request)
         except BaseException as e:  # noqa: BLE001  sys.exit ends only the cell
             return e
         if not cell.has_definitions:
@@ -112,18 +113,13 @@ class Cells:
     def _evaluate(self, parts: list[CodeType]) -> Any:
         """Gives the last part's value. If one part awaits, all run on the loop."""
         if not any(map(_awaits, parts)):
-            return [eval(code, self._workspace.namespace) for code in parts][-1]  # noqa: S307
+            return [self._context.run(eval, code, self._workspace.namespace) for code in parts][-1]
         if self._loop is None or self._loop.is_closed():
             # A standby would share an epoll object with its kernel.
             self._loop = asyncio.SelectorEventLoop(selectors.PollSelector())
         asyncio.set_event_loop(self._loop)
-        context = contextvars.copy_context()
-        task = self._loop.create_task(self._evaluate_on_loop(parts), context=context)
-        try:
-            return self._loop.run_until_complete(task)
-        finally:  # decimal and numpy keep their settings there
-            for variable, setting in context.items():
-                variable.set(setting)
+        task = self._loop.create_task(self._evaluate_on_loop(parts), context=self._context)
+        return self._loop.run_until_complete(task)
 
     async def _evaluate_on_loop(self, parts: list[CodeType]) -> Any:
         value = None

@@ -15,7 +15,14 @@ if TYPE_CHECKING:
 
 _HOOKS: Final = ("__init_subclass__",)
 _HOOKS_OF_METACLASS: Final = (*_HOOKS, "__prepare__", "__new__", "__init__", "__setattr__")
-_OWN_WAYS: Final = ("__reduce__", "__reduce_ex__", "__getnewargs__", "__getnewargs_ex__")
+_OWN_WAYS: Final = (
+    "__reduce__",
+    "__reduce_ex__",
+    "__getnewargs__",
+    "__getnewargs_ex__",
+    "__getstate__",
+    "__setstate__",
+)
 
 
 def without_hooks(kind: type, reduced: Any) -> Any:

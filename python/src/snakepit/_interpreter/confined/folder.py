@@ -51,6 +51,10 @@ class Folder:
             raise errors.PayloadTooLargeError(text, hint="list a part of them in a cell")
         return [_entry(name, stamp[0]) for name, stamp in sorted(found.items())]
 
+    def size(self) -> int:
+        """Adds up the files of the last scan."""
+        return sum(stamp[0] for stamp in self._known.values())
+
     def name_of(self, inode: int) -> str:
         """Gives the name that a file had at the last scan, or ""."""
         return next((name for name, stamp in self._known.items() if stamp[1] == inode), "")

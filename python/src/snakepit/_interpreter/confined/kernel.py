@@ -149,6 +149,7 @@ class _Kernel:
             had_background=origin.has_python_threads or origin.has_programs,
             file_notes=takeover.notes[: messages.MAX_EXPLANATIONS],
             has_stale_connections=takeover.needs_new_kernel,
+            folder_size=self._folder.size(),
         )
 
     def _save(self, request: messages.Save, channel: Channel, fd: int) -> None:

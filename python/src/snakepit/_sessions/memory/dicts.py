@@ -38,8 +38,9 @@ def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
     base = OrderedDict if issubclass(kind, OrderedDict) else dict
     if kind is base or any(getattr(kind, n, None) is not getattr(base, n, None) for n in _HOOKS):
         return None
-    is_intercepted = any(isinstance(getattr(kind, n), FunctionType) for n in _OF_ITEMS)
-    return _reduce if is_intercepted else _reduce_plain
+    # A class that has both may undo in one what it does in the other.
+    is_one_sided = sum(isinstance(getattr(kind, n), FunctionType) for n in _OF_ITEMS) == 1
+    return _reduce if is_one_sided else _reduce_plain
 
 
 def _reduce_plain(mapping: Any) -> Any:
@@ -63,7 +64,8 @@ def _reduce(mapping: Any) -> Any:
 def fill_namespace(mapping: Any, parts: tuple[list[tuple[Any, Any]]]) -> None:
     """Sets the items of a dict, and makes them its attributes."""
     _set_items(mapping, *parts)
-    object.__setattr__(mapping, "__dict__", mapping)
+    if vars(mapping) is not mapping:  # a property may give it
+        object.__setattr__(mapping, "__dict__", mapping)
 
 
 def fill_dict(mapping: Any, parts: tuple[list[tuple[Any, Any]], Any, Any]) -> None:
@@ -76,7 +78,9 @@ def fill_dict(mapping: Any, parts: tuple[list[tuple[Any, Any]], Any, Any]) -> No
         mapping.__setstate__(state)
         return
     in_dict, in_slots = state if isinstance(state, tuple) else (state, None)
-    for name, value in ((in_dict or {}) | (in_slots or {})).items():
+    if in_dict:
+        vars(mapping).update(in_dict)
+    for name, value in (in_slots or {}).items():
         object.__setattr__(mapping, name, value)
 
 

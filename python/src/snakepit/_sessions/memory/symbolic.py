@@ -21,7 +21,7 @@ def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
         return None
     if kind in (sympy.Poly, sympy.PurePoly):
         return _reduce_polynomial
-    evaluating = sympy.Add, sympy.Mul, sympy.Pow, sympy.Function, sympy.Rel
+    evaluating = sympy.Add, sympy.Mul, sympy.Pow, sympy.Function, sympy.Rel, sympy.Min, sympy.Max
     is_plain = issubclass(kind, evaluating) and kind.__getnewargs__ is sympy.Basic.__getnewargs__
     return _reduce_expression if is_plain else None
 
@@ -36,10 +36,12 @@ def _reduce_expression(value: Any) -> Any:
 
 def make_expression(kind: Any, arguments: tuple[Any, ...]) -> Any:
     """Makes an expression with exactly these arguments."""
-    with contextlib.suppress(TypeError, ValueError):  # the class takes no such option
-        made = kind(*arguments, evaluate=False)
-        if type(made) is kind and made.args == arguments:
-            return made
+    # Only an evaluation finds out all about an expression, such as whether a series commutes.
+    for options in {}, {"evaluate": False}:
+        with contextlib.suppress(TypeError, ValueError):  # as for an option that the class lacks
+            made = kind(*arguments, **options)
+            if type(made) is kind and made.args == arguments:
+                return made
     return kind(*arguments)
 
 
@@ -58,8 +60,8 @@ def _describe(domain: Any) -> Any:
         return type(domain), int(domain.mod), domain.sym
     if domain.is_RealField or domain.is_ComplexField:
         return type(domain), domain.precision
-    if domain.is_PolynomialRing or domain.is_FractionField:
-        return type(domain), _describe(domain.domain), list(domain.symbols)
+    if type(domain).__module__.endswith((".polynomialring", ".fractionfield")):
+        return type(domain), _describe(domain.domain), list(domain.symbols), domain.order
     return domain
 
 
