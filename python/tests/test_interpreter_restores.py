@@ -255,3 +255,20 @@ def test_each_checkpoint_has_the_writes_to_a_mapped_file():
         nb.value("m[0] = 2")
         nb.sleep()
         assert nb.value("int(m[0])") == 2
+
+
+def test_expression_of_polars_with_a_cells_function_is_named():
+    with notebook() as nb:
+        nb.value("""import polars as pl
+rate = 2; plain = pl.col('a') * 2
+own = pl.col('a').map_elements(lambda a: a * rate, return_dtype=pl.Int64)""")
+        nb.sleep()
+        result = nb.run("pl.DataFrame({'a': [1]}).select(plain).item()")
+        assert (result.data, result.not_kept) == (2, ["own"])
+
+
+def test_loss_of_the_default_connection_of_duckdb_is_told():
+    with notebook() as nb:
+        nb.value("open('duckdb.py', 'w').close(); import duckdb")  # only the import counts
+        nb.sleep()
+        assert any("default connection of duckdb" in note for note in nb.run("1").notes)

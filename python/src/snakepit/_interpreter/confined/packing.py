@@ -35,6 +35,10 @@ if TYPE_CHECKING:
 # An import may take so many times as long as another step.
 _IMPORT_STALLS: Final = 3
 _GIVEN_UP: Final = "too many variables crash or hang when they are loaded"
+_DEFAULT_CONNECTION: Final = (
+    "The default connection of duckdb is a new one. The tables and views that duckdb.sql has made "
+    "are gone, and their names may now find a frame instead."
+)
 
 
 class _Header(msgspec.Struct):
@@ -68,6 +72,8 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
             items = {name: value for name, value in items.items() if name not in reasons}
             packed = _dumped(dump, items, blame)
     news.add(_not_kept(reasons))
+    if "duckdb" in workspace.imports:
+        news.add(News(explanations=[_DEFAULT_CONNECTION]))
     names = [cut(name, 256) for name in items]
     packed.header = msgspec.msgpack.encode(_Header(news, names, workspace.surroundings()))
     return packed

@@ -31,6 +31,9 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
         return make_series, (value.name, value.dtype, slices)
     if kind is polars.LazyFrame and "DF [" in value.explain(optimized=False):
         raise pickle.PicklingError("a lazy frame over data in memory can't be pickled in a fork")
+    # polars pickles a cell's function by itself, with a copy of the globals that it uses.
+    if kind in (polars.Expr, polars.LazyFrame) and b"cloudpickle" in value.__getstate__():
+        raise pickle.PicklingError("its Python function wouldn't see the session's variables")
     return None
 
 
