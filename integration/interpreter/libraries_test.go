@@ -4,6 +4,7 @@ package interpreter_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
@@ -57,6 +58,19 @@ func libraries() []struct{ name, make, work string } {
 			"subprocess.run(v, capture_output=True, text=True, check=True).stdout == '42\\n'",
 		},
 	}
+}
+
+func TestLossOfTheDefaultConnectionOfDuckDBIsTold(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	// The thread makes the rollback copy the variables into a new process.
+	h.run("ann", "import duckdb, threading; duckdb.sql('create table t as select 7')\n"+
+		"threading.Thread(target=threading.Event().wait, daemon=True).start()")
+	crashed := h.crash("ann", segfault)
+	if !strings.Contains(strings.Join(crashed.Notes, " "), "default connection of duckdb") {
+		t.Errorf("notes: %q", crashed.Notes)
+	}
+	h.wantTrue("ann", "duckdb.sql('show tables').fetchall() == []")
 }
 
 func TestLibrariesWorkInCellsAlsoAfterARollback(t *testing.T) {

@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from copied_code import BUILT, ENUMS, TRUE_OF_BUILT, TRUE_OF_ENUMS
-from interpreter_host import notebook
+from interpreter_host import SEGFAULT, notebook
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
 
@@ -267,8 +267,23 @@ own = pl.col('a').map_elements(lambda a: a * rate, return_dtype=pl.Int64)""")
         assert (result.data, result.not_kept) == (2, ["own"])
 
 
-def test_loss_of_the_default_connection_of_duckdb_is_told():
+def test_lazy_frames_of_polars_are_kept_or_named_after_its_threads_have_run():
     with notebook() as nb:
-        nb.value("open('duckdb.py', 'w').close(); import duckdb")  # only the import counts
+        nb.value("""import polars as pl
+df = pl.DataFrame({'a': [1, 2]}); df.group_by('a').len(); df.write_csv('q.csv')
+scan = pl.scan_csv('q.csv').filter(pl.col('a').is_in([2])); small = df.lazy().join(scan, on='a')
+chunks = pl.concat([df, df], rechunk=False).lazy()
+large = pl.select(pl.int_range(3_000_000)).lazy()""")
+        assert nb.run(SEGFAULT).not_kept == ["chunks", "large"]
         nb.sleep()
-        assert any("default connection of duckdb" in note for note in nb.run("1").notes)
+        assert nb.value("scan.collect().item(), small.collect().item()") == [2, 2]
+
+
+def test_attributes_that_a_cell_has_set_on_frames_are_kept():
+    with notebook() as nb:
+        nb.value("""import pandas as pd
+df = pd.DataFrame({'a': ['x']}); df.name = 'sales'; df._origin = [1]; df.attrs['unit'] = 'kg'
+s = df['a']; s.str.upper(); s.of = df; df.plot""")
+        nb.sleep()
+        check = "df.name, df._origin, df.attrs, s.name, s.of is df, s.str.upper()[0]"
+        assert nb.value(check) == ["sales", [1], {"unit": "kg"}, "a", True, "X"]

@@ -23,6 +23,7 @@ from snakepit._interpreter import messages
 from snakepit._interpreter.confined import magics, moduleobjects, processes, source
 from snakepit._interpreter.confined.hostlink import Host, HostLink
 from snakepit._interpreter.confined.pictures import Pictures
+from snakepit._interpreter.confined.refusals import Refusals
 from snakepit._interpreter.plain import NotPlainError, TooLargeError, cut, plain
 from snakepit._interpreter.results import CellError
 
@@ -42,11 +43,14 @@ _RESERVE: Final = 16 << 20
 class Cells:
     """Makes this process a place for cells, and runs them."""
 
-    def __init__(self, workspace: Workspace, folder: Folder, buffers: WriteBuffers) -> None:
+    def __init__(
+        self, workspace: Workspace, folder: Folder, buffers: WriteBuffers, *, is_confined: bool
+    ) -> None:
         """Adds host and display to the builtins, and replaces input and the standard streams."""
         self._workspace = workspace
         self._folder = folder
         self._buffers = buffers
+        self._refusals = Refusals() if is_confined else None
         self._link = HostLink()
         self._pictures = Pictures(self._link)
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -77,6 +81,8 @@ class Cells:
         if failure is not None and not _is_clean_exit(failure):
             ended.error = _describe(failure, request.max_value)
             ended.must_roll_back = isinstance(failure, MemoryError)
+        if self._refusals is not None:
+            ended.notes += self._refusals.take_notes(failure)
         if "open" in request.code:
             self._buffers.expect_new_files()
         if not ended.must_roll_back:

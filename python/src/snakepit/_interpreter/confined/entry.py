@@ -66,11 +66,11 @@ def run(
         os._exit(status)
 
 
-def _enter(keep: list[int], folder: Path, policy: Policy | None) -> Callable[[], None]:
-    """Gives the function that puts the supervisor out of a kernel's reach."""
+def _enter(keep: list[int], folder: Path, policy: Policy | None) -> Callable[[], None] | None:
+    """Gives the function that puts the supervisor out of a kernel's reach, if there is one."""
     if policy is None:
         _leave_unconfined(keep, folder)
-        return lambda: None
+        return None
     from snakepit._sandbox import confine  # noqa: PLC0415  only Linux has it
 
     return partial(confine.narrow, policy, confine.enter(policy, keep, is_adopted=True))

@@ -25,29 +25,36 @@ _REAP_INTERVAL: Final = 100
 
 
 def run(
-    narrow: Callable[[], None],
+    narrow: Callable[[], None] | None,
     folder: Path,
     cpu_seconds: float,
     control: socket.socket,
     line: socket.socket,
 ) -> NoReturn:
-    """Serves requests in a new child of the supervisor, until the worker has gone."""
-    narrow()
+    """Serves requests in a new child of the supervisor, until the worker has gone.
+
+    Without a sandbox, narrow is None.
+    """
+    if narrow is not None:
+        narrow()
     reserve.set_aside()
     processes.end_with_parent()
     signal.signal(signal.SIGINT, signal.default_int_handler)
     libraries.prepare_kernel()
     files = Folder(folder)
-    _Kernel(Standby(control, line, files), files, cpu_seconds).serve()
+    standby = Standby(control, line, files)
+    _Kernel(standby, files, cpu_seconds, is_confined=narrow is not None).serve()
 
 
 class _Kernel:
-    def __init__(self, standby: Standby, folder: Folder, cpu_seconds: float) -> None:
+    def __init__(
+        self, standby: Standby, folder: Folder, cpu_seconds: float, *, is_confined: bool
+    ) -> None:
         self._standby = standby
         self._cpu_seconds = cpu_seconds
         self._folder = folder
         self._workspace = Workspace(folder.path)
-        self._cells = Cells(self._workspace, folder, standby.buffers)
+        self._cells = Cells(self._workspace, folder, standby.buffers, is_confined=is_confined)
         self._writers: list[int] = []
         self._arrival: checkpoints.Arrival | None = None
 

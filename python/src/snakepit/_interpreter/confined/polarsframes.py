@@ -13,11 +13,17 @@ from typing import Any, Final
 
 from typing_extensions import override
 
+from snakepit._interpreter.confined import stalls
+
 _ROWS: Final = 1 << 16
+# Each lazy frame has a copy of the frames that it's over, in the checkpoint and after a restore.
+_MAX_PLAN: Final = 16 << 20
+
+_refused: Final[dict[int, tuple[object, str]]] = {}  # it keeps each plan alive, and so its id
 
 
 def reduce(value: Any) -> tuple[Any, ...] | None:
-    """Reduces a series or a frame; None for any other value.
+    """Reduces a series, a frame, a lazy frame or an expression; None for any other value.
 
     Raises:
         PicklingError: it can't be done without threads.
@@ -29,12 +35,25 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
     if kind is polars.Series:
         slices = [_Slice(value, start) for start in range(0, len(value), _ROWS)]
         return make_series, (value.name, value.dtype, slices)
-    if kind is polars.LazyFrame and "DF [" in value.explain(optimized=False):
-        raise pickle.PicklingError("a lazy frame over data in memory can't be pickled in a fork")
-    # polars pickles a cell's function by itself, with a copy of the globals that it uses.
-    if kind in (polars.Expr, polars.LazyFrame) and b"cloudpickle" in value.__getstate__():
-        raise pickle.PicklingError("its Python function wouldn't see the session's variables")
+    if issubclass(kind, polars.Expr | polars.LazyFrame):
+        return _reduce_plan(value)
     return None
+
+
+def _reduce_plan(plan: Any) -> tuple[Any, ...]:
+    """Takes the way of polars, which waits for its threads if a frame inside has several chunks."""
+    if id(plan) in _refused:
+        raise pickle.PicklingError(_refused[id(plan)][1])
+    reduced: tuple[Any, ...] | None = stalls.call(lambda: plan.__reduce_ex__(5))
+    state = reduced[2] if reduced is not None and isinstance(reduced[2], bytes) else b""
+    if reduced is None or len(state) > _MAX_PLAN:
+        reason = "it holds a large frame, or one of several chunks; keep that frame instead"
+    elif b"cloudpickle" in state:  # polars pickles a function with a copy of its globals
+        reason = "its Python function wouldn't see the session's variables"
+    else:
+        return reduced
+    _refused[id(plan)] = plan, reason
+    raise pickle.PicklingError(reason)
 
 
 class _Slice:

@@ -1,0 +1,112 @@
+"""Explains what the sandbox has refused or ignored, since the system's own errors don't."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import functools
+import os
+import stat
+import sys
+import traceback
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from snakepit._interpreter.confined import paths
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+_NO_NETWORK: Final = (
+    "The sandbox has no network and no sockets. Ask for the data as a file, or use a host tool."
+)
+_NO_SEMAPHORES: Final = (
+    "This sandbox has no locks between processes, which the pools and queues of multiprocessing "
+    "need. Use threads or subprocess."
+)
+_OUTSIDE: Final = (
+    "Cells can write only in the session's folder and in that of the module tempfile, and can "
+    "read few other paths. Use a relative path: uploaded files are in the working folder."
+)
+_IGNORED: Final = "This sandbox ignores changes to a file's mode and times; one wasn't made."
+
+# By the end of the path of the module in which the system has refused something.
+_OF_MODULES: Final = {
+    "/socket.py": _NO_NETWORK,
+    "/socketserver.py": _NO_NETWORK,
+    "/multiprocessing/synchronize.py": _NO_SEMAPHORES,
+    "/loky/backend/synchronize.py": _NO_SEMAPHORES,
+}
+_OF_PATHS: Final = (errno.EACCES, errno.EROFS, errno.ENOENT)
+_MAX_CAUSES: Final = 16
+
+
+class Refusals:
+    """Gives the notes of a cell in a sandbox."""
+
+    def __init__(self) -> None:
+        """Watches the functions whose system calls may report success and do nothing."""
+        self._has_ignored = False
+        self._watch("chmod", _has_mode)
+        self._watch("fchmod", _has_mode)
+        self._watch("utime", _has_times)
+
+    def take_notes(self, failure: BaseException | None) -> list[str]:
+        """Takes the exception of the cell that has just ended."""
+        notes = [_IGNORED] if self._has_ignored else []
+        self._has_ignored = False
+        with contextlib.suppress(Exception):  # the exception may be of a cell's own class
+            notes += list(filter(None, map(_explain, _with_causes(failure))))[:1]
+        return notes
+
+    def _watch(self, name: str, is_done: Callable[..., bool]) -> None:
+        function = getattr(os, name)
+
+        @functools.wraps(function)
+        def watched(*arguments: Any, **options: Any) -> None:
+            function(*arguments, **options)
+            with contextlib.suppress(OSError, TypeError):
+                self._has_ignored |= not is_done(*arguments, **options)
+
+        for abilities in (os.supports_fd, os.supports_dir_fd, os.supports_follow_symlinks):
+            if function in abilities:
+                abilities.add(watched)
+        for module in (os, sys.modules["posix"]):  # pickle looks for it in the second
+            setattr(module, name, watched)
+
+
+def _has_mode(path: Any, mode: int, **options: Any) -> bool:
+    found = os.stat(path, **options).st_mode  # noqa: PTH116  it may be a descriptor
+    return (found ^ stat.S_IMODE(mode)) & 0o777 == 0
+
+
+def _has_times(path: Any, times: Any = None, *, ns: Any = None, **options: Any) -> bool:
+    if times is None and ns is None:
+        return True
+    wanted = times[1] if ns is None else ns[1] / 1e9
+    return bool(abs(os.stat(path, **options).st_mtime - wanted) < 2)  # noqa: PTH116  as above
+
+
+def _with_causes(failure: BaseException | None) -> Iterator[BaseException]:
+    for _ in range(_MAX_CAUSES):
+        if failure is None:
+            return
+        yield failure
+        failure = failure.__cause__ or failure.__context__
+
+
+def _explain(failure: BaseException) -> str | None:
+    if not isinstance(failure, OSError) or isinstance(failure, TimeoutError | ConnectionError):
+        return None
+    files = [frame.f_code.co_filename for frame, _ in traceback.walk_tb(failure.__traceback__)]
+    for end, note in _OF_MODULES.items():
+        if files and files[-1].endswith(end):
+            return note
+    return _OUTSIDE if failure.errno in _OF_PATHS and _is_outside(failure.filename) else None
+
+
+def _is_outside(name: object) -> bool:
+    if not isinstance(name, str | os.PathLike) or not Path(name).is_absolute():
+        return False
+    own = paths.folder, os.environ.get("TMPDIR"), os.environ.get("HOME")
+    return not any(Path(name).is_relative_to(folder) for folder in own if folder)

@@ -1,0 +1,46 @@
+"""Calls code that may wait for ever for a thread that this forked process lacks."""
+
+from __future__ import annotations
+
+import threading
+import time
+from concurrent.futures import Future, wait
+from typing import TYPE_CHECKING, Final, TypeVar
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+T = TypeVar("T")
+
+_INTERVAL: Final = 0.03
+# Looks are counted instead of seconds, since a busy machine delays the looking thread too.
+_IDLE_LOOKS: Final = 10
+# A thread that waits for a pool of threads uses less CPU time between two looks; in seconds.
+_IDLE: Final = 0.001
+
+
+def call(function: Callable[[], T]) -> T | None:
+    """Gives the function's result, or None if it stops using the CPU.
+
+    The thread of such a call stays behind, so this is for processes that end soon.
+    """
+    future: Future[T] = Future()
+    threading.Thread(target=_run, args=(function, future), daemon=True).start()
+    used, idle_looks = _time_of_other_threads(), 0
+    while not wait([future], _INTERVAL).done:
+        before, used = used, _time_of_other_threads()
+        idle_looks = idle_looks + 1 if used - before < _IDLE else 0
+        if idle_looks == _IDLE_LOOKS:
+            return None
+    return future.result()
+
+
+def _run(function: Callable[[], T], future: Future[T]) -> None:
+    try:
+        future.set_result(function())
+    except BaseException as e:  # noqa: BLE001  the caller raises it
+        future.set_exception(e)
+
+
+def _time_of_other_threads() -> float:
+    return time.process_time() - time.thread_time()

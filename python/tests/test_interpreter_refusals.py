@@ -1,0 +1,78 @@
+"""A result of builtin:interpreter says what the sandbox has refused or ignored."""
+
+import sys
+
+import pytest
+
+from interpreter_host import notebook
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a sandbox")
+
+
+@pytest.fixture(scope="module", params=["auto", "off"])
+def nb(request):
+    with notebook({"namespaces": request.param}) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def landlocked():
+    with notebook({"namespaces": "off"}) as made:
+        yield made
+
+
+def test_error_of_a_socket_is_explained(nb):
+    wrapped = "try: socket.socket()\nexcept OSError as e: raise ValueError from e"
+    for code in ("socket.socket()", wrapped):
+        (note,) = nb.run(f"import socket\n{code}").notes
+        assert "no network" in note
+
+
+def test_error_of_a_path_outside_is_explained(nb, tmp_path):
+    for code in (f"open('{tmp_path}/out.csv', 'w')", f"open('{tmp_path}/missing.csv')"):
+        (note,) = nb.run(code).notes
+        assert "relative path" in note
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "open('missing.csv')",
+        "import os; open(os.path.abspath('missing.csv'))",
+        "import tempfile; open(tempfile.gettempdir() + '/missing.csv')",
+        "import socket; a, b = socket.socketpair(); a.settimeout(0.001); a.makefile().read()",
+        "raise OSError(2, 'own', 7)",
+    ],
+)
+def test_error_that_a_sandbox_has_not_caused_gets_no_note(nb, code):
+    result = nb.run(code)
+    assert (result.error is not None, result.notes) == (True, [])
+
+
+def test_missing_semaphores_are_explained(landlocked):
+    (note,) = landlocked.run("import concurrent.futures as f; f.ProcessPoolExecutor(1)").notes
+    assert "Use threads" in note
+
+
+@pytest.mark.parametrize(
+    ("change", "is_made"),
+    [
+        ("os.chmod('f', 0o400)", "os.stat('f').st_mode & 0o777 == 0o400"),
+        ("file.chmod(mode=0o410)", "os.stat('f').st_mode & 0o777 == 0o410"),
+        ("os.utime('f', (5, 5))", "os.stat('f').st_mtime == 5"),
+        ("os.utime(file, ns=(0, 10**10))", "os.stat('f').st_mtime == 10"),
+        ("shutil.copy('f', 'g')", "True"),
+    ],
+)
+def test_change_of_a_mode_or_a_time_is_made_or_told(nb, change, is_made):
+    start = "import os, pathlib, shutil\nfile = pathlib.Path('f'); file.unlink(True); file.touch()"
+    result = nb.run(f"{start}\n{change}\n{is_made}")
+    assert result.error is None
+    assert result.data != any("ignores changes" in note for note in result.notes)
+    assert nb.run("1").notes == []
+
+
+def test_watched_functions_are_kept_as_those_of_their_module(landlocked):
+    landlocked.value("import os; from os import chmod, utime")
+    landlocked.sleep()
+    assert landlocked.value("chmod is os.chmod and utime in os.supports_fd")
