@@ -5,18 +5,12 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
+	"github.com/snakepit-go/snakepit/host/internal/ownerless"
 )
 
-// isNobody reports whether a session with this owner is from a backup, or older than the cluster, and the leader
-// hasn't given it to a node yet.
+// isNobody reports whether a session with this owner is in a cluster, and no node's.
 func (r *routes) isNobody(owner driver.Owner) bool {
-	if r == nil || owner != (driver.Owner{}) {
-		return false
-	}
-	self, _ := r.owners.Self()
-	return self != owner
+	return r != nil && ownerless.Is(owner, r.owners)
 }
 
 // refuseOwnerless fails with session_moved for a session that is about to get its first owner, so that a request
@@ -26,7 +20,7 @@ func (r *routes) refuseOwnerless(ctx context.Context, id driver.SessionID, owner
 		return nil
 	}
 	if record, err := r.host.cfg.Registry.Session(ctx, id); err == nil && r.isOffered(record.Pool) {
-		return errdefs.Wrap(errdefs.SessionMoved, driver.ErrOwnedElsewhere, "session %q waits for a node that has room for it", names.Cut(string(id)))
+		return ownerless.Refuse(id)
 	}
 	return nil
 }

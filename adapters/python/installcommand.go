@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/program"
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
+	"github.com/snakepit-go/snakepit/internal/samefile"
 )
 
 // This module, and its program.
@@ -54,19 +55,10 @@ func snakepit(build *debug.BuildInfo, executable string) string {
 // named returns a program's name if PATH leads to that program, and otherwise its path.
 func named(executable string) string {
 	name := filepath.Base(executable)
-	if found, ok := program.OnPath(name); ok && same(found, executable) {
+	if found, ok := program.OnPath(name); ok && samefile.Is(found, executable) {
 		return venv.Quote(name)
 	}
 	return venv.Quote(executable)
-}
-
-func same(a, b string) bool {
-	x, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	y, err := os.Stat(b)
-	return err == nil && os.SameFile(x, y)
 }
 
 // released is the version of this module in a build, if it can be downloaded.

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/samefile"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -87,8 +88,8 @@ func splitPath(entries []string, own string, cmd *host.Command) (trusted, adapte
 			folder = filepath.Join(cmp.Or(cmd.Dir, own), entry)
 		}
 		switch {
-		case isSameFile(folder, own):
-		case isSameFile(folder, cmd.Dir), holdsAdapter(folder, cmd):
+		case samefile.Is(folder, own):
+		case samefile.Is(folder, cmd.Dir), holdsAdapter(folder, cmd):
 			adapters = append(adapters, folder)
 		default:
 			trusted = append(trusted, entry)
@@ -99,7 +100,7 @@ func splitPath(entries []string, own string, cmd *host.Command) (trusted, adapte
 
 // holdsAdapter reports whether a folder has the adapter's file, or the top of its module.
 func holdsAdapter(folder string, cmd *host.Command) bool {
-	if slices.ContainsFunc(cmd.Sources, func(source string) bool { return isSameFile(folder, source) }) {
+	if slices.ContainsFunc(cmd.Sources, func(source string) bool { return samefile.Is(folder, source) }) {
 		return true
 	}
 	module, _, _ := strings.Cut(cmd.Adapter, ":")
@@ -109,12 +110,6 @@ func holdsAdapter(folder string, cmd *host.Command) bool {
 	}
 	_, err := os.Stat(filepath.Join(folder, top+".py"))
 	return err == nil || isFolder(filepath.Join(folder, top))
-}
-
-func isSameFile(a, b string) bool {
-	x, errA := os.Stat(a)
-	y, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(x, y)
 }
 
 // ownPaths returns the host's files and folders that no code in a sandbox may read. data is the data directory.

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/ownerless"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // OwnerChanged handles the news that this node has begun to own a session, or has ceased
@@ -102,7 +102,7 @@ func (t *Table) Owns(record driver.Session) error {
 		return nil
 	}
 	if t.awaitsOwner(record) {
-		return errdefs.Wrap(errdefs.SessionMoved, driver.ErrOwnedElsewhere, "session %q waits for a node that has room for it", names.Cut(string(record.ID)))
+		return ownerless.Refuse(record.ID)
 	}
 	ownership := t.owners.Of(record.Owner)
 	if record.Local() && ownership.wasOwnedHere() {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/ownerless"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -153,11 +154,7 @@ func (o *Owners) ownedElsewhere(owner driver.Owner) bool {
 
 // isNobody reports whether a session with this owner is in a cluster, and no node's.
 func (o *Owners) isNobody(owner driver.Owner) bool {
-	if o == nil || owner != (driver.Owner{}) {
-		return false
-	}
-	self, holds := o.Self()
-	return self != owner || !holds
+	return o != nil && ownerless.Is(owner, o)
 }
 
 // isOwnedHere reports whether this node owns a session, with a lease or without, by what

@@ -41,9 +41,9 @@ func mayImport() map[string][]string {
 		"host/throttle":        {"host/fairqueue"},
 		"host/toolfunc":        {"proto/errdefs", "proto/names"},
 		"host/pool":            {"host/breaker", "host/driver", "host/fairqueue", "host/procrecords", "host/stats", "host/throttle", "host/tracing", "internal/checkpoint", "internal/sleep", "proto/errdefs", "proto/names"},
-		"host/session":         {"host/driver", "host/fairqueue", "host/internal/endedstate", "host/internal/jobs", "host/internal/outcome", "host/pool", "internal/checkpoint", "internal/identity", "proto/errdefs", "proto/names"},
+		"host/session":         {"host/driver", "host/fairqueue", "host/internal/endedstate", "host/internal/jobs", "host/internal/outcome", "host/pool", "internal/checkpoint", "internal/identity", "proto/errdefs", "proto/names", "host/internal/ownerless"},
 		"host/balance":         {"host/driver", "proto/errdefs", "proto/names"},
-		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/carry", "host/internal/endedstate", "host/internal/jobs", "host/internal/keptresults", "host/internal/outcome", "host/internal/poolset", "host/internal/sessionmemory", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "internal/checkpoint", "internal/claims", "internal/sessionpage", "internal/toolhints", "proto/errdefs", "proto/names"},
+		"host":                 {"host/balance", "host/breaker", "host/driver", "host/internal/callids", "host/internal/carry", "host/internal/endedstate", "host/internal/jobs", "host/internal/keptresults", "host/internal/outcome", "host/internal/poolset", "host/internal/sessionmemory", "host/internal/toolcatalog", "host/nearest", "host/pool", "host/procrecords", "host/session", "host/stats", "host/toolfunc", "host/tracing", "internal/callread", "internal/checkpoint", "internal/claims", "internal/sessionpage", "internal/toolhints", "proto/errdefs", "proto/names", "host/internal/ownerless"},
 		"host/backups":         {},
 		"host/boltfile":        {},
 		"host/config":          {"host/config/exs", "host/internal/arrival", "host/logcategory", "host/nearest", "host/userfile", "internal/credentials", "proto/errdefs", "proto/names"},
@@ -91,7 +91,7 @@ func mayImport() map[string][]string {
 		"cluster/leader":       {"cluster/fsm", "host/driver", "internal/ruleset", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"cluster/link":         {"host/userfile", "internal/rawtcp", "internal/sleep", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"adapters/exec":        {"adapters/program", "host/driver", "proto/errdefs"},
-		"adapters/python":      {"adapters/program", "adapters/python/venv", "host/driver", "proto/errdefs"},
+		"adapters/python":      {"adapters/program", "adapters/python/venv", "host/driver", "proto/errdefs", "internal/samefile"},
 		"adapters/python/venv": {"adapters/program"},
 
 		"adapters/python/environment": {"internal/envbuilder", "proto/errdefs", "python"},
@@ -119,6 +119,8 @@ func mayImport() map[string][]string {
 		"host/internal/openapi":       {"host/internal/upload", "host/jsontool", "internal/toolhints", "internal/tooltypes"},
 		"host/internal/activity":      {"host", "host/access", "host/rpc", "host/stacks", "host/stats", "host/web", "proto/errdefs", "proto/snakepit/v1"},
 		"internal/sessionpage":        {},
+		"internal/samefile":           {},
+		"host/internal/ownerless":     {"host/driver", "proto/errdefs", "proto/names"},
 		"internal/pixels":             {"proto/values"},
 		"internal/toolhints":          {"host/driver", "proto/values"},
 		"internal/tooltypes":          {},
@@ -156,7 +158,7 @@ func mayImport() map[string][]string {
 		"internal/checkpoint/checkpointtest": {"host/driver", "internal/checkpoint", "proto/errdefs", "proto/names"},
 
 		"python":     {},
-		"host/embed": {"", "internal/checkpoint", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/activity", "host/internal/arrival", "host/internal/carry", "host/internal/datadir", "host/internal/deploy", "host/internal/edge", "host/internal/keptresults", "host/internal/node", "host/internal/oidc", "host/internal/porthandover", "host/internal/probes", "host/internal/socket", "host/internal/upgrade", "host/internal/workerlogs", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/pool", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/bundle", "internal/checkpoint", "internal/clustersecret", "internal/credentials", "internal/importlist", "internal/joining", "internal/memorystore", "internal/otelenv", "internal/putbuffer", "internal/records", "internal/safejson", "internal/sandbox", "internal/tokens", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"host/embed": {"", "internal/checkpoint", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/activity", "host/internal/arrival", "host/internal/carry", "host/internal/datadir", "host/internal/deploy", "host/internal/edge", "host/internal/keptresults", "host/internal/node", "host/internal/oidc", "host/internal/porthandover", "host/internal/probes", "host/internal/socket", "host/internal/upgrade", "host/internal/workerlogs", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/pool", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/bundle", "internal/checkpoint", "internal/clustersecret", "internal/credentials", "internal/importlist", "internal/joining", "internal/memorystore", "internal/otelenv", "internal/putbuffer", "internal/records", "internal/safejson", "internal/sandbox", "internal/tokens", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values", "internal/samefile"},
 
 		"host/internal/filelock":        {"host/discover"},
 		"host/internal/datadir":         {"host/boltfile", "host/discover", "host/internal/filelock", "host/internal/workerlogs", "host/members", "host/userfile", "internal/workerdir", "plugin", "plugin/ledger", "plugin/shim", "proto/errdefs"},
@@ -196,7 +198,7 @@ func mayImport() map[string][]string {
 		"cmd/host/top":                 {"cmd/host/backend", "cmd/host/output", "host"},
 		"cmd/host":                     {"cmd/host/cli"},
 		"cmd/snakepit":                 {"cmd/host/cli"},
-		"cmd/host/cli":                 {"", "adapters/interpreter", "cmd/host/internal/repl", "adapters/python/venv", "cluster/link", "cmd/host/arguments", "cmd/host/backend", "cmd/host/doctor", "cmd/host/flamegraph", "cmd/host/internal/deploying", "cmd/host/internal/headroom", "cmd/host/internal/input", "cmd/host/loadgen", "cmd/host/output", "cmd/host/sdk", "cmd/host/top", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/embed", "host/events", "host/mcpserver", "host/members", "host/nearest", "host/stacks", "host/userfile", "host/web", "internal/buildwatch", "internal/checkpoint", "internal/envbuilder", "internal/gengo", "internal/joining", "internal/rollout", "internal/tokens", "plugin/hardware", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values"},
+		"cmd/host/cli":                 {"", "adapters/interpreter", "cmd/host/internal/repl", "adapters/python/venv", "cluster/link", "cmd/host/arguments", "cmd/host/backend", "cmd/host/doctor", "cmd/host/flamegraph", "cmd/host/internal/deploying", "cmd/host/internal/headroom", "cmd/host/internal/input", "cmd/host/loadgen", "cmd/host/output", "cmd/host/sdk", "cmd/host/top", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/embed", "host/events", "host/mcpserver", "host/members", "host/nearest", "host/stacks", "host/userfile", "host/web", "internal/buildwatch", "internal/checkpoint", "internal/envbuilder", "internal/gengo", "internal/joining", "internal/rollout", "internal/tokens", "plugin/hardware", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values", "internal/samefile"},
 
 		"examples/cluster":      {"", "host/client", "proto/errdefs"},
 		"examples/digits":       {"", "host/embed"},

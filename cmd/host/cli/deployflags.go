@@ -2,12 +2,12 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/samefile"
 )
 
 // checkDeploySet refuses a --set that is meant for the deployed pools, which it wouldn't reach.
@@ -35,7 +35,7 @@ func (p *program) checkDeployConfig(deployed string) error {
 	const advice = "-c only finds the host, and the knobs of pools in %s aren't deployed; " +
 		"to deploy a file, put it at the top of the folder and run `snakepit deploy FOLDER/FILE.yaml`"
 	file := p.opts.config
-	if file == "" || isOneFile(file, deployed) {
+	if file == "" || samefile.Is(file, deployed) {
 		return nil
 	}
 	c, err := p.configuration(file, hostFlags{}) // It may need variables that only the host has.
@@ -58,10 +58,4 @@ func knobsFrom(c *config.Config, kind config.OriginKind, scope config.Scope) (kn
 		}
 	}
 	return knobs
-}
-
-func isOneFile(a, b string) bool {
-	first, errA := os.Stat(a)
-	second, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(first, second)
 }
