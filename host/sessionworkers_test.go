@@ -78,6 +78,26 @@ func TestWorkersOfManySessionsAreStoppedInTurns(t *testing.T) {
 	}
 }
 
+func TestCallsWaitForWorkersThatAreSlowToStop(t *testing.T) {
+	const bound, stopsAtOnce, waiting = 2, 32, 2
+	change := func(c *host.Config, l *hosttest.Launcher) {
+		perSession(c, l)
+		c.Pools[0].SessionWorkers.Max = bound
+		l.OnStop = func(*hosttest.Worker) error { time.Sleep(5 * time.Second); return nil }
+	}
+	inBubble(t, change, func(r *rig) {
+		most := 0
+		for range 300 {
+			r.ranOn(host.Request{})
+			most = max(most, len(r.launcher.Live()))
+		}
+		if most > bound+stopsAtOnce+waiting {
+			r.Errorf("%d workers have lived at once", most)
+		}
+		r.wantLive(waiting)
+	})
+}
+
 func TestSessionHasAWorkerOfItsOwnUntilItEnds(t *testing.T) {
 	inBubble(t, perSession, func(r *rig) {
 		r.ready()

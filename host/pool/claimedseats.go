@@ -34,6 +34,24 @@ func (p *Pool) wantedSeats() int {
 	return max(p.want, min(p.queue.Len(), maxStartsForWaiters))
 }
 
+// awaitsStops reports whether claimed workers that are slow to stop leave no room for a further one. They count
+// against no quota, so without this wait one caller could have any number of processes.
+func (p *Pool) awaitsStops() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	claimed, ending := 0, 0
+	for _, m := range p.members {
+		if m.claim == nil || m.state == WorkerDead {
+			continue
+		}
+		claimed++
+		if m.gone() {
+			ending++
+		}
+	}
+	return ending >= sessionStopsAtOnce && claimed-sessionStopsAtOnce >= p.Config().SessionWorkers.Max
+}
+
 // endClaimed ends the claimed workers that are unused, above MaxMemory, or of another configuration.
 func (rec *reconciler) endClaimed(now time.Time, next *alarm) {
 	if len(rec.claimed) == 0 {

@@ -153,8 +153,10 @@ func (rec *reconciler) reconcile(ctx context.Context, now time.Time) (next alarm
 // that are to replace others don't count.
 func (rec *reconciler) resizeToWanted(ctx context.Context) {
 	surplus := len(rec.seats) - rec.incoming() - rec.pool.wantedSeats()
-	for range -surplus {
-		rec.open(ctx, nil)
+	if surplus < 0 && !rec.pool.awaitsStops() {
+		for range -surplus {
+			rec.open(ctx, nil)
+		}
 	}
 	if surplus > 0 {
 		for _, s := range rec.removalOrder()[:surplus] {

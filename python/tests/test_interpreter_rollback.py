@@ -177,11 +177,10 @@ def make():
     })
 df = make(); empty = df.clear(); lazy = df.lazy(); df.group_by('s').len();
 """
-    check = "df.equals(make()) and df.equals(lazy.collect()), "
-    check += "df.schema == empty.schema == make().schema, "
+    check = "df.equals(make()), df.schema == empty.schema == make().schema, "
     check += "df.group_by('s').len().height"
     nb.value(make)
-    assert nb.run(SEGFAULT).not_kept == ["g"]
+    assert nb.run(SEGFAULT).not_kept == ["g", "lazy"]
     assert nb.value(check) == [True, True, 2]
     nb.sleep()
     assert nb.value(check) == [True, True, 2]

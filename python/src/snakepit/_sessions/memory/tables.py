@@ -28,7 +28,7 @@ def _pickles_like(kind: type, base: type) -> bool:
 
 
 def reduce_frame(frame: Any) -> Any:
-    """Pickles a frame or a series with all its attributes, and with arrays that no other shares.
+    """Pickles a frame or a series so that it shares no array with another.
 
     pandas lets frames share an array until one of them is written to. A pickle would keep the array
     shared, but not the record of that, so a write to one frame would change the other. A slice has
@@ -38,19 +38,9 @@ def reduce_frame(frame: Any) -> Any:
     match reduced:
         case (make, arguments, {"_mgr": arrays} as state, *rest):
             whole = arrays.get_slice(slice(0, None), axis=arrays.ndim - 1)
-            return make, arguments, {**_added_attributes(frame), **state, "_mgr": whole}, *rest
+            return make, arguments, {**state, "_mgr": whole}, *rest
         case _:  # a subclass pickles itself in its own way
             return reduced
-
-
-def _added_attributes(frame: Any) -> dict[str, Any]:
-    """Gives those that pandas leaves out, as after ``frame.name = "sales"``."""
-    kind = type(frame)
-    base = sys.modules["pandas.core.generic"].NDFrame
-    if kind.__getstate__ is not base.__getstate__:  # a subclass may leave them out on purpose
-        return {}
-    own = {"_attrs", *getattr(kind, "_internal_names_set", ())}
-    return {k: v for k, v in vars(frame).items() if k not in own and not hasattr(kind, k)}
 
 
 def _reduce_array(array: Any) -> Any:
