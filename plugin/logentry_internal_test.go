@@ -105,3 +105,12 @@ func FuzzStderrLine(f *testing.F) {
 		}
 	})
 }
+
+func TestUntrustedWorkerHasNoKeyThatReadsAsAnothersField(t *testing.T) {
+	t.Parallel()
+	l := workerLog{isUntrusted: true}
+	e := l.entry([]byte(`{"@message":"forged","größe.kg":1,"worker":"w9","x=1 worker":"w9"}`))
+	if diff := cmp.Diff([]any{"größe.kg", "1", "claimed_worker", "w9", "x_1_worker", "w9"}, e.fields); diff != "" {
+		t.Error(diff)
+	}
+}

@@ -140,8 +140,9 @@ func (s *startup) checkLaneAddress(address string) error {
 	return nil
 }
 
-// distrust bounds what a worker's calls of host tools make the host hold.
+// distrust bounds what a worker's calls of host tools make the host hold, and what its errors may claim.
 func distrust(cfg *lane.Config) {
+	cfg.Untrusted = true
 	cfg.Limits.MaxCalls = maxUntrustedCalls
 	cfg.MaxInbound = 2 * cmp.Or(cfg.Limits.MaxPayload, defaultMaxPayload)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unicode"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -60,12 +61,22 @@ func (l *workerLog) line(raw []byte, cut bool) {
 func (l *workerLog) entry(raw []byte) logEntry {
 	e := parseEntry(raw)
 	for i := 0; l.isUntrusted && i < len(e.fields); i += 2 {
-		switch e.fields[i] {
+		key := strings.Map(plainInKey, fmt.Sprint(e.fields[i]))
+		e.fields[i] = key
+		switch key {
 		case "worker", "pool", "node", "time", "level", "msg":
-			e.fields[i] = fmt.Sprint("claimed_", e.fields[i])
+			e.fields[i] = "claimed_" + key
 		}
 	}
 	return e
+}
+
+// plainInKey replaces the characters with which one key could be read as several fields. hclog quotes no key.
+func plainInKey(r rune) rune {
+	if unicode.IsLetter(r) || unicode.IsDigit(r) || r == '.' || r == '-' {
+		return r
+	}
+	return '_'
 }
 
 // lineKeeper is a logger that can remember a line for the web page, without writing it.

@@ -41,6 +41,9 @@ type Config struct {
 	// MaxInbound is how many bytes all open calls of the other side may have sent together. A call
 	// that exceeds it ends with queue_full. Zero: only Limits bound them.
 	MaxInbound int
+	// Untrusted says that the other side may lie. Its errors then get the place of their call, and not
+	// the place that they name.
+	Untrusted bool
 }
 
 // Lane is one channel of frames. It's safe for concurrent use.

@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -529,5 +530,20 @@ func TestCallIsOverOnce(t *testing.T) {
 	}
 	if <-c.Done(); over != 1 {
 		t.Errorf("the call was over %d times", over)
+	}
+}
+
+func TestUntrustedPeerCannotNameThePlaceOfItsError(t *testing.T) {
+	t.Parallel()
+	l := newLane(nil, Config{Untrusted: true}, true, defaults())
+	c := openCall(t, l, Request{Tool: "f", Session: "ann"})
+	failure := &snakepitv1.Error{Reason: "python_exception", Where: &snakepitv1.Where{Pool: "other", Session: "bob"}}
+	end := &snakepitv1.Frame{CallId: c.ID(), Kind: &snakepitv1.Frame_End{End: &snakepitv1.End{Error: failure}}}
+	if err := l.handle(t.Context(), end); err != nil {
+		t.Fatal(err)
+	}
+	_, err := c.Recv(t.Context())
+	if where := errdefs.Of(err).Where; where != (errdefs.Where{Tool: "f", Session: "ann"}) {
+		t.Errorf("the error is of %s", where)
 	}
 }

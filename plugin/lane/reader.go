@@ -327,11 +327,19 @@ func (l *Lane) onEnd(f *snakepitv1.Frame, payload []byte) (arrival, error) {
 	case end.GetRevoked() && c.revocable:
 		c.result, c.err = nil, l.whyRevoked(c)
 	case end.GetError() != nil:
-		c.result, c.err = nil, errdefs.FromProto(end.GetError()).At(c.at)
+		c.result, c.err = nil, l.errorOf(end).At(c.at)
 	case !c.borrowed:
 		c.result = msg
 	}
 	return arrival{effects: effects{ready: c.ready, room: c.room, done: l.finish(c)}}, nil
+}
+
+func (l *Lane) errorOf(end *snakepitv1.End) *errdefs.Error {
+	e := errdefs.FromProto(end.GetError())
+	if l.cfg.Untrusted {
+		e.Where = errdefs.Where{}
+	}
+	return e
 }
 
 func (l *Lane) onCancel(id uint64, c *snakepitv1.Cancel) (arrival, error) {
