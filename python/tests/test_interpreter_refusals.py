@@ -41,6 +41,7 @@ def test_error_of_a_path_outside_is_explained(nb, tmp_path):
         "import os; open(os.path.abspath('missing.csv'))",
         "import tempfile; open(tempfile.gettempdir() + '/missing.csv')",
         "import socket; a, b = socket.socketpair(); a.settimeout(0.001); a.makefile().read()",
+        "import os; open(os.path.dirname(os.__file__) + '/missing.csv')",
         "raise OSError(2, 'own', 7)",
     ],
 )

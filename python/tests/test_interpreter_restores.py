@@ -271,12 +271,12 @@ def test_lazy_frames_of_polars_are_kept_or_named_after_its_threads_have_run():
     with notebook() as nb:
         nb.value("""import polars as pl
 df = pl.DataFrame({'a': [1, 2]}); df.group_by('a').len(); df.write_csv('q.csv')
-scan = pl.scan_csv('q.csv').filter(pl.col('a').is_in([2])); small = df.lazy().join(scan, on='a')
-chunks = pl.concat([df, df], rechunk=False).lazy()
-large = pl.select(pl.int_range(3_000_000)).lazy()""")
-        assert nb.run(SEGFAULT).not_kept == ["chunks", "large"]
+scan = pl.scan_csv('q.csv').filter(pl.col('a').is_in([2])); both = scan.join(scan, on='a')
+held = df.lazy(); mixed = held.join(scan, on='a')
+chunks = pl.concat([df, df], rechunk=False).lazy().join(scan, on='a')""")
+        assert nb.run(SEGFAULT).not_kept == ["held", "mixed", "chunks"]
         nb.sleep()
-        assert nb.value("scan.collect().item(), small.collect().item()") == [2, 2]
+        assert nb.value("scan.collect().item(), both.collect().item()") == [2, 2]
 
 
 def test_attributes_that_a_cell_has_set_on_frames_are_kept():

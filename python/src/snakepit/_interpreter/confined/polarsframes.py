@@ -16,10 +16,8 @@ from typing_extensions import override
 from snakepit._interpreter.confined import stalls
 
 _ROWS: Final = 1 << 16
-# Each lazy frame has a copy of the frames that it's over, in the checkpoint and after a restore.
-_MAX_PLAN: Final = 16 << 20
-
-_refused: Final[dict[int, tuple[object, str]]] = {}  # it keeps each plan alive, and so its id
+_HOLDS_DATA: Final = "it's over data in memory; keep the frame itself, and call lazy() on that"
+_PATIENCE: Final = 30  # in looks of stalls
 
 
 def reduce(value: Any) -> tuple[Any, ...] | None:
@@ -41,19 +39,24 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
 
 
 def _reduce_plan(plan: Any) -> tuple[Any, ...]:
-    """Takes the way of polars, which waits for its threads if a frame inside has several chunks."""
-    if id(plan) in _refused:
-        raise pickle.PicklingError(_refused[id(plan)][1])
-    reduced: tuple[Any, ...] | None = stalls.call(lambda: plan.__reduce_ex__(5))
+    """Takes the way of polars, which is slow for a frame inside, or waits for threads."""
+    if _is_seen_to_hold_a_frame(plan):
+        raise pickle.PicklingError(_HOLDS_DATA)
+    reduced: tuple[Any, ...] | None = stalls.call(lambda: plan.__reduce_ex__(5), _PATIENCE)
     state = reduced[2] if reduced is not None and isinstance(reduced[2], bytes) else b""
-    if reduced is None or len(state) > _MAX_PLAN:
-        reason = "it holds a large frame, or one of several chunks; keep that frame instead"
-    elif b"cloudpickle" in state:  # polars pickles a function with a copy of its globals
-        reason = "its Python function wouldn't see the session's variables"
-    else:
-        return reduced
-    _refused[id(plan)] = plan, reason
-    raise pickle.PicklingError(reason)
+    if reduced is None or b"DataFrameScan" in state:
+        raise pickle.PicklingError(_HOLDS_DATA)
+    if b"cloudpickle" in state:  # polars pickles a function with a copy of its globals
+        raise pickle.PicklingError("its Python function wouldn't see the session's variables")
+    return reduced
+
+
+def _is_seen_to_hold_a_frame(plan: Any) -> bool:
+    """Spares the pickle where it can. explain waits for threads if it must read a CSV file."""
+    try:
+        return "DF [" in (stalls.call(lambda: plan.explain(optimized=False), looks=1) or "")
+    except Exception:  # noqa: BLE001  it's an expression, or its file is missing
+        return False
 
 
 class _Slice:

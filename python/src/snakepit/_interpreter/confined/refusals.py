@@ -102,7 +102,18 @@ def _explain(failure: BaseException) -> str | None:
     for end, note in _OF_MODULES.items():
         if files and files[-1].endswith(end):
             return note
-    return _OUTSIDE if failure.errno in _OF_PATHS and _is_outside(failure.filename) else None
+    if failure.errno not in _OF_PATHS or not _is_outside(failure.filename):
+        return None
+    is_only_missing = failure.errno == errno.ENOENT and _can_list(Path(failure.filename).parent)
+    return None if is_only_missing else _OUTSIDE
+
+
+def _can_list(folder: Path) -> bool:
+    try:
+        os.scandir(folder).close()
+    except OSError:
+        return False
+    return True
 
 
 def _is_outside(name: object) -> bool:

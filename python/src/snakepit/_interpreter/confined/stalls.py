@@ -12,16 +12,15 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_INTERVAL: Final = 0.03
-# Looks are counted instead of seconds, since a busy machine delays the looking thread too.
-_IDLE_LOOKS: Final = 10
+_INTERVAL: Final = 0.01
 # A thread that waits for a pool of threads uses less CPU time between two looks; in seconds.
-_IDLE: Final = 0.001
+_IDLE: Final = 0.0005
 
 
-def call(function: Callable[[], T]) -> T | None:
-    """Gives the function's result, or None if it stops using the CPU.
+def call(function: Callable[[], T], looks: int) -> T | None:
+    """Gives the function's result, or None if it's idle at so many looks in a row.
 
+    Looks are counted instead of seconds, since a busy machine delays the looking thread too.
     The thread of such a call stays behind, so this is for processes that end soon.
     """
     future: Future[T] = Future()
@@ -30,7 +29,7 @@ def call(function: Callable[[], T]) -> T | None:
     while not wait([future], _INTERVAL).done:
         before, used = used, _time_of_other_threads()
         idle_looks = idle_looks + 1 if used - before < _IDLE else 0
-        if idle_looks == _IDLE_LOOKS:
+        if idle_looks == looks:
             return None
     return future.result()
 

@@ -33,13 +33,23 @@ def reduce(value: Any) -> Any:
 def _reduce_frame(frame: Any) -> Any:
     reduced = tables.reduce_frame(frame)
     match reduced:
-        case (_, _, {"_mgr": manager}, *_):
+        case (make, arguments, {"_mgr": manager} as state, *rest):
             blocks = manager.blocks
+            reduced = make, arguments, {**_added_attributes(frame), **state}, *rest
         case _:  # a subclass pickles itself in its own way
             blocks = frame._mgr.blocks  # noqa: SLF001
     for block in blocks:
         _set_apart(block.values)
     return reduced
+
+
+def _added_attributes(frame: Any) -> dict[str, Any]:
+    """Gives those that pandas leaves out, as after ``frame.name = "sales"``."""
+    kind = type(frame)
+    if kind.__getstate__ is not _class("pandas.core.generic", "NDFrame").__getstate__:
+        return {}  # a subclass may leave them out on purpose
+    own = {"_attrs", *getattr(kind, "_internal_names_set", ())}
+    return {k: v for k, v in vars(frame).items() if k not in own and not hasattr(kind, k)}
 
 
 def _set_apart(values: object) -> None:
