@@ -32,7 +32,7 @@ func TestGoPackageUsesEveryToolOfTheInterpreter(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	c := dial(t, newPlace(t).serve(t, interpreter.Adapter, "--set", "host_tools=seen", "--set", "adapter_args.preload="))
-	py := interpreter.New(c, snakepit.Session("ann"))
+	py := interpreter.New(c, snakepit.Session("ann"), snakepit.Strict())
 	seen := make(chan struct{})
 	for _, name := range []string{"seen", "secret"} {
 		if err := snakepit.Handle(ctx, c, name, func(context.Context, struct{}) (int, error) { <-seen; return 7, nil }); err != nil {
@@ -87,9 +87,12 @@ func TestReplRunsAPipeAndATerminal(t *testing.T) {
 	p := newPlace(t)
 	args := []string{"repl", "--set", "python=" + program.Python(t), "--set", "adapter_args.preload="}
 	script := "x = 6\nfor i in range(2):\n    print(i)\n\n    x += i\nimport os; x = 0; os._exit(1)\nx * 6\n1 / 0\n" +
-		"from PIL import Image\nhost.price() + host.tax()\nImage.new('RGB', (3, 2))\n"
+		"from PIL import Image\nhost.price() + host.tax()\nImage.new('RGB', (3, 2))\nimport sys; sys.exit()\nprint('too late')\n"
 	out := p.runWithInput(t, script, append(args, "--host-tool", "price=7", "--host-tool", "tax=2")...)
-	if out.code != 0 || !strings.HasPrefix(out.stdout, "0\n1\n42\n9\n") || !strings.Contains(out.stderr, "Crash") || !strings.Contains(out.stderr, "ZeroDivisionError") {
+	if out.code != 1 || strings.Contains(out.stdout, "too late") || !strings.Contains(out.stderr, "2 of the cells") {
+		t.Errorf("%+v", out)
+	}
+	if !strings.HasPrefix(out.stdout, "0\n1\n42\n9\n") || !strings.Contains(out.stderr, "Crash") || !strings.Contains(out.stderr, "ZeroDivisionError") {
 		t.Errorf("%+v", out)
 	}
 	wantPicture(t, filepath.Join(p.dir, "image-1.png"))

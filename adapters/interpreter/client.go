@@ -61,7 +61,8 @@ func (c *Client) PutFile(ctx context.Context, name string, content []byte, optio
 	return c.sp.Call(ctx, "put_file", map[string]any{"name": name, "content": content}, nil, c.with(options)...)
 }
 
-// File reads a file of the session's folder.
+// File reads a file of the session's folder. If calls were lost and no cell's result has said so, the first call of
+// File, Files or Variables fails with conflict, and the next one gives what the session has now.
 func (c *Client) File(ctx context.Context, name string, options ...snakepit.CallOption) ([]byte, error) {
 	file, err := snakepit.Call[values.File](ctx, c.sp, "get_file", map[string]any{"name": name}, c.with(options)...)
 	return file.Content, err
@@ -83,5 +84,9 @@ func (c *Client) Reset(ctx context.Context, options ...snakepit.CallOption) erro
 }
 
 func (c *Client) with(options []snakepit.CallOption) []snakepit.CallOption {
-	return slices.Concat(c.options, options)
+	return slices.Concat(c.options, options, []snakepit.CallOption{withOwnRules})
 }
+
+// withOwnRules undoes [snakepit.Complete] and [snakepit.Strict]. They are for a caller's own types: a chunk has few
+// of the fields of a [Result], and a cell may have no value.
+func withOwnRules(o *snakepit.CallOptions) { o.Rules = values.Rules{} }

@@ -136,7 +136,7 @@ func mayImport() map[string][]string {
 		"internal/rollout":            {"internal/records", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"host/internal/deploy":        {"cluster", "cluster/fsm", "host/pool", "internal/bundle", "internal/records", "internal/rollout", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"adapters/interpreter":        {"", "proto/errdefs", "proto/values"},
-		"cmd/host/internal/repl":      {"adapters/interpreter", "cmd/host/internal/input", "cmd/host/output", "proto/errdefs", "proto/values"},
+		"cmd/host/internal/repl":      {"adapters/interpreter", "cmd/host/internal/input", "cmd/host/output", "proto/errdefs", "proto/values", "proto/names"},
 		"cmd/host/internal/input":     {"proto/errdefs"},
 		"cmd/host/internal/headroom":  {},
 		"cmd/host/internal/deploying": {"cmd/host/output", "internal/bundle", "internal/bundle/packing", "internal/rollout", "proto/errdefs", "proto/snakepit/v1"},
@@ -161,7 +161,7 @@ func mayImport() map[string][]string {
 		"host/embed": {"", "internal/checkpoint", "adapters/exec", "adapters/python", "adapters/python/environment", "adapters/python/venv", "cluster", "cluster/link", "host", "host/access", "host/backups", "host/config", "host/crashes", "host/discover", "host/driver", "host/events", "host/httpapi", "host/inprocess", "host/internal/activity", "host/internal/arrival", "host/internal/carry", "host/internal/datadir", "host/internal/deploy", "host/internal/edge", "host/internal/keptresults", "host/internal/node", "host/internal/oidc", "host/internal/porthandover", "host/internal/probes", "host/internal/socket", "host/internal/upgrade", "host/internal/workerlogs", "host/logging", "host/mcpserver", "host/members", "host/nearest", "host/page", "host/pool", "host/rpc", "host/telemetry", "host/userfile", "host/watch", "host/web", "internal/buildwatch", "internal/bundle", "internal/checkpoint", "internal/clustersecret", "internal/credentials", "internal/importlist", "internal/joining", "internal/memorystore", "internal/otelenv", "internal/putbuffer", "internal/records", "internal/safejson", "internal/sandbox", "internal/tokens", "plugin", "plugin/arena", "plugin/ledger", "plugin/proc", "proto/errdefs", "proto/names", "proto/snakepit/v1", "proto/values", "internal/samefile"},
 
 		"host/internal/filelock":        {"host/discover"},
-		"host/internal/datadir":         {"host/boltfile", "host/discover", "host/internal/filelock", "host/internal/workerlogs", "host/members", "host/userfile", "internal/workerdir", "plugin", "plugin/ledger", "plugin/shim", "proto/errdefs"},
+		"host/internal/datadir":         {"host/boltfile", "host/discover", "host/internal/filelock", "host/internal/workerlogs", "host/members", "host/userfile", "internal/workerdir", "plugin", "plugin/ledger", "plugin/proc", "plugin/shim", "proto/errdefs"},
 		"host/internal/probes":          {"host/web", "proto/errdefs"},
 		"internal/tokens":               {"host/access", "internal/records", "internal/sleep", "proto/errdefs", "proto/names", "proto/snakepit/v1"},
 		"internal/safejson":             {"proto/names"},

@@ -12,6 +12,8 @@ from test_memory_worker import Host
 from worker_host import WorkerProcess
 
 SEGFAULT = "import ctypes; ctypes.string_at(0)"
+# The level that refuses the most. It has no pid namespace, so a cell's pids are the machine's.
+LANDLOCK = {"namespaces": "off"}
 
 
 class Notebook(Host):

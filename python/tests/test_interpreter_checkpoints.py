@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from interpreter_host import SEGFAULT, notebook
+from interpreter_host import LANDLOCK, SEGFAULT, notebook
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
 
@@ -63,7 +63,7 @@ first = [1]
 
 @pytest.fixture(scope="module")
 def shared():
-    with notebook() as made:
+    with notebook(LANDLOCK) as made:
         made.tools["search"] = lambda q: [q]
         yield made
 
@@ -78,7 +78,7 @@ def test_session_wakes_in_another_worker_with_all_it_had(nb):
     nb.call("put_file", name="lib/mine.py", text="n = 4")
     nb.value(DEFINITIONS + "import os, sys; sys.path.append('lib'); import mine; os.chdir('lib')")
     nb.save()
-    with notebook() as other:
+    with notebook(LANDLOCK) as other:
         other.chunks, other.checkpoint, other.tools = nb.chunks, nb.checkpoint, nb.tools
         result = other.run(USES)
         assert (result.data, result.state, result.not_kept, result.files) == (
@@ -170,7 +170,7 @@ def test_lost_calls_show_in_the_next_result_also_after_a_further_sleep(nb):
     nb.value("x = 2; open('later', 'w').close()")
     nb.lost_calls = 1
     nb.load()
-    assert nb.call("list_files") == []
+    assert nb.refusal("list_files").reason == "conflict"
     nb.sleep()
     result = nb.run("x")
     assert (result.data, result.state, result.lost_calls) == (1, "lost", 1)

@@ -44,6 +44,12 @@ def nb():
         ("%%timeit -n1 k = 1\nk + 1", "per loop", None),
         ("%%writefile a.txt\nit's", "", None),
         ("%%sh\nx=1\necho $x", "1\n", None),
+        ("%%bash -s 5 'a b'\necho $2 $1", "a b 5\n", None),
+        ("%%bash --no-raise-error\necho 1; exit 3", "1\n", None),
+        ("%time 1;", "Wall time", None),
+        ("import os\nwas = os.getcwd()\n%cd -q ..\n%cd -\nos.getcwd() == was", "", True),
+        ("%load_ext autoreload\n%autoreload 2", "importlib.reload", None),
+        ("display(1, display_id=True).update(2)", "1\n2\n", None),
         ("import json\njson.dumps?", "Signature: dumps(obj", None),
         ("import json\n??json.dumps", "def dumps(", None),
         ("  x = 1\n  if x:\n    x = 3\n  x", "", 3),
@@ -61,6 +67,47 @@ def test_lines_of_ipython_work(nb, code, output, data):
     result = nb.run(code)
     assert (result.error, result.data) == (None, data)
     assert output in result.stdout + result.stderr
+
+
+def test_options_of_a_cell_magic_are_obeyed_or_refused(nb):
+    stopped = nb.run("%%bash -e\nfalse\necho on")
+    assert (stopped.stdout, stopped.error["type"]) == ("", "CalledProcessError")
+    assert nb.run("%%sh --out o --err e\necho 1; echo 2 >&2").stdout == ""
+    nb.value("%%writefile 'two words'\na")
+    nb.value("%%writefile --append 'two words'\nb")
+    assert nb.value("o, e, open('two words').read()") == ["1\n", "2\n", "a\nb\n"]
+    for line in ("%%bash --bg", "%%time x = 1", "%%writefile -x f", "%%writefile"):
+        assert nb.run(f"{line}\npass").error["type"] == "UsageError"
+
+
+def test_pandas_shows_the_columns_that_it_shows_in_a_notebook(nb):
+    shown = nb.run("import pandas\npandas.DataFrame({f'column_{i}': [i] for i in range(20)})").value
+    assert all(f"column_{i}" in shown for i in range(20))
+
+
+def test_picture_of_a_mime_bundle_is_shown(nb):
+    result = nb.run("""class Chart:
+    def _repr_mimebundle_(self, include=None, exclude=None): return {'image/png': b'\\x89PNG'}, {}
+class Widget:
+    def _repr_mimebundle_(self, **options): raise ImportError
+display(Chart(), Widget())""")
+    assert (len(result.images), result.error, "Widget" in result.stdout) == (1, None, True)
+
+
+def test_each_listed_name_gives_its_file_and_no_folder_becomes_a_file(nb):
+    (listed,) = nb.run("open(b'caf\\xe9', 'w').write('latin');").files
+    assert nb.call("get_file", name=listed["name"])["content"] == b"latin"
+    assert nb.refusal("put_file", name="folder/", text="").reason == "invalid_arguments"
+
+
+def test_console_that_streams_is_told_what_its_chunks_lack(nb):
+    def notes(size):
+        number = nb.start("run", {"stream": True}, code=f"print('x' * {size})", console=True)
+        return nb.result(number)["notes"]
+
+    assert notes(100_000) == []
+    (note,) = notes(9 << 20)
+    assert "aren't streamed" in note
 
 
 def test_settings_in_context_variables_outlast_a_cell_that_awaits(nb):

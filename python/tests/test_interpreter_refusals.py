@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from interpreter_host import notebook
+from interpreter_host import LANDLOCK, notebook
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a sandbox")
 
@@ -17,7 +17,7 @@ def nb(request):
 
 @pytest.fixture(scope="module")
 def landlocked():
-    with notebook({"namespaces": "off"}) as made:
+    with notebook(LANDLOCK) as made:
         yield made
 
 
@@ -77,3 +77,9 @@ def test_watched_functions_are_kept_as_those_of_their_module(landlocked):
     landlocked.value("import os; from os import chmod, utime")
     landlocked.sleep()
     assert landlocked.value("chmod is os.chmod and utime in os.supports_fd")
+
+
+def test_restore_of_files_is_no_ignored_change_of_a_cell(landlocked):
+    (landlocked.files / "kept").touch(0o700)
+    landlocked.sleep()
+    assert not [note for note in landlocked.run("1").notes if "ignores" in note]

@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from copied_code import BUILT, ENUMS, TRUE_OF_BUILT, TRUE_OF_ENUMS
-from interpreter_host import SEGFAULT, notebook
+from interpreter_host import LANDLOCK, SEGFAULT, notebook
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
 
@@ -208,7 +208,7 @@ bad = [Bad()]; numbers = (n for n in [1])
 
 @pytest.fixture(scope="module", params=["", DAMAGED], ids=["whole", "salvaged"])
 def woken(request):
-    with notebook() as first, notebook() as second:
+    with notebook(LANDLOCK) as first, notebook(LANDLOCK) as second:
         for code in (*(before for before, _ in CASES.values()), request.param):
             first.value(code)
         first.save()
@@ -232,7 +232,7 @@ def test_notes_tell_what_has_changed_and_why(woken):
 
 
 def test_frames_share_nothing_after_restores():
-    with notebook() as nb:
+    with notebook(LANDLOCK) as nb:
         nb.value("""import numpy as np, pandas as pd
 b = np.arange(3.0); v = b[1:]; s = pd.Series(['a', None, None, None]); size = len(set(s))
 m = np.memmap('m', 'f8', 'w+', shape=3); m[:] = b
@@ -248,17 +248,35 @@ before = repr([columns, tails])""")
         assert nb.value("len(set(s)) == size")
 
 
-def test_each_checkpoint_has_the_writes_to_a_mapped_file():
-    with notebook() as nb:
+@pytest.mark.parametrize("namespaces", ["auto", "off"])
+def test_each_checkpoint_has_large_files_and_the_writes_to_a_mapped_one(namespaces):
+    with notebook({"namespaces": namespaces}) as nb:
+        nb.value("open('large', 'wb').write(bytes(9 << 20))")
+        nb.save()
         nb.value("import numpy as np; m = np.memmap('m', mode='w+', shape=9 << 20); m[0] = 1")
         nb.save()
         nb.value("m[0] = 2")
         nb.sleep()
-        assert nb.value("int(m[0])") == 2
+        assert nb.value("int(m[0]), len(open('large', 'rb').read())") == [2, 9 << 20]
+
+
+def test_own_module_that_runs_again_in_a_restore_overwrites_no_file():
+    job = "import os; open('out', 'w').write('raw'); open('new', 'w')\n"
+    job += "os.path.exists('in') and os.remove('in')"
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="job.py", text=job)
+        nb.value("import job, os; os.remove('new')")
+        for name in ("in", "out"):
+            nb.call("put_file", name=name, text="cleaned")
+        nb.sleep()
+        result = nb.run("open('in').read(), open('out').read()")
+        assert (result.data, result.files) == (["cleaned", "cleaned"], [])
+        assert any("have run again, as their files are now: job." in note for note in result.notes)
+        assert "That import has made, changed or removed these files: 'new'." in result.notes
 
 
 def test_expression_of_polars_with_a_cells_function_is_named():
-    with notebook() as nb:
+    with notebook(LANDLOCK) as nb:
         nb.value("""import polars as pl
 rate = 2; plain = pl.col('a') * 2
 own = pl.col('a').map_elements(lambda a: a * rate, return_dtype=pl.Int64)""")
@@ -268,7 +286,7 @@ own = pl.col('a').map_elements(lambda a: a * rate, return_dtype=pl.Int64)""")
 
 
 def test_lazy_frames_of_polars_are_kept_or_named_after_its_threads_have_run():
-    with notebook() as nb:
+    with notebook(LANDLOCK) as nb:
         nb.value("""import polars as pl
 df = pl.DataFrame({'a': [1, 2]}); df.group_by('a').len(); df.write_csv('q.csv')
 scan = pl.scan_csv('q.csv').filter(pl.col('a').is_in([2])); both = scan.join(scan, on='a')
@@ -280,7 +298,7 @@ chunks = pl.concat([df, df], rechunk=False).lazy().join(scan, on='a')""")
 
 
 def test_attributes_that_a_cell_has_set_on_frames_are_kept():
-    with notebook() as nb:
+    with notebook(LANDLOCK) as nb:
         nb.value("""import pandas as pd
 df = pd.DataFrame({'a': ['x']}); df.name = 'sales'; df._origin = [1]; df.attrs['unit'] = 'kg'
 s = df['a']; s.str.upper(); s.of = df; df.plot""")

@@ -176,6 +176,42 @@ def test_lost_calls_are_told_once(nb):
     assert [*told, nb.run("x").lost_calls] == [1, 2, 2, 1]
 
 
+def lose_a_call(nb):
+    nb.state.clear()
+    nb.call("put_file", name="f", text="old")
+    nb.save()
+    nb.call("put_file", name="f", text="new")
+    nb.lost_calls = 1
+    nb.load()
+
+
+@pytest.mark.parametrize("files", [False, True])
+def test_reset_forgets_a_loss_only_with_the_files(nb, files):
+    lose_a_call(nb)
+    nb.call("reset", files=files)
+    result = nb.run("1")
+    assert (result.state, result.lost_calls) == (("kept", 0) if files else ("lost", 1))
+
+
+@pytest.mark.parametrize(
+    ("tool", "arguments"), [("get_file", {"name": "f"}), ("list_files", {}), ("variables", {})]
+)
+def test_reader_is_told_of_each_loss_once(nb, tool, arguments):
+    for _ in range(2):
+        lose_a_call(nb)
+        refusal = nb.refusal(tool, **arguments)
+        assert (refusal.reason, "is missing" in refusal.message) == ("conflict", True)
+        nb.sleep()
+        assert nb.call("get_file", name="f")["content"] == b"old"
+    assert nb.run("1").state == "lost"
+
+
+def test_file_without_a_session_is_refused():
+    with notebook() as nb:
+        number = nb.start("put_file", {"session": ""}, name="f", text="")
+        assert nb.end(number).error.hint == notes.NAME_A_SESSION
+
+
 def test_cells_are_numbered_and_the_first_explains_a_missing_name(nb):
     assert [nb.run(code).cell for code in ("1", SEGFAULT, "1")] == [2, 3, 3]
     assert nb.run("y").notes == []

@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/internal/input"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -32,9 +33,11 @@ type REPL struct {
 
 	keyboard *keyboard // nil: In is no terminal
 	midLine  bool      // the output doesn't end with a line's end
+	failed   int       // how many cells have ended with an error
+	exit     *string   // the argument of sys.exit; nil: no cell has called that
 }
 
-// Run returns at the input's end, at a cell that is exit or quit, or when ctx ends.
+// Run returns at the input's end, at exit, quit or sys.exit, or when ctx ends.
 func (r *REPL) Run(ctx context.Context) error {
 	in, isFile := r.In.(*os.File)
 	if !isFile || !output.IsTerminal(in) || !output.IsTerminal(r.Out) {
@@ -71,7 +74,7 @@ func (r *REPL) loop(ctx context.Context, next func() (string, error)) error {
 		code, err := input.Read(ctx, next)
 		word := strings.TrimSpace(code)
 		if errors.Is(err, io.EOF) || slices.Contains([]string{"exit", "quit", "exit()", "quit()"}, word) {
-			return nil
+			return r.outcome()
 		}
 		if err == nil && word != "" {
 			err = r.run(ctx, code)
@@ -79,6 +82,36 @@ func (r *REPL) loop(ctx context.Context, next func() (string, error)) error {
 		if err != nil {
 			return err
 		}
+		if r.exit != nil {
+			return r.outcome()
+		}
+	}
+}
+
+// outcome fails after sys.exit with a status, and if a cell from a pipe has failed.
+func (r *REPL) outcome() error {
+	if r.exit != nil && !isCleanExit(*r.exit) {
+		return errdefs.New(errdefs.PythonException, "a cell has called sys.exit(%s)", names.Cut(*r.exit))
+	}
+	if r.keyboard == nil && r.failed > 0 {
+		return errdefs.New(errdefs.PythonException, "%d of the cells have ended with an error", r.failed)
+	}
+	return nil
+}
+
+func isCleanExit(status string) bool {
+	return slices.Contains([]string{"", "0", "None", "False"}, status)
+}
+
+// count notes how a cell has ended. An exit isn't shown as an error, since outcome tells of it.
+func (r *REPL) count(result *interpreter.Result) {
+	switch e := result.Error; {
+	case e == nil:
+	case e.Type == "SystemExit":
+		r.exit = &e.Message
+		result.Error = nil
+	default:
+		r.failed++
 	}
 }
 
@@ -110,6 +143,7 @@ func (r *REPL) follow(ctx context.Context, code string) error {
 		if err == nil {
 			err = values.Decode(raw, &chunk)
 		}
+		r.count(&chunk)
 		switch isResult := chunk.State != ""; {
 		case err != nil:
 		case r.JSON && isResult:

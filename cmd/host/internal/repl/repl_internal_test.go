@@ -63,3 +63,42 @@ func TestKeyboardGivesWhatWasTypedOrPasted(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestKeyboardChangesNoLineInSilence(t *testing.T) {
+	t.Parallel()
+	long := "n=" + strings.Repeat("1é+", 2000) + "0"
+	for name, c := range map[string]struct {
+		typed, says string
+		want        []string
+	}{
+		"a long line":               {typed: long + "\r", want: []string{long}},
+		"the replacement character": {typed: "'\uFFFD' in s\r\n1\r", says: "'\uFFFD' in s", want: []string{"'\uFFFD' in s", "1"}},
+		"a tab in a text":           {typed: "s.split('\t')\r", want: []string{"s.split('\t')"}},
+		"Latin-1":                   {typed: "'caf\xe9'\r1\r", says: "isn't UTF-8", want: []string{"1"}},
+		"Ctrl-D in a block":         {typed: "if x:\r  f()\r\x04", says: "hasn't run"},
+		"the rest of a block": {
+			typed: "if x:\r  a()\r\r  b()\r  c()\rd()\r  e()\r", says: "IndentationError", want: []string{"if x:\n  a()", "d()", "e()"},
+		},
+	} {
+		var screen strings.Builder
+		k := newKeyboard(&screen)
+		k.listen(strings.NewReader(c.typed))
+		if got := allCells(t, k.cell); !slices.Equal(got, c.want) || !strings.Contains(screen.String(), c.says) {
+			t.Errorf("%s: got %.200q, and the screen has %.200q", name, got, screen.String())
+		}
+	}
+}
+
+func TestCtrlCDropsTheLinesThatWereTypedAhead(t *testing.T) {
+	t.Parallel()
+	k := newKeyboard(io.Discard)
+	k.keys <- []byte("slow()\rahead()\r")
+	if cell, err := k.cell(); cell != "slow()" {
+		t.Fatal(cell, err)
+	}
+	k.interrupt.Store(new(func() {}))
+	k.listen(io.MultiReader(strings.NewReader("more()\r"), strings.NewReader(ctrlC), strings.NewReader("after()\r")))
+	if got := allCells(t, k.cell); !slices.Equal(got, []string{"after()"}) {
+		t.Errorf("got %q", got)
+	}
+}

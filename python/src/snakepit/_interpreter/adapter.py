@@ -17,7 +17,7 @@ from snakepit._api.file import File
 from snakepit._api.tool import tool
 from snakepit._calls.call import Call
 from snakepit._calls.memories import running_call
-from snakepit._interpreter import launch, messages, output
+from snakepit._interpreter import launch, messages, notes, output
 from snakepit._interpreter.results import FileEntry, Result, Variable
 from snakepit._interpreter.session import Session
 from snakepit._sessions.memory.keeper import Keeper
@@ -80,7 +80,8 @@ class Interpreter(Adapter, Keeper):
             code: the cell's source.
             timeout: after so many seconds the cell is stopped and undone. It's stopped before the
                 call's deadline in any case.
-            console: for a prompt that sends single lines. Figures stay open until plt.show().
+            console: for a prompt that sends single lines. Figures stay open until plt.show(), and
+                each sys.exit() is an error, at which the prompt can end.
         """
         # The SDK sends an encoded result as it is, and takes the schema from the annotation.
         return cast("Result", self._session.run(self._call(), code, timeout, console=console))
@@ -108,7 +109,11 @@ class Interpreter(Adapter, Keeper):
             raise errors.InvalidArgumentsError("give one of text, base64 and content", hint=hint)
         given = _decoded(base64 or "") or text or content or b""
         data = given.encode() if isinstance(given, str) else given
-        self._session.ask(self._call(), messages.PutFile(name, data), messages.Done)
+        call = self._call()
+        if not call.request.session:
+            text = "the call names no session, so no cell could read the file"
+            raise errors.InvalidArgumentsError(text, hint=notes.NAME_A_SESSION)
+        self._session.ask(call, messages.PutFile(name, data), messages.Done)
         return FileEntry(name, len(data))
 
     @tool(cancel="cooperative", idempotent=True, read_only=True, title="Read a file")
@@ -142,7 +147,7 @@ class Interpreter(Adapter, Keeper):
             files: also remove the session's files.
         """
         call = self._call()
-        self._session.reset(call)
+        self._session.reset(call, keeps_files=not files)
         if files:
             self._session.ask(call, messages.RemoveFiles(), messages.Done)
 

@@ -54,9 +54,12 @@ class CellRun:
         self._images: list[File] = []
         self._left_out: dict[str, None] = {}
         self._texts = ["", ""]
+        self._has_cut_text = False
+        self._is_console = False
 
     def request(self, code: str, *, console: bool) -> messages.Run:
         """Makes the request for the kernel."""
+        self._is_console = console
         return messages.Run(code, self._outputs[0].limit, self._call.link.tables, console)
 
     def follow(self, exchange: Exchange) -> None:
@@ -86,8 +89,7 @@ class CellRun:
         chunks = [chunk for output in self._outputs for chunk in self._chunks_of(output)]
         self._texts = [output.text() for output in self._outputs]
         for output in self._outputs:
-            if output.left_out():
-                self._left_out[f"{output.left_out()} bytes of {output.name} are left out."] = None
+            self._note_gaps(output)
             output.clear()
         return chunks
 
@@ -116,9 +118,18 @@ class CellRun:
             not_kept=news.not_kept,
             lost_calls=news.lost_calls,
             previous_rolled_back=news.previous_rolled_back,
-            truncated=bool(left_out),
+            truncated=bool(left_out) or self._has_cut_text,
             notes=[*self._notes(news), *self._ended.notes, *left_out],
         )
+
+    def _note_gaps(self, output: Output) -> None:
+        is_streamed = self._call.request.stream
+        self._has_cut_text |= output.left_out() > 0
+        if output.left_out() and not (is_streamed and self._is_console):  # it shows the chunks
+            self._left_out[f"{output.left_out()} bytes of {output.name} are left out."] = None
+        if is_streamed and output.not_streamed():
+            text = f"The last {output.not_streamed()} bytes of {output.name} aren't streamed"
+            self._left_out[f"{text}; sandbox_output sets that limit."] = None
 
     def _start_clock(self) -> None:
         now = time.monotonic()
@@ -131,7 +142,10 @@ class CellRun:
     def _why_overdue(self) -> str:
         if self._seconds == self._timeout:
             return f"the cell was stopped at its timeout of {self._seconds:g} s"
-        return f"the cell was stopped after {self._seconds:.1f} s, just before the call's deadline"
+        return (
+            f"the cell was stopped after {self._seconds:.1f} s, just before the call's deadline; "
+            "for a later one, give the call a timeout of its own, or raise call_timeout"
+        )
 
     def _serve(self, exchange: Exchange) -> messages.Ended:
         while True:

@@ -56,9 +56,14 @@ class News(msgspec.Struct):
     """The sum of lost_calls in the session's earlier results."""
     has_lost_background: bool = False
     """A death between two cells has undone what threads and signal handlers did meanwhile."""
+    has_warned_reader: bool = False
+    """A tool that only reads has failed once because of the loss."""
 
     def add(self, other: "News") -> None:
         """Adds later news."""
+        if other.is_lost:
+            is_untold = self.is_lost and not self.has_warned_reader
+            self.has_warned_reader = other.has_warned_reader and not is_untold
         self.is_restored |= other.is_restored
         self.is_lost |= other.is_lost
         self.lost_calls += other.lost_calls
@@ -71,6 +76,16 @@ class News(msgspec.Struct):
         self.has_lost_background |= other.has_lost_background
         self.idle_death = other.idle_death or self.idle_death
         self.told_calls = max(self.told_calls, other.told_calls)
+
+    def of_files(self) -> "News":
+        """Gives what still holds after the variables are forgotten."""
+        return News(
+            is_lost=self.is_lost,
+            lost_calls=self.lost_calls,
+            not_kept=[name for name in self.not_kept if name.startswith("./")],
+            told_calls=self.told_calls,
+            has_warned_reader=self.has_warned_reader,
+        )
 
     def discount(self, told_calls: int) -> None:
         """Takes out of lost_calls what results have told since the checkpoint with this news."""

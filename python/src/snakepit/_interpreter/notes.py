@@ -25,10 +25,20 @@ FOLDER_FULL: Final = (
 NEW_SESSION: Final = (
     "This is the first cell: the session is new, was reset or has expired, so it had no variables."
 )
-NO_SESSION: Final = (
-    "This call names no session, so it had no variables of earlier calls. Give the calls the same "
-    'session, as with snakepit.Session("NAME") in Go or --session NAME on the command line.'
+NAME_A_SESSION: Final = (
+    "Give the calls the same session: the argument snakepit_session where a tool has it, the "
+    'header Snakepit-Session, snakepit.Session("NAME") in Go, or --session NAME in a command.'
 )
+NO_SESSION: Final = (
+    f"This call names no session, so it had no variables of earlier calls. {NAME_A_SESSION}"
+)
+
+
+def of_loss(news: News) -> str:
+    """Tells of missing calls. After the death of a node it may be unknown whether there are any."""
+    if not news.lost_calls:
+        return "What the last calls did may be missing; check that before you run them again."
+    return f"What {news.lost_calls} or more of the last calls did is missing; run them again."
 
 
 def of_news(news: News) -> list[str]:
@@ -42,8 +52,7 @@ def of_news(news: News) -> list[str]:
             "What threads and signal handlers did after the last cell is undone."
         )
     if news.is_lost:
-        count = f"{news.lost_calls} or more" if news.lost_calls else "some"
-        notes.append(f"What {count} of the last calls did is missing; run them again.")
+        notes.append(of_loss(news))
     elif news.has_lost_background:
         notes.append("No cell is missing, so none needs to be repeated.")
     if news.is_restored:

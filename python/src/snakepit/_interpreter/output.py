@@ -72,6 +72,10 @@ class Output:
         """Counts the bytes that text lacks."""
         return self._size - len(self._head) - len(self._tail)
 
+    def not_streamed(self) -> int:
+        """Counts the bytes that the chunks lack."""
+        return max(self._size - self.max_streamed, 0)
+
     def text(self) -> str:
         """Gives the text for the result."""
         gap = f"\n[… {self.left_out()} bytes left out …]\n" if self.left_out() else ""

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 import msgspec
 
 from snakepit import errors
-from snakepit._interpreter import delivery, messages
+from snakepit._interpreter import delivery, messages, notes
 from snakepit._interpreter.cellrun import CellRun
 from snakepit._interpreter.exchange import TICK, KernelGoneError
 from snakepit._interpreter.lineage import PATIENCE, Lineage
@@ -75,6 +75,8 @@ class Session:
         """Sends a request that can be repeated, and gives its answer."""
 
         def ask_once() -> T:
+            if not isinstance(request, messages.PutFile | messages.RemoveFiles):
+                self._warn_of_loss()
             with self._kernels.open(request) as exchange:
                 if isinstance(request, messages.GetFile):
                     exchange.max_frame += request.max_size
@@ -82,12 +84,15 @@ class Session:
 
         return self._serve(call, ask_once)
 
-    def reset(self, call: Call) -> None:
-        """Goes on without variables."""
+    def reset(self, call: Call, *, keeps_files: bool) -> None:
+        """Goes on without variables. The caller removes the files, unless they are kept."""
 
         def renew() -> None:
             self._lineage.renew()
             news = self._lineage.news
+            if keeps_files:  # the lost calls may have written some
+                self._lineage.news = news.of_files()
+                return
             if news.lost_calls:
                 delivery.record_told_calls(call, news.told_calls + news.lost_calls)
             self._lineage.forget_news()
@@ -172,6 +177,14 @@ class Session:
             yield
         finally:
             self._lock.release()
+
+    def _warn_of_loss(self) -> None:
+        """Fails once after a loss, since only the result of a cell has a place for news."""
+        news = self._lineage.news
+        if news.is_lost and not news.has_warned_reader:
+            news.has_warned_reader = True
+            text = f"the session has gone back to an earlier state. {notes.of_loss(news)}"
+            raise errors.ConflictError(text, hint="ask again for what the session has now")
 
     def _run_cell(self, call: Call, cell: CellRun, request: messages.Run) -> Encoded | None:
         """Gives None if the cell is being rolled back."""

@@ -74,15 +74,17 @@ class Cells:
         pid = os.getpid()
         self._pictures.keeps_figures = request.console
         self._link.open(channel, tables=request.tables)
+        if self._refusals is not None:
+            self._refusals.begin_cell()
         with _memory_in_reserve():
             failure = self._attempt(request, name, ended)
         if os.getpid() != pid:
             _end_fork(failure)
-        if failure is not None and not _is_clean_exit(failure):
+        if failure is not None and (request.console or not _is_clean_exit(failure)):
             ended.error = _describe(failure, request.max_value)
             ended.must_roll_back = isinstance(failure, MemoryError)
         if self._refusals is not None:
-            ended.notes += self._refusals.take_notes(failure)
+            ended.notes += self._refusals.notes(failure)
         if "open" in request.code:
             self._buffers.expect_new_files()
         if not ended.must_roll_back:

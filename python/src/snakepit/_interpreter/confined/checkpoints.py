@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from snakepit import errors
 from snakepit._interpreter import messages
-from snakepit._interpreter.confined import packing, processes
+from snakepit._interpreter.confined import openfiles, packing, processes
 from snakepit._interpreter.confined.blame import MAX_ATTEMPTS, Blame
 from snakepit._interpreter.confined.packing import Packed
 from snakepit._sessions.memory import snapshot
@@ -70,7 +70,7 @@ def _to_store(
     """Lets the calls go on, and gives the function that writes the checkpoint."""
     store = _Store(link)
     files = Files(folder, _go_on)
-    if not request.holds_calls and files.freeze():
+    if not request.holds_calls and files.freeze(openfiles.mapped_inodes):
         store.tell_taken()
 
     def send(packed: Packed) -> None:

@@ -11,9 +11,19 @@ from typing import Any
 from typing_extensions import override
 
 
-def display(*values: object, **options: object) -> None:
+def display(*values: object, **options: object) -> Any:
     """Shows each value: as a picture if it is one, else as printed text."""
-    vars(builtins)["display"](*values, **options)
+    return vars(builtins)["display"](*values, **options)
+
+
+class DisplayHandle:
+    """What display gives for a display_id. An update adds to the result, and replaces nothing."""
+
+    def update(self, value: object, **_options: object) -> None:
+        """Shows a further value."""
+        display(value)
+
+    display = update
 
 
 def clear_output(wait: bool = False) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
+import re
 import shutil
 import stat
 import tempfile
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
 
 # After each cell so many files and folders are looked at.
 _MAX_SCANNED: Final = 100_000
+# How a listing shows a byte of a name that isn't UTF-8.
+_ESCAPED_BYTE: Final = re.compile(r"\\u(dc[89a-f][0-9a-f])")
 _REASONS: Final = {
     errno.ENOENT: "not_found",
     errno.ENOSPC: "disk_full",
@@ -35,17 +38,17 @@ class Folder:
         """Takes the files that are there as known."""
         self.path = path.resolve()
         self.is_fully_scanned = True
-        self._known = self._scan()
+        self._known = self.scan()
 
     def changes(self) -> list[FileEntry]:
         """Lists the files that are new or changed since the last call, or since put."""
-        before, self._known = self._known, self._scan()
+        before, self._known = self._known, self.scan()
         changed = [name for name, stamp in self._known.items() if before.get(name) != stamp]
         return [_entry(name, self._known[name][0]) for name in sorted(changed)]
 
     def listing(self) -> list[FileEntry]:
         """Lists all files."""
-        found = self._scan()
+        found = self.scan()
         if len(found) > MAX_LISTED or not self.is_fully_scanned:
             text = f"the folder has more than {MAX_LISTED} files"
             raise errors.PayloadTooLargeError(text, hint="list a part of them in a cell")
@@ -61,6 +64,9 @@ class Folder:
 
     def put(self, name: str, content: bytes) -> None:
         """Writes a file, whole or not at all."""
+        if name.endswith("/"):
+            text = f"{name!r} is the name of a folder"
+            raise errors.InvalidArgumentsError(text, hint="name a file; its folders are made")
         with _explained(name):
             path = self._locate(name)
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -77,6 +83,8 @@ class Folder:
         """Reads a file."""
         with _explained(name):
             path = self._locate(name)
+            if not path.exists():
+                path = self._locate(_ESCAPED_BYTE.sub(lambda byte: chr(int(byte[1], 16)), name))
             found = path.stat()
             if not stat.S_ISREG(found.st_mode):  # a pipe would block
                 text = f"{name!r} isn't a regular file"
@@ -97,14 +105,12 @@ class Folder:
                     path.unlink()
         self._known = {}
 
-    def _locate(self, name: str) -> Path:
-        path = self.path if "\0" in name else Path(os.path.realpath(self.path / name))
-        if self.path not in path.parents:
-            text = f"{name!r} doesn't lead to a file in the session's folder"
-            raise errors.InvalidArgumentsError(text, hint="use a path like data/sales.csv")
-        return path
+    def known(self) -> dict[str, tuple[int, ...]]:
+        """Gives the stamps with which changes will compare."""
+        return dict(self._known)
 
-    def _scan(self) -> dict[str, tuple[int, ...]]:
+    def scan(self) -> dict[str, tuple[int, ...]]:
+        """Gives a stamp of each file, which begins with its size and changes with its content."""
         found = {}
         self.is_fully_scanned = True
         for count, (name, status) in enumerate(self._walk()):
@@ -114,6 +120,13 @@ class Folder:
             if stat.S_ISREG(status.st_mode):
                 found[name] = _stamp(status)
         return found
+
+    def _locate(self, name: str) -> Path:
+        path = self.path if "\0" in name else Path(os.path.realpath(self.path / name))
+        if self.path not in path.parents:
+            text = f"{name!r} doesn't lead to a file in the session's folder"
+            raise errors.InvalidArgumentsError(text, hint="use a path like data/sales.csv")
+        return path
 
     def _walk(self) -> Iterator[tuple[str, os.stat_result]]:
         folders = [""]

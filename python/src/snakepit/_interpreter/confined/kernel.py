@@ -12,6 +12,7 @@ from snakepit._interpreter.confined import background, checkpoints, libraries, p
 from snakepit._interpreter.confined.cell import Cells
 from snakepit._interpreter.confined.channel import Channel
 from snakepit._interpreter.confined.folder import Folder
+from snakepit._interpreter.confined.reimports import Reimports
 from snakepit._interpreter.confined.standby import Standby
 from snakepit._interpreter.confined.workspace import Workspace
 
@@ -171,7 +172,9 @@ class _Kernel:
 
     def _unpack(self, *, gives_up: bool) -> messages.Unpacked:
         assert self._arrival is not None  # noqa: S101  the worker sends Read first
-        news = self._arrival.unpack(self._workspace, gives_up=gives_up)
+        with Reimports(self._folder) as reimports:
+            news = self._arrival.unpack(self._workspace, gives_up=gives_up)
+        news.add(messages.News(explanations=reimports.notes))
         self._arrival = None
         self._standby.renew()
         return messages.Unpacked(self._workspace.cells, news)

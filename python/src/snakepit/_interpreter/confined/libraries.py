@@ -27,7 +27,7 @@ def set_variables() -> None:
 
 def warm_up() -> None:
     """Does in a forkserver the imports and set-ups that a first use would do in each session."""
-    moduleobjects.watch_imports()
+    moduleobjects.watch_imports(_set_up)
     with contextlib.suppress(ImportError):
         importlib.import_module("threadpoolctl")
     pandas = sys.modules.get("pandas")
@@ -41,7 +41,7 @@ def warm_up() -> None:
 def prepare_kernel() -> None:
     """Sets the libraries up in a kernel that has no variables yet."""
     set_variables()
-    moduleobjects.watch_imports()
+    moduleobjects.watch_imports(_set_up)
     _move_cache_of_tex()
     if "numpy.random" in sys.modules:  # each kernel of a session would draw the same numbers
         sys.modules["numpy.random"].seed()
@@ -51,6 +51,13 @@ def prepare_kernel() -> None:
         # scikit-learn then asks the dynamic linker for its libraries, as on a system without /proc.
         with contextlib.suppress(ImportError):
             vars(importlib.import_module("threadpoolctl"))["_HAS_PROCFS"] = False
+
+
+def _set_up(module: str) -> None:
+    """Gives pandas its options of a notebook. For a terminal it hides columns beyond the width."""
+    if module == "pandas":
+        with contextlib.suppress(Exception):  # it may be a session's own file of that name
+            sys.modules[module].set_option("display.max_columns", 20)
 
 
 def _move_cache_of_tex() -> None:

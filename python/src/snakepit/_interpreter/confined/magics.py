@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+import argparse
 import ast
 import contextlib
 import inspect
 import os
 import re
+import shlex
 import subprocess
 import sys
 import time
 import timeit
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+from typing_extensions import override
+
+from snakepit._interpreter.confined.source import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -21,6 +27,25 @@ if TYPE_CHECKING:
 _FIELD: Final = re.compile(r"\{\{|\}\}|\$\$|\$\{[^{}]*\}|\{(?P<code>[^{}]+)\}|\$(?P<name>\w+)")
 _TIMEIT_OPTION: Final = re.compile(r"-(?:([nrp]) *(\d+)|[qo]+)(?:\s+|$)")
 _UNITS: Final = (("s", 1.0), ("ms", 1e-3), ("µs", 1e-6))
+
+_last_folder: Final[list[Path]] = []  # where the last %cd has come from
+
+
+class _Options(argparse.ArgumentParser):
+    """Reads the line of a magic."""
+
+    def __init__(self, magic: str) -> None:
+        super().__init__(magic, add_help=False, allow_abbrev=False)
+
+    @override
+    def error(self, message: str) -> NoReturn:
+        text = f"{self.prog}: {message}"
+        raise UsageError(text)
+
+
+def skip_autoreload(_line: str) -> None:
+    """Stands for ``%autoreload``."""
+    sys.stderr.write("Skipped `%autoreload`: after a module's change, call importlib.reload.\n")
 
 
 def skip_install(line: str) -> None:
@@ -39,21 +64,51 @@ def shell_lines(command: str) -> list[str]:
     return _run(_expanded(command, _names_of_caller()), subprocess.PIPE).splitlines()
 
 
-def script(program: str, body: str) -> None:
-    """Runs ``%%bash`` or ``%%sh``."""
-    _tell_status(subprocess.run([program, "-c", body], check=False).returncode)  # noqa: S603
+def script(program: str, line: str, body: str) -> None:
+    """Runs ``%%bash`` or ``%%sh``. The program gets the options that aren't IPython's."""
+    parser = _Options(f"%%{program}")
+    parser.add_argument("--out")
+    parser.add_argument("--err")
+    parser.add_argument("--no-raise-error", action="store_true")
+    options, arguments = parser.parse_known_args(shlex.split(_expanded(line, _names_of_caller())))
+    if not {"--bg", "--proc"}.isdisjoint(arguments):
+        parser.error("use subprocess.Popen for a program in the background")
+    # With -c, a command that reads its input can't swallow the rest of the script.
+    done = subprocess.run(  # noqa: S603
+        [program, *(arguments or ["-c", body])],
+        input=body.encode() if arguments else None,
+        stdout=subprocess.PIPE if options.out else None,
+        stderr=subprocess.PIPE if options.err else None,
+        check=False,
+    )
+    for name, output in ((options.out, done.stdout), (options.err, done.stderr)):
+        if name:
+            vars(sys.modules["__main__"])[name] = output.decode(errors="replace")
+    if done.returncode and not options.no_raise_error:
+        raise subprocess.CalledProcessError(done.returncode, f"%%{program}")
 
 
 def write_file(line: str, body: str) -> None:
     """Runs ``%%writefile``."""
-    name = _expanded(line.removeprefix("-a "), _names_of_caller()).strip().strip("'\"")
-    with Path(name).open("a" if line.startswith("-a ") else "w", encoding="utf-8") as file:
+    parser = _Options("%%writefile")
+    parser.add_argument("-a", "--append", action="store_true")
+    parser.add_argument("name")
+    options = parser.parse_args(shlex.split(_expanded(line, _names_of_caller())))
+    mode = "a" if options.append else "w"
+    with Path(options.name).expanduser().open(mode, encoding="utf-8") as file:
         file.write(body if body.endswith("\n") else body + "\n")
 
 
 def change_folder(line: str) -> None:
     """Runs ``%cd``."""
-    os.chdir(Path(_expanded(line, _names_of_caller()).strip("'\"") or "~").expanduser())
+    name = _expanded(re.sub(r"^-q\b\s*", "", line), _names_of_caller()).strip("'\"")
+    if name == "-" and not _last_folder:
+        raise UsageError("%cd -: no earlier %cd is known; name the folder")
+    here = []
+    with contextlib.suppress(FileNotFoundError):  # it's removed
+        here.append(Path.cwd())
+    os.chdir(_last_folder[0] if name == "-" else Path(name or "~").expanduser())
+    _last_folder[:] = here
 
 
 def working_folder(_line: str) -> str:
@@ -101,6 +156,7 @@ async def time_awaited(code: str) -> Any:
 
 def _compile_timed(code: str) -> Any:
     is_expression = [type(node) for node in ast.parse(code).body] == [ast.Expr]
+    is_expression &= not code.endswith(";")
     mode = "eval" if is_expression else "exec"
     return compile(code, "<timed>", mode, ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
 

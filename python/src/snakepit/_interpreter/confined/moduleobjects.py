@@ -10,8 +10,12 @@ import copyreg
 import enum
 import importlib
 import sys
+from functools import partial
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 _IMPORT_HAS_ENDED: Final = "import {!r} # {!r}"
 
@@ -19,15 +23,20 @@ places: Final[dict[int, tuple[str, str, object]]] = {}
 """By an object's id: the first module that has had it, its name there, and the object."""
 
 
-def watch_imports() -> None:
-    """Notes the modules that are imported, and from now on each further one."""
+def watch_imports(set_up: Callable[[str], None]) -> None:
+    """Notes the modules that are imported, and from now on each further one.
+
+    Args:
+        set_up: gets the name of each of them. That of the first call stays.
+    """
     machinery = vars(sys.modules["_frozen_importlib"])
-    if machinery["_verbose_message"] is _on_message:
+    if isinstance(machinery["_verbose_message"], partial):
         return
     for name in list(sys.modules):
         note(name)
+        set_up(name)
     # A wrapper around the loaders would show in tracebacks, and be blamed for imports' warnings.
-    machinery["_verbose_message"] = _on_message
+    machinery["_verbose_message"] = partial(_on_message, set_up)
 
 
 def note(module_name: str) -> None:
@@ -57,10 +66,13 @@ def find(module: str, name: str) -> Any:
     return getattr(importlib.import_module(module), name)
 
 
-def _on_message(message: str, *arguments: Any, **_options: object) -> None:
+def _on_message(
+    set_up: Callable[[str], None], message: str, *arguments: Any, **_options: object
+) -> None:
     """Takes the lines that the import system prints for ``python -v``."""
     if message == _IMPORT_HAS_ENDED:
         note(arguments[0])
+        set_up(arguments[0])
 
 
 def _has_identity(value: Any, names: dict[str, Any]) -> bool:

@@ -13,6 +13,8 @@ import stat
 import weakref
 from typing import TYPE_CHECKING, Final
 
+from snakepit._sessions.memory import mappings
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
@@ -44,7 +46,7 @@ class WriteBuffers:
             What regular_files gives.
         """
         regular = regular_files()
-        inodes = {fd: inode for fd, (_, inode) in regular.items() if _is_written(fd)}
+        inodes = {fd: inode for fd, (_, inode) in regular.items() if _access(fd) != os.O_RDONLY}
         if inodes != self._inodes or any(_descriptor(file()) is None for file in self._files):
             objects = gc.get_objects() if inodes else []
             files = [found for found in objects if issubclass(type(found), _BUFFERED)]
@@ -61,6 +63,15 @@ class WriteBuffers:
 def regular_files() -> dict[int, Identity]:
     """Gives the open regular files by their descriptors."""
     return {fd: (s.st_dev, s.st_ino) for fd, s in _descriptors() if stat.S_ISREG(s.st_mode)}
+
+
+def mapped_inodes() -> set[int]:
+    """Gives those of the files that may be mapped for writing."""
+    try:
+        return mappings.mapped_inodes()
+    except PermissionError:  # Landlock hides the list from a kernel
+        # Such a mapping needs a descriptor for both directions, and mmap and pyarrow keep theirs.
+        return {inode for fd, (_, inode) in regular_files().items() if _access(fd) == os.O_RDWR}
 
 
 def drop_pipes_to_children() -> None:
@@ -84,11 +95,11 @@ def drop_pipes_to_children() -> None:
         os.close(null)
 
 
-def _is_written(fd: int) -> bool:
+def _access(fd: int) -> int:
     try:
-        return fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY
+        return fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE
     except OSError:  # a thread has closed it
-        return False
+        return os.O_RDONLY
 
 
 def _descriptors() -> Iterator[tuple[int, os.stat_result]]:

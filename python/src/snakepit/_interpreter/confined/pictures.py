@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from snakepit._interpreter.confined.hostlink import HostLink
 
 _MODES_OF_PNG: Final = ("1", "L", "LA", "P", "RGB", "RGBA", "I;16")
+_PICTURE_TYPES: Final = ("image/png", "image/jpeg")
 _EMPTY_FIGURE: Final = (
     "savefig has saved an empty figure. Figures are closed by plt.show() and at the end of a "
     "notebook's cell, so draw and save in one cell, before plt.show().\n"
@@ -52,12 +53,13 @@ class Pictures:
             with contextlib.suppress(ImportError):  # without a shell, its own only prints a repr
                 vars(importlib.import_module("IPython.display"))["display"] = display.display
 
-    def display(self, *values: object, **_options: object) -> None:
+    def display(self, *values: object, **options: object) -> display.DisplayHandle | None:
         """Shows each value: as a picture if it is one, else as printed text."""
         for value in values:
             if not self.show(value):
                 is_text = _is_of(value, "IPython.core.display", "TextDisplayObject")
                 sys.stdout.write(f"{vars(value)['data'] if is_text else repr(value)}\n")
+        return display.DisplayHandle() if options.get("display_id") else None
 
     def show(self, value: Any) -> bool:
         """Sends a value that is a picture, and tells whether it is one."""
@@ -135,19 +137,27 @@ def _encode(value: Any) -> bytes | None:
     if _is_of(value, "PIL.Image", "Image"):
         (value if value.mode in _MODES_OF_PNG else value.convert("RGB")).save(file, "PNG")
         return file.getvalue()
-    return _by_own_method(value, "_repr_png_") or _by_own_method(value, "_repr_jpeg_")
+    found = _by_own_method(value, "_repr_png_") or _by_own_method(value, "_repr_jpeg_")
+    found = found or _of_bundle(value)
+    if isinstance(found, str):
+        return base64.b64decode(found)
+    return found if isinstance(found, bytes) else None
+
+
+def _of_bundle(value: object) -> object:
+    """Asks for the pictures alone. Widgets and charts that need a browser may fail at it."""
+    with contextlib.suppress(Exception):
+        bundle = _by_own_method(value, "_repr_mimebundle_", include=_PICTURE_TYPES, exclude=())
+        return next((bundle[kind] for kind in _PICTURE_TYPES if kind in bundle), None)
+    return None
 
 
 def _is_of(value: object, module: str, name: str) -> bool:
     return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
-def _by_own_method(value: object, name: str) -> bytes | None:
-    """Calls a method of IPython's protocol, which gives bytes or base64, maybe with metadata."""
+def _by_own_method(value: object, name: str, **options: object) -> Any:
+    """Calls a method of IPython's protocol, and leaves out the metadata that it may give."""
     method = getattr(type(value), name, None)
-    found = method(value) if callable(method) else None
-    if isinstance(found, tuple) and found:
-        found = found[0]
-    if isinstance(found, str):
-        return base64.b64decode(found)
-    return found if isinstance(found, bytes) else None
+    found = method(value, **options) if callable(method) else None
+    return found[0] if isinstance(found, tuple) and found else found

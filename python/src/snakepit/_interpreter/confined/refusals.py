@@ -51,10 +51,13 @@ class Refusals:
         self._watch("fchmod", _has_mode)
         self._watch("utime", _has_times)
 
-    def take_notes(self, failure: BaseException | None) -> list[str]:
+    def begin_cell(self) -> None:
+        """Forgets the earlier cells, and the restore of the session's files."""
+        self._has_ignored = False
+
+    def notes(self, failure: BaseException | None) -> list[str]:
         """Takes the exception of the cell that has just ended."""
         notes = [_IGNORED] if self._has_ignored else []
-        self._has_ignored = False
         with contextlib.suppress(Exception):  # the exception may be of a cell's own class
             notes += list(filter(None, map(_explain, _with_causes(failure))))[:1]
         return notes

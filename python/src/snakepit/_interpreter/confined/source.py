@@ -30,9 +30,10 @@ _LINE_MAGICS: Final = {
     "%timeit": "time_often",
     "%cd": "change_folder",
     "%pwd": "working_folder",
+    "%autoreload": "skip_autoreload",
 }
 # These set a notebook up, and change nothing that a result shows.
-_NEEDLESS: Final = re.compile(r"%(matplotlib|config|load_ext|reload_ext|autoreload)\b")
+_NEEDLESS: Final = re.compile(r"%(matplotlib|config|load_ext|reload_ext)\b")
 _DEFINITIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.GeneratorExp)
 
 
@@ -99,12 +100,14 @@ def _without_cell_magic(code: str) -> tuple[str, bool]:
         msg = f"%%{name} is a cell magic, but the cell's body is empty"
         raise UsageError(msg)
     match name:
+        case "time" if line and not line.startswith("#"):
+            raise UsageError("%%time takes no code on its own line; begin with the next line")
         case "time":
             return f"{before}\n{_dedented(body)}", True
         case "timeit":
             return f"{before}__magics__.time_often({line!r}, {body!r})", False
         case "bash" | "sh":
-            return f"{before}__magics__.script({name!r}, {body!r})", False
+            return f"{before}__magics__.script({name!r}, {line!r}, {body!r})", False
         case "writefile":
             return f"{before}__magics__.write_file({line!r}, {body!r})", False
     raise _unknown("%%" + name)

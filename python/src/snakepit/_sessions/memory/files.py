@@ -16,7 +16,7 @@ import msgspec
 
 from snakepit import errors
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
-from snakepit._sessions.memory.mappings import SharedMappings
+from snakepit._sessions.memory.mappings import mapped_inodes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -94,8 +94,12 @@ class Files:
         self.size: Final = sum(source.size for source in self._sources)
         """The bytes of all regular files."""
 
-    def freeze(self) -> bool:
-        """Makes sure that no later call changes the checkpoint unnoticed; False if it can't."""
+    def freeze(self, find_mapped: Callable[[], set[int]] = mapped_inodes) -> bool:
+        """Makes sure that no later call changes the checkpoint unnoticed; False if it can't.
+
+        Args:
+            find_mapped: gives the inodes of the files that the calls may write through a mapping.
+        """
         room = _MAX_COPY
         for source in sorted(self._sources, key=lambda source: -source.changed):
             if source.size <= room:
@@ -103,7 +107,7 @@ class Files:
                 room -= source.size
         left = [source for source in self._sources if source.copy is None]
         # A write through a mapping, as of numpy.memmap, needn't change a file's times.
-        if left and not SharedMappings().inodes.isdisjoint(source.inode for source in left):
+        if left and not find_mapped().isdisjoint(source.inode for source in left):
             return False
         newest = max((source.changed for source in left), default=0)
         time.sleep(min(max(newest + _TICK - time.time_ns(), 0), _TICK) / 1e9)

@@ -33,6 +33,11 @@ class SharedMappings:
         return any(start < r.stop and r.start < start + len(view) for r in self.ranges)
 
 
+def mapped_inodes() -> set[int]:
+    """Gives those of the files that this process has mapped for writing."""
+    return SharedMappings().inodes
+
+
 def _maps() -> bytes:
     try:
         return Path("/proc/self/maps").read_bytes()

@@ -1,0 +1,93 @@
+"""Keeps a session's files as they were while a restore imports the session's own modules again.
+
+Such a module is often a script, which writes its results when it's imported.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import sys
+from importlib.machinery import PathFinder
+from typing import TYPE_CHECKING, Any, Final, Self
+
+from snakepit._interpreter.confined import paths
+from snakepit._interpreter.plain import cut
+
+if TYPE_CHECKING:
+    from snakepit._interpreter.confined.folder import Folder
+
+# So many bytes of the smallest files are copied before the first of these imports.
+_MAX_COPY: Final = 64 << 20
+
+_IMPORTED: Final = (
+    "The session's own modules have run again, as their files are now: {}. Their functions and "
+    "objects are as that import has made them, also where a variable holds one."
+)
+_CHANGED: Final = "That import has made, changed or removed these files: {}."
+
+
+class Reimports:
+    """Watches the imports of a ``with`` block, as a finder that finds nothing."""
+
+    def __init__(self, folder: Folder) -> None:
+        """Takes a folder whose last scan has the files that are to stay."""
+        self.notes: list[str] = []
+        """They are set at the end of the block."""
+        self._folder = folder
+        self._modules: dict[str, None] = {}
+        self._known = folder.known()
+        self._copies: dict[str, bytes] = {}
+
+    def __enter__(self) -> Self:
+        sys.meta_path.insert(0, self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with contextlib.suppress(ValueError):  # a module has replaced the list
+            sys.meta_path.remove(self)
+        if not self._modules:
+            return
+        failed = [name for name in self._differences() if not self._put_back(name)]
+        self._folder.changes()
+        self.notes.append(_IMPORTED.format(cut(", ".join(self._modules), 256)))
+        if failed:
+            self.notes.append(_CHANGED.format(cut(", ".join(map(repr, failed)), 1024)))
+
+    def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> None:
+        """Notes a module in the session's folder, and leaves its import to the other finders."""
+        spec = PathFinder.find_spec(name, path)
+        if spec is None or paths.below_folder(spec.origin or "") is None:
+            return
+        if not self._modules:
+            self._copy_files()
+        self._modules[name] = None
+
+    def _copy_files(self) -> None:
+        room = _MAX_COPY
+        changed = set(self._differences())  # by an attempt that has died
+        for name, (size, *_) in sorted(self._known.items(), key=lambda item: item[1]):
+            room -= size
+            if room < 0:
+                return
+            if name not in changed:
+                with contextlib.suppress(OSError, MemoryError):
+                    self._copies[name] = (self._folder.path / name).read_bytes()
+
+    def _differences(self) -> list[str]:
+        """Gives the files that are new, changed or removed."""
+        now = self._folder.scan()
+        return sorted(
+            name for name in {*now, *self._known} if now.get(name) != self._known.get(name)
+        )
+
+    def _put_back(self, name: str) -> bool:
+        """Leaves a new file, since the module may need it."""
+        if name not in self._copies:
+            return False
+        file = self._folder.path / name
+        try:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(self._copies[name])  # in place, since the module may have it open
+        except OSError:
+            return False
+        return True
