@@ -3,8 +3,10 @@
 package integration_test
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -98,14 +100,23 @@ func (p *place) epoch(t *testing.T, on string) uint64 {
 // elsewhere makes the session anew of its state.
 func TestSessionsGoOnInTheirWorkersMemoryWhenANeighbourTakesOver(t *testing.T) {
 	t.Parallel()
+	const ownRunFolders = "with run folders apart" // as when each is in its node's data directory
 	for name, machines := range map[string][]string{
 		"on one machine":     {"here", "here", "here"},
 		"on another machine": {"here", "there", "there"},
+		ownRunFolders:        {"here", "here", "here"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newPlace(t)
 			at := func(i int) seat {
+				if name == ownRunFolders {
+					run := filepath.Join(p.dir, strconv.Itoa(i))
+					if err := os.MkdirAll(run, 0o700); err != nil {
+						t.Fatal(err)
+					}
+					p.env = append(p.env, "XDG_RUNTIME_DIR="+run)
+				}
 				return seat{address: "127.0.0.1:0", machine: machines[i], adapter: p.adapter(t, "node.py") + ":Notes", more: []string{"--set", "orphan_grace=20"}}
 			}
 			first := p.memberOn(t, "n1", at(0))

@@ -1,9 +1,14 @@
 package datadir
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/snakepit-go/snakepit/plugin"
+	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
 // FoldersOf returns the run folders below base whose lock names the process pid.
@@ -17,6 +22,39 @@ func FoldersOf(base string, pid int) (all []string) {
 		}
 	}
 	return all
+}
+
+// guardCommand begins the command line of a guard, which goes on with its run folder.
+const guardCommand = "snakepit-guard\x00"
+
+// BasesOf returns the parents of the run folders whose guards have these processes below them. It asks the guards,
+// since a confined worker can say anything about itself.
+func BasesOf(workers []proc.ID) (bases []string) {
+	all, _ := proc.All() // Without the list, no guard is known.
+	byPID := make(map[int]proc.Stat, len(all))
+	for _, s := range all {
+		byPID[s.PID] = s
+	}
+	seen := map[int]bool{}
+	for _, worker := range workers {
+		if byPID[worker.PID].ID != worker {
+			continue
+		}
+		for pid := byPID[worker.PID].PPID; pid > 1 && !seen[pid]; pid = byPID[pid].PPID {
+			seen[pid] = true
+			if dir, isGuard := folderOfGuard(pid); isGuard {
+				bases = append(bases, filepath.Dir(dir))
+			}
+		}
+	}
+	return bases
+}
+
+func folderOfGuard(pid int) (dir string, isGuard bool) {
+	line, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "cmdline")) // A process that has ended is no guard.
+	arguments, isGuard := strings.CutPrefix(string(line), guardCommand)
+	dir, _, _ = strings.Cut(arguments, "\x00")
+	return dir, isGuard
 }
 
 // KeptIn reports whether a run folder's host is dead while its shim keeps its workers. The estate

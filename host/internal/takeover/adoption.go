@@ -101,7 +101,7 @@ func (r *Reaper) keptFolder(from driver.Owner) (plugin.Estate, error) {
 	if err != nil {
 		return plugin.Estate{}, err
 	}
-	for _, base := range r.Bases {
+	for _, base := range slices.Concat(r.Bases, r.basesOf(from)) {
 		for _, dir := range datadir.FoldersOf(base, row.Process.PID) {
 			if estate, kept := datadir.KeptIn(dir); kept && r.keepsWorkerOf(estate.Instance, from) {
 				return estate, nil
@@ -109,6 +109,18 @@ func (r *Reaper) keptFolder(from driver.Owner) (plugin.Estate, error) {
 		}
 	}
 	return plugin.Estate{}, errNotKept
+}
+
+// basesOf returns the parents of the run folders in which an owner's workers live. Where a user has no runtime
+// directory, each node has its own, in its data directory.
+func (r *Reaper) basesOf(owner driver.Owner) []string {
+	var workers []proc.ID
+	for _, p := range r.Registry.Unverified(r.Machine) {
+		if p.Owner == owner {
+			workers = append(workers, identityOf(p.Process))
+		}
+	}
+	return datadir.BasesOf(workers)
 }
 
 // deadMember finds the member that an owner was, if it ran on this machine and its
