@@ -283,6 +283,9 @@ func (r *routes) noNodeError(ctx context.Context, c *Call, node string, last err
 		e = errdefs.Ended(ctx, doing)
 	}
 	e.Hint = errdefs.Of(last).Error()
+	if node != "" && c.req.Session != "" && errdefs.ReasonOf(last) == errdefs.HostUnreachable {
+		e.Hint += "; a lost node's session waits until another node has room for it (max_sessions, max_session_workers)"
+	}
 	if node == "" && errdefs.ReasonOf(last) == errdefs.Fenced {
 		e.Reason = errdefs.NoQuorum
 		e.Hint = "the session goes on once this node reaches a majority of the others again, or they have moved it"

@@ -173,7 +173,7 @@ func (n NodeRoom) Takes(s driver.Session) error {
 		return errdefs.New(errdefs.PoolNotFound, "node %q has no pool %s", n.Node, names.Cut(s.Pool))
 	case room == 0:
 		e := errdefs.New(errdefs.SessionQuota, "node %q has no room for a session of pool %s", n.Node, names.Cut(s.Pool))
-		e.Hint = "it's full (max_sessions), or its workers don't start, or it's about to stop"
+		e.Hint = "it's full (max_sessions, max_session_workers), or its workers don't start, or it's about to stop"
 		return e
 	}
 	return nil
