@@ -1,11 +1,13 @@
 """What users of notebooks and models write, in builtin:interpreter."""
 
+import io
 import os
 import subprocess
 import sys
 import time
 
 import pytest
+from PIL import Image
 
 from interpreter_host import notebook
 from worker_host import PATIENCE
@@ -46,6 +48,16 @@ def nb():
         ("%%sh\nx=1\necho $x", "1\n", None),
         ("%%bash -s 5 'a b'\necho $2 $1", "a b 5\n", None),
         ("%%bash --no-raise-error\necho 1; exit 3", "1\n", None),
+        ("%%bash -e # a comment\necho a; cat\necho b", "a\nb\n", None),
+        ("%%sh -es -- 1\ncat\necho $1", "1\n", None),
+        (
+            "import pathlib; p = pathlib.Path('d/a'); n = 'x'\n!echo $p.name.bak $n.title.",
+            "a.bak x.title.\n",
+            None,
+        ),
+        ("!echo a \\\n  b\\\nc\n1", "a b c\n", 1),
+        ("x = !echo a \\\n  b\nx", "", ["a b"]),
+        ("!!echo a", "", ["a"]),
         ("%time 1;", "Wall time", None),
         ("import os\nwas = os.getcwd()\n%cd -q ..\n%cd -\nos.getcwd() == was", "", True),
         ("%load_ext autoreload\n%autoreload 2", "importlib.reload", None),
@@ -83,6 +95,23 @@ def test_options_of_a_cell_magic_are_obeyed_or_refused(nb):
 def test_pandas_shows_the_columns_that_it_shows_in_a_notebook(nb):
     shown = nb.run("import pandas\npandas.DataFrame({f'column_{i}': [i] for i in range(20)})").value
     assert all(f"column_{i}" in shown for i in range(20))
+
+
+def test_displayed_figure_stays_open_and_is_shown_again_only_if_it_changes(nb):
+    start = "import matplotlib.pyplot as plt; plt.plot([1, 2]); display(plt.gcf())\n"
+    changed = nb.run(start + "plt.title('t'); len(plt.gca().lines)")
+    assert (changed.data, len(changed.images)) == (1, 2)
+    assert [len(nb.run(start + end).images) for end in ("", "plt.show()", "plt.gcf()")] == [1, 1, 1]
+
+
+@pytest.mark.parametrize(
+    "numbers", ["[0.1, 0.9], 'f4'", "[300, 60000], 'i4'", "[np.nan, 1, 2], 'f4'"]
+)
+def test_image_of_measurements_has_black_and_white(nb, numbers):
+    code = "import numpy as np, PIL.Image\n"
+    (picture,) = nb.run(code + f"PIL.Image.fromarray(np.array({numbers})[None])").images
+    low, high = Image.open(io.BytesIO(picture["content"])).getextrema()
+    assert (low, high >= 254) == (0, True)
 
 
 def test_picture_of_a_mime_bundle_is_shown(nb):

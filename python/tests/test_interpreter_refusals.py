@@ -63,6 +63,7 @@ def test_missing_semaphores_are_explained(landlocked):
         ("os.utime('f', (5, 5))", "os.stat('f').st_mtime == 5"),
         ("os.utime(file, ns=(0, 10**10))", "os.stat('f').st_mtime == 10"),
         ("shutil.copy('f', 'g')", "True"),
+        ("type('Holder', (), {'f': os.chmod})().f('f', os.stat('f').st_mode)", "True"),
     ],
 )
 def test_change_of_a_mode_or_a_time_is_made_or_told(nb, change, is_made):

@@ -197,6 +197,54 @@ all(
     for b, old in zip(bases, views) for v, new in zip(old, views_of(b), strict=True)
 )""",
     ),
+    "values whose constructors would change them again": (
+        """import collections, datetime, decimal, fractions
+class Cents(int):
+    def __new__(c, euro): return super().__new__(c, round(euro * 100))
+class Hashtag(str):
+    def __new__(c, text): return super().__new__(c, '#' + text)
+class Vec(tuple):
+    def __new__(c, *parts): return super().__new__(c, parts)
+class Doubled(set):
+    def __init__(self, items): super().__init__(2 * n for n in items); self.size = len(self)
+class Last(collections.deque):
+    def __init__(self, size): super().__init__(range(9), size)
+class Twice(list):
+    def append(self, item): super().append(2 * item)
+    def extend(self, items): super().extend(2 * n for n in items)
+class Money(decimal.Decimal): unit = 'USD'
+class Birthday(datetime.date): __slots__ = ('note',)
+class Half(fractions.Fraction):
+    def __new__(c, n): return super().__new__(c, n, 2)
+money = Money('1.50'); money.unit = 'EUR'; day = Birthday(2020, 1, 2); day.note = [day]
+own_values = [Cents(2.5), Hashtag('a'), Vec(1, 2), Doubled([1]), Last(2), Twice([1])]
+own_values += [money, day, Half(3)]
+own_reprs = repr(own_values)""",
+        (
+            "repr(own_values) == own_reprs and money.unit == 'EUR' and day.note[0] is day"
+            " and own_values[3].size == 1 and type(own_values[0]) is Cents"
+        ),
+    ),
+    "the only object of a module's class": (
+        """open('only.py', 'w').write('''class Only:
+    one = None
+    def __new__(c): c.one = c.one or super().__new__(c); return c.one''')
+import only; the_only = only.Only()""",
+        "the_only is only.Only()",
+    ),
+    "objects that are keys in each other": (
+        """import dataclasses
+@dataclasses.dataclass(unsafe_hash=True)
+class Town:
+    roads: dict = dataclasses.field(compare=False, repr=False)
+    name: str = ''
+towns = [Town({}, name) for name in 'abc']
+for town in towns: town.roads.update({other: 1 for other in towns if other is not town})""",
+        (
+            "[sum(other in town.roads for other in towns) for town in towns] == [2, 2, 2]"
+            " and list(vars(towns[0])) == ['roads', 'name']"
+        ),
+    ),
     "futures": ("from __future__ import annotations", "True\nunknown: Nope = 1\nTrue"),
 }
 DAMAGED = """
@@ -272,7 +320,22 @@ def test_own_module_that_runs_again_in_a_restore_overwrites_no_file():
         result = nb.run("open('in').read(), open('out').read()")
         assert (result.data, result.files) == (["cleaned", "cleaned"], [])
         assert any("have run again, as their files are now: job." in note for note in result.notes)
-        assert "That import has made, changed or removed these files: 'new'." in result.notes
+        assert any(note.endswith("has them open: 'new'.") for note in result.notes)
+
+
+def test_file_is_put_back_neither_through_a_link_nor_under_a_writer():
+    job = "import os; log = open('log', 'w'); log.write('head')\n"
+    job += "os.path.lexists('now') and os.remove('now'); os.symlink('raw', 'now')"
+    with notebook(LANDLOCK) as nb:
+        nb.call("put_file", name="job.py", text=job)
+        nb.call("put_file", name="raw", text="raw")
+        nb.value("import job, os; job.log.write(' one')")
+        nb.value("os.remove('now'); open('now', 'w').write('own')")
+        nb.sleep()
+        code = "job.log.write(' two'); job.log.close()\n"
+        result = nb.run(code + "[open(n).read() for n in ('log', 'raw', 'now')]")
+        assert result.data == ["head one two", "raw", "own"]
+        assert any(note.endswith("has them open: 'log'.") for note in result.notes)
 
 
 def test_expression_of_polars_with_a_cells_function_is_named():
@@ -295,6 +358,26 @@ chunks = pl.concat([df, df], rechunk=False).lazy().join(scan, on='a')""")
         assert nb.run(SEGFAULT).not_kept == ["held", "mixed", "chunks"]
         nb.sleep()
         assert nb.value("scan.collect().item(), both.collect().item()") == [2, 2]
+
+
+def test_many_lazy_frames_of_polars_cost_no_other_variable():
+    with notebook({**LANDLOCK, "memory": 1 << 30}) as nb:
+        nb.value("""import polars as pl
+df = pl.DataFrame({'a': [1, 2]}); df.group_by('a').len(); df.write_csv('q.csv')
+scans = [pl.scan_csv('q.csv').head(n) for n in range(300)]; numbers = list(range(1_000_000))""")
+        nb.sleep()
+        assert nb.value("scans[1].collect().item(), len(numbers)") == [1, 1_000_000]
+
+
+def test_attribute_that_cannot_be_saved_does_not_cost_its_frame():
+    with notebook(LANDLOCK) as nb:
+        nb.value("""import pandas as pd
+good, bad = pd.Series([1]), pd.Series([2]); good.unit = 'kg'; bad.rows = (n for n in [])
+lost = [good, bad.rows]""")
+        nb.sleep()
+        result = nb.run("good.unit, bad.tolist(), hasattr(bad, 'rows')")
+        assert (result.data, result.not_kept) == (["kg", [2], False], ["lost"])
+        assert any(note.endswith("can't be saved: bad.") for note in result.notes)
 
 
 def test_attributes_that_a_cell_has_set_on_frames_are_kept():

@@ -38,6 +38,7 @@ OF_INTERPRETER = {
     "classes": {"make_class": 3, "fill_class": 2},
     "hostlink": {"host_of_this_process": 0},
     "moduleobjects": {"find": 2},
+    "objects": {"make_keyed": 2, "make_value": 4, "fill": 2, "fill_items": 2},
     "paths": {"in_folder": 1, "map_file": 3, "view_of": 4},
     "polarsframes": {"make_slice": 2, "make_series": 3},
     "reducers": {"namespace": 0, "load_code": 2, "make_function": 2},

@@ -56,7 +56,10 @@ def of_news(news: News) -> list[str]:
     elif news.has_lost_background:
         notes.append("No cell is missing, so none needs to be repeated.")
     if news.is_restored:
-        notes.append("The variables are restored copies; settings inside modules are reset.")
+        notes.append(
+            "The variables are restored copies, so sets may have another order. "
+            "Settings inside modules are reset."
+        )
     if news.has_ended_background:
         notes.append("The threads and programs that earlier cells had started have been ended.")
     if news.not_kept:

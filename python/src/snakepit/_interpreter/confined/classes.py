@@ -15,14 +15,6 @@ if TYPE_CHECKING:
 
 _HOOKS: Final = ("__init_subclass__",)
 _HOOKS_OF_METACLASS: Final = (*_HOOKS, "__prepare__", "__new__", "__init__", "__setattr__")
-_OWN_WAYS: Final = (
-    "__reduce__",
-    "__reduce_ex__",
-    "__getnewargs__",
-    "__getnewargs_ex__",
-    "__getstate__",
-    "__setstate__",
-)
 
 
 def without_hooks(kind: type, reduced: Any) -> Any:
@@ -31,21 +23,6 @@ def without_hooks(kind: type, reduced: Any) -> Any:
     ancestors = (*kind.__mro__[1:], *inspect.getmro(type(kind)))
     of_cells = [found for found in ancestors if found.__module__ == "__main__"]
     return make_class, (of_cells, make, arguments), (fill, state), None, None, fill_class
-
-
-def reduce_object(value: Any) -> Any:
-    """Reduces an object without its class's ``__new__``, or gives None.
-
-    That method may count the objects, or keep one in an attribute that isn't set yet.
-    """
-    kind: Any = type(value)
-    if kind.__module__ != "__main__" or kind.__new__ is object.__new__:
-        return None
-    makers = [base for base in kind.__mro__[:-1] if "__new__" in vars(base)]
-    has_own_way = any(getattr(kind, n, None) is not getattr(object, n, None) for n in _OWN_WAYS)
-    if has_own_way or any(base.__module__ != "__main__" for base in makers):
-        return None
-    return object.__new__, (kind,), *value.__reduce_ex__(5)[2:]
 
 
 def make_class(ancestors: list[type], make: Callable[..., type], arguments: Any) -> type:

@@ -172,9 +172,11 @@ class _Kernel:
 
     def _unpack(self, *, gives_up: bool) -> messages.Unpacked:
         assert self._arrival is not None  # noqa: S101  the worker sends Read first
-        with Reimports(self._folder) as reimports:
+        with Reimports(self._folder, self._standby.buffers) as reimports:
             news = self._arrival.unpack(self._workspace, gives_up=gives_up)
-        news.add(messages.News(explanations=reimports.notes))
+        # They come first, since not_kept has the names of which the others tell.
+        news.explanations = [*reimports.notes, *news.explanations][: messages.MAX_EXPLANATIONS]
+        news.explanations = list(dict.fromkeys(news.explanations))
         self._arrival = None
         self._standby.renew()
         return messages.Unpacked(self._workspace.cells, news)

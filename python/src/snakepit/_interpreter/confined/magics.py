@@ -24,7 +24,9 @@ from snakepit._interpreter.confined.source import UsageError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-_FIELD: Final = re.compile(r"\{\{|\}\}|\$\$|\$\{[^{}]*\}|\{(?P<code>[^{}]+)\}|\$(?P<name>\w+)")
+_FIELD: Final = re.compile(
+    r"\{\{|\}\}|\$\$|\$\{[^{}]*\}|\{(?P<code>[^{}]+)\}|\$(?P<name>\w+(?:\.\w+)*)"
+)
 _TIMEIT_OPTION: Final = re.compile(r"-(?:([nrp]) *(\d+)|[qo]+)(?:\s+|$)")
 _UNITS: Final = (("s", 1.0), ("ms", 1e-3), ("µs", 1e-6))
 
@@ -70,13 +72,12 @@ def script(program: str, line: str, body: str) -> None:
     parser.add_argument("--out")
     parser.add_argument("--err")
     parser.add_argument("--no-raise-error", action="store_true")
-    options, arguments = parser.parse_known_args(shlex.split(_expanded(line, _names_of_caller())))
+    words = shlex.split(_expanded(line, _names_of_caller()), comments=True)
+    options, arguments = parser.parse_known_args(words)
     if not {"--bg", "--proc"}.isdisjoint(arguments):
         parser.error("use subprocess.Popen for a program in the background")
-    # With -c, a command that reads its input can't swallow the rest of the script.
     done = subprocess.run(  # noqa: S603
-        [program, *(arguments or ["-c", body])],
-        input=body.encode() if arguments else None,
+        _command_of_script(program, arguments, body),
         stdout=subprocess.PIPE if options.out else None,
         stderr=subprocess.PIPE if options.err else None,
         check=False,
@@ -88,14 +89,23 @@ def script(program: str, line: str, body: str) -> None:
         raise subprocess.CalledProcessError(done.returncode, f"%%{program}")
 
 
+def _command_of_script(program: str, arguments: list[str], body: str) -> list[str]:
+    """Replaces -s by -c, so that a command which reads its input can't swallow the script."""
+    for at, word in enumerate(arguments):
+        if re.fullmatch(r"-[a-z]*s[a-z]*", word):
+            rest = arguments[at + 1 :]
+            values = rest[1:] if rest[:1] == ["--"] else rest
+            return [program, *arguments[:at], word.replace("s", "c"), body, program, *values]
+    return [program, *arguments, "-c", body]
+
+
 def write_file(line: str, body: str) -> None:
     """Runs ``%%writefile``."""
-    parser = _Options("%%writefile")
-    parser.add_argument("-a", "--append", action="store_true")
-    parser.add_argument("name")
-    options = parser.parse_args(shlex.split(_expanded(line, _names_of_caller())))
-    mode = "a" if options.append else "w"
-    with Path(options.name).expanduser().open(mode, encoding="utf-8") as file:
+    rest = re.sub(r"^(-a|--append)\s+", "", line)
+    if not rest or rest.startswith("-"):
+        raise UsageError("%%writefile takes a file's name, and -a before it to append")
+    name = _expanded(rest, _names_of_caller()).strip().strip("'\"")
+    with Path(name).expanduser().open("w" if rest == line else "a", encoding="utf-8") as file:
         file.write(body if body.endswith("\n") else body + "\n")
 
 
@@ -197,7 +207,7 @@ def _expanded(command: str, names: dict[str, Any]) -> str:
             raise NameError(field[0])
         is_quoted = command.count("'", 0, field.start()) % 2 == 1
         if field["name"] and not is_quoted:
-            return str(names[field["name"]])
+            return _value_of(field["name"], names)
         is_escape = field[0] == "$$" or (field[0] in ("{{", "}}") and "{{" in command)
         return field[0][0] if is_escape else field[0]
 
@@ -205,6 +215,15 @@ def _expanded(command: str, names: dict[str, Any]) -> str:
         return _FIELD.sub(fill, command)
     except Exception:  # noqa: BLE001  an expression may raise anything
         return command
+
+
+def _value_of(path: str, names: dict[str, Any]) -> str:
+    """Follows attributes, as in ``$file.name``. What is none stays as text, as in ``$name.csv``."""
+    first, *rest = path.split(".")
+    value = names[first]
+    while rest and hasattr(value, rest[0]) and not callable(getattr(value, rest[0])):
+        value = getattr(value, rest.pop(0))
+    return ".".join([str(value), *rest])
 
 
 def _run(command: str, output: int | None) -> str:

@@ -74,6 +74,15 @@ def mapped_inodes() -> set[int]:
         return {inode for fd, (_, inode) in regular_files().items() if _access(fd) == os.O_RDWR}
 
 
+def seek_writers_to_end(file: os.stat_result) -> bool:
+    """Keeps later writes from covering a file's content; False if it isn't open for writing."""
+    fds = [fd for fd, found in regular_files().items() if found == (file.st_dev, file.st_ino)]
+    for fd in fds:
+        if _access(fd) == os.O_WRONLY:
+            os.lseek(fd, 0, os.SEEK_END)
+    return any(_access(fd) != os.O_RDONLY for fd in fds)
+
+
 def drop_pipes_to_children() -> None:
     """Lets a program that an earlier cell has started see the end of its input in a later cell.
 

@@ -11,12 +11,13 @@ import inspect
 import io
 import pickle
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 from typing_extensions import override
 
-from snakepit._interpreter.confined import moduleobjects, reducers
+from snakepit._interpreter.confined import attributes, moduleobjects, reducers
 from snakepit._interpreter.confined.blame import FATAL
 from snakepit._interpreter.confined.salvage import Salvage
 from snakepit._interpreter.confined.workspace import Surroundings  # noqa: TC001  for msgspec
@@ -35,6 +36,10 @@ if TYPE_CHECKING:
 # An import may take so many times as long as another step.
 _IMPORT_STALLS: Final = 3
 _GIVEN_UP: Final = "too many variables crash or hang when they are loaded"
+_WITHOUT_ATTRIBUTES: Final = (
+    "Frames of these variables lack the attributes that cells have set on them, since one of "
+    "those can't be saved: {}."
+)
 _DEFAULT_CONNECTION: Final = (
     "The default connection of duckdb is a new one. The tables and views that duckdb.sql has made "
     "are gone, and their names may now find a frame instead."
@@ -68,7 +73,7 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
             with contextlib.suppress(BaseException):
                 packed = _dumped(dump, items, blame)
         if packed is None:
-            reasons = _unpicklable(dump, items, blame)
+            reasons = _unpicklable(dump, items, blame, news)
             items = {name: value for name, value in items.items() if name not in reasons}
             packed = _dumped(dump, items, blame)
     news.add(_not_kept(reasons))
@@ -79,18 +84,23 @@ def pack(workspace: Workspace, news: News, blame: Blame) -> Packed:
     return packed
 
 
-def _unpicklable(dump: Callable[..., None], items: dict[str, Any], blame: Blame) -> dict[str, str]:
-    """Gives the variables that fail on their own, with the reasons."""
-    reasons = {}
+def _unpicklable(
+    dump: Callable[..., None], items: dict[str, Any], blame: Blame, news: News
+) -> dict[str, str]:
+    """Gives the variables that fail on their own, with the reasons. Tells of lost attributes."""
+    reasons, bare = {}, []
     for step, (name, value) in enumerate(items.items(), 1):
         if not blame.begin(step):
             reasons[name] = FATAL
             continue
         try:
-            _dumped(dump, {name: value}, blame)
+            if attributes.are_left_out_of(partial(_dumped, dump, {name: value}, blame)):
+                bare.append(name)
         except BaseException as e:  # noqa: BLE001  a variable's own code may raise anything
             reasons[name] = picklers.reason_of(e)
     blame.end_step()
+    if bare:
+        news.add(News(explanations=[_WITHOUT_ATTRIBUTES.format(_listed(bare))]))
     return reasons
 
 

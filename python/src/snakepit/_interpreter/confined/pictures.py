@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import array
 import base64
 import contextlib
 import functools
+import hashlib
 import importlib
 import io
+import math
 import sys
+import weakref
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import display
@@ -33,6 +37,7 @@ class Pictures:
         """Takes the way to the worker."""
         self._link = link
         self._left_out: list[str] = []
+        self._displayed: weakref.WeakKeyDictionary[Any, bytes] = weakref.WeakKeyDictionary()
         self.keeps_figures = False
         """Figures stay open until they are shown, as at Python's own prompt."""
 
@@ -56,26 +61,22 @@ class Pictures:
     def display(self, *values: object, **options: object) -> display.DisplayHandle | None:
         """Shows each value: as a picture if it is one, else as printed text."""
         for value in values:
-            if not self.show(value):
+            if not self._show_for_now(value):
                 is_text = _is_of(value, "IPython.core.display", "TextDisplayObject")
                 sys.stdout.write(f"{vars(value)['data'] if is_text else repr(value)}\n")
         return display.DisplayHandle() if options.get("display_id") else None
 
     def show(self, value: Any) -> bool:
-        """Sends a value that is a picture, and tells whether it is one."""
-        is_figure = _is_of(value, "matplotlib.figure", "Figure")
-        if is_figure and self.keeps_figures and _is_empty(value):
-            return False
+        """Sends a value that is a picture, and tells whether it is one. A figure is closed."""
+        if not _is_of(value, "matplotlib.figure", "Figure"):
+            return self._send(_encode(value))
+        if self.keeps_figures:
+            return not _is_empty(value) and self._send(_encode(value))
         try:
             content = _encode(value)
         finally:
-            if is_figure and not self.keeps_figures:
-                _close(value)
-        if content is not None and len(content) > MAX_PICTURE:
-            self._left_out = [f"A picture of more than {MAX_PICTURE} bytes is left out."]
-        elif content is not None:
-            self._link.send_picture(content)
-        return content is not None
+            _close(value)
+        return self._displayed.pop(value, None) == _digest(content) or self._send(content)
 
     def show_open_figures(self) -> None:
         """Sends and closes the figures of pyplot, as a notebook does at the end of a cell."""
@@ -90,9 +91,25 @@ class Pictures:
             pyplot.close("all")
 
     def take_left_out(self) -> list[str]:
-        """Says what the cell's result lacks."""
+        """Ends a cell, and says what its result lacks."""
+        self._displayed.clear()
         left_out, self._left_out = self._left_out, []
         return left_out
+
+    def _show_for_now(self, value: Any) -> bool:
+        """Leaves a figure open. It's shown again at the cell's end only if it has changed."""
+        if self.keeps_figures or not _is_of(value, "matplotlib.figure", "Figure"):
+            return self.show(value)
+        content = _encode(value)
+        self._displayed[value] = _digest(content)
+        return self._send(content)
+
+    def _send(self, content: bytes | None) -> bool:
+        if content is not None and len(content) > MAX_PICTURE:
+            self._left_out = [f"A picture of more than {MAX_PICTURE} bytes is left out."]
+        elif content is not None:
+            self._link.send_picture(content)
+        return content is not None
 
     def _show_and_close(self, figure: Any) -> None:
         self.show(figure)
@@ -135,20 +152,42 @@ def _encode(value: Any) -> bytes | None:
         value.savefig(file, format="png", bbox_inches="tight")
         return file.getvalue()
     if _is_of(value, "PIL.Image", "Image"):
-        (value if value.mode in _MODES_OF_PNG else value.convert("RGB")).save(file, "PNG")
+        _for_png(value).save(file, "PNG")
         return file.getvalue()
     found = _by_own_method(value, "_repr_png_") or _by_own_method(value, "_repr_jpeg_")
-    found = found or _of_bundle(value)
+    return _as_bytes(found) or _of_bundle(value)
+
+
+def _for_png(image: Any) -> Any:
+    """Spreads the numbers of an image of measurements over all greys. Pillow would clip them."""
+    if image.mode in _MODES_OF_PNG:
+        return image
+    if image.mode[0] not in "FI":
+        return image.convert("RGB")
+    numbers = image.convert("F")
+    low, high = numbers.getextrema()
+    if not math.isfinite(high - low):
+        finite = list(filter(math.isfinite, array.array("f", numbers.tobytes())))
+        low, high = min(finite, default=0), max(finite, default=0)
+    scale = 255 / (high - low) if high > low else 0
+    return numbers.point(lambda number: number * scale - low * scale).convert("L")
+
+
+def _digest(content: bytes | None) -> bytes:
+    return hashlib.sha256(content or b"").digest()
+
+
+def _as_bytes(found: object) -> bytes | None:
     if isinstance(found, str):
         return base64.b64decode(found)
     return found if isinstance(found, bytes) else None
 
 
-def _of_bundle(value: object) -> object:
+def _of_bundle(value: object) -> bytes | None:
     """Asks for the pictures alone. Widgets and charts that need a browser may fail at it."""
     with contextlib.suppress(Exception):
         bundle = _by_own_method(value, "_repr_mimebundle_", include=_PICTURE_TYPES, exclude=())
-        return next((bundle[kind] for kind in _PICTURE_TYPES if kind in bundle), None)
+        return _as_bytes(next((bundle[kind] for kind in _PICTURE_TYPES if kind in bundle), None))
     return None
 
 

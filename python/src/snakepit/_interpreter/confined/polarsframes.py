@@ -17,7 +17,9 @@ from snakepit._interpreter.confined import stalls
 
 _ROWS: Final = 1 << 16
 _HOLDS_DATA: Final = "it's over data in memory; keep the frame itself, and call lazy() on that"
-_PATIENCE: Final = 30  # in looks of stalls
+
+_explaining: Final = stalls.Caller(looks=1)
+_pickling: Final = stalls.Caller(looks=30)
 
 
 def reduce(value: Any) -> tuple[Any, ...] | None:
@@ -42,7 +44,7 @@ def _reduce_plan(plan: Any) -> tuple[Any, ...]:
     """Takes the way of polars, which is slow for a frame inside, or waits for threads."""
     if _is_seen_to_hold_a_frame(plan):
         raise pickle.PicklingError(_HOLDS_DATA)
-    reduced: tuple[Any, ...] | None = stalls.call(lambda: plan.__reduce_ex__(5), _PATIENCE)
+    reduced: tuple[Any, ...] | None = _pickling.call(lambda: plan.__reduce_ex__(5))
     state = reduced[2] if reduced is not None and isinstance(reduced[2], bytes) else b""
     if reduced is None or b"DataFrameScan" in state:
         raise pickle.PicklingError(_HOLDS_DATA)
@@ -54,7 +56,7 @@ def _reduce_plan(plan: Any) -> tuple[Any, ...]:
 def _is_seen_to_hold_a_frame(plan: Any) -> bool:
     """Spares the pickle where it can. explain waits for threads if it must read a CSV file."""
     try:
-        return "DF [" in (stalls.call(lambda: plan.explain(optimized=False), looks=1) or "")
+        return "DF [" in (_explaining.call(lambda: plan.explain(optimized=False)) or "")
     except Exception:  # noqa: BLE001  it's an expression, or its file is missing
         return False
 

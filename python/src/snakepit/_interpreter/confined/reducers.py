@@ -16,7 +16,14 @@ from typing import Any, Final
 
 from typing_extensions import override
 
-from snakepit._interpreter.confined import classes, moduleobjects, paths, polarsframes, views
+from snakepit._interpreter.confined import (
+    classes,
+    moduleobjects,
+    objects,
+    paths,
+    polarsframes,
+    views,
+)
 from snakepit._sessions.memory import copies, methods, names, wrappers
 
 
@@ -66,7 +73,7 @@ def pickler_class() -> Any:
                 return reduced
         if issubclass(kind, type):
             return _reduce_class(self, value, inherited(self, value))
-        reduced = views.reduce(value) or classes.reduce_object(value)
+        reduced = views.reduce(value) or objects.reduce(value)
         if reduced is None and kind is types.FunctionType:
             return copies.correct_function(self, value, inherited(self, value))
         return reduced or inherited(self, value)

@@ -12,6 +12,8 @@ import traceback
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from typing_extensions import override
+
 from snakepit._interpreter.confined import paths
 
 if TYPE_CHECKING:
@@ -65,17 +67,33 @@ class Refusals:
     def _watch(self, name: str, is_done: Callable[..., bool]) -> None:
         function = getattr(os, name)
 
-        @functools.wraps(function)
-        def watched(*arguments: Any, **options: Any) -> None:
-            function(*arguments, **options)
+        def check(*arguments: Any, **options: Any) -> None:
             with contextlib.suppress(OSError, TypeError):
                 self._has_ignored |= not is_done(*arguments, **options)
 
+        watched = _Watched(function, check)
         for abilities in (os.supports_fd, os.supports_dir_fd, os.supports_follow_symlinks):
             if function in abilities:
                 abilities.add(watched)
         for module in (os, sys.modules["posix"]):  # pickle looks for it in the second
             setattr(module, name, watched)
+
+
+class _Watched:
+    """Stands for a builtin function, which unlike one of Python becomes no method in a class."""
+
+    def __init__(self, function: Callable[..., None], check: Callable[..., None]) -> None:
+        functools.update_wrapper(self, function)
+        self._function = function
+        self._check = check
+
+    def __call__(self, /, *arguments: Any, **options: Any) -> None:
+        self._function(*arguments, **options)
+        self._check(*arguments, **options)
+
+    @override
+    def __reduce__(self) -> str:
+        return self._function.__name__
 
 
 def _has_mode(path: Any, mode: int, **options: Any) -> bool:

@@ -10,7 +10,7 @@ import sys
 from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Any, Final, Self
 
-from snakepit._interpreter.confined import paths
+from snakepit._interpreter.confined import openfiles, paths
 from snakepit._interpreter.plain import cut
 
 if TYPE_CHECKING:
@@ -23,17 +23,18 @@ _IMPORTED: Final = (
     "The session's own modules have run again, as their files are now: {}. Their functions and "
     "objects are as that import has made them, also where a variable holds one."
 )
-_CHANGED: Final = "That import has made, changed or removed these files: {}."
+_CHANGED: Final = "That import has made, changed or removed these files, or has them open: {}."
 
 
 class Reimports:
     """Watches the imports of a ``with`` block, as a finder that finds nothing."""
 
-    def __init__(self, folder: Folder) -> None:
+    def __init__(self, folder: Folder, buffers: openfiles.WriteBuffers) -> None:
         """Takes a folder whose last scan has the files that are to stay."""
         self.notes: list[str] = []
         """They are set at the end of the block."""
         self._folder = folder
+        self._buffers = buffers
         self._modules: dict[str, None] = {}
         self._known = folder.known()
         self._copies: dict[str, bytes] = {}
@@ -47,6 +48,7 @@ class Reimports:
             sys.meta_path.remove(self)
         if not self._modules:
             return
+        self._buffers.flush()
         failed = [name for name in self._differences() if not self._put_back(name)]
         self._folder.changes()
         self.notes.append(_IMPORTED.format(cut(", ".join(self._modules), 256)))
@@ -81,13 +83,16 @@ class Reimports:
         )
 
     def _put_back(self, name: str) -> bool:
-        """Leaves a new file, since the module may need it."""
-        if name not in self._copies:
-            return False
+        """Leaves a new file, since the module may need it. Writes through no link."""
         file = self._folder.path / name
+        if name not in self._copies or file.parent.resolve() != file.parent:
+            return False
         try:
             file.parent.mkdir(parents=True, exist_ok=True)
+            with contextlib.suppress(FileNotFoundError):
+                if file.lstat().st_ino != self._known[name][1] or file.is_symlink():
+                    file.unlink()
             file.write_bytes(self._copies[name])  # in place, since the module may have it open
+            return not openfiles.seek_writers_to_end(file.stat())
         except OSError:
             return False
-        return True

@@ -124,10 +124,14 @@ def _parse(code: str, name: str) -> tuple[ast.Module, str]:
         at = (failure.lineno or 0) - 1
         line = lines[at] if 0 <= at < len(lines) else ""
         is_replaced = "__magics__" in line
+        end = at + 1
+        while line.endswith("\\") and end < len(lines):
+            line = f"{line[:-1]} {lines[end]}"
+            end += 1
         statement = None if is_replaced else _statement_for(line.strip())
         if statement is None:
             raise failure
-        lines[at] = line.removesuffix(line.lstrip()) + statement
+        lines[at:end] = line.removesuffix(line.lstrip()) + statement, *[""] * (end - at - 1)
         code = "\n".join(lines)
     return ast.parse(code, name), code
 
@@ -145,6 +149,8 @@ def _statement_for(line: str) -> str | None:
         return None
     target, line = special["target"] or "", special["line"]
     magic, _, rest = line.partition(" ")
+    if line.startswith("!!"):
+        return f"{target}__magics__.shell_lines({line[2:]!r})"
     if line.startswith("!") or magic == "%ls":
         return f"{target}__magics__.{'shell_lines' if target else 'shell'}({line[1:]!r})"
     if magic == "%time" and re.search(r"\bawait\b", rest):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from concurrent.futures import Future, wait
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeVar
 
 if TYPE_CHECKING:
@@ -15,14 +16,31 @@ T = TypeVar("T")
 _INTERVAL: Final = 0.01
 # A thread that waits for a pool of threads uses less CPU time between two looks; in seconds.
 _IDLE: Final = 0.0005
+# Each thread takes a part of limit_memory.
+_MAX_STALLED: Final = 8
 
 
-def call(function: Callable[[], T], looks: int) -> T | None:
-    """Gives the function's result, or None if it's idle at so many looks in a row.
+@dataclass(slots=True)
+class Caller:
+    """Leaves the thread of a stalled call behind, so it's for processes that end soon."""
 
-    Looks are counted instead of seconds, since a busy machine delays the looking thread too.
-    The thread of such a call stays behind, so this is for processes that end soon.
-    """
+    looks: int
+    """A call has stalled if it's idle at so many looks in a row. They are counted instead of
+    seconds, since a busy machine delays the looking thread too."""
+    stalled: int = 0
+
+    def call(self, function: Callable[[], T]) -> T | None:
+        """Gives the function's result, or None if this call or too many earlier ones stall."""
+        if self.stalled == _MAX_STALLED:
+            return None
+        future = _watch(function, self.looks)
+        if future.done():
+            return future.result()
+        self.stalled += 1
+        return None
+
+
+def _watch(function: Callable[[], T], looks: int) -> Future[T]:
     future: Future[T] = Future()
     threading.Thread(target=_run, args=(function, future), daemon=True).start()
     used, idle_looks = _time_of_other_threads(), 0
@@ -30,8 +48,8 @@ def call(function: Callable[[], T], looks: int) -> T | None:
         before, used = used, _time_of_other_threads()
         idle_looks = idle_looks + 1 if used - before < _IDLE else 0
         if idle_looks == looks:
-            return None
-    return future.result()
+            break
+    return future
 
 
 def _run(function: Callable[[], T], future: Future[T]) -> None:

@@ -9,7 +9,7 @@ import gc
 import sys
 from typing import Any, Final
 
-from snakepit._interpreter.confined import paths
+from snakepit._interpreter.confined import attributes, paths
 from snakepit._sessions.memory import tables
 
 _of_pandas: Final[dict[int, object]] = {}  # it keeps each array alive, and so its id
@@ -35,21 +35,12 @@ def _reduce_frame(frame: Any) -> Any:
     match reduced:
         case (make, arguments, {"_mgr": manager} as state, *rest):
             blocks = manager.blocks
-            reduced = make, arguments, {**_added_attributes(frame), **state}, *rest
+            reduced = make, arguments, {**attributes.added_to(frame), **state}, *rest
         case _:  # a subclass pickles itself in its own way
             blocks = frame._mgr.blocks  # noqa: SLF001
     for block in blocks:
         _set_apart(block.values)
     return reduced
-
-
-def _added_attributes(frame: Any) -> dict[str, Any]:
-    """Gives those that pandas leaves out, as after ``frame.name = "sales"``."""
-    kind = type(frame)
-    if kind.__getstate__ is not _class("pandas.core.generic", "NDFrame").__getstate__:
-        return {}  # a subclass may leave them out on purpose
-    own = {"_attrs", *getattr(kind, "_internal_names_set", ())}
-    return {k: v for k, v in vars(frame).items() if k not in own and not hasattr(kind, k)}
 
 
 def _set_apart(values: object) -> None:

@@ -1,0 +1,54 @@
+"""Keeps the attributes that cells set on frames of pandas, as by ``frame.name = "sales"``.
+
+pandas leaves them out of a pickle. One that can't be pickled mustn't cost its frame.
+"""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+# These keep each frame alive, and so its id.
+_seen: Final[dict[int, object]] = {}
+_bare: Final[dict[int, object]] = {}
+
+
+def added_to(frame: Any) -> dict[str, Any]:
+    """Gives the attributes that a frame's pickle is to have beside those of pandas."""
+    kind = type(frame)
+    # A subclass with a way of its own may leave them out on purpose.
+    has_own_way = kind.__getstate__ is not sys.modules["pandas.core.generic"].NDFrame.__getstate__
+    if has_own_way or id(frame) in _bare:
+        return {}
+    own = {"_attrs", *getattr(kind, "_internal_names_set", ())}
+    added = {k: v for k, v in vars(frame).items() if k not in own and not hasattr(kind, k)}
+    if added:
+        _seen[id(frame)] = frame
+    return added
+
+
+def are_left_out_of(dump: Callable[[], object]) -> bool:
+    """Runs a pickle, and again without the added attributes if it fails with them.
+
+    If only that succeeds, all later pickles leave out the attributes of these frames.
+    """
+    _seen.clear()
+    before = dict(_bare)
+    try:
+        dump()
+    except Exception:
+        if not _seen:
+            raise
+    else:
+        return False
+    _bare.update(_seen)
+    try:
+        dump()
+    except BaseException:
+        _bare.clear()
+        _bare.update(before)
+        raise
+    return True

@@ -1,0 +1,128 @@
+"""Pickles the objects of a session's own classes, so that no constructor of these runs again.
+
+A ``__new__`` may count the objects, or convert a value once more. Checkpoints name this module's
+functions.
+"""
+
+from __future__ import annotations
+
+import copyreg
+import functools
+import sys
+from typing import Any, Final
+
+from snakepit._interpreter.confined import paths
+from snakepit._sessions.memory import wrappers
+from snakepit._sessions.memory.needs import ATOMS
+
+_OWN_WAYS: Final = frozenset(
+    {
+        "__reduce__",
+        "__reduce_ex__",
+        "__getnewargs__",
+        "__getnewargs_ex__",
+        "__getstate__",
+        "__setstate__",
+    }
+)
+# The classes of these modules pickle as a call with their value, or have no content at all.
+_OF_VALUES: Final = frozenset(
+    {"builtins", "datetime", "decimal", "fractions", "collections"}
+    | {"abc", "collections.abc", "numbers", "typing"}
+)
+# Others have reducers of their own in a memory.
+_LEFT_ALONE: Final = (BaseException, dict, type, *wrappers.DESCRIPTORS)
+_NEW: Final = vars(copyreg)["__newobj__"]
+
+
+def reduce(value: Any) -> Any:
+    """Gives None unless the object is of a class that cells or their modules have defined."""
+    kind = type(value)
+    base = _base_of(kind)
+    if base is None:
+        return None
+    is_plain = base is object and kind.__new__ is object.__new__
+    if is_plain and kind.__hash__ in (None, object.__hash__):
+        return None
+    make, arguments, *more = value.__reduce_ex__(5)
+    state, items = (*more, None, None)[:2]
+    if base is object:
+        return make_keyed, (kind, _constants_in(state)), state, None, None, fill
+    if make is not _NEW and make is not kind:
+        return None
+    call = (base, kind, arguments[1:], False) if make is _NEW else (base, kind, arguments, True)
+    state = state or object.__getstate__(value)  # Decimal and date leave the attributes out
+    if items is None:
+        return make_value, call, state, None, None, fill
+    return make_value, call, (base, list(base.__iter__(value)), state), None, None, fill_items
+
+
+@functools.cache
+def _base_of(kind: Any) -> Any:
+    """Gives the class that holds an object's value, or None if its pickle is right as it is."""
+    if not _is_own(kind) or issubclass(kind, _LEFT_ALONE) or kind in copyreg.dispatch_table:
+        return None
+    holders = []
+    for base in kind.__mro__[:-1]:
+        is_own, has_way = _is_own(base), not _OWN_WAYS.isdisjoint(vars(base))
+        is_holder = not is_own and (has_way or "__new__" in vars(base))
+        if (is_own and has_way) or (is_holder and base.__module__ not in _OF_VALUES):
+            return None
+        if is_holder:
+            holders.append(base)
+    if holders:
+        return holders[0]
+    # A module begins anew, so its class must hear of an object that it keeps as its only one.
+    makers = [base for base in kind.__mro__[:-1] if "__new__" in vars(base)]
+    return object if all(base.__module__ == "__main__" for base in makers) else None
+
+
+def _is_own(kind: type) -> bool:
+    file = getattr(sys.modules.get(str(kind.__module__)), "__file__", None)
+    return kind.__module__ == "__main__" or paths.below_folder(str(file)) is not None
+
+
+def _constants_in(state: Any) -> Any:
+    """Gives the attributes that can't lead back to their object, in the form of a state."""
+    parts = state if isinstance(state, tuple) else (state, None)
+    return tuple({k: v for k, v in (part or {}).items() if _is_constant(v)} for part in parts)
+
+
+def _is_constant(value: Any) -> bool:
+    kind = type(value)
+    if kind in (tuple, frozenset):
+        return all(map(_is_constant, value))
+    return kind in ATOMS or kind.__module__ in ("datetime", "decimal", "uuid")
+
+
+def make_keyed(kind: type, constants: Any) -> Any:
+    """Makes an object that has its hash at once, since a cycle puts it into dicts half built."""
+    made: Any = object.__new__(kind)
+    fill(made, constants)
+    return made
+
+
+def make_value(base: Any, kind: type, arguments: tuple[Any, ...], with_init: bool) -> Any:
+    """Makes an object with the constructor of its class's base."""
+    made = base.__new__(kind, *arguments)
+    if with_init and base.__init__ is not object.__init__:
+        base.__init__(made, *arguments)
+    return made
+
+
+def fill(made: Any, state: Any) -> None:
+    """Sets an object's attributes, in their order."""
+    in_dict, in_slots = state if isinstance(state, tuple) else (state, None)
+    if in_dict:
+        for name in in_dict:
+            vars(made).pop(name, None)
+        vars(made).update(in_dict)
+    for name, value in (in_slots or {}).items():
+        object.__setattr__(made, name, value)
+
+
+def fill_items(made: Any, parts: tuple[Any, list[Any], Any]) -> None:
+    """Sets the items of a list or a deque without its class's own methods, and its attributes."""
+    base, items, state = parts
+    base.extend(made, items)
+    fill(made, state)
