@@ -84,3 +84,24 @@ def test_restore_of_files_is_no_ignored_change_of_a_cell(landlocked):
     (landlocked.files / "kept").touch(0o700)
     landlocked.sleep()
     assert not [note for note in landlocked.run("1").notes if "ignores" in note]
+
+
+def test_limits_of_files_are_named():
+    limits = {"file_size": 3000, "folder_size": 5000, "open_files": 64}
+    with notebook(LANDLOCK | limits) as limited:
+        assert "sandbox_file_size" in limited.refusal("put_file", name="a", text="x" * 4000).message
+        for name in ("a", "a", "b"):
+            limited.call("put_file", name=name, text="x" * 2000)
+        full = limited.refusal("put_file", name="c", text="x" * 2000)
+        assert (full.reason, "sandbox_folder_size" in full.message) == ("disk_full", True)
+        for code, knob in (
+            ("import pathlib; pathlib.Path('a').write_bytes(bytes(4000))", "sandbox_file_size"),
+            ("[open('b') for _ in range(99)]", "limit_open_files"),
+        ):
+            (note,) = limited.run(code).notes
+            assert knob in note
+
+
+def test_rename_from_the_temporary_folder_works_or_is_explained(nb):
+    result = nb.run("import os, tempfile; os.replace(tempfile.mkstemp()[1], 'moved')")
+    assert result.error is None or "shutil.move" in result.notes[0]

@@ -226,11 +226,11 @@ own_reprs = repr(own_values)""",
         ),
     ),
     "the only object of a module's class": (
-        """open('only.py', 'w').write('''class Only:
+        """open('sole.py', 'w').write('''class Only:
     one = None
     def __new__(c): c.one = c.one or super().__new__(c); return c.one''')
-import only; the_only = only.Only()""",
-        "the_only is only.Only()",
+import sole; the_only = sole.Only()""",
+        "the_only is sole.Only()",
     ),
     "objects that are keys in each other": (
         """import dataclasses
@@ -306,6 +306,25 @@ def test_each_checkpoint_has_large_files_and_the_writes_to_a_mapped_one(namespac
         nb.value("m[0] = 2")
         nb.sleep()
         assert nb.value("int(m[0]), len(open('large', 'rb').read())") == [2, 9 << 20]
+
+
+@pytest.mark.parametrize("damaged", ["", DAMAGED], ids=["whole", "salvaged"])
+def test_bytes_of_more_than_half_of_the_memory_wake(damaged):
+    with notebook(LANDLOCK | {"memory": 256 << 20}) as nb:
+        nb.value("one = b'ab' * (40 << 20); many = [bytes([n]) * 70_000 for n in range(256)]")
+        nb.value(f"more = [bytes([n]) * (1 << 20) for n in range(40)]; text = 'é' * 2**20{damaged}")
+        nb.sleep()
+        check = "one.count(b'ab'), many[255][-1], more[39][-1], text.count('é')"
+        assert nb.value(check) == [40 << 20, 255, 39, 1 << 20]
+
+
+def test_folder_keeps_its_mode_where_changes_are_ignored():
+    with notebook(LANDLOCK) as nb:
+        nb.value("import os; os.mkdir('private', 0o700)")
+        nb.save()
+        nb.value("os.rmdir('private')")
+        nb.load()
+        assert nb.value("os.stat('private').st_mode & 0o777") == 0o700
 
 
 def test_own_module_that_runs_again_in_a_restore_overwrites_no_file():

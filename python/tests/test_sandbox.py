@@ -20,7 +20,7 @@ import plainuser
 if sys.platform != "linux":
     pytest.skip("only Linux has a sandbox", allow_module_level=True)
 
-from snakepit._sandbox import bpf, policy, readable, seccomp, syscalls
+from snakepit._sandbox import bpf, leftovers, policy, readable, seccomp, syscalls
 from snakepit._sandbox.selftest.actions import ACTIONS, GROUPS
 
 MANUAL = Path(__file__).parents[2] / "docs/security.md"
@@ -169,6 +169,15 @@ def test_files_from_before_the_namespaces_keep_their_modes_and_times(user):
             before.st_mode,
             before.st_mtime,
         )
+
+
+def test_open_file_of_the_workers_own_folder_is_no_leftover(tmp_path):
+    private = tmp_path / "private"
+    private.mkdir()
+    with (private / "stacks").open("w") as own, (tmp_path / "other").open("w") as other:
+        os.fchmod(own.fileno(), 0o621)
+        os.fchmod(other.fileno(), 0o612)
+        assert leftovers.find(private).modes & {0o621, 0o612} == {0o612}
 
 
 def test_namespaces_count_only_the_sandboxs_own_threads(user):

@@ -48,7 +48,8 @@ class Migration:
             return image.unpickle()
         except Exception as e:
             if picklers.is_passing(e):  # a hook might throw a good checkpoint away
-                raise _failure("can't be loaded now", e, "call again") from e
+                advice = "raise limit_memory" if isinstance(e, MemoryError) else "call again"
+                raise _failure("can't be loaded now", e, advice) from e
             if self._hook is None:
                 advice = "bring the old code back, or convert it in on_memory_migrate"
                 raise _failure("can't be unpickled", e, advice) from e

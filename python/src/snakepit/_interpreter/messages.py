@@ -117,6 +117,8 @@ class PutFile(_Message):
 
     name: str
     content: bytes
+    folder_limit: int = 0
+    """How many bytes all files may have; 0 for no limit."""
 
 
 class GetFile(_Message):

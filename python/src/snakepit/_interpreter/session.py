@@ -114,7 +114,10 @@ class Session:
                 self._load(store, check)
             except KernelGoneError:
                 text = "the interpreter has died while it loaded the session's checkpoint"
-                hint = "the checkpoint is kept; raise limit_memory, or close the session"
+                hint = (
+                    "the checkpoint is kept, so call again; if this repeats, raise limit_memory "
+                    "or sandbox_folder_size, or close the session"
+                )
                 raise errors.InternalError(text, hint=hint) from None
             news, loss = self._lineage.news, stay.take_loss()
             if loss is not None and (loss.calls or not loss.is_exact):

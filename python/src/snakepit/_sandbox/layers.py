@@ -127,7 +127,7 @@ def _apply(policy: Policy, needs: Needs) -> Level:
     if needs.socket_folder is not None:
         rules.append((needs.socket_folder, landlock.LISTEN))
     if level is Level.NAMESPACES:
-        left = leftovers.find()
+        left = leftovers.find(policy.private)
         rules += _enter_namespaces(policy, needs, found.paths)
         left.reopen_null()
         of_metadata = seccomp.no_metadata(but_mode_of_all=left.modes) if left.modes else []

@@ -34,15 +34,19 @@ class Leftovers:
         os.close(null)
 
 
-def find() -> Leftovers:
-    """Must come before the user namespace, which shows all other users as one."""
+def find(private: Path) -> Leftovers:
+    """Must come before the user namespace, which shows all other users as one.
+
+    Args:
+        private: the worker's private folder. A file in it, as that of its stacks, is its own.
+    """
     found, null = Leftovers(), Path(os.devnull).stat()
     for path in Path(_PROGRAM), *Path("/proc/self/fd").iterdir():
         with contextlib.suppress(FileNotFoundError):  # the listing's own descriptor
             status = path.stat()
             if os.path.samestat(status, null):
                 found.null_fds.append(int(path.name))
-            elif _can_be_changed(path, status):
+            elif _can_be_changed(path, status) and not _is_own(path, status, private):
                 found.modes.add(stat.S_IMODE(status.st_mode))
     return found
 
@@ -50,3 +54,7 @@ def find() -> Leftovers:
 def _can_be_changed(path: Path, status: os.stat_result) -> bool:
     has_name = status.st_nlink > 0 and stat.S_IFMT(status.st_mode) in _WITH_NAMES
     return has_name and (status.st_uid == os.geteuid() or os.access(path, os.W_OK))
+
+
+def _is_own(path: Path, status: os.stat_result, private: Path) -> bool:
+    return stat.S_ISREG(status.st_mode) and path.resolve().is_relative_to(private.resolve())

@@ -43,6 +43,8 @@ class Channel:
         reason, text = "internal", f"{type(cause).__name__}: {cause}"
         if isinstance(cause, errors.Error):
             reason, text = cause.reason, "; ".join(filter(None, (cause.message, cause.hint)))
+        elif isinstance(cause, MemoryError):
+            text = "the session's variables don't fit into limit_memory; raise that knob"
         self.send(messages.Refusal(reason, cut(text, 512)))
 
     def receive(self) -> messages.Order | None:

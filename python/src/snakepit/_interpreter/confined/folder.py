@@ -62,13 +62,18 @@ class Folder:
         """Gives the name that a file had at the last scan, or ""."""
         return next((name for name, stamp in self._known.items() if stamp[1] == inode), "")
 
-    def put(self, name: str, content: bytes) -> None:
-        """Writes a file, whole or not at all."""
+    def put(self, name: str, content: bytes, limit: int) -> None:
+        """Writes a file, whole or not at all, if all files then fit into limit; 0 for none."""
         if name.endswith("/"):
             text = f"{name!r} is the name of a folder"
             raise errors.InvalidArgumentsError(text, hint="name a file; its folders are made")
         with _explained(name):
             path = self._locate(name)
+            replaced = self._known.get(str(path.relative_to(self.path)), (0,))[0]
+            if len(content) > replaced and 0 < limit < self.size() - replaced + len(content):
+                text = f"with {name!r} the files would exceed the {limit} bytes of"
+                hint = "delete some in a cell, or raise that knob"
+                raise errors.make("disk_full", f"{text} sandbox_folder_size", hint=hint)
             path.parent.mkdir(parents=True, exist_ok=True)
             fd, draft = tempfile.mkstemp(dir=path.parent)
             try:
@@ -156,7 +161,9 @@ def _explained(name: str) -> Iterator[None]:
         yield
     except OSError as e:
         reason = _REASONS.get(e.errno or 0, "invalid_arguments")
-        raise errors.make(reason, f"{name!r} in the session's folder: {e.strerror}") from None
+        text = f"{name!r} in the session's folder: {e.strerror}"
+        hint = "sandbox_file_size limits a file" if e.errno == errno.EFBIG else ""
+        raise errors.make(reason, text, hint=hint) from None
     except MemoryError:
         text = f"the sandbox has no memory left for {name!r}"
         raise errors.PayloadTooLargeError(text) from None

@@ -126,8 +126,8 @@ class _Kernel:
 
     def _answer(self, request: messages.Order, fds: list[int]) -> messages.Reply:
         match request:
-            case messages.PutFile(name, content):
-                self._folder.put(name, content)
+            case messages.PutFile(name, content, folder_limit):
+                self._folder.put(name, content, folder_limit)
             case messages.GetFile(name, max_size):
                 return messages.Content(self._folder.get(name, max_size))
             case messages.ListFiles():

@@ -37,7 +37,7 @@ _NEW: Final = vars(copyreg)["__newobj__"]
 
 def reduce(value: Any) -> Any:
     """Gives None unless the object is of a class that cells or their modules have defined."""
-    kind = type(value)
+    kind: Any = type(value)
     base = _base_of(kind)
     if base is None:
         return None

@@ -6,9 +6,9 @@ A variable that fails either way is left out and named.
 from __future__ import annotations
 
 import contextlib
+import gc
 import importlib
 import inspect
-import io
 import pickle
 from dataclasses import dataclass, field
 from functools import partial
@@ -19,11 +19,12 @@ from typing_extensions import override
 
 from snakepit._interpreter.confined import attributes, moduleobjects, reducers
 from snakepit._interpreter.confined.blame import FATAL
+from snakepit._interpreter.confined.pieces import PieceReader
 from snakepit._interpreter.confined.salvage import Salvage
 from snakepit._interpreter.confined.workspace import Surroundings  # noqa: TC001  for msgspec
 from snakepit._interpreter.messages import MAX_EXPLANATIONS, MAX_NAMES, News
 from snakepit._interpreter.plain import cut
-from snakepit._sessions.memory import picklers
+from snakepit._sessions.memory import image, picklers
 from snakepit._sessions.memory.layout import MAX_CHUNK, MIN_PART
 from snakepit._sessions.memory.memory import Memory
 
@@ -141,7 +142,7 @@ def unpack(packed: Packed, workspace: Workspace, blame: Blame, *, gives_up: bool
     if not gives_up:
         with blame.attempt():
             _import(header.surroundings.imports, blame)
-            items, reasons = _loaded(b"".join(packed.pieces), packed.buffers, blame)
+            items, reasons = _loaded(packed, blame)
     workspace.namespace.update(items)
     loaded = {cut(name, 256) for name in items}
     missing = [name for name in header.names if name not in loaded]
@@ -161,31 +162,24 @@ def _import(modules: list[str], blame: Blame) -> None:
     blame.end_step()
 
 
-def _loaded(data: bytes, buffers: list[Any], blame: Blame) -> tuple[dict[str, Any], dict[str, str]]:
+def _loaded(packed: Packed, blame: Blame) -> tuple[dict[str, Any], dict[str, str]]:
     """Gives the variables, and the reasons of those that are missing."""
+    pieces = [memoryview(piece) for piece in packed.pieces]
+    for piece in pieces:
+        image.uncount(piece)
     if blame.is_first:
         with contextlib.suppress(BaseException):
-            return _Unpickler(_Source(data, blame), buffers=buffers).load()[1], {}
-    return Salvage(io.BytesIO(data), buffers, blame).load()
+            source = PieceReader(pieces, blame.progress, gives_views=True)
+            return _Unpickler(source, buffers=packed.buffers).load()[1], {}
+        gc.collect()  # the half-built variables would count against limit_memory
+    source = PieceReader(pieces, lambda: None, gives_views=False)
+    return Salvage(source, packed.buffers, blame).load()
 
 
 class _Unpickler(pickle.Unpickler):
     @override
     def persistent_load(self, pid: Any, /) -> Any:
         return reducers.persistent_load(pid)
-
-
-class _Source(io.BytesIO):
-    """Takes each read of a frame as a sign of progress."""
-
-    def __init__(self, data: bytes, blame: Blame) -> None:
-        super().__init__(data)
-        self._blame = blame
-
-    @override
-    def read(self, size: int | None = -1, /) -> bytes:
-        self._blame.progress()
-        return super().read(size)
 
 
 def _not_kept(reasons: dict[str, str]) -> News:

@@ -39,6 +39,12 @@ _OF_MODULES: Final = {
     "/multiprocessing/synchronize.py": _NO_SEMAPHORES,
     "/loky/backend/synchronize.py": _NO_SEMAPHORES,
 }
+_OF_NUMBERS: Final[dict[int | None, str]] = {
+    errno.EFBIG: "A file may have no more bytes than the knob sandbox_file_size allows.",
+    errno.EMFILE: "Cells may have no more open files than the knob limit_open_files allows.",
+    errno.EXDEV: "In this sandbox the temporary folder is a mount of its own. Use shutil.move.",
+}
+_NO_THREAD: Final = "The knobs limit_processes and limit_memory bound the threads of cells."
 _OF_PATHS: Final = (errno.EACCES, errno.EROFS, errno.ENOENT)
 _MAX_CAUSES: Final = 16
 
@@ -117,8 +123,12 @@ def _with_causes(failure: BaseException | None) -> Iterator[BaseException]:
 
 
 def _explain(failure: BaseException) -> str | None:
+    if type(failure) is RuntimeError and failure.args == ("can't start new thread",):
+        return _NO_THREAD
     if not isinstance(failure, OSError) or isinstance(failure, TimeoutError | ConnectionError):
         return None
+    if failure.errno in _OF_NUMBERS:
+        return _OF_NUMBERS[failure.errno]
     files = [frame.f_code.co_filename for frame, _ in traceback.walk_tb(failure.__traceback__)]
     for end, note in _OF_MODULES.items():
         if files and files[-1].endswith(end):

@@ -56,7 +56,7 @@ class _Placeholder:
 class Salvage:
     """Runs the opcodes of pickle's own unpickler in Python, and catches their failures."""
 
-    def __init__(self, file: io.BytesIO, buffers: list[Any], blame: Blame) -> None:
+    def __init__(self, file: io.RawIOBase, buffers: list[Any], blame: Blame) -> None:
         """Takes a pickle that picklers.dumper has made."""
         self._blame = blame
         self._steps = 0

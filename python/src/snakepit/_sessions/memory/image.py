@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import io
 import mmap
 import pickle
@@ -11,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 from typing_extensions import override
 
 from snakepit._sessions.memory.layout import Saved
+from snakepit._sessions.memory.mappings import address_of
 from snakepit._sessions.memory.renaming import Renaming
 from snakepit._sessions.memory.unpickler import Unpickler
 
@@ -42,6 +44,7 @@ class Image:
         saved = allocate(layout.saved)
         for place in (*self._places_in_pickle(), *self._buffers, saved):
             fill(place)
+        uncount(self._pickle)
         self.saved = None if layout.saved_by is None else Saved(layout.saved_by, bytes(saved))
 
     def unpickle(self) -> Memory:
@@ -105,3 +108,13 @@ def allocate(size: int) -> memoryview:
     with contextlib.suppress(AttributeError, OSError):  # this system has no huge pages
         mapping.madvise(mmap.MADV_HUGEPAGE)  # a fork then copies 512 times fewer entries
     return memoryview(mapping)
+
+
+def uncount(view: memoryview) -> None:
+    """Makes a whole result of allocate read-only, so that limit_memory doesn't count it.
+
+    An unpickler copies each text, and so would need twice the memory that its owner had.
+    """
+    if len(view) >= _MIN_MAPPING:
+        address, size = ctypes.c_void_p(address_of(view)), ctypes.c_size_t(len(view))
+        ctypes.CDLL(None).mprotect(address, size, mmap.PROT_READ)

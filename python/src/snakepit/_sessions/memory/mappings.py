@@ -29,7 +29,7 @@ class SharedMappings:
         """Tells whether a part of a view is shared."""
         if not self.ranges:
             return False
-        start = _address_of(view)
+        start = address_of(view)
         return any(start < r.stop and r.start < start + len(view) for r in self.ranges)
 
 
@@ -47,7 +47,8 @@ def _maps() -> bytes:
         return Path(f"/proc/{os.getppid()}/maps").read_bytes()
 
 
-def _address_of(view: memoryview) -> int:
+def address_of(view: memoryview) -> int:
+    """Gives that of its first byte."""
     buffer = (ctypes.c_size_t * 16)()  # room for a Py_buffer, which begins with the address
     ctypes.pythonapi["PyObject_GetBuffer"](ctypes.py_object(view), buffer, 0)
     address: int = buffer[0]

@@ -66,7 +66,8 @@ def _remove_others(folder: Path, entries: dict[Path, Entry]) -> None:
 def _write_all(entries: dict[Path, Entry], fill: Callable[[memoryview], object]) -> None:
     for path, entry in entries.items():  # a folder stands before what it holds
         if stat.S_ISDIR(entry.mode):
-            path.mkdir(exist_ok=True)
+            # A sandbox may ignore the later change of its mode.
+            path.mkdir(stat.S_IMODE(entry.mode) | stat.S_IRWXU, exist_ok=True)
     files = [path for path, entry in entries.items() if stat.S_ISREG(entry.mode)]
     files.sort(key=lambda path: entries[path].size >= MIN_PART)  # as the chunks have them
     buffer = memoryview(bytearray(min(MAX_CHUNK, sum(entries[path].size for path in files))))
