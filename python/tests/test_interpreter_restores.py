@@ -228,9 +228,14 @@ own_reprs = repr(own_values)""",
     "the only object of a module's class": (
         """open('sole.py', 'w').write('''class Only:
     one = None
-    def __new__(c): c.one = c.one or super().__new__(c); return c.one''')
-import sole; the_only = sole.Only()""",
-        "the_only is sole.Only()",
+    def __new__(c): c.one = c.one or super().__new__(c); return c.one
+class Word(str):
+    known = {}
+    def __new__(c, text): return c.known.setdefault(text, super().__new__(c, text))
+class Loud(str):
+    def __new__(c, text): return super().__new__(c, text + '!')''')
+import sole; the_only, the_word, loud = sole.Only(), sole.Word('a'), sole.Loud('a')""",
+        "the_only is sole.Only() and the_word is sole.Word('a') and loud == 'a!'",
     ),
     "objects that are keys in each other": (
         """import dataclasses
@@ -343,7 +348,7 @@ def test_own_module_that_runs_again_in_a_restore_overwrites_no_file():
 
 
 def test_file_is_put_back_neither_through_a_link_nor_under_a_writer():
-    job = "import os; log = open('log', 'w'); log.write('head')\n"
+    job = "import os; log = open('new', 'w'); log.write('head'); os.replace('new', 'log')\n"
     job += "os.path.lexists('now') and os.remove('now'); os.symlink('raw', 'now')"
     with notebook(LANDLOCK) as nb:
         nb.call("put_file", name="job.py", text=job)
@@ -383,20 +388,23 @@ def test_many_lazy_frames_of_polars_cost_no_other_variable():
     with notebook({**LANDLOCK, "memory": 1 << 30}) as nb:
         nb.value("""import polars as pl
 df = pl.DataFrame({'a': [1, 2]}); df.group_by('a').len(); df.write_csv('q.csv')
-scans = [pl.scan_csv('q.csv').head(n) for n in range(300)]; numbers = list(range(1_000_000))""")
+scans = [pl.scan_csv('q.csv').head(n) for n in range(300)]; numbers = list(range(1_000_000))
+for n in range(9): globals()[f'held{n}'] = pl.concat([df, df], rechunk=False).lazy()
+column = pl.col('a')""")
         nb.sleep()
-        assert nb.value("scans[1].collect().item(), len(numbers)") == [1, 1_000_000]
+        assert nb.value("scans[1].select(column).collect().item(), len(numbers)") == [1, 1_000_000]
 
 
 def test_attribute_that_cannot_be_saved_does_not_cost_its_frame():
     with notebook(LANDLOCK) as nb:
         nb.value("""import pandas as pd
 good, bad = pd.Series([1]), pd.Series([2]); good.unit = 'kg'; bad.rows = (n for n in [])
-lost = [good, bad.rows]""")
+lost = [good, bad.rows]; both = [pd.Series([n]) for n in (3, 4)]
+both[0].rows = both[1].rows = bad.rows""")
         nb.sleep()
         result = nb.run("good.unit, bad.tolist(), hasattr(bad, 'rows')")
         assert (result.data, result.not_kept) == (["kg", [2], False], ["lost"])
-        assert any(note.endswith("can't be saved: bad.") for note in result.notes)
+        assert any(note.endswith("can't be saved: bad, both.") for note in result.notes)
 
 
 def test_attributes_that_a_cell_has_set_on_frames_are_kept():

@@ -6,14 +6,26 @@ pandas leaves them out of a pickle. One that can't be pickled mustn't cost its f
 from __future__ import annotations
 
 import sys
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-# These keep each frame alive, and so its id.
-_seen: Final[dict[int, object]] = {}
-_bare: Final[dict[int, object]] = {}
+
+@dataclass(slots=True)
+class _Trial:
+    """The dicts keep each frame alive, and so its id."""
+
+    seen: dict[int, object] = field(default_factory=dict)
+    """The frames with added attributes in the variable that is being tried."""
+    is_bare: bool = False
+    """This try leaves out all added attributes."""
+    bare: dict[int, object] = field(default_factory=dict)
+    """The frames that all further pickles have without them."""
+
+
+_trial: Final = _Trial()
 
 
 def added_to(frame: Any) -> dict[str, Any]:
@@ -21,13 +33,13 @@ def added_to(frame: Any) -> dict[str, Any]:
     kind = type(frame)
     # A subclass with a way of its own may leave them out on purpose.
     has_own_way = kind.__getstate__ is not sys.modules["pandas.core.generic"].NDFrame.__getstate__
-    if has_own_way or id(frame) in _bare:
+    if has_own_way or id(frame) in _trial.bare:
         return {}
     own = {"_attrs", *getattr(kind, "_internal_names_set", ())}
     added = {k: v for k, v in vars(frame).items() if k not in own and not hasattr(kind, k)}
     if added:
-        _seen[id(frame)] = frame
-    return added
+        _trial.seen[id(frame)] = frame
+    return {} if _trial.is_bare else added
 
 
 def are_left_out_of(dump: Callable[[], object]) -> bool:
@@ -35,20 +47,18 @@ def are_left_out_of(dump: Callable[[], object]) -> bool:
 
     If only that succeeds, all later pickles leave out the attributes of these frames.
     """
-    _seen.clear()
-    before = dict(_bare)
+    _trial.seen.clear()
     try:
         dump()
     except Exception:
-        if not _seen:
+        if not _trial.seen:
             raise
     else:
         return False
-    _bare.update(_seen)
+    _trial.is_bare = True
     try:
         dump()
-    except BaseException:
-        _bare.clear()
-        _bare.update(before)
-        raise
+    finally:
+        _trial.is_bare = False
+    _trial.bare.update(_trial.seen)
     return True

@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 _FIELD: Final = re.compile(
     r"\{\{|\}\}|\$\$|\$\{[^{}]*\}|\{(?P<code>[^{}]+)\}|\$(?P<name>\w+(?:\.\w+)*)"
 )
+# It finds quoted texts too, so that a # in them isn't taken for a comment.
+_COMMENT: Final = re.compile(r"""('[^']*'|"[^"]*")|(?:^|\s)#.*""")
 _TIMEIT_OPTION: Final = re.compile(r"-(?:([nrp]) *(\d+)|[qo]+)(?:\s+|$)")
 _UNITS: Final = (("s", 1.0), ("ms", 1e-3), ("µs", 1e-6))
 
@@ -72,7 +74,7 @@ def script(program: str, line: str, body: str) -> None:
     parser.add_argument("--out")
     parser.add_argument("--err")
     parser.add_argument("--no-raise-error", action="store_true")
-    words = shlex.split(_expanded(line, _names_of_caller()), comments=True)
+    words = shlex.split(_expanded(_COMMENT.sub(r"\1", line), _names_of_caller()))
     options, arguments = parser.parse_known_args(words)
     if not {"--bg", "--proc"}.isdisjoint(arguments):
         parser.error("use subprocess.Popen for a program in the background")
@@ -91,19 +93,23 @@ def script(program: str, line: str, body: str) -> None:
 
 def _command_of_script(program: str, arguments: list[str], body: str) -> list[str]:
     """Replaces -s by -c, so that a command which reads its input can't swallow the script."""
-    for at, word in enumerate(arguments):
-        if re.fullmatch(r"-[a-z]*s[a-z]*", word):
-            rest = arguments[at + 1 :]
-            values = rest[1:] if rest[:1] == ["--"] else rest
-            return [program, *arguments[:at], word.replace("s", "c"), body, program, *values]
-    return [program, *arguments, "-c", body]
+    options, values = [], list(arguments)
+    while values and values[0] not in ("-", "--") and values[0].startswith(("-", "+")):
+        word = values.pop(0)
+        is_letters = not word.startswith("--")
+        if word != "-s":
+            options.append(word.replace("s", "") if is_letters else word)
+        if is_letters and word.endswith(("o", "O")) and values:  # as in -o pipefail
+            options.append(values.pop(0))
+    values = values[1:] if values[:1] in (["-"], ["--"]) else values
+    return [program, *options, "-c", body, program, *values]
 
 
 def write_file(line: str, body: str) -> None:
     """Runs ``%%writefile``."""
-    rest = re.sub(r"^(-a|--append)\s+", "", line)
-    if not rest or rest.startswith("-"):
-        raise UsageError("%%writefile takes a file's name, and -a before it to append")
+    rest = re.sub(r"^(-a|--append)\s+|\s+(-a|--append)$", "", line)
+    if not rest or re.search(r"^-|\s--?\w+$", rest):
+        raise UsageError("%%writefile takes a file's name, and -a to append")
     name = _expanded(rest, _names_of_caller()).strip().strip("'\"")
     with Path(name).expanduser().open("w" if rest == line else "a", encoding="utf-8") as file:
         file.write(body if body.endswith("\n") else body + "\n")

@@ -6,6 +6,7 @@ functions.
 
 from __future__ import annotations
 
+import contextlib
 import copyreg
 import functools
 import sys
@@ -32,6 +33,8 @@ _OF_VALUES: Final = frozenset(
 )
 # Others have reducers of their own in a memory.
 _LEFT_ALONE: Final = (BaseException, dict, type, *wrappers.DESCRIPTORS)
+# A longer tuple is no key of an object, and many objects may share it.
+_MAX_KEY_PARTS: Final = 16
 _NEW: Final = vars(copyreg)["__newobj__"]
 
 
@@ -47,7 +50,10 @@ def reduce(value: Any) -> Any:
     make, arguments, *more = value.__reduce_ex__(5)
     state, items = (*more, None, None)[:2]
     if base is object:
-        return make_keyed, (kind, _constants_in(state)), state, None, None, fill
+        constants = _constants_in(state)
+        if constants is None:
+            return (make, arguments, state) if is_plain else (object.__new__, (kind,), state)
+        return make_keyed, (kind, constants), state, None, None, fill
     if make is not _NEW and make is not kind:
         return None
     call = (base, kind, arguments[1:], False) if make is _NEW else (base, kind, arguments, True)
@@ -71,7 +77,7 @@ def _base_of(kind: Any) -> Any:
         if is_holder:
             holders.append(base)
     if holders:
-        return holders[0]
+        return None if holders[0].__new__ is object.__new__ else holders[0]
     # A module begins anew, so its class must hear of an object that it keeps as its only one.
     makers = [base for base in kind.__mro__[:-1] if "__new__" in vars(base)]
     return object if all(base.__module__ == "__main__" for base in makers) else None
@@ -83,15 +89,17 @@ def _is_own(kind: type) -> bool:
 
 
 def _constants_in(state: Any) -> Any:
-    """Gives the attributes that can't lead back to their object, in the form of a state."""
-    parts = state if isinstance(state, tuple) else (state, None)
-    return tuple({k: v for k, v in (part or {}).items() if _is_constant(v)} for part in parts)
+    """Gives the attributes that can't lead back to their object as a state; None if none can."""
+    parts = [part or {} for part in (state if isinstance(state, tuple) else (state, None))]
+    if all(_is_constant(value) for part in parts for value in part.values()):
+        return None
+    return tuple({k: v for k, v in part.items() if _is_constant(v)} or None for part in parts)
 
 
 def _is_constant(value: Any) -> bool:
     kind = type(value)
     if kind in (tuple, frozenset):
-        return all(map(_is_constant, value))
+        return len(value) <= _MAX_KEY_PARTS and all(map(_is_constant, value))
     return kind in ATOMS or kind.__module__ in ("datetime", "decimal", "uuid")
 
 
@@ -102,12 +110,23 @@ def make_keyed(kind: type, constants: Any) -> Any:
     return made
 
 
-def make_value(base: Any, kind: type, arguments: tuple[Any, ...], with_init: bool) -> Any:
+def make_value(base: Any, kind: Any, arguments: tuple[Any, ...], with_init: bool) -> Any:
     """Makes an object with the constructor of its class's base."""
     made = base.__new__(kind, *arguments)
     if with_init and base.__init__ is not object.__init__:
         base.__init__(made, *arguments)
+    elif base.__hash__ is not None and _has_maker_in_module(kind, base):
+        with contextlib.suppress(Exception):  # the class may take other arguments
+            known = kind.__new__(kind, *arguments)
+            if type(known) is kind and base.__eq__(known, made) is True:
+                return known
     return made
+
+
+def _has_maker_in_module(kind: type, base: type) -> bool:
+    """Tells a ``__new__`` that may keep one object for each value, in a table that is new."""
+    below = kind.__mro__[: kind.__mro__.index(base)]
+    return any("__new__" in vars(found) and found.__module__ != "__main__" for found in below)
 
 
 def fill(made: Any, state: Any) -> None:

@@ -19,7 +19,10 @@ _ROWS: Final = 1 << 16
 _HOLDS_DATA: Final = "it's over data in memory; keep the frame itself, and call lazy() on that"
 
 _explaining: Final = stalls.Caller(looks=1)
-_pickling: Final = stalls.Caller(looks=30)
+_pickling_frames: Final = stalls.Caller(looks=30)
+_pickling_expressions: Final = stalls.Caller(looks=30)
+# It keeps each plan alive, and so its id.
+_plans: Final[dict[int, tuple[object, tuple[Any, ...] | str]]] = {}
 
 
 def reduce(value: Any) -> tuple[Any, ...] | None:
@@ -41,15 +44,29 @@ def reduce(value: Any) -> tuple[Any, ...] | None:
 
 
 def _reduce_plan(plan: Any) -> tuple[Any, ...]:
+    """Gives each pickle of this process the same answer, also after too many calls have stalled."""
+    if id(plan) not in _plans:
+        _plans[id(plan)] = plan, _reduced_or_reason(plan)
+    _, found = _plans[id(plan)]
+    if isinstance(found, str):
+        raise pickle.PicklingError(found)
+    return found
+
+
+def _reduced_or_reason(plan: Any) -> tuple[Any, ...] | str:
     """Takes the way of polars, which is slow for a frame inside, or waits for threads."""
-    if _is_seen_to_hold_a_frame(plan):
-        raise pickle.PicklingError(_HOLDS_DATA)
-    reduced: tuple[Any, ...] | None = _pickling.call(lambda: plan.__reduce_ex__(5))
+    is_frame = isinstance(plan, sys.modules["polars"].LazyFrame)
+    if is_frame and _is_seen_to_hold_a_frame(plan):
+        return _HOLDS_DATA
+    caller = _pickling_frames if is_frame else _pickling_expressions
+    if caller.has_given_up():
+        return "too many other lazy frames or expressions hold data in memory"
+    reduced: tuple[Any, ...] | None = caller.call(lambda: plan.__reduce_ex__(5))
     state = reduced[2] if reduced is not None and isinstance(reduced[2], bytes) else b""
     if reduced is None or b"DataFrameScan" in state:
-        raise pickle.PicklingError(_HOLDS_DATA)
+        return _HOLDS_DATA
     if b"cloudpickle" in state:  # polars pickles a function with a copy of its globals
-        raise pickle.PicklingError("its Python function wouldn't see the session's variables")
+        return "its Python function wouldn't see the session's variables"
     return reduced
 
 
@@ -57,7 +74,7 @@ def _is_seen_to_hold_a_frame(plan: Any) -> bool:
     """Spares the pickle where it can. explain waits for threads if it must read a CSV file."""
     try:
         return "DF [" in (_explaining.call(lambda: plan.explain(optimized=False)) or "")
-    except Exception:  # noqa: BLE001  it's an expression, or its file is missing
+    except Exception:  # noqa: BLE001  its file may be missing
         return False
 
 

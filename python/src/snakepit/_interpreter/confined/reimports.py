@@ -6,6 +6,7 @@ Such a module is often a script, which writes its results when it's imported.
 from __future__ import annotations
 
 import contextlib
+import stat
 import sys
 from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Any, Final, Self
@@ -87,12 +88,15 @@ class Reimports:
         file = self._folder.path / name
         if name not in self._copies or file.parent.resolve() != file.parent:
             return False
+        has_writer = False
         try:
             file.parent.mkdir(parents=True, exist_ok=True)
             with contextlib.suppress(FileNotFoundError):
-                if file.lstat().st_ino != self._known[name][1] or file.is_symlink():
+                found = file.lstat()
+                if not stat.S_ISREG(found.st_mode) or found.st_nlink > 1:
+                    has_writer = openfiles.seek_writers_to_end(found)
                     file.unlink()
             file.write_bytes(self._copies[name])  # in place, since the module may have it open
-            return not openfiles.seek_writers_to_end(file.stat())
+            return not (has_writer or openfiles.seek_writers_to_end(file.stat()))
         except OSError:
             return False

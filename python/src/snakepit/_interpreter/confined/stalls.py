@@ -29,9 +29,13 @@ class Caller:
     seconds, since a busy machine delays the looking thread too."""
     stalled: int = 0
 
+    def has_given_up(self) -> bool:
+        """Tells whether too many calls have stalled for a further one."""
+        return self.stalled == _MAX_STALLED
+
     def call(self, function: Callable[[], T]) -> T | None:
         """Gives the function's result, or None if this call or too many earlier ones stall."""
-        if self.stalled == _MAX_STALLED:
+        if self.has_given_up():
             return None
         future = _watch(function, self.looks)
         if future.done():
