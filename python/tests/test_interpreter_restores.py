@@ -250,6 +250,43 @@ for town in towns: town.roads.update({other: 1 for other in towns if other is no
             " and list(vars(towns[0])) == ['roads', 'name']"
         ),
     ),
+    "closures and objects of the session's own module": (
+        """open('rates.py', 'w').write('''RATE = 1
+def scaler(): return lambda n: n * RATE
+class Named:
+    known = {}
+    def __new__(c, name=None): return c.known.setdefault(name, super().__new__(c))
+    def __init__(self, name): self.name = name''')
+import rates; scale = rates.scaler(); named = [rates.Named(name) for name in 'ab']""",
+        "rates.RATE = 5\nscale(1) == 5 and [each.name for each in named] == ['a', 'b']",
+    ),
+    "objects that answer to any name": (
+        """class Fluent:
+    def __getattr__(self, name): return lambda *_: self
+class Forwarder:
+    def __init__(self, to): self.to = to
+    def __getattr__(self, name): return getattr(self.to, name)
+class Lenient(dict):
+    __getattr__ = dict.get
+fluent, forwarder, lenient = Fluent(), Forwarder('a'), Lenient(k=1); fluent.n = lenient.n = 2""",
+        "(vars(fluent), forwarder.upper(), lenient.k, lenient.n) == ({'n': 2}, 'A', 1, 2)",
+    ),
+    "aliases of types": (
+        """import sys, typing
+UserId = typing.NewType('UserId', int); Couple = list[UserId]
+if sys.version_info >= (3, 12): exec('type Couple[T] = tuple[T, UserId]')
+def first_of(pair: Couple) -> UserId: return UserId(pair[0])""",
+        "first_of([1]) == 1 and first_of.__annotations__ == {'pair': Couple, 'return': UserId}",
+    ),
+    "what the pickles of libraries lose": (
+        """import argparse, matplotlib.figure, PIL.Image
+parser = argparse.ArgumentParser(); faint = PIL.Image.new('RGBA', (1, 1), (9, 8, 7, 99)).quantize(2)
+heat = matplotlib.figure.Figure().gca().imshow([[1, 2]]); bar = heat.figure.colorbar(heat)""",
+        (
+            "heat.set_clim(0, 10)\nbar.ax.get_ylim() == (0, 10) and not vars(parser.parse_args([]))"
+            " and faint.convert('RGBA').getpixel((0, 0))[3] == 99"
+        ),
+    ),
     "futures": ("from __future__ import annotations", "True\nunknown: Nope = 1\nTrue"),
 }
 DAMAGED = """
@@ -330,6 +367,15 @@ def test_folder_keeps_its_mode_where_changes_are_ignored():
         nb.value("os.rmdir('private')")
         nb.load()
         assert nb.value("os.stat('private').st_mode & 0o777") == 0o700
+
+
+def test_module_that_no_import_finds_is_named():
+    with notebook(LANDLOCK) as nb:
+        nb.value("import types; made, plain = types.ModuleType('a'), types.ModuleType('b')")
+        nb.value("exec('n = 1\\ndef get(): return n', vars(made)); plain.n = 2")
+        nb.sleep()
+        result = nb.run("plain.n")
+        assert (result.data, result.not_kept) == (2, ["made"])
 
 
 def test_own_module_that_runs_again_in_a_restore_overwrites_no_file():

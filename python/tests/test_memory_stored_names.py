@@ -37,11 +37,12 @@ OF_MEMORY = {
 OF_INTERPRETER = {
     "classes": {"make_class": 3, "fill_class": 2},
     "hostlink": {"host_of_this_process": 0},
+    "losses": {"make_alias": 3, "fill_image": 2},
     "moduleobjects": {"find": 2},
     "objects": {"make_keyed": 2, "make_value": 4, "fill": 2, "fill_items": 2},
     "paths": {"in_folder": 1, "map_file": 3, "view_of": 4},
     "polarsframes": {"make_slice": 2, "make_series": 3},
-    "reducers": {"namespace": 0, "load_code": 2, "make_function": 2},
+    "reducers": {"namespace": 0, "load_code": 2, "make_function": 2, "make_function_of_module": 3},
 }
 only_linux = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the interpreter")
 

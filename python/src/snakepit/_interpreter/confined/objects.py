@@ -44,16 +44,10 @@ def reduce(value: Any) -> Any:
     base = _base_of(kind)
     if base is None:
         return None
-    is_plain = base is object and kind.__new__ is object.__new__
-    if is_plain and kind.__hash__ in (None, object.__hash__):
-        return None
+    if base is object:
+        return _reduce_without_value(value)
     make, arguments, *more = value.__reduce_ex__(5)
     state, items = (*more, None, None)[:2]
-    if base is object:
-        constants = _constants_in(state)
-        if constants is None:
-            return (make, arguments, state) if is_plain else (object.__new__, (kind,), state)
-        return make_keyed, (kind, constants), state, None, None, fill
     if make is not _NEW and make is not kind:
         return None
     call = (base, kind, arguments[1:], False) if make is _NEW else (base, kind, arguments, True)
@@ -61,6 +55,38 @@ def reduce(value: Any) -> Any:
     if items is None:
         return make_value, call, state, None, None, fill
     return make_value, call, (base, list(base.__iter__(value)), state), None, None, fill_items
+
+
+def _reduce_without_value(value: Any) -> Any:
+    kind: Any = type(value)
+    # pickle would ask an empty object's __getattr__ for __setstate__.
+    is_plain = kind.__new__ is object.__new__ and not _has_getattr(kind)
+    has_own_hash = kind.__hash__ not in (None, object.__hash__)
+    if (is_plain and not has_own_hash) or _is_only_one(value):
+        return None
+    make, arguments, state, *_ = value.__reduce_ex__(5)
+    constants = _constants_in(state) if has_own_hash else None
+    if constants is not None:
+        return make_keyed, (kind, constants), state, None, None, fill
+    if is_plain:
+        return make, arguments, state
+    return object.__new__, (kind,), state, None, None, fill
+
+
+def _has_getattr(kind: type) -> bool:
+    return any("__getattr__" in vars(base) for base in kind.__mro__)
+
+
+def _is_only_one(value: object) -> bool:
+    """Tells a singleton of a module's class. The module begins anew, and must hear of it."""
+    kind = type(value)
+    if not _has_maker_in_module(kind, object):
+        return False
+    held = [found for base in kind.__mro__[:-1] for found in vars(base).values()]
+    if kind.__module__ != "__main__":
+        held += getattr(sys.modules.get(kind.__module__), "__dict__", {}).values()
+    held += [found.get(kind) for found in held if type(found) is dict]
+    return any(found is value for found in held)
 
 
 @functools.cache
@@ -78,9 +104,7 @@ def _base_of(kind: Any) -> Any:
             holders.append(base)
     if holders:
         return None if holders[0].__new__ is object.__new__ else holders[0]
-    # A module begins anew, so its class must hear of an object that it keeps as its only one.
-    makers = [base for base in kind.__mro__[:-1] if "__new__" in vars(base)]
-    return object if all(base.__module__ == "__main__" for base in makers) else None
+    return object
 
 
 def _is_own(kind: type) -> bool:
@@ -133,9 +157,10 @@ def fill(made: Any, state: Any) -> None:
     """Sets an object's attributes, in their order."""
     in_dict, in_slots = state if isinstance(state, tuple) else (state, None)
     if in_dict:
+        attributes = object.__getattribute__(made, "__dict__")
         for name in in_dict:
-            vars(made).pop(name, None)
-        vars(made).update(in_dict)
+            attributes.pop(name, None)
+        attributes.update(in_dict)
     for name, value in (in_slots or {}).items():
         object.__setattr__(made, name, value)
 

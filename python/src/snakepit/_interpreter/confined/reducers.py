@@ -6,10 +6,12 @@ cell's function must see what later cells bind.
 
 from __future__ import annotations
 
+import argparse
 import functools
 import importlib.util
 import marshal
 import math
+import pickle
 import sys
 import types
 from typing import Any, Final
@@ -18,6 +20,7 @@ from typing_extensions import override
 
 from snakepit._interpreter.confined import (
     classes,
+    losses,
     moduleobjects,
     objects,
     paths,
@@ -49,6 +52,7 @@ class _Call:
 # A pickle has each of them once, however often it's used.
 _MATH_NAN: Final = _Call(moduleobjects.find, "math", "nan")
 _NUMPY_NAN: Final = _Call(moduleobjects.find, "numpy", "nan")
+_SUPPRESS: Final = _Call(moduleobjects.find, "argparse", "SUPPRESS")
 
 
 @functools.cache
@@ -73,9 +77,11 @@ def pickler_class() -> Any:
                 return reduced
         if issubclass(kind, type):
             return _reduce_class(self, value, inherited(self, value))
-        reduced = views.reduce(value) or objects.reduce(value)
-        if reduced is None and kind is types.FunctionType:
-            return copies.correct_function(self, value, inherited(self, value))
+        if kind is types.FunctionType:
+            return _reduce_other_function(self, value, inherited(self, value))
+        if kind is types.ModuleType:
+            _refuse_unnamed(value)
+        reduced = views.reduce(value) or objects.reduce(value) or losses.reduce(value)
         return reduced or inherited(self, value)
 
     body = {"reducer_override": reducer_override, "persistent_id": staticmethod(_stand_in)}
@@ -90,6 +96,8 @@ def persistent_load(loaded: object) -> object:
 def _stand_in(value: object) -> _Call | None:
     """Replaces what belongs to this process. Only this hook of a pickler sees texts and dicts."""
     if type(value) is str:
+        if value is argparse.SUPPRESS:  # argparse compares it by identity
+            return _SUPPRESS
         rest = paths.below_folder(value) if paths.folder in value else None
         return None if rest is None else _Call(paths.in_folder, rest)
     if type(value) is float:
@@ -129,6 +137,26 @@ def _reduce_function(pickler: object, function: types.FunctionType) -> tuple[Any
     return make_function, arguments, copies.state_of(function), None, None, copies.fill_function
 
 
+def _reduce_other_function(pickler: object, function: types.FunctionType, reduced: Any) -> Any:
+    """Gives a closure of one of the session's own modules the live globals of that module."""
+    name = str(function.__globals__.get("__name__"))
+    is_of_module = getattr(sys.modules.get(name), "__dict__", None) is function.__globals__
+    is_own = paths.below_folder(str(function.__globals__.get("__file__"))) is not None
+    if reduced is NotImplemented or not (is_of_module and is_own):
+        return copies.correct_function(pickler, function, reduced)
+    _, arguments, *rest = _reduce_function(pickler, function)
+    return make_function_of_module, (name, *arguments), *rest
+
+
+def _refuse_unnamed(module: types.ModuleType) -> None:
+    """Refuses a module that no import finds, if a copy would be apart from its functions."""
+    space = vars(module)
+    if sys.modules.get(str(space.get("__name__"))) is module:
+        return
+    if any(type(v) is types.FunctionType and v.__globals__ is space for v in space.values()):
+        raise pickle.PicklingError("no import finds this module; load it again")
+
+
 def namespace() -> dict[str, Any]:
     """Gives the namespace of the cells."""
     return vars(sys.modules["__main__"])
@@ -146,3 +174,10 @@ def make_function(
 ) -> types.FunctionType:
     """Makes a function whose globals are the live namespace."""
     return types.FunctionType(code, namespace(), closure=cells)
+
+
+def make_function_of_module(
+    module: str, code: types.CodeType, cells: tuple[types.CellType, ...] | None
+) -> types.FunctionType:
+    """Makes a function whose globals are those of a module."""
+    return types.FunctionType(code, vars(importlib.import_module(module)), closure=cells)

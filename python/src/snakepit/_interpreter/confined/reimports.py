@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 _MAX_COPY: Final = 64 << 20
 
 _IMPORTED: Final = (
-    "The session's own modules have run again, as their files are now: {}. Their functions and "
-    "objects are as that import has made them, also where a variable holds one."
+    "The session's own modules have run again, as their files are now: {}. What they hold is "
+    "as that import has made it, and their functions use that."
 )
 _CHANGED: Final = "That import has made, changed or removed these files, or has them open: {}."
 

@@ -40,7 +40,8 @@ def reducer_of(kind: Any) -> Callable[[Any], Any] | None:
         return None
     # A class that has both may undo in one what it does in the other.
     is_one_sided = sum(isinstance(getattr(kind, n), FunctionType) for n in _OF_ITEMS) == 1
-    return _reduce if is_one_sided else _reduce_plain
+    # pickle would ask a __getattr__ for __setstate__, and take its answer.
+    return _reduce if is_one_sided or hasattr(kind, "__getattr__") else _reduce_plain
 
 
 def _reduce_plain(mapping: Any) -> Any:
@@ -74,7 +75,7 @@ def fill_dict(mapping: Any, parts: tuple[list[tuple[Any, Any]], Any, Any]) -> No
     _set_items(mapping, items)
     if isinstance(mapping, defaultdict):
         mapping.default_factory = factory
-    if state is not None and hasattr(mapping, "__setstate__"):
+    if state is not None and hasattr(type(mapping), "__setstate__"):
         mapping.__setstate__(state)
         return
     in_dict, in_slots = state if isinstance(state, tuple) else (state, None)

@@ -1,0 +1,66 @@
+"""Keeps what the own pickles of Pillow, matplotlib and typing lose.
+
+Checkpoints name this module's functions.
+"""
+
+from __future__ import annotations
+
+import sys
+import typing
+from typing import Any
+
+
+def reduce(value: Any) -> Any:
+    """Gives None where an object's own way is right."""
+    kind = type(value)
+    if kind is typing.NewType or kind is getattr(typing, "TypeAliasType", None):
+        return _reduce_alias(value)
+    if kind is _class("matplotlib.cbook", "CallbackRegistry"):
+        return _reduce_callbacks(value)
+    if issubclass(kind, _class("PIL.Image", "Image")):
+        return _reduce_image(value)
+    return None
+
+
+def _reduce_alias(alias: Any) -> Any:
+    """Takes what pickle would look for by its name, which the cells' namespace doesn't have yet."""
+    module = sys.modules.get(str(alias.__module__))
+    if alias.__module__ != "__main__" and getattr(module, alias.__name__, None) is alias:
+        return None
+    if type(alias) is typing.NewType:
+        return typing.NewType, (alias.__name__, alias.__supertype__), vars(alias)
+    return make_alias, (alias.__name__, alias.__value__, alias.__type_params__)
+
+
+def make_alias(name: str, value: object, parameters: tuple[object, ...]) -> Any:
+    """Does what the statement ``type`` does."""
+    return vars(typing)["TypeAliasType"](name, value, type_params=parameters)
+
+
+def _reduce_callbacks(registry: Any) -> Any:
+    """Lets a colour bar and an image go on following their limits and colours."""
+    make, arguments, state, *_ = registry.__reduce_ex__(5)
+    for number, reference in registry.callbacks.get("changed", {}).items():
+        callback = reference()
+        if type(getattr(callback, "__self__", None)).__module__.startswith("matplotlib."):
+            state["callbacks"]["changed"][number] = callback
+    return make, arguments, state
+
+
+def _reduce_image(image: Any) -> Any:
+    """Adds the transparency of a palette."""
+    if getattr(image.palette, "mode", None) != "RGBA":
+        return None
+    make, arguments, state, *_ = image.__reduce_ex__(5)
+    return make, arguments, (state, image.getpalette("RGBA")), None, None, fill_image
+
+
+def fill_image(image: Any, parts: tuple[Any, list[int]]) -> None:
+    """Sets an image's pixels and its palette."""
+    state, palette = parts
+    image.__setstate__(state)
+    image.putpalette(palette, "RGBA")
+
+
+def _class(module: str, name: str) -> Any:
+    return getattr(sys.modules.get(module), name, ())
