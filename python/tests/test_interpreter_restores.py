@@ -360,6 +360,15 @@ def test_bytes_of_more_than_half_of_the_memory_wake(damaged):
         assert nb.value(check) == [40 << 20, 255, 39, 1 << 20]
 
 
+def test_folder_beyond_its_limit_wakes_without_its_largest_files():
+    with notebook(LANDLOCK | {"folder_size": 3 << 20}) as nb:
+        nb.value("for n in 0, 1, 2, 3: open(f'f{n}', 'wb').write(bytes([n]) * (n * 700_000 + 1))")
+        nb.sleep()
+        result = nb.run("import os; n, [open(f, 'rb').read()[-1] for f in sorted(os.listdir())]")
+        assert (result.data, result.not_kept) == ([3, [0, 1, 2]], ["./f3"])
+        assert any("sandbox_folder_size" in note for note in result.notes)
+
+
 def test_folder_keeps_its_mode_where_changes_are_ignored():
     with notebook(LANDLOCK) as nb:
         nb.value("import os; os.mkdir('private', 0o700)")

@@ -187,7 +187,9 @@ class Session:
         if news.is_lost and not news.has_warned_reader:
             news.has_warned_reader = True
             text = f"the session has gone back to an earlier state. {notes.of_loss(news)}"
-            raise errors.ConflictError(text, hint="ask again for what the session has now")
+            raise errors.ConflictError(
+                text.removesuffix("."), hint="ask again for what the session has now"
+            )
 
     def _run_cell(self, call: Call, cell: CellRun, request: messages.Run) -> Encoded | None:
         """Gives None if the cell is being rolled back."""

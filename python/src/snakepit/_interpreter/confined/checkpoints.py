@@ -34,6 +34,10 @@ if TYPE_CHECKING:
 
 # The one key of the checkpoint's memory. A later format gets another key.
 _KEY: Final = "builtin:interpreter 1"
+_LOST_FILES: Final = (
+    "The files in not_kept, and maybe more, couldn't be read "
+    "or didn't fit into sandbox_folder_size."
+)
 
 
 class _Store(Connection):
@@ -151,7 +155,8 @@ class Arrival:
     def unpack(self, workspace: Workspace, *, gives_up: bool) -> messages.News:
         """Fills an empty workspace."""
         news = packing.unpack(self.packed, workspace, self.blame, gives_up=gives_up)
-        news.add(messages.News(not_kept=self.lost_files))
+        if self.lost_files:
+            news.add(messages.News(not_kept=self.lost_files, explanations=[_LOST_FILES]))
         return news
 
 
