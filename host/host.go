@@ -56,7 +56,8 @@ type Host struct {
 	reconfiguring chan struct{} // full while Reconfigure or ChangePools changes the pools
 
 	running  atomic.Bool
-	leaving  atomic.Bool // the workers are to outlive the host
+	leaving  atomic.Bool              // the workers are to outlive the host
+	outdated atomic.Pointer[[]string] // the pools of FinishCallsOf
 	gate     *gate
 	seated   chan struct{} // closed when the workers and sessions of an earlier host are in place
 	stopping chan struct{} // closed when running calls must end
@@ -207,7 +208,7 @@ func (h *Host) shutDown(ctx context.Context, endPools func() error) error {
 	}
 	if pool.IsDone(h.callsLeft) {
 		defer close(h.stopping)
-		h.evacuateDraining(context.WithoutCancel(ctx))
+		h.evacuateEnding(context.WithoutCancel(ctx))
 	} else {
 		h.drain(ctx)
 	}

@@ -32,7 +32,24 @@ func (h *Host) CanLeaveCalls() (calls int64, can bool) {
 	if calls != h.resumables.Count() || h.callIDs.QueuedJobBytes() > callids.MaxJobBytes {
 		return calls, false
 	}
-	return calls, !slices.ContainsFunc(h.pools.All(), func(p *pool.Pool) bool { return !p.CanLeaveCalls() })
+	return calls, !slices.ContainsFunc(h.pools.All(), h.holdsCalls)
+}
+
+// FinishCallsOf names the pools whose workers the next host will replace. Their calls can't go on under that host,
+// and the memory of a busy worker's sessions would be lost with it.
+func (h *Host) FinishCallsOf(pools []string) { h.outdated.Store(&pools) }
+
+// holdsCalls reports whether a pool has a call that can't go on under the next host.
+func (h *Host) holdsCalls(p *pool.Pool) bool {
+	if h.isOutdated(p.Name()) {
+		return p.Status().Busy > 0
+	}
+	return !p.CanLeaveCalls()
+}
+
+func (h *Host) isOutdated(pool string) bool {
+	outdated := h.outdated.Load()
+	return outdated != nil && slices.Contains(*outdated, pool)
 }
 
 // LeaveCallsNow is LeaveCalls without its condition. A call that can't go on ends as it would in a crash.

@@ -172,9 +172,10 @@ func (h *Host) leaveHomeToSleep(ctx context.Context, s *session.Entry) (hasLeft 
 	return hasLeft, l.saveErr
 }
 
-// evacuateDraining takes the sessions' memory out of the workers that a host can't leave with their calls.
-func (h *Host) evacuateDraining(ctx context.Context) {
-	h.evacuate(ctx, slices.DeleteFunc(h.Workers(""), func(w pool.WorkerStatus) bool { return w.State != pool.WorkerDraining }))
+// evacuateEnding takes the sessions' memory out of the workers that won't go on under the next host.
+func (h *Host) evacuateEnding(ctx context.Context) {
+	goesOn := func(w pool.WorkerStatus) bool { return w.State != pool.WorkerDraining && !h.isOutdated(w.Pool) }
+	h.evacuate(ctx, slices.DeleteFunc(h.Workers(""), goesOn))
 }
 
 // evacuate takes the sessions' memory out of workers that get no more calls.

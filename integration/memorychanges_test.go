@@ -261,6 +261,40 @@ func TestUpgradeSavesTheMemoryInAWorkerThatDrains(t *testing.T) {
 	d.want(1, 2)
 }
 
+func TestUpgradeThatReplacesWorkersLetsTheirCallsEndAndKeepsTheMemory(t *testing.T) {
+	t.Parallel()
+	for name, door := range map[string]string{"socket": "", "HTTP": "http_listen: 0\n"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			p.adapter(t, "diary.py")
+			file, data := filepath.Join(p.dir, "host.yaml"), filepath.Join(p.dir, "data")
+			configure := func(value string) {
+				text := door + "checkpoint_interval: 1h\npool_size: 1\npools:\n  diary: {adapter: diary.py, env: {Q: " + value + "}}\n"
+				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			configure("old")
+			c := dial(t, p.servePools(t, "--config", file, "--data-dir", data))
+			d := diarist{t: t, client: c, session: "ann"}
+			d.add(1)
+			configure("new")
+			var beside sync.WaitGroup
+			beside.Go(func() {
+				args := map[string]any{"entry": 2, "begun": filepath.Join(p.dir, "begun")}
+				if err := c.Call(t.Context(), "add_slowly", args, nil, snakepit.Session("ann")); err != nil {
+					t.Error(err)
+				}
+			})
+			p.awaitFile(t, "begun")
+			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+			beside.Wait()
+			d.want(1, 2)
+		})
+	}
+}
+
 func TestSyncCallWithAnIDIsStoredBeforeItsAnswer(t *testing.T) {
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "session_durability=sync")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/internal/porthandover"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -46,6 +47,7 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 		h.logger.Warn("other nodes may take this one's sessions over meanwhile", "error", err)
 	}
 	h.logger.Info("another process takes over", "pid", next.PID())
+	h.engine.FinishCallsOf(h.outdatedPools())
 	h.engine.Leave()
 	h.successor.Store(next)
 	if h.heirless.Load() { // StopHeir was called before the successor was stored.
@@ -54,6 +56,25 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	}
 	h.beginShutdown()
 	return next.PID(), nil
+}
+
+// outdatedPools returns the pools that the configuration now lacks, or gives other workers.
+func (h *Host) outdatedPools() (pools []string) {
+	applied := h.applied.Load()
+	src, err := h.cfg.sources()
+	if err != nil {
+		return nil // The successor has read it a moment ago.
+	}
+	next, err := mergeSources(src, h.overrides(), applied.deployed)
+	if err != nil {
+		return nil // It has a knob that only the successor knows.
+	}
+	for _, c := range applied.loaded.Changes(next.loaded) {
+		if c.Effect == config.ByWorkers || c.Knob == poolsKnob {
+			pools = append(pools, c.Pool)
+		}
+	}
+	return pools
 }
 
 // startSuccessor starts the new process and waits until it's prepared. If this host begins to stop

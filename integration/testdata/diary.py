@@ -85,6 +85,12 @@ class Diary(Adapter):
         wait_for(begun, until)
 
     @tool
+    def add_slowly(self, ctx: Context, entry: int, begun: str) -> None:
+        note(ctx, entry)
+        Path(begun).touch()
+        time.sleep(2)
+
+    @tool
     def read(self, ctx: Context) -> dict:
         return told(ctx)
 

@@ -79,7 +79,7 @@ func (up *upload) checkSize() error {
 		return nil
 	}
 	e := errdefs.New(errdefs.PayloadTooLarge, "the session's memory has %s, and may have %s", sizeText(size), sizeText(up.Limit))
-	e.Hint = "keep less in ctx.session.memory, or raise the pool's max_session_memory"
+	e.Hint = "keep less in ctx.session.memory, or in an interpreter's variables and files, or raise the pool's max_session_memory"
 	return e
 }
 
