@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/specdigest"
 )
 
 // TestAWorkerOfAnEarlierVersionIsKept has the fingerprint as a version wrote it that ran workers
@@ -28,7 +29,7 @@ func TestAWorkerOfAnEarlierVersionIsKept(t *testing.T) {
 
 func TestAWorkerWithTheDefaultOfThreadsIsKeptInBothDirections(t *testing.T) {
 	t.Parallel()
-	released := digestOf(driver.Spec{Settings: driver.WorkerSettings{Threads: 1}})
+	released := specdigest.AsReleased(driver.Spec{Settings: driver.WorkerSettings{Threads: 1}})
 	if !startedBy(driver.Spec{}, released) || fingerprint(driver.Spec{}) != released {
 		t.Error("an upgrade or a rollback would replace it")
 	}

@@ -2,11 +2,13 @@ package embed
 
 import (
 	"context"
+	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/porthandover"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
+	"github.com/snakepit-go/snakepit/internal/specdigest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -43,11 +45,11 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 		h.upgrading.Store(false)
 		return 0, err
 	}
+	h.engine.FinishCallsOf(h.outdatedPools(ctx))
 	if err := h.announcePause(ctx); err != nil {
 		h.logger.Warn("other nodes may take this one's sessions over meanwhile", "error", err)
 	}
 	h.logger.Info("another process takes over", "pid", next.PID())
-	h.engine.FinishCallsOf(h.outdatedPools())
 	h.engine.Leave()
 	h.successor.Store(next)
 	if h.heirless.Load() { // StopHeir was called before the successor was stored.
@@ -58,23 +60,25 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	return next.PID(), nil
 }
 
-// outdatedPools returns the pools that the configuration now lacks, or gives other workers.
-func (h *Host) outdatedPools() (pools []string) {
+// outdatedPools returns the pools that the configuration now lacks, or starts in another way. The successor has
+// built their environments by now.
+func (h *Host) outdatedPools(ctx context.Context) (pools []string) {
 	applied := h.applied.Load()
-	src, err := h.cfg.sources()
-	if err != nil {
-		return nil // The successor has read it a moment ago.
-	}
-	next, err := mergeSources(src, h.overrides(), applied.deployed)
+	next, err := loadWithEnvironments(ctx, h.cfg, h.overrides(), applied.deployed)
 	if err != nil {
 		return nil // It has a knob that only the successor knows.
 	}
-	for _, c := range applied.loaded.Changes(next.loaded) {
-		if c.Effect == config.ByWorkers || c.Knob == poolsKnob {
-			pools = append(pools, c.Pool)
+	for _, was := range applied.pools {
+		isSame := func(p host.PoolConfig) bool { return p.Name == was.Name && digestOf(p) == digestOf(was) }
+		if !slices.ContainsFunc(next.pools, isSame) {
+			pools = append(pools, was.Name)
 		}
 	}
 	return pools
+}
+
+func digestOf(p host.PoolConfig) string {
+	return specdigest.Of(host.Spec{Command: p.Command, Settings: p.Settings})
 }
 
 // startSuccessor starts the new process and waits until it's prepared. If this host begins to stop

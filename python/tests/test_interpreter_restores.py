@@ -243,7 +243,7 @@ import sole; the_only, the_word, loud = sole.Only(), sole.Word('a'), sole.Loud('
 class Town:
     roads: dict = dataclasses.field(compare=False, repr=False)
     name: str = ''
-towns = [Town({}, name) for name in 'abc']
+towns = [Town({}, (name,) * 20) for name in 'abc']
 for town in towns: town.roads.update({other: 1 for other in towns if other is not town})""",
         (
             "[sum(other in town.roads for other in towns) for town in towns] == [2, 2, 2]"
@@ -257,8 +257,11 @@ class Named:
     known = {}
     def __new__(c, name=None): return c.known.setdefault(name, super().__new__(c))
     def __init__(self, name): self.name = name''')
-import rates; scale = rates.scaler(); named = [rates.Named(name) for name in 'ab']""",
-        "rates.RATE = 5\nscale(1) == 5 and [each.name for each in named] == ['a', 'b']",
+import rates; scale = rates.scaler(); named = [rates.Named(name) for name in ('a', None, 'b')]""",
+        (
+            "rates.RATE = 5\nscale(1) == 5 and [each.name for each in named] == ['a', None, 'b']"
+            " and named[1] is rates.Named(None)"
+        ),
     ),
     "objects that answer to any name": (
         """class Fluent:

@@ -20,7 +20,7 @@ NOT_MOVED: Final = (
 )
 FOLDER_FULL: Final = (
     "The session's files have more than the {} bytes of sandbox_folder_size. Delete some before "
-    "you write more, or the session loses its worker."
+    "you write more, or the session loses its worker. Checkpoints lack the largest ones until then."
 )
 NEW_SESSION: Final = (
     "This is the first cell: the session is new, was reset or has expired, so it had no variables."

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 from snakepit._lane.listener import bind_beside
 from snakepit._sandbox import layers, readable
 from snakepit._sandbox.policy import SandboxError
-from snakepit._sessions.memory import clone, restorefiles, store
+from snakepit._sessions.memory import clone, files, store
 
 if TYPE_CHECKING:
     from snakepit._sandbox.policy import Policy
@@ -39,7 +39,7 @@ def confine(policy: Policy, adapter_file: Path | None) -> None:
     code = () if adapter_file is None else readable.folders_of_adapter(policy, adapter_file)
     needs = layers.Needs(code, os.environ["PLUGIN_UNIX_SOCKET_DIR"])
     layers.apply(policy, needs)
-    restorefiles.folder_limit = policy.folder_size
+    files.folder_limit = policy.folder_size
     clone.can_kill_children = layers.scopes_signals(policy)
 
 

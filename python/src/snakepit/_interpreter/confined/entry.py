@@ -17,7 +17,7 @@ from snakepit._interpreter import messages, packets
 from snakepit._interpreter.confined import kernel, reducers
 from snakepit._interpreter.confined.supervisor import Supervisor
 from snakepit._sandbox.policy import SandboxError
-from snakepit._sessions.memory import restorefiles
+from snakepit._sessions.memory import files
 from snakepit._telemetry import log
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ def _enter(keep: list[int], folder: Path, policy: Policy | None) -> Callable[[],
         return None
     from snakepit._sandbox import confine  # noqa: PLC0415  only Linux has it
 
-    restorefiles.folder_limit = policy.folder_size
+    files.folder_limit = policy.folder_size
     return partial(confine.narrow, policy, confine.enter(policy, keep, is_adopted=True))
 
 

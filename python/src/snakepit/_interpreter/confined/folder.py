@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 from snakepit import errors
 from snakepit._interpreter.messages import MAX_LISTED
 from snakepit._interpreter.results import FileEntry
+from snakepit._sessions.memory.files import MIN_SIZE, OVERHEAD
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -55,8 +56,8 @@ class Folder:
         return [_entry(name, stamp[0]) for name, stamp in sorted(found.items())]
 
     def size(self) -> int:
-        """Adds up the files of the last scan."""
-        return sum(stamp[0] for stamp in self._known.values())
+        """Adds up the files of the last scan, as the host counts them."""
+        return OVERHEAD + sum(max(stamp[0], MIN_SIZE) for stamp in self._known.values())
 
     def name_of(self, inode: int) -> str:
         """Gives the name that a file had at the last scan, or ""."""
@@ -69,8 +70,9 @@ class Folder:
             raise errors.InvalidArgumentsError(text, hint="name a file; its folders are made")
         with _explained(name):
             path = self._locate(name)
-            replaced = self._known.get(str(path.relative_to(self.path)), (0,))[0]
-            if len(content) > replaced and 0 < limit < self.size() - replaced + len(content):
+            old = self._known.get(str(path.relative_to(self.path)))
+            growth = max(len(content), MIN_SIZE) - (0 if old is None else max(old[0], MIN_SIZE))
+            if growth > 0 and 0 < limit < self.size() + growth:
                 text = f"with {name!r} the files would exceed the {limit} bytes of"
                 hint = "delete some in a cell, or raise that knob"
                 raise errors.make("disk_full", f"{text} sandbox_folder_size", hint=hint)

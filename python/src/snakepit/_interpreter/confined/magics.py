@@ -28,7 +28,7 @@ _FIELD: Final = re.compile(
     r"\{\{|\}\}|\$\$|\$\{[^{}]*\}|\{(?P<code>[^{}]+)\}|\$(?P<name>\w+(?:\.\w+)*)"
 )
 # It finds quoted texts too, so that a # in them isn't taken for a comment.
-_COMMENT: Final = re.compile(r"""('[^']*'|"[^"]*")|(?:^|\s)#.*""")
+_COMMENT: Final = re.compile(r"""(\\.|'[^']*'|"(?:\\.|[^"\\])*")|(?:^|\s)#.*""")
 _TIMEIT_OPTION: Final = re.compile(r"-(?:([nrp]) *(\d+)|[qo]+)(?:\s+|$)")
 _UNITS: Final = (("s", 1.0), ("ms", 1e-3), ("µs", 1e-6))
 
@@ -99,7 +99,8 @@ def _command_of_script(program: str, arguments: list[str], body: str) -> list[st
         is_letters = not word.startswith("--")
         if word != "-s":
             options.append(word.replace("s", "") if is_letters else word)
-        if is_letters and word.endswith(("o", "O")) and values:  # as in -o pipefail
+        takes_value = word.endswith(("o", "O")) if is_letters else word.endswith("file")
+        if takes_value and values:  # as -o pipefail and --rcfile do
             options.append(values.pop(0))
     values = values[1:] if values[:1] in (["-"], ["--"]) else values
     return [program, *options, "-c", body, program, *values]

@@ -6,9 +6,9 @@ functions.
 
 from __future__ import annotations
 
-import contextlib
 import copyreg
 import functools
+import inspect
 import sys
 from typing import Any, Final
 
@@ -33,9 +33,11 @@ _OF_VALUES: Final = frozenset(
 )
 # Others have reducers of their own in a memory.
 _LEFT_ALONE: Final = (BaseException, dict, type, *wrappers.DESCRIPTORS)
-# A longer tuple is no key of an object, and many objects may share it.
-_MAX_KEY_PARTS: Final = 16
+# Many objects may share a longer tuple, so it's looked at only once.
+_SHORT: Final = 16
 _NEW: Final = vars(copyreg)["__newobj__"]
+
+_long_tuples: Final[dict[int, tuple[object, bool]]] = {}  # it keeps each alive, and so its id
 
 
 def reduce(value: Any) -> Any:
@@ -50,6 +52,8 @@ def reduce(value: Any) -> Any:
     state, items = (*more, None, None)[:2]
     if make is not _NEW and make is not kind:
         return None
+    if make is _NEW and _is_of_module(value, base, arguments[1:]):
+        return None
     call = (base, kind, arguments[1:], False) if make is _NEW else (base, kind, arguments, True)
     state = state or object.__getstate__(value)  # Decimal and date leave the attributes out
     if items is None:
@@ -62,7 +66,7 @@ def _reduce_without_value(value: Any) -> Any:
     # pickle would ask an empty object's __getattr__ for __setstate__.
     is_plain = kind.__new__ is object.__new__ and not _has_getattr(kind)
     has_own_hash = kind.__hash__ not in (None, object.__hash__)
-    if (is_plain and not has_own_hash) or _is_only_one(value):
+    if (is_plain and not has_own_hash) or _is_of_module(value, object, ()):
         return None
     make, arguments, state, *_ = value.__reduce_ex__(5)
     constants = _constants_in(state) if has_own_hash else None
@@ -73,20 +77,37 @@ def _reduce_without_value(value: Any) -> Any:
     return object.__new__, (kind,), state, None, None, fill
 
 
-def _has_getattr(kind: type) -> bool:
+@functools.cache
+def _has_getattr(kind: Any) -> bool:
     return any("__getattr__" in vars(base) for base in kind.__mro__)
 
 
-def _is_only_one(value: object) -> bool:
-    """Tells a singleton of a module's class. The module begins anew, and must hear of it."""
-    kind = type(value)
-    if not _has_maker_in_module(kind, object):
+def _is_of_module(value: object, base: type, arguments: tuple[Any, ...]) -> bool:
+    """Tells whether a module's ``__new__`` gives this very object, or needs to hear of each one.
+
+    A restore imports the module anew, so its singletons and tables must be made again. The trial
+    call changes nothing for the cells, since a fork of their process pickles.
+    """
+    kind: Any = type(value)
+    if not _has_maker_in_module(kind, base):
         return False
-    held = [found for base in kind.__mro__[:-1] for found in vars(base).values()]
-    if kind.__module__ != "__main__":
-        held += getattr(sys.modules.get(kind.__module__), "__dict__", {}).values()
-    held += [found.get(kind) for found in held if type(found) is dict]
-    return any(found is value for found in held)
+    try:
+        if base is object and _takes_no_arguments(kind):
+            return True
+        return kind.__new__(kind, *arguments) is value
+    except Exception:  # noqa: BLE001  it takes other arguments
+        return False
+
+
+@functools.cache
+def _has_maker_in_module(kind: Any, base: Any) -> bool:
+    below = kind.__mro__[: kind.__mro__.index(base)]
+    return any("__new__" in vars(found) and found.__module__ != "__main__" for found in below)
+
+
+@functools.cache
+def _takes_no_arguments(kind: Any) -> bool:
+    return len(inspect.signature(kind.__new__).parameters) == 1
 
 
 @functools.cache
@@ -123,7 +144,11 @@ def _constants_in(state: Any) -> Any:
 def _is_constant(value: Any) -> bool:
     kind = type(value)
     if kind in (tuple, frozenset):
-        return len(value) <= _MAX_KEY_PARTS and all(map(_is_constant, value))
+        if len(value) <= _SHORT:
+            return all(map(_is_constant, value))
+        if id(value) not in _long_tuples:
+            _long_tuples[id(value)] = value, all(map(_is_constant, value))
+        return _long_tuples[id(value)][1]
     return kind in ATOMS or kind.__module__ in ("datetime", "decimal", "uuid")
 
 
@@ -139,18 +164,7 @@ def make_value(base: Any, kind: Any, arguments: tuple[Any, ...], with_init: bool
     made = base.__new__(kind, *arguments)
     if with_init and base.__init__ is not object.__init__:
         base.__init__(made, *arguments)
-    elif base.__hash__ is not None and _has_maker_in_module(kind, base):
-        with contextlib.suppress(Exception):  # the class may take other arguments
-            known = kind.__new__(kind, *arguments)
-            if type(known) is kind and base.__eq__(known, made) is True:
-                return known
     return made
-
-
-def _has_maker_in_module(kind: type, base: type) -> bool:
-    """Tells a ``__new__`` that may keep one object for each value, in a table that is new."""
-    below = kind.__mro__[: kind.__mro__.index(base)]
-    return any("__new__" in vars(found) and found.__module__ != "__main__" for found in below)
 
 
 def fill(made: Any, state: Any) -> None:

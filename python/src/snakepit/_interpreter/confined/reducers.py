@@ -14,6 +14,7 @@ import math
 import pickle
 import sys
 import types
+from pathlib import Path
 from typing import Any, Final
 
 from typing_extensions import override
@@ -141,7 +142,8 @@ def _reduce_other_function(pickler: object, function: types.FunctionType, reduce
     """Gives a closure of one of the session's own modules the live globals of that module."""
     name = str(function.__globals__.get("__name__"))
     is_of_module = getattr(sys.modules.get(name), "__dict__", None) is function.__globals__
-    is_own = paths.below_folder(str(function.__globals__.get("__file__"))) is not None
+    file = str(function.__globals__.get("__file__"))
+    is_own = paths.below_folder(file) is not None and Path(file).exists()
     if reduced is NotImplemented or not (is_of_module and is_own):
         return copies.correct_function(pickler, function, reduced)
     _, arguments, *rest = _reduce_function(pickler, function)

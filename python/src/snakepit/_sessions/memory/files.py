@@ -26,6 +26,13 @@ MAX_ENTRIES: Final = 100_000
 _MAX_COPY: Final = 8 << 20
 # Two writes within one tick of the kernel's clock give a file the same time; in nanoseconds.
 _TICK: Final = 10_000_000
+MIN_SIZE: Final = 4 << 10
+"""The host counts each file and folder as so many bytes at least."""
+OVERHEAD: Final = 4 * MIN_SIZE
+"""It counts so much for the worker's own folders."""
+
+folder_limit = 0
+"""The bytes beyond which the host kills this process for its files; 0 for no limit."""
 
 
 class Entry(msgspec.Struct, array_like=True):
@@ -90,6 +97,7 @@ class Files:
         while folders:
             check()
             folders += self._list(folders.pop())
+        self._fit_into_limit()
         self.index: Final = msgspec.msgpack.encode(self._entries)
         self.size: Final = sum(source.size for source in self._sources)
         """The bytes of all regular files."""
@@ -135,6 +143,24 @@ class Files:
             return []
         added = (self._add(folder + name) for name in names)
         return [entry.path + b"/" for entry in added if entry and stat.S_ISDIR(entry.mode)]
+
+    def _fit_into_limit(self) -> None:
+        """Leaves out the largest files beyond the limit. The host would kill their restore."""
+        excess = sum(max(entry.size, MIN_SIZE) for entry in self._entries) + OVERHEAD - folder_limit
+        if not folder_limit or excess <= 0:
+            return
+        excess += OVERHEAD  # for what a new worker writes
+        names = set()
+        for source in sorted(self._sources, key=lambda source: -source.size):
+            if excess <= 0:
+                break
+            excess -= max(source.size, MIN_SIZE)
+            names.add(source.path.removeprefix(self._top + b"/"))
+        for name in sorted(names):
+            self._leave_out(name)
+        paths = {self._top + b"/" + name for name in names}
+        self._entries = [entry for entry in self._entries if entry.path not in names]
+        self._sources = [source for source in self._sources if source.path not in paths]
 
     def _target_of(self, link: bytes) -> bytes:
         """Makes a link into the folder relative, since the folder will have another path."""

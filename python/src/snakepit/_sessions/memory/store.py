@@ -13,7 +13,7 @@ import msgspec
 from snakepit import errors
 from snakepit._sessions.memory import layout, restorefiles
 from snakepit._sessions.memory.image import Image
-from snakepit._sessions.memory.loss import MAX_KEYS, MemoryLoss, combined
+from snakepit._sessions.memory.loss import MemoryLoss, combined
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -123,9 +123,7 @@ class Connection:
             return image
         index_size, size = found.files
         if folder is not None:
-            left_out = restorefiles.restore(folder, index_size, self._fill_from_chunks)
-            if left_out:
-                found.loss = combined(found.loss, MemoryLoss(keys=tuple(left_out[:MAX_KEYS])))
+            restorefiles.restore(folder, index_size, self._fill_from_chunks)
         elif size:  # the pool has no worker_per_session any more
             found.loss = combined(found.loss, MemoryLoss(keys=("./",)))
         return image

@@ -1,0 +1,47 @@
+// Package specdigest makes the fingerprint by which a host tells whether a running worker is the one that it would
+// start. Ledgers store it, so its value for a spec never changes.
+//
+// This package is internal to Snakepit.
+package specdigest
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+)
+
+// Of is equal for two specs that start the same worker: by the same command, and with
+// the same values of the knobs that a process keeps until its end. The host's environment isn't
+// compared: it differs with each login and each start of a service.
+func Of(spec driver.Spec) string {
+	if spec.Settings.Threads == 0 { // a released host has 1 for the default of blas_threads
+		spec.Settings.Threads = 1
+	}
+	return AsReleased(spec)
+}
+
+// AsReleased is also the fingerprint that a released launcher has recorded for spec.
+func AsReleased(spec driver.Spec) string {
+	c := spec.Command
+	of := []any{c.Path, c.Args, c.Env, c.Dir}
+	// Defaults are left out, so that a fingerprint equals that of a host from before these
+	// knobs.
+	s := driver.WorkerSettings{Slots: spec.Settings.Slots, Threads: spec.Settings.Threads, GPUs: spec.Settings.GPUs, Limits: spec.Settings.Limits}
+	if s != (driver.WorkerSettings{}) {
+		of = append(of, s.Slots, s.Threads, s.GPUs, s.Limits)
+	}
+	if spec.Settings.AdapterArgs != "" {
+		of = append(of, "SNAKEPIT_WORKER_ARGS", spec.Settings.AdapterArgs)
+	}
+	if c.Inherit != nil {
+		of = append(of, "inherit", c.Inherit)
+	}
+	if spec.Settings.PerSession || spec.Settings.Sandbox != "" {
+		of = append(of, "private", spec.Settings.PerSession, spec.Settings.Sandbox)
+	}
+	b, _ := json.Marshal(of) // strings and numbers always encode
+	sum := sha256.Sum256(b)
+	return hex.EncodeToString(sum[:16])
+}
