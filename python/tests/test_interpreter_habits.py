@@ -60,6 +60,7 @@ def nb():
         ("!!echo a", "", ["a"]),
         ("%%bash -Es a#b ' #c'\necho $1$2", "a#b #c\n", None),
         ("%%bash -s -eo pipefail --no-raise-error x\necho $1; false | true; echo y", "x\n", None),
+        ("!echo f{1..2} &> out; cat out", "f1 f2\n", None),
         ("%time 1;", "Wall time", None),
         ("import os\nwas = os.getcwd()\n%cd -q ..\n%cd -\nos.getcwd() == was", "", True),
         ("%load_ext autoreload\n%autoreload 2", "importlib.reload", None),
@@ -89,7 +90,7 @@ def test_options_of_a_cell_magic_are_obeyed_or_refused(nb):
     assert nb.run("%%sh --out o --err e\necho 1; echo 2 >&2").stdout == ""
     nb.value("%%writefile 'two words'\na")
     nb.value("%%writefile --append 'two words'\nb")
-    nb.value("%%writefile 'two words' -a\nc")
+    nb.value("%%writefile 'two words' -a # why\nc")
     assert nb.value("o, e, open('two words').read()") == ["1\n", "2\n", "a\nb\nc\n"]
     assert nb.run("%%bash -s -e\nfalse\ntrue").error["type"] == "CalledProcessError"
     for line in ("%%bash --bg", "%%time x = 1", "%%writefile -x f", "%%writefile"):

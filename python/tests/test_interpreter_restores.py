@@ -1,11 +1,13 @@
 """Variables of builtin:interpreter behave in another worker as they did in the first."""
 
 import sys
+import time
 
 import pytest
 
 from copied_code import BUILT, ENUMS, TRUE_OF_BUILT, TRUE_OF_ENUMS
 from interpreter_host import LANDLOCK, SEGFAULT, notebook
+from worker_host import PATIENCE
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has standbys")
 
@@ -379,6 +381,53 @@ def test_folder_keeps_its_mode_where_changes_are_ignored():
         nb.value("os.rmdir('private')")
         nb.load()
         assert nb.value("os.stat('private').st_mode & 0o777") == 0o700
+
+
+@pytest.mark.parametrize(
+    ("code", "wanted"),
+    [
+        ("from util import get\n%cd sub", "top top"),
+        ("from util import get; sys.path.insert(0, 'sub')", "top top"),
+        ("%cd sub\nfrom util import get\n%cd ..", "sub sub"),
+        ("sys.path.insert(0, 'sub'); from colorsys import get; del sys.path[0]", "sub top"),
+        (
+            "import colorsys as c; get = lambda: str(c.ONE_THIRD)[:3]; sys.path.insert(0, 'sub')",
+            "0.3",
+        ),
+    ],
+)
+def test_module_comes_back_from_its_own_file_and_folder(code, wanted):
+    with notebook(LANDLOCK) as nb:
+        for folder, name in (("", "top"), ("sub/", "sub")):
+            source = f"text = open('text').read()\ndef get(): return '{name} ' + text"
+            nb.call("put_file", name=f"{folder}text", text=name)
+            nb.call("put_file", name=f"{folder}util.py", text=source)
+        nb.call("put_file", name="sub/colorsys.py", text=source)
+        assert nb.value(f"import sys\n{code}\nget()") == wanted
+        nb.sleep()
+        nb.sleep()
+        assert nb.value("get()") == wanted
+
+
+def test_what_happens_after_the_last_cell_is_told_after_a_sleep():
+    with notebook(LANDLOCK) as nb:
+        nb.value("import asyncio; asyncio.create_task(asyncio.sleep(99)); await asyncio.sleep(0)")
+        nb.value("!(until [ -e go ]; do sleep .01; done; echo failed >&2; touch out) &")
+        (nb.files / "go").touch()
+        deadline = time.monotonic() + PATIENCE
+        while not (nb.files / "out").exists():
+            assert time.monotonic() < deadline
+        nb.sleep()
+        nb.sleep()
+        result = nb.run("1")
+        assert (result.stderr, [file["name"] for file in result.files]) == (
+            "failed\n",
+            ["go", "out"],
+        )
+        assert any("tasks of asyncio" in note for note in result.notes)
+        nb.sleep()
+        result = nb.run("1")
+        assert (result.stderr, result.files) == ("", [])
 
 
 def test_module_that_no_import_finds_is_named():

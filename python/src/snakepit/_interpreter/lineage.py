@@ -94,8 +94,11 @@ class Lineage:
         if status.misses_threads or status.has_stale_connections or is_suspect:
             self._move()
 
-    def restore(self, read: messages.Read, fd: int, check: Callable[[], None]) -> None:
+    def restore(self, read: messages.Read, fd: int, check: Callable[[], None]) -> list[str]:
         """Lets a new kernel read variables from a socket, and unpickle them.
+
+        Returns:
+            What News.output has.
 
         Raises:
             Error: the kernel can't read them.
@@ -107,6 +110,7 @@ class Lineage:
         self.cells = unpacked.cells
         self.news.add(unpacked.news)
         self.news.is_restored = True
+        return unpacked.news.output
 
     def _unpack(self, check: Callable[[], None]) -> messages.Unpacked:
         for attempt in range(_UNPACK_ATTEMPTS + 1):

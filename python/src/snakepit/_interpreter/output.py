@@ -48,13 +48,17 @@ class Output:
         except BlockingIOError:
             return False
         self.is_open = bool(data)
+        self.add(data)
+        return self.is_open
+
+    def add(self, data: bytes) -> None:
+        """Takes the next output."""
         self._unsent += data[: max(self.max_streamed - self._size, 0)]
         self._size += len(data)
         room = self.limit // 2 - len(self._head)
         self._head += data[:room]
         self._tail += data[room:]
         del self._tail[: -(self.limit // 2)]
-        return self.is_open
 
     def drain(self) -> None:
         """Reads what is in the pipe. It ends also if a process goes on writing."""

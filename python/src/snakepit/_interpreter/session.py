@@ -18,6 +18,7 @@ from snakepit._interpreter.exchange import TICK, KernelGoneError
 from snakepit._interpreter.lineage import PATIENCE, Lineage
 from snakepit._interpreter.messages import News
 from snakepit._interpreter.output import await_output
+from snakepit._interpreter.plain import cut
 from snakepit._interpreter.results import CellError
 
 if TYPE_CHECKING:
@@ -133,7 +134,7 @@ class Session:
                 if self._lineage.is_lost:
                     self._give_up_stay()
                     raise errors.make("session_not_found", "the session's interpreter has died")
-                request = messages.Save(self._lineage.news, holds_calls=self._holds_calls)
+                request = messages.Save(self._news_to_save(), holds_calls=self._holds_calls)
                 self._holds_calls = False
                 try:
                     exchange = stack.enter_context(self._kernels.open(request, store.fileno()))
@@ -149,6 +150,14 @@ class Session:
             except errors.ConflictError as e:
                 self._holds_calls = True
                 raise errors.make("worker_busy", e.message) from None
+
+    def _news_to_save(self) -> News:
+        """Adds what the next result would have without a restore."""
+        for output in self._kernels.outputs:
+            output.drain()
+        texts = [cut(output.text(), messages.MAX_UNTOLD) for output in self._kernels.outputs]
+        files = [file.name for file in self._lineage.files]
+        return msgspec.structs.replace(self._lineage.news, output=texts, files=files)
 
     def _serve(
         self, call: Call, work: Callable[[], T], check: Callable[[], None] | None = None
@@ -292,12 +301,17 @@ class Session:
         news = self._lineage.news if keeps_files else News()
         # The checkpoint and the host's count have the lost calls, also those that were told.
         self._lineage.news = msgspec.structs.replace(news, lost_calls=0, told_calls=0)
+        texts = []
         if store is not None:
-            self._lineage.restore(messages.Read(with_files=not keeps_files), store.fileno(), check)
+            texts = self._lineage.restore(
+                messages.Read(with_files=not keeps_files), store.fileno(), check
+            )
         elif was_used and not keeps_files:
             with self._kernels.open(messages.RemoveFiles()) as exchange:
                 exchange.expect(messages.Done, check, PATIENCE)
         self._drop_output()  # what the imports of the variables have written
+        for output, text in zip(self._kernels.outputs, texts, strict=False):
+            output.add(text.encode(errors="replace"))
 
 
 def _check(call: Call, cell: CellRun) -> None:

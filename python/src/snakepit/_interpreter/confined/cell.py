@@ -97,6 +97,10 @@ class Cells:
         ended.left_out += self._pictures.take_left_out()
         return ended
 
+    def has_tasks(self) -> bool:
+        """Tells whether a later cell that awaits would go on with tasks of earlier ones."""
+        return self._loop is not None and bool(asyncio.all_tasks(self._loop))
+
     def _attempt(
         self, request: messages.Run, name: str, ended: messages.Ended
     ) -> BaseException | None:

@@ -47,6 +47,11 @@ class Folder:
         changed = [name for name, stamp in self._known.items() if before.get(name) != stamp]
         return [_entry(name, self._known[name][0]) for name in sorted(changed)]
 
+    def forget(self, names: list[str]) -> None:
+        """Makes the next call of changes list these files."""
+        for name in names:
+            self._known.pop(name, None)
+
     def listing(self) -> list[FileEntry]:
         """Lists all files."""
         found = self.scan()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import select
 import signal
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
 # How often an idle kernel looks whether the writer of a checkpoint has ended, in milliseconds.
 _REAP_INTERVAL: Final = 100
+_ENDED_TASKS: Final = "The tasks of asyncio that were pending have been ended."
 
 
 def run(
@@ -164,8 +166,13 @@ class _Kernel:
         self._standby.buffers.flush()
         if background.has_python_threads() or self._standby.has_programs():
             request.news.has_ended_background = True  # for the kernel that loads this checkpoint
+        if self._cells.has_tasks():
+            request.news.add(messages.News(explanations=[_ENDED_TASKS]))
         pid = processes.fork_group()
         if pid == 0:
+            with contextlib.suppress(Exception):  # this child mustn't go on as the kernel
+                changed = [file.name for file in self._folder.changes()]
+                request.news.files = [*request.news.files, *changed][: messages.MAX_NAMES]
             checkpoints.write(request, channel, fd, self._workspace, self._standby)
         self._writers.append(pid)
         self._standby.note_writer(pid)
@@ -177,6 +184,7 @@ class _Kernel:
         # They come first, since not_kept has the names of which the others tell.
         news.explanations = [*reimports.notes, *news.explanations][: messages.MAX_EXPLANATIONS]
         news.explanations = list(dict.fromkeys(news.explanations))
+        self._folder.forget(news.files)
         self._arrival = None
         self._standby.renew()
         return messages.Unpacked(self._workspace.cells, news)

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 from typing import Final
 
-from snakepit._interpreter.confined import moduleobjects
+from snakepit._interpreter.confined import homes, moduleobjects
 
 _VARIABLES: Final = {
     "MPLBACKEND": "agg",
@@ -54,8 +54,8 @@ def prepare_kernel() -> None:
 
 
 def _set_up(module: str) -> None:
-    """Gives pandas its options of a notebook. For a terminal it hides columns beyond the width."""
-    if module == "pandas":
+    homes.note_import(module)
+    if module == "pandas":  # as in a notebook; for a terminal it hides columns beyond the width
         with contextlib.suppress(Exception):  # it may be a session's own file of that name
             sys.modules[module].set_option("display.max_columns", 20)
 

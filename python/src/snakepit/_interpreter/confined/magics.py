@@ -9,6 +9,7 @@ import inspect
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import time
@@ -108,6 +109,7 @@ def _command_of_script(program: str, arguments: list[str], body: str) -> list[st
 
 def write_file(line: str, body: str) -> None:
     """Runs ``%%writefile``."""
+    line = _COMMENT.sub(r"\1", line).strip()
     rest = re.sub(r"^(-a|--append)\s+|\s+(-a|--append)$", "", line)
     if not rest or re.search(r"^-|\s--?\w+$", rest):
         raise UsageError("%%writefile takes a file's name, and -a to append")
@@ -235,7 +237,8 @@ def _value_of(path: str, names: dict[str, Any]) -> str:
 
 def _run(command: str, output: int | None) -> str:
     errors = None if output is None else subprocess.STDOUT
-    done = subprocess.run(command, shell=True, check=False, stdout=output, stderr=errors)  # noqa: S602
+    shell = shutil.which("bash") or "/bin/sh"  # notebooks are written for bash
+    done = subprocess.run([shell, "-c", command], check=False, stdout=output, stderr=errors)  # noqa: S603
     _tell_status(done.returncode)
     return (done.stdout or b"").decode(errors="replace")
 

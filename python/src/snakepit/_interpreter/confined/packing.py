@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._interpreter.confined.blame import Blame
+    from snakepit._interpreter.confined.homes import Finder
     from snakepit._interpreter.confined.workspace import Workspace
 
 # An import may take so many times as long as another step.
@@ -140,8 +141,8 @@ def unpack(packed: Packed, workspace: Workspace, blame: Blame, *, gives_up: bool
     items: dict[str, Any] = {}
     reasons: dict[str, str] = {}
     if not gives_up:
-        with blame.attempt():
-            _import(header.surroundings.imports, blame)
+        with blame.attempt(), workspace.finder(header.surroundings) as finder:
+            _import(header.surroundings.imports, finder, blame)
             items, reasons = _loaded(packed, blame)
     workspace.namespace.update(items)
     loaded = {cut(name, 256) for name in items}
@@ -153,11 +154,11 @@ def unpack(packed: Packed, workspace: Workspace, blame: Blame, *, gives_up: bool
     return header.news
 
 
-def _import(modules: list[str], blame: Blame) -> None:
+def _import(modules: list[str], finder: Finder, blame: Blame) -> None:
     """Brings back submodules, which no variable names, and gives slow imports their time."""
     for step, name in enumerate(modules, 1):
         if blame.begin(-step, _IMPORT_STALLS):
-            with contextlib.suppress(BaseException):
+            with contextlib.suppress(BaseException), finder.working_folder_of(name):
                 importlib.import_module(name)
     blame.end_step()
 

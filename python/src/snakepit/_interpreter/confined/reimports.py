@@ -12,6 +12,7 @@ from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from snakepit._interpreter.confined import openfiles, paths
+from snakepit._interpreter.confined.homes import Finder
 from snakepit._interpreter.plain import cut
 
 if TYPE_CHECKING:
@@ -58,7 +59,9 @@ class Reimports:
 
     def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> None:
         """Notes a module in the session's folder, and leaves its import to the other finders."""
-        spec = PathFinder.find_spec(name, path)
+        finders: list[Any] = [found for found in sys.meta_path if isinstance(found, Finder)]
+        specs = (finder.find_spec(name, path) for finder in (*finders, PathFinder))
+        spec = next(filter(None, specs), None)
         if spec is None or paths.below_folder(spec.origin or "") is None:
             return
         if not self._modules:

@@ -16,7 +16,8 @@ from typing import Any, Final
 import msgspec
 
 from snakepit import errors
-from snakepit._interpreter.confined import paths
+from snakepit._interpreter.confined import homes, paths
+from snakepit._interpreter.confined.homes import Home
 from snakepit._interpreter.messages import MAX_LISTED
 from snakepit._interpreter.plain import cut
 from snakepit._interpreter.results import Variable
@@ -43,6 +44,7 @@ class Surroundings(msgspec.Struct):
     futures: int = 0
     places: list[int] = []
     """The index of each of the paths."""
+    homes: dict[str, Home] = {}
 
 
 class Workspace:
@@ -69,6 +71,7 @@ class Workspace:
         others = dict.fromkeys(path for path in sys.path if path != str(self.folder))
         sys.path[:] = [*others, str(self.folder)]
         self._first_paths = set(sys.path)
+        self._installed = [str(Path(path)) for path in others if path]
 
     def variables(self) -> dict[str, Any]:
         """Gives what the cells have bound."""
@@ -114,9 +117,20 @@ class Workspace:
         except OSError:  # it's removed
             cwd = "."
         texts, places = list(added.values()), list(added)
-        return Surroundings(
+        found = Surroundings(
             self.cells, self._sources, imports, texts, cwd, str(self.folder), self.futures, places
         )
+        for name, home in homes.find(self._installed).items():
+            found.homes[name] = Home(self._relative(home.folder), self._relative(home.cwd))
+        return found
+
+    def finder(self, found: Surroundings) -> homes.Finder:
+        """Gives the finder of a checkpoint's modules."""
+        absolute = {
+            name: Home(str(self.folder / home.folder), str(self.folder / home.cwd))
+            for name, home in found.homes.items()
+        }
+        return homes.Finder(absolute, self._installed)
 
     def adopt(self, found: Surroundings) -> None:
         """Takes a checkpoint's surroundings. The caller imports its modules."""

@@ -1,0 +1,94 @@
+"""Lets a restore import each module from where the cells had it.
+
+The working folder and sys.path may have changed since, and two folders may have a util.py.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import sys
+from importlib.machinery import ModuleSpec, PathFinder
+from pathlib import Path
+from types import ModuleType
+from typing import TYPE_CHECKING, Any, Final, Self
+
+import msgspec
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+_working_folders: Final[dict[str, str]] = {}  # by the name of a module, at its import
+
+
+class Home(msgspec.Struct, array_like=True):
+    """Where a module was imported that isn't installed."""
+
+    folder: str
+    """It has the module's file or package."""
+    cwd: str
+
+
+def note_import(module: str) -> None:
+    """Takes the name of a module whose import has just ended."""
+    if "." not in module:
+        with contextlib.suppress(OSError):  # the folder is removed
+            _working_folders[module] = str(Path.cwd())
+
+
+def find(installed: Collection[str]) -> dict[str, Home]:
+    """Gives the homes of the top-level modules that are in none of these folders."""
+    found = {}
+    for name, module in list(sys.modules.items()):
+        folder = _folder_of(module) if name in _working_folders else None
+        if folder is not None and folder not in installed:
+            found[name] = Home(folder, _working_folders[name])
+    return found
+
+
+def _folder_of(module: object) -> str | None:
+    if not issubclass(type(module), ModuleType):
+        return None
+    spec = object.__getattribute__(module, "__dict__").get("__spec__")  # a lazy one stays unloaded
+    if type(spec) is not ModuleSpec:
+        return None
+    places = list(spec.submodule_search_locations or [spec.origin if spec.has_location else None])
+    return str(Path(places[0]).parent) if places[0] else None
+
+
+class Finder:
+    """Takes part in the imports of a ``with`` block."""
+
+    def __init__(self, homes: dict[str, Home], installed: list[str]) -> None:
+        """Takes absolute paths."""
+        self._homes = homes
+        self._installed = installed
+
+    def __enter__(self) -> Self:
+        # Built-in modules go first, and so does the finder of reimports, which finds nothing.
+        sys.meta_path.insert(sys.meta_path.index(PathFinder), self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with contextlib.suppress(ValueError):  # a module has replaced the list
+            sys.meta_path.remove(self)
+
+    def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> Any:
+        """Gives None where the other finders will find the right file."""
+        if path is not None:
+            return None
+        if name in self._homes:
+            return PathFinder.find_spec(name, [self._homes[name].folder])
+        # The cells had the installed module, or none. A folder on sys.path may hide it by now.
+        installed = PathFinder.find_spec(name, self._installed)
+        now = None if installed is None else PathFinder.find_spec(name)
+        return installed if installed and now and now.origin != installed.origin else None
+
+    @contextlib.contextmanager
+    def working_folder_of(self, module: str) -> Iterator[None]:
+        """Goes to the folder in which the cells have imported a module."""
+        home = self._homes.get(module.partition(".")[0])
+        if home is None or not Path(home.cwd).is_dir():
+            yield
+            return
+        with contextlib.chdir(home.cwd):
+            yield
