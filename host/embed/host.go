@@ -161,6 +161,9 @@ func (h *Host) awaitPredecessor(ctx context.Context) error {
 	if err := h.askForPort(ctx); err != nil {
 		return errors.Join(err, h.inherited.Listener.Close())
 	}
+	for _, p := range h.set.pools {
+		h.inherited.Pools = append(h.inherited.Pools, digestOf(p))
+	}
 	if err := h.inherited.AwaitRelease(ctx); err != nil {
 		return errors.Join(err, h.inherited.Listener.Close())
 	}

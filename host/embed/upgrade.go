@@ -2,7 +2,8 @@ package embed
 
 import (
 	"context"
-	"slices"
+	"crypto/sha256"
+	"encoding/hex"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
@@ -45,7 +46,7 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 		h.upgrading.Store(false)
 		return 0, err
 	}
-	h.engine.FinishCallsOf(h.outdatedPools(ctx))
+	h.engine.FinishCallsOf(h.outdatedPools(next))
 	if err := h.announcePause(ctx); err != nil {
 		h.logger.Warn("other nodes may take this one's sessions over meanwhile", "error", err)
 	}
@@ -60,25 +61,20 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	return next.PID(), nil
 }
 
-// outdatedPools returns the pools that the configuration now lacks, or starts in another way. The successor has
-// built their environments by now.
-func (h *Host) outdatedPools(ctx context.Context) (pools []string) {
-	applied := h.applied.Load()
-	next, err := loadWithEnvironments(ctx, h.cfg, h.overrides(), applied.deployed)
-	if err != nil {
-		return nil // It has a knob that only the successor knows.
-	}
-	for _, was := range applied.pools {
-		isSame := func(p host.PoolConfig) bool { return p.Name == was.Name && digestOf(p) == digestOf(was) }
-		if !slices.ContainsFunc(next.pools, isSame) {
-			pools = append(pools, was.Name)
+// outdatedPools returns the pools that the successor lacks, or starts in another way.
+func (h *Host) outdatedPools(next *upgrade.Successor) (pools []string) {
+	for _, p := range h.applied.Load().pools {
+		if next.Lacks(digestOf(p)) {
+			pools = append(pools, p.Name)
 		}
 	}
 	return pools
 }
 
+// digestOf is a word of upgrade.Inheritance.Pools. It's short, since all must fit into one read.
 func digestOf(p host.PoolConfig) string {
-	return specdigest.Of(host.Spec{Command: p.Command, Settings: p.Settings})
+	sum := sha256.Sum256([]byte(p.Name + " " + specdigest.Of(host.Spec{Command: p.Command, Settings: p.Settings})))
+	return hex.EncodeToString(sum[:6])
 }
 
 // startSuccessor starts the new process and waits until it's prepared. If this host begins to stop

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/socket"
@@ -42,6 +43,8 @@ type Inheritance struct {
 	// WantsPort asks the old process for its HTTP port. Only set it if that process's host.json offers the port.
 	WantsPort bool
 	Port      Parcel // set by AwaitRelease
+	// Pools has a word for each pool, which is equal in two hosts if one can go on with the other's workers.
+	Pools []string
 
 	control net.Conn
 	results []byte
@@ -105,7 +108,8 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 	if in.WantsPort {
 		prepared = preparedForPortLine
 	}
-	if _, err := fmt.Fprintf(in.control, "%s"+rulesFormat, prepared, ruleset.Latest); err != nil {
+	pools := strings.Join(append([]string{poolsPrefix}, in.Pools...), " ")
+	if _, err := fmt.Fprintf(in.control, "%s"+rulesFormat+"%s\n", prepared, ruleset.Latest, pools); err != nil {
 		return fmt.Errorf("the old process is gone: %w", err)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = in.control.SetReadDeadline(time.Unix(1, 0)) })

@@ -13,6 +13,9 @@ const (
 	// rulesFormat is the line that follows either of those two in the same write. It has the newest version
 	// of the registry's rules that the successor knows. An older predecessor ignores the line.
 	rulesFormat = "rules %d\n"
+	// poolsPrefix begins the line after that one, also in the same write. Its further words are the digests of the
+	// successor's pools. An older predecessor ignores the line.
+	poolsPrefix = "pools"
 	// unstatedRules is the newest version that a program without that line knows.
 	unstatedRules = 4
 	// buildingPrefix and a pool's name are the line that a successor sends every buildingEvery while

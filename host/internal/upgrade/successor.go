@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -27,7 +28,8 @@ type Successor struct {
 	control   net.Conn
 	building  bool // The process builds an environment. Only Start uses this.
 	takesPort bool
-	rules     uint32 // the newest version of the registry's rules that the process knows
+	rules     uint32   // the newest version of the registry's rules that the process knows
+	pools     []string // its Inheritance.Pools; nil if it hasn't stated them
 
 	mu    sync.Mutex // guards phase and stop
 	phase phase
@@ -88,6 +90,9 @@ func (s *Successor) PID() int { return s.pid }
 // TakesPort reports whether the successor has asked for the HTTP port.
 func (s *Successor) TakesPort() bool { return s.takesPort }
 
+// Lacks reports whether the successor has stated its pools, and this word isn't among them.
+func (s *Successor) Lacks(pool string) bool { return s.pools != nil && !slices.Contains(s.pools, pool) }
+
 // CheckRules fails with version_mismatch if the successor can't open a registry with this version of the rules.
 func (s *Successor) CheckRules(level uint32) error {
 	if level <= s.rules {
@@ -118,7 +123,7 @@ func (s *Successor) awaitPrepared(ctx context.Context) error {
 		if err != nil {
 			return unfit(err)
 		}
-		s.rules = statedRules(lines)
+		s.rules, s.pools = statedRules(lines), statedPools(lines)
 		return nil
 	}
 }
@@ -130,6 +135,17 @@ func statedRules(lines *bufio.Reader) (rules uint32) {
 		return unstatedRules
 	}
 	return rules
+}
+
+// statedPools reads the line of poolsPrefix, if the whole of it has arrived.
+func statedPools(lines *bufio.Reader) []string {
+	arrived, _ := lines.Peek(lines.Buffered()) // they are in the buffer
+	for line := range strings.Lines(string(arrived)) {
+		if words := strings.Fields(line); strings.HasSuffix(line, "\n") && len(words) > 0 && words[0] == poolsPrefix {
+			return words[1:]
+		}
+	}
+	return nil
 }
 
 // awaitBuilt waits for builtLine.
