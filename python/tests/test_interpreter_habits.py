@@ -61,6 +61,15 @@ def nb():
         ("%%bash -Es a#b ' #c'\necho $1$2", "a#b #c\n", None),
         ("%%bash -s -eo pipefail --no-raise-error x\necho $1; false | true; echo y", "x\n", None),
         ("!echo f{1..2} &> out; cat out", "f1 f2\n", None),
+        (
+            (
+                "import contextlib as c, io\nwith c.redirect_stdout(io.StringIO()) as b:\n"
+                "  !echo in\nb.getvalue()"
+            ),
+            "",
+            "in\n",
+        ),
+        ("display({'text/plain': 'a' + 'b'}, raw=True)", "ab\n", None),
         ("%time 1;", "Wall time", None),
         ("import os\nwas = os.getcwd()\n%cd -q ..\n%cd -\nos.getcwd() == was", "", True),
         ("%load_ext autoreload\n%autoreload 2", "importlib.reload", None),

@@ -149,3 +149,16 @@ def test_pipe_whose_writer_has_ended_keeps_its_content(nb):
     nb.value("reader, writer = os.pipe(); os.write(writer, b'kept'); os.close(writer)")
     nb.run(CRASH)
     assert nb.value("os.read(reader, 9).decode()") == "kept"
+
+
+def test_listing_of_a_folder_goes_on_where_it_was(nb):
+    nb.value("for name in 'abc': open(name, 'w').close()\nentries = os.scandir()")
+    nb.run("list(entries)" + CRASH)
+    assert nb.value("sorted(entry.name for entry in entries)") == ["a", "b", "c"]
+
+
+@pytest.mark.parametrize("reads", [False, True])
+def test_read_from_a_pipe_that_cannot_be_undone_is_told(nb, reads):
+    nb.value("reader, writer = os.pipe(); os.write(writer, b'ab')")
+    result = nb.run(f"os.read(reader, {int(reads)})" + CRASH)
+    assert any("read from a pipe" in note for note in result.notes) == reads

@@ -292,6 +292,19 @@ heat = matplotlib.figure.Figure().gca().imshow([[1, 2]]); bar = heat.figure.colo
             " and faint.convert('RGBA').getpixel((0, 0))[3] == 99"
         ),
     ),
+    "attributes of subclasses of libraries' classes": (
+        """import numpy as np, pandas as pd, random
+class Sales(pd.DataFrame): unit = 'USD'
+class Masked(np.ma.MaskedArray): unit = 'USD'
+class Dice(random.Random):
+    def __init__(self, sides=6): super().__init__(1); self.sides = sides
+sales, masked, dice = Sales({'a': [1]}), Masked([1, 2], [0, 1]), Dice(20); dice.random()
+sales.unit = masked.unit = 'EUR'; state_of_dice = dice.getstate()""",
+        (
+            "(sales.unit, masked.unit, masked.sum(), dice.sides) == ('EUR', 'EUR', 1, 20)"
+            " and dice.getstate() == state_of_dice"
+        ),
+    ),
     "futures": ("from __future__ import annotations", "True\nunknown: Nope = 1\nTrue"),
 }
 DAMAGED = """
@@ -388,6 +401,7 @@ def test_folder_keeps_its_mode_where_changes_are_ignored():
     [
         ("from util import get\n%cd sub", "top top"),
         ("from util import get; sys.path.insert(0, 'sub')", "top top"),
+        ("%cd sub\nget = __import__('util').get\n%cd ..", "sub sub"),
         ("%cd sub\nfrom util import get\n%cd ..", "sub sub"),
         ("sys.path.insert(0, 'sub'); from colorsys import get; del sys.path[0]", "sub top"),
         (
@@ -430,13 +444,14 @@ def test_what_happens_after_the_last_cell_is_told_after_a_sleep():
         assert (result.stderr, result.files) == ("", [])
 
 
-def test_module_that_no_import_finds_is_named():
+def test_variable_whose_copy_would_differ_is_named():
     with notebook(LANDLOCK) as nb:
         nb.value("import types; made, plain = types.ModuleType('a'), types.ModuleType('b')")
         nb.value("exec('n = 1\\ndef get(): return n', vars(made)); plain.n = 2")
+        nb.value("import numpy\nclass Share(numpy.float64): pass\nshare = Share(0.5)")
         nb.sleep()
         result = nb.run("plain.n")
-        assert (result.data, result.not_kept) == (2, ["made"])
+        assert (result.data, result.not_kept) == (2, ["made", "share"])
 
 
 def test_own_module_that_runs_again_in_a_restore_overwrites_no_file():

@@ -94,7 +94,9 @@ class Lineage:
         if status.misses_threads or status.has_stale_connections or is_suspect:
             self._move()
 
-    def restore(self, read: messages.Read, fd: int, check: Callable[[], None]) -> list[str]:
+    def restore(
+        self, read: messages.Read, fd: int, check: Callable[[], None]
+    ) -> list[tuple[bytes, int]]:
         """Lets a new kernel read variables from a socket, and unpickle them.
 
         Returns:

@@ -13,8 +13,6 @@ import msgspec
 
 from snakepit._interpreter.results import CellError, FileEntry, Variable
 
-MAX_UNTOLD: Final = 64 << 10
-"""So many characters of each stream wait in a checkpoint for the next cell."""
 MAX_NAMES: Final = 1000
 """How many files or variables a result names."""
 MAX_LISTED: Final = 10_000
@@ -25,7 +23,8 @@ MAX_HOST_CALL: Final = 32 << 20
 
 Count = Annotated[int, msgspec.Meta(ge=0, le=1 << 40)]
 Name = Annotated[str, msgspec.Meta(max_length=4096)]
-_Untold = Annotated[str, msgspec.Meta(max_length=2 * MAX_UNTOLD)]
+_Untold = Annotated[bytes, msgspec.Meta(max_length=1 << 20)]
+_Size = Annotated[int, msgspec.Meta(ge=0)]
 Files = Annotated[list[FileEntry], msgspec.Meta(max_length=MAX_NAMES)]
 
 # The supervisor's socket has packets: FRESH or PROMOTE with the next kernel's socket, answered by
@@ -59,8 +58,9 @@ class News(msgspec.Struct):
     """The sum of lost_calls in the session's earlier results."""
     has_lost_background: bool = False
     """A death between two cells has undone what threads and signal handlers did meanwhile."""
-    output: Annotated[list[_Untold], msgspec.Meta(max_length=2)] = []
-    """What was written to stdout and stderr after the last cell. Only a checkpoint has it."""
+    output: Annotated[list[tuple[_Untold, _Size]], msgspec.Meta(max_length=2)] = []
+    """What was written to stdout and stderr after the last cell, and how much is left out of
+    its middle. Only a checkpoint has it."""
     files: Annotated[list[Name], msgspec.Meta(max_length=MAX_NAMES)] = []
     """The files that have changed since a result last named some. Only a checkpoint has them."""
     has_warned_reader: bool = False

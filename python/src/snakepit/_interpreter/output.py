@@ -51,10 +51,10 @@ class Output:
         self.add(data)
         return self.is_open
 
-    def add(self, data: bytes) -> None:
-        """Takes the next output."""
+    def add(self, data: bytes, left_out: int = 0) -> None:
+        """Takes the next output, or what untold has given."""
         self._unsent += data[: max(self.max_streamed - self._size, 0)]
-        self._size += len(data)
+        self._size += len(data) + left_out
         room = self.limit // 2 - len(self._head)
         self._head += data[:room]
         self._tail += data[room:]
@@ -75,6 +75,10 @@ class Output:
     def left_out(self) -> int:
         """Counts the bytes that text lacks."""
         return self._size - len(self._head) - len(self._tail)
+
+    def untold(self) -> tuple[bytes, int]:
+        """Gives the bytes that text has, and how many it lacks."""
+        return bytes(self._head + self._tail), self.left_out()
 
     def not_streamed(self) -> int:
         """Counts the bytes that the chunks lack."""

@@ -18,7 +18,6 @@ from snakepit._interpreter.exchange import TICK, KernelGoneError
 from snakepit._interpreter.lineage import PATIENCE, Lineage
 from snakepit._interpreter.messages import News
 from snakepit._interpreter.output import await_output
-from snakepit._interpreter.plain import cut
 from snakepit._interpreter.results import CellError
 
 if TYPE_CHECKING:
@@ -155,7 +154,7 @@ class Session:
         """Adds what the next result would have without a restore."""
         for output in self._kernels.outputs:
             output.drain()
-        texts = [cut(output.text(), messages.MAX_UNTOLD) for output in self._kernels.outputs]
+        texts = [output.untold() for output in self._kernels.outputs]
         files = [file.name for file in self._lineage.files]
         return msgspec.structs.replace(self._lineage.news, output=texts, files=files)
 
@@ -310,8 +309,8 @@ class Session:
             with self._kernels.open(messages.RemoveFiles()) as exchange:
                 exchange.expect(messages.Done, check, PATIENCE)
         self._drop_output()  # what the imports of the variables have written
-        for output, text in zip(self._kernels.outputs, texts, strict=False):
-            output.add(text.encode(errors="replace"))
+        for output, (data, left_out) in zip(self._kernels.outputs, texts, strict=False):
+            output.add(data, left_out)
 
 
 def _check(call: Call, cell: CellRun) -> None:

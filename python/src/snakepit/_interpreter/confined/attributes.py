@@ -36,7 +36,8 @@ def added_to(frame: Any) -> dict[str, Any]:
     if has_own_way or id(frame) in _trial.bare:
         return {}
     own = {"_attrs", *getattr(kind, "_internal_names_set", ())}
-    added = {k: v for k, v in vars(frame).items() if k not in own and not hasattr(kind, k)}
+    base = next(base for base in kind.__mro__ if base.__module__.partition(".")[0] == "pandas")
+    added = {k: v for k, v in vars(frame).items() if k not in own and not hasattr(base, k)}
     if added:
         _trial.seen[id(frame)] = frame
     return {} if _trial.is_bare else added

@@ -28,20 +28,27 @@ class Home(msgspec.Struct, array_like=True):
     cwd: str
 
 
-def note_import(module: str) -> None:
-    """Takes the name of a module whose import has just ended."""
-    if "." not in module:
-        with contextlib.suppress(OSError):  # the folder is removed
-            _working_folders[module] = str(Path.cwd())
+class _Watcher:
+    """Notes the working folder at the start of each import, as a finder that finds nothing."""
+
+    def find_spec(self, name: str, path: Any = None, _target: object = None, /) -> None:
+        if path is None:
+            with contextlib.suppress(OSError):  # the folder is removed
+                _working_folders[name] = str(Path.cwd())
+
+
+def watch_imports() -> None:
+    """Is called once in a kernel, before its cells."""
+    sys.meta_path.insert(0, _Watcher())
 
 
 def find(installed: Collection[str]) -> dict[str, Home]:
     """Gives the homes of the top-level modules that are in none of these folders."""
     found = {}
-    for name, module in list(sys.modules.items()):
-        folder = _folder_of(module) if name in _working_folders else None
+    for name, cwd in _working_folders.items():
+        folder = _folder_of(sys.modules.get(name))
         if folder is not None and folder not in installed:
-            found[name] = Home(folder, _working_folders[name])
+            found[name] = Home(folder, cwd)
     return found
 
 
@@ -51,8 +58,10 @@ def _folder_of(module: object) -> str | None:
     spec = object.__getattribute__(module, "__dict__").get("__spec__")  # a lazy one stays unloaded
     if type(spec) is not ModuleSpec:
         return None
-    places = list(spec.submodule_search_locations or [spec.origin if spec.has_location else None])
-    return str(Path(places[0]).parent) if places[0] else None
+    places = list(spec.submodule_search_locations or [])
+    if not places and spec.has_location:
+        places = [str(spec.origin)]
+    return str(Path(places[0]).parent) if len(places) == 1 else None  # a namespace may have several
 
 
 class Finder:

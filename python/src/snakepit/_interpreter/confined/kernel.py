@@ -16,6 +16,7 @@ from snakepit._interpreter.confined.folder import Folder
 from snakepit._interpreter.confined.reimports import Reimports
 from snakepit._interpreter.confined.standby import Standby
 from snakepit._interpreter.confined.workspace import Workspace
+from snakepit._interpreter.plain import cut
 
 if TYPE_CHECKING:
     import socket
@@ -171,7 +172,7 @@ class _Kernel:
         pid = processes.fork_group()
         if pid == 0:
             with contextlib.suppress(Exception):  # this child mustn't go on as the kernel
-                changed = [file.name for file in self._folder.changes()]
+                changed = [cut(file.name, 1024) for file in self._folder.changes()]
                 request.news.files = [*request.news.files, *changed][: messages.MAX_NAMES]
             checkpoints.write(request, channel, fd, self._workspace, self._standby)
         self._writers.append(pid)

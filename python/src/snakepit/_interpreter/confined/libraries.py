@@ -42,6 +42,7 @@ def prepare_kernel() -> None:
     """Sets the libraries up in a kernel that has no variables yet."""
     set_variables()
     moduleobjects.watch_imports(_set_up)
+    homes.watch_imports()
     _move_cache_of_tex()
     if "numpy.random" in sys.modules:  # each kernel of a session would draw the same numbers
         sys.modules["numpy.random"].seed()
@@ -54,7 +55,6 @@ def prepare_kernel() -> None:
 
 
 def _set_up(module: str) -> None:
-    homes.note_import(module)
     if module == "pandas":  # as in a notebook; for a terminal it hides columns beyond the width
         with contextlib.suppress(Exception):  # it may be a session's own file of that name
             sys.modules[module].set_option("display.max_columns", 20)

@@ -61,7 +61,10 @@ def skip_install(line: str) -> None:
 
 def shell(command: str) -> None:
     """Runs ``!command``."""
-    _run(_expanded(command, _names_of_caller()), None)
+    is_redirected = sys.stdout is not sys.__stdout__
+    text = _run(_expanded(command, _names_of_caller()), subprocess.PIPE if is_redirected else None)
+    if is_redirected:
+        sys.stdout.write(text)
 
 
 def shell_lines(command: str) -> list[str]:
@@ -109,7 +112,7 @@ def _command_of_script(program: str, arguments: list[str], body: str) -> list[st
 
 def write_file(line: str, body: str) -> None:
     """Runs ``%%writefile``."""
-    line = _COMMENT.sub(r"\1", line).strip()
+    line = re.sub(r"\s+# .*", "", line)
     rest = re.sub(r"^(-a|--append)\s+|\s+(-a|--append)$", "", line)
     if not rest or re.search(r"^-|\s--?\w+$", rest):
         raise UsageError("%%writefile takes a file's name, and -a to append")

@@ -6,14 +6,19 @@ functions.
 
 from __future__ import annotations
 
+import contextlib
 import copyreg
+import enum
 import functools
 import inspect
+import pickle
 import sys
+from types import FunctionType
 from typing import Any, Final
+from weakref import WeakValueDictionary
 
 from snakepit._interpreter.confined import paths
-from snakepit._sessions.memory import wrappers
+from snakepit._sessions.memory import picklers, wrappers
 from snakepit._sessions.memory.needs import ATOMS
 
 _OWN_WAYS: Final = frozenset(
@@ -45,7 +50,7 @@ def reduce(value: Any) -> Any:
     kind: Any = type(value)
     base = _base_of(kind)
     if base is None:
-        return None
+        return _reduce_of_library(value) if _names_of_own(kind) else None
     if base is object:
         return _reduce_without_value(value)
     make, arguments, *more = value.__reduce_ex__(5)
@@ -59,6 +64,33 @@ def reduce(value: Any) -> Any:
     if items is None:
         return make_value, call, state, None, None, fill
     return make_value, call, (base, list(base.__iter__(value)), state), None, None, fill_items
+
+
+@functools.cache
+def _names_of_own(kind: Any) -> frozenset[str]:
+    """Gives the names that own classes use, if a library's ``__reduce__`` may drop these."""
+    own = [base for base in kind.__mro__ if _is_own(base)]
+    if not own or issubclass(kind, (*_LEFT_ALONE, enum.Enum)) or kind in copyreg.dispatch_table:
+        return frozenset()
+    is_plain = kind.__reduce__ is object.__reduce__ and kind.__reduce_ex__ is object.__reduce_ex__
+    if is_plain or any(not _OWN_WAYS.isdisjoint(vars(base)) for base in own):
+        return frozenset()
+    items = [item for base in own for item in vars(base).items()]
+    codes = [found.__code__ for _, found in items if type(found) is FunctionType]
+    return frozenset(name for name, _ in items).union(*(code.co_names for code in codes))
+
+
+def _reduce_of_library(value: Any) -> Any:
+    """Adds the attributes of own classes to the pickle of their base."""
+    kind: Any = type(value)
+    if issubclass(kind, getattr(sys.modules.get("numpy"), "generic", ())):
+        raise pickle.PicklingError("numpy would bring it back as an object of its base class")
+    own = {k: v for k, v in getattr(value, "__dict__", {}).items() if k in _names_of_own(kind)}
+    reduced = picklers.reducer_of(kind)(value) if own else None
+    if not isinstance(reduced, tuple):
+        return None
+    make, arguments, state, items, pairs, setter = (*reduced, None, None, None, None)[:6]
+    return make, arguments, (state, setter, own), items, pairs, fill_with_own
 
 
 def _reduce_without_value(value: Any) -> Any:
@@ -85,18 +117,29 @@ def _has_getattr(kind: Any) -> bool:
 def _is_of_module(value: object, base: type, arguments: tuple[Any, ...]) -> bool:
     """Tells whether a module's ``__new__`` gives this very object, or needs to hear of each one.
 
-    A restore imports the module anew, so its singletons and tables must be made again. The trial
-    call changes nothing for the cells, since a fork of their process pickles.
+    A restore imports the module anew, so its singletons and tables must be made again.
     """
     kind: Any = type(value)
     if not _has_maker_in_module(kind, base):
         return False
-    try:
-        if base is object and _takes_no_arguments(kind):
-            return True
-        return kind.__new__(kind, *arguments) is value
-    except Exception:  # noqa: BLE001  it takes other arguments
-        return False
+    defaults = _defaults_of_maker(kind)
+    held, tables = _holdings_of(kind)
+    if base is object and (not defaults or id(value) in held):
+        return True
+    given = arguments or defaults
+    with contextlib.suppress(Exception):  # an argument may have no hash
+        keys = kind, kind.__name__, *given[:1], given
+        return any(table.get(key) is value for table in tables for key in keys)
+    return False
+
+
+@functools.cache
+def _holdings_of(kind: Any) -> tuple[set[int], list[Any]]:
+    """Gives the ids of what a class holds, and the tables of the class and of its module."""
+    held = [found for base in kind.__mro__[:-1] for found in vars(base).values()]
+    module = sys.modules.get(kind.__module__) if kind.__module__ != "__main__" else None
+    around = [*held, *getattr(module, "__dict__", {}).values()]
+    return set(map(id, held)), [f for f in around if isinstance(f, dict | WeakValueDictionary)]
 
 
 @functools.cache
@@ -106,8 +149,9 @@ def _has_maker_in_module(kind: Any, base: Any) -> bool:
 
 
 @functools.cache
-def _takes_no_arguments(kind: Any) -> bool:
-    return len(inspect.signature(kind.__new__).parameters) == 1
+def _defaults_of_maker(kind: Any) -> tuple[Any, ...]:
+    """Gives one item for each parameter of ``__new__`` after the class."""
+    return tuple(p.default for p in inspect.signature(kind.__new__).parameters.values())[1:]
 
 
 @functools.cache
@@ -184,3 +228,11 @@ def fill_items(made: Any, parts: tuple[Any, list[Any], Any]) -> None:
     base, items, state = parts
     base.extend(made, items)
     fill(made, state)
+
+
+def fill_with_own(made: Any, parts: tuple[Any, Any, dict[str, Any]]) -> None:
+    """Sets an object's state as its base has pickled it, and then its own classes' attributes."""
+    state, setter, own = parts
+    if state is not None:
+        (setter or getattr(type(made), "__setstate__", fill))(made, state)
+    fill(made, own)

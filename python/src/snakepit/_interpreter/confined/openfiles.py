@@ -10,6 +10,8 @@ import os
 import resource
 import select
 import stat
+import sys
+import termios
 import weakref
 from typing import TYPE_CHECKING, Final
 
@@ -61,8 +63,20 @@ class WriteBuffers:
 
 
 def regular_files() -> dict[int, Identity]:
-    """Gives the open regular files by their descriptors."""
-    return {fd: (s.st_dev, s.st_ino) for fd, s in _descriptors() if stat.S_ISREG(s.st_mode)}
+    """Gives the open regular files and folders by their descriptors. Both have a position."""
+    kinds = stat.S_IFREG, stat.S_IFDIR
+    return {fd: (s.st_dev, s.st_ino) for fd, s in _descriptors() if stat.S_IFMT(s.st_mode) in kinds}
+
+
+def unread() -> dict[tuple[int, int], int]:
+    """Gives the bytes that wait in pipes and sockets, by descriptor and inode."""
+    found = {}
+    for fd, status in _descriptors():
+        if stat.S_IFMT(status.st_mode) in (stat.S_IFIFO, stat.S_IFSOCK):
+            with contextlib.suppress(OSError):
+                count = fcntl.ioctl(fd, termios.FIONREAD, bytes(4))
+                found[fd, status.st_ino] = int.from_bytes(count, sys.byteorder)
+    return found
 
 
 def mapped_inodes() -> set[int]:

@@ -142,7 +142,7 @@ def unpack(packed: Packed, workspace: Workspace, blame: Blame, *, gives_up: bool
     reasons: dict[str, str] = {}
     if not gives_up:
         with blame.attempt(), workspace.finder(header.surroundings) as finder:
-            _import(header.surroundings.imports, finder, blame)
+            _import(header.surroundings.modules(), finder, blame)
             items, reasons = _loaded(packed, blame)
     workspace.namespace.update(items)
     loaded = {cut(name, 256) for name in items}

@@ -61,6 +61,11 @@ class Pictures:
     def display(self, *values: object, **options: object) -> display.DisplayHandle | None:
         """Shows each value: as a picture if it is one, else as printed text."""
         for value in values:
+            if options.get("raw") and isinstance(value, dict):
+                picture = next((value[kind] for kind in _PICTURE_TYPES if kind in value), None)
+                if not self._send(_as_bytes(picture)):
+                    sys.stdout.write(f"{value.get('text/plain', value)}\n")
+                continue
             if not self._show_for_now(value):
                 is_text = _is_of(value, "IPython.core.display", "TextDisplayObject")
                 sys.stdout.write(f"{vars(value)['data'] if is_text else repr(value)}\n")

@@ -107,6 +107,7 @@ class Standby:
         moment = Moment(
             background.has_python_threads(), background.has_signal_handlers(), self.has_programs()
         )
+        unread = openfiles.unread()
         ours, theirs = socket.socketpair()
         with ours, theirs:
             state = random.getstate()
@@ -117,6 +118,7 @@ class Standby:
                 self.takeover = takeover.mend(
                     files, self._folder.name_of, had_threads=moment.has_python_threads
                 )
+                self.takeover.notes += takeover.notes_on_pipes(unread)
                 random.setstate(state)  # Python seeds it anew in each fork
                 return
             self._time_of_threads = background.time_of_other_threads()[1]

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from snakepit._interpreter.confined import databases
+from snakepit._interpreter.confined import databases, openfiles
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -26,6 +26,7 @@ _CLOSED: Final = (
     "memory. What was committed is in the file, also by an undone cell, and the rest is gone. "
     "Connect again before you copy the file, since that recovers it from its journal."
 )
+_READ: Final = "What the undone cell has read from a pipe or a socket is gone."
 _UNLOCKED: Final = "The rollback has released the lock on {}."
 _WRITTEN: Final = (
     "{} is open for writing, and has changed since the state that the rollback went back to. "
@@ -100,6 +101,12 @@ def mend(files: list[OpenFile], name_of: Callable[[int], str], *, had_threads: b
             with contextlib.suppress(OSError):
                 notes += [note.format(names[file.fd]) for note in _put_back(file)]
     return Outcome(list(dict.fromkeys(notes)), needs_new_kernel)
+
+
+def notes_on_pipes(before: dict[tuple[int, int], int]) -> list[str]:
+    """Takes what openfiles.unread gave just before the fork."""
+    now = openfiles.unread() if any(before.values()) else {}
+    return [_READ] if any(count < before.get(end, 0) for end, count in now.items()) else []
 
 
 def _put_back(file: OpenFile) -> list[str]:

@@ -46,6 +46,11 @@ class Surroundings(msgspec.Struct):
     """The index of each of the paths."""
     homes: dict[str, Home] = {}
 
+    def modules(self) -> list[str]:
+        """Gives the imports, and then the session's own modules that no statement names."""
+        own = [name for name, home in self.homes.items() if not Path(home.folder).is_absolute()]
+        return list(dict.fromkeys([*self.imports, *own]))
+
 
 class Workspace:
     """Replaces __main__, so that pickle and multiprocessing find what cells define."""

@@ -75,13 +75,14 @@ class _Reducers(dict[type, Any]):
     def __missing__(self, kind: type) -> Any:
         if issubclass(kind, type):  # the pickler names classes itself
             raise KeyError(kind)
-        self[kind] = _reducer_of(kind)
+        self[kind] = reducer_of(kind)
         if not ofworker.is_of_adapter(kind):  # no pickle names that class
             self.found.append(kind)
         return self[kind]
 
 
-def _reducer_of(kind: type) -> Callable[[Any], Any]:
+def reducer_of(kind: type) -> Callable[[Any], Any]:
+    """Chooses how the objects of a class are pickled."""
     if kind is object:
         return ofworker.marker_reducer()
     if ofworker.is_of_adapter(kind):
