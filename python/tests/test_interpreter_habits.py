@@ -70,6 +70,7 @@ def nb():
             "in\n",
         ),
         ("display({'text/plain': 'a' + 'b'}, raw=True)", "ab\n", None),
+        ("f = 'a  b'\n!echo {f!r} {f!s}", "a  b a b\n", None),
         ("%time 1;", "Wall time", None),
         ("import os\nwas = os.getcwd()\n%cd -q ..\n%cd -\nos.getcwd() == was", "", True),
         ("%load_ext autoreload\n%autoreload 2", "importlib.reload", None),

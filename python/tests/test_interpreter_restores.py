@@ -234,10 +234,19 @@ own_reprs = repr(own_values)""",
 class Word(str):
     known = {}
     def __new__(c, text): return c.known.setdefault(text, super().__new__(c, text))
+class Global:
+    def __new__(c, *_):
+        global it; it = globals().get('it') or super().__new__(c); return it
+class Point:
+    def __new__(c, x): return super().__new__(c)
 class Loud(str):
     def __new__(c, text): return super().__new__(c, text + '!')''')
-import sole; the_only, the_word, loud = sole.Only(), sole.Word('a'), sole.Loud('a')""",
-        "the_only is sole.Only() and the_word is sole.Word('a') and loud == 'a!'",
+import sole; the_only, the_word, loud = sole.Only(), sole.Word('a'), sole.Loud('a')
+the_global = sole.Global(); sole.Point.last = the_point = sole.Point(1)""",
+        (
+            "the_only is sole.Only() and the_word is sole.Word('a') and loud == 'a!'"
+            " and the_global is sole.Global() and type(the_point) is sole.Point"
+        ),
     ),
     "objects that are keys in each other": (
         """import dataclasses
@@ -303,6 +312,21 @@ sales.unit = masked.unit = 'EUR'; state_of_dice = dice.getstate()""",
         (
             "(sales.unit, masked.unit, masked.sum(), dice.sides) == ('EUR', 'EUR', 1, 20)"
             " and dice.getstate() == state_of_dice"
+        ),
+    ),
+    "slots behind a class's own code": (
+        """class Price:
+    __slots__ = ('cents', 'twice', '__dict__')
+    def __setattr__(self, name, value): object.__setattr__(self, name, value * 100)
+    def __getattr__(self, name): return self.cents * 2
+class Raw:
+    __slots__ = ('n',)
+class Cooked(Raw):
+    n = property(lambda self: Raw.n.__get__(self) + 1)
+price, cooked = Price(), Cooked(); price.cents = price.tax = 2; Raw.n.__set__(cooked, 1)""",
+        (
+            "was = price.cents, price.tax, cooked.n; price.cents = 3\n"
+            "(*was, price.twice) == (200, 200, 2, 600)"
         ),
     ),
     "futures": ("from __future__ import annotations", "True\nunknown: Nope = 1\nTrue"),

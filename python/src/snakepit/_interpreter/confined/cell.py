@@ -22,7 +22,7 @@ from typing_extensions import override
 from snakepit._interpreter import messages
 from snakepit._interpreter.confined import magics, moduleobjects, processes, source
 from snakepit._interpreter.confined.hostlink import Host, HostLink
-from snakepit._interpreter.confined.pictures import Pictures
+from snakepit._interpreter.confined.pictures import Pictures, text_of
 from snakepit._interpreter.confined.refusals import Refusals
 from snakepit._interpreter.plain import NotPlainError, TooLargeError, cut, plain
 from snakepit._interpreter.results import CellError
@@ -145,7 +145,7 @@ class Cells:
         limit = request.max_value
         vars(builtins)["_"] = value
         self._pictures.show(value)
-        text = repr(value)
+        text = text_of(value)
         ended.value = cut(text, limit)
         if len(text) > limit:
             ended.left_out.append("The middle of value is left out.")

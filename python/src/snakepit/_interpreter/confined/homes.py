@@ -59,8 +59,9 @@ def _folder_of(module: object) -> str | None:
     if type(spec) is not ModuleSpec:
         return None
     places = list(spec.submodule_search_locations or [])
-    if not places and spec.has_location:
-        places = [str(spec.origin)]
+    if spec.has_location:
+        file = Path(str(spec.origin))
+        places = [str(file.parent if places else file)]
     return str(Path(places[0]).parent) if len(places) == 1 else None  # a namespace may have several
 
 

@@ -12,6 +12,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 import timeit
 from pathlib import Path
@@ -61,10 +62,18 @@ def skip_install(line: str) -> None:
 
 def shell(command: str) -> None:
     """Runs ``!command``."""
-    is_redirected = sys.stdout is not sys.__stdout__
-    text = _run(_expanded(command, _names_of_caller()), subprocess.PIPE if is_redirected else None)
-    if is_redirected:
-        sys.stdout.write(text)
+    line = _expanded(command, _names_of_caller())
+    try:
+        sys.stdout.flush()
+        fd = sys.stdout.fileno()
+    except (AttributeError, OSError, ValueError):  # as under redirect_stdout
+        # Unlike a pipe, a file needs no wait for the programs in the background.
+        with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as file:
+            _run(line, file.fileno())
+            file.seek(0)
+            shutil.copyfileobj(file, sys.stdout)
+    else:
+        _run(line, fd)
 
 
 def shell_lines(command: str) -> list[str]:
@@ -112,7 +121,7 @@ def _command_of_script(program: str, arguments: list[str], body: str) -> list[st
 
 def write_file(line: str, body: str) -> None:
     """Runs ``%%writefile``."""
-    line = re.sub(r"\s+# .*", "", line)
+    line = re.sub(r"(^|\s+)# .*", "", line)
     rest = re.sub(r"^(-a|--append)\s+|\s+(-a|--append)$", "", line)
     if not rest or re.search(r"^-|\s--?\w+$", rest):
         raise UsageError("%%writefile takes a file's name, and -a to append")
@@ -214,7 +223,10 @@ def _expanded(command: str, names: dict[str, Any]) -> str:
 
     def fill(field: re.Match[str]) -> str:
         if field["code"]:
-            return str(eval(field["code"], names))  # noqa: S307  the cell's own code
+            code, conversion = field["code"], "s"
+            if code[-2:] in ("!r", "!s", "!a"):
+                code, conversion = code[:-2], code[-1]
+            return f"{{!{conversion}}}".format(eval(code, names))  # noqa: S307  the cell's own code
         if field[0].startswith("${") and field[0][2:-1] not in names:
             raise NameError(field[0])
         is_quoted = command.count("'", 0, field.start()) % 2 == 1
@@ -238,8 +250,8 @@ def _value_of(path: str, names: dict[str, Any]) -> str:
     return ".".join([str(value), *rest])
 
 
-def _run(command: str, output: int | None) -> str:
-    errors = None if output is None else subprocess.STDOUT
+def _run(command: str, output: int) -> str:
+    errors = subprocess.STDOUT if output == subprocess.PIPE else None
     shell = shutil.which("bash") or "/bin/sh"  # notebooks are written for bash
     done = subprocess.run([shell, "-c", command], check=False, stdout=output, stderr=errors)  # noqa: S603
     _tell_status(done.returncode)

@@ -13,7 +13,7 @@ import functools
 import inspect
 import pickle
 import sys
-from types import FunctionType
+from types import FunctionType, MemberDescriptorType
 from typing import Any, Final
 from weakref import WeakValueDictionary
 
@@ -95,12 +95,13 @@ def _reduce_of_library(value: Any) -> Any:
 
 def _reduce_without_value(value: Any) -> Any:
     kind: Any = type(value)
-    # pickle would ask an empty object's __getattr__ for __setstate__.
-    is_plain = kind.__new__ is object.__new__ and not _has_getattr(kind)
+    is_plain = kind.__new__ is object.__new__ and not _intercepts(kind)
     has_own_hash = kind.__hash__ not in (None, object.__hash__)
     if (is_plain and not has_own_hash) or _is_of_module(value, object, ()):
         return None
     make, arguments, state, *_ = value.__reduce_ex__(5)
+    if _slots_of(kind) and not is_plain:
+        state = state[0] if isinstance(state, tuple) else state, _in_slots(value)
     constants = _constants_in(state) if has_own_hash else None
     if constants is not None:
         return make_keyed, (kind, constants), state, None, None, fill
@@ -110,8 +111,30 @@ def _reduce_without_value(value: Any) -> Any:
 
 
 @functools.cache
-def _has_getattr(kind: Any) -> bool:
-    return any("__getattr__" in vars(base) for base in kind.__mro__)
+def _intercepts(kind: Any) -> bool:
+    """Tells whether pickle would run a class's code: it asks for __setstate__, and sets slots."""
+    names = {name for base in kind.__mro__[:-1] for name in vars(base)}
+    slots = _slots_of(kind)
+    is_hidden = any(inspect.getattr_static(kind, name) is not slot for name, slot in slots.items())
+    watches_slots = bool(slots) and not names.isdisjoint({"__setattr__", "__getattribute__"})
+    return "__getattr__" in names or is_hidden or watches_slots
+
+
+@functools.cache
+def _slots_of(kind: Any) -> dict[str, Any]:
+    """Gives the descriptors by their names."""
+    slotted = [base for base in reversed(kind.__mro__) if "__slots__" in vars(base)]
+    items = [item for base in slotted for item in vars(base).items()]
+    return {name: found for name, found in items if type(found) is MemberDescriptorType}
+
+
+def _in_slots(value: Any) -> dict[str, Any]:
+    kind: Any = type(value)
+    found = {}
+    for name, slot in _slots_of(kind).items():
+        with contextlib.suppress(AttributeError):  # it's empty
+            found[name] = slot.__get__(value)
+    return found
 
 
 def _is_of_module(value: object, base: type, arguments: tuple[Any, ...]) -> bool:
@@ -120,32 +143,43 @@ def _is_of_module(value: object, base: type, arguments: tuple[Any, ...]) -> bool
     A restore imports the module anew, so its singletons and tables must be made again.
     """
     kind: Any = type(value)
-    if not _has_maker_in_module(kind, base):
+    if not _has_maker_in_module(kind, base) or not _can_take(kind, len(arguments)):
         return False
+    if base is not object and hasattr(kind.__new__, "cache_info"):
+        return True
     defaults = _defaults_of_maker(kind)
     held, tables = _holdings_of(kind)
     if base is object and (not defaults or id(value) in held):
         return True
     given = arguments or defaults
     with contextlib.suppress(Exception):  # an argument may have no hash
-        keys = kind, kind.__name__, *given[:1], given
+        keys = kind, kind.__name__, *given[:1], given, (kind, *given)
         return any(table.get(key) is value for table in tables for key in keys)
     return False
 
 
 @functools.cache
 def _holdings_of(kind: Any) -> tuple[set[int], list[Any]]:
-    """Gives the ids of what a class holds, and the tables of the class and of its module."""
+    """Gives the ids of what a class and its module hold, and their tables."""
     held = [found for base in kind.__mro__[:-1] for found in vars(base).values()]
     module = sys.modules.get(kind.__module__) if kind.__module__ != "__main__" else None
     around = [*held, *getattr(module, "__dict__", {}).values()]
-    return set(map(id, held)), [f for f in around if isinstance(f, dict | WeakValueDictionary)]
+    return set(map(id, around)), [f for f in around if isinstance(f, dict | WeakValueDictionary)]
 
 
 @functools.cache
 def _has_maker_in_module(kind: Any, base: Any) -> bool:
     below = kind.__mro__[: kind.__mro__.index(base)]
     return any("__new__" in vars(found) and found.__module__ != "__main__" for found in below)
+
+
+@functools.cache
+def _can_take(kind: Any, count: int) -> bool:
+    try:
+        inspect.signature(kind.__new__).bind(kind, *range(count))
+    except (TypeError, ValueError):
+        return False
+    return True
 
 
 @functools.cache
@@ -219,8 +253,13 @@ def fill(made: Any, state: Any) -> None:
         for name in in_dict:
             attributes.pop(name, None)
         attributes.update(in_dict)
+    kind: Any = type(made)
     for name, value in (in_slots or {}).items():
-        object.__setattr__(made, name, value)
+        slot = _slots_of(kind).get(name)
+        if slot is None:
+            object.__setattr__(made, name, value)
+        else:
+            slot.__set__(made, value)
 
 
 def fill_items(made: Any, parts: tuple[Any, list[Any], Any]) -> None:

@@ -67,8 +67,7 @@ class Pictures:
                     sys.stdout.write(f"{value.get('text/plain', value)}\n")
                 continue
             if not self._show_for_now(value):
-                is_text = _is_of(value, "IPython.core.display", "TextDisplayObject")
-                sys.stdout.write(f"{vars(value)['data'] if is_text else repr(value)}\n")
+                sys.stdout.write(f"{text_of(value)}\n")
         return display.DisplayHandle() if options.get("display_id") else None
 
     def show(self, value: Any) -> bool:
@@ -119,6 +118,15 @@ class Pictures:
     def _show_and_close(self, figure: Any) -> None:
         self.show(figure)
         _close(figure)
+
+
+def text_of(value: object) -> str:
+    """Gives the repr, or the content of IPython's Markdown, JSON and the like."""
+    if _is_of(value, "IPython.core.display", "JSON"):
+        return repr(display.JSON(vars(value).get("_data")))
+    if _is_of(value, "IPython.core.display", "TextDisplayObject"):
+        return str(vars(value)["data"])
+    return repr(value)
 
 
 class _Picture(io.BytesIO):

@@ -163,7 +163,9 @@ def _statement_for(line: str) -> str | None:
 def _unknown(magic: str) -> UsageError:
     if magic.removeprefix("%%") in _CELL_MAGICS:
         return UsageError(f"{magic} must come before all code of its cell")
-    return UsageError(f"{magic} is a magic of IPython that this interpreter lacks; leave it out")
+    return UsageError(
+        f"{magic} is a magic of IPython that this interpreter lacks; use plain Python"
+    )
 
 
 def _is_muted(code: str, last: ast.stmt) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import os
+import stat
 import struct
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -118,7 +119,8 @@ def _put_back(file: OpenFile) -> list[str]:
     if has_changed and is_writable:
         return [*notes, _WRITTEN]
     os.lseek(file.fd, file.position, os.SEEK_SET)
-    return [*notes, _CHANGED] if has_changed else notes
+    has_read_nothing = stat.S_ISDIR(now.st_mode) and file.position == 0
+    return [*notes, _CHANGED] if has_changed and not has_read_nothing else notes
 
 
 def _first_lock(fd: int) -> tuple[int, int]:

@@ -47,9 +47,9 @@ class Surroundings(msgspec.Struct):
     homes: dict[str, Home] = {}
 
     def modules(self) -> list[str]:
-        """Gives the imports, and then the session's own modules that no statement names."""
+        """Gives the session's own modules in the order of their imports, and then the others."""
         own = [name for name, home in self.homes.items() if not Path(home.folder).is_absolute()]
-        return list(dict.fromkeys([*self.imports, *own]))
+        return list(dict.fromkeys([*own, *self.imports]))
 
 
 class Workspace:
